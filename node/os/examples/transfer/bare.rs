@@ -6,12 +6,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use node_world::Class;
 use quinn::{
-    ClientConfig, Connection, Endpoint, EndpointConfig, RecvStream, ServerConfig, TokioRuntime,
+    ClientConfig, Connection, Endpoint, EndpointConfig, RecvStream, Runtime as _, ServerConfig,
+    TokioRuntime,
 };
 use rustls::RootCertStore;
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use tokio::runtime::Runtime;
 
+use crate::socket::FewAtOnce;
 use crate::{Ends, MESSAGE, Way, anywhere, rate, settings};
 
 const NAME: &str = "localhost";
@@ -31,8 +33,9 @@ fn endpoint(runtime: &Runtime, server: Option<ServerConfig>) -> Endpoint {
     let _ = rustix::net::sockopt::set_socket_send_buffer_size(&socket, settings::SOCKET_BUFFER);
     let mut config = EndpointConfig::default();
     config.max_udp_payload_size(settings::PACKET_MAX).expect("the protocol has larger ones");
-    let endpoint = Endpoint::new(config, server, socket, Arc::new(TokioRuntime));
-    endpoint.expect("a socket can be polled")
+    let socket = TokioRuntime.wrap_udp_socket(socket).expect("a socket can be polled");
+    let (socket, runtime) = (Arc::new(FewAtOnce(socket)), Arc::new(TokioRuntime));
+    Endpoint::new_with_abstract_socket(config, server, socket, runtime).expect("it is bound")
 }
 
 impl Pair {

@@ -16,12 +16,19 @@ mod ours;
 #[path = "../../src/quic/settings.rs"]
 #[allow(dead_code, reason = "what guards a port against strangers is not needed here")]
 mod settings;
+/// How many datagrams are taken at once is a setting too.
+#[path = "../../src/quic/socket.rs"]
+mod socket;
 
 use std::net::SocketAddr;
 use std::time::Instant;
 
 use futures_util::future::join_all;
 use tokio::runtime::Runtime;
+
+/// That of a node: the library allocates for each datagram that comes.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Bytes of a message.
 const MESSAGE: usize = 1 << 20;
