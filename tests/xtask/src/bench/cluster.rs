@@ -45,3 +45,5 @@ pub(crate) const SCENARIOS: [(&str, Scenario); 5] = [
 const NODES: usize = 3;
 /// Requests under way at one time.
 const CONNECTIONS: usize = 64;
+/// What the machine's host does besides comes and goes: each is the best of these, in turn.
+const ROUNDS: u64 = 3;

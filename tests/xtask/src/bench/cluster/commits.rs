@@ -8,12 +8,10 @@ use super::super::http::Connection;
 use super::super::row::{Figure, Row};
 use super::etcd::Etcd;
 use super::nodes::Cluster;
-use super::{CONNECTIONS, Place, load};
+use super::{CONNECTIONS, Place, ROUNDS, load};
 
 /// Shares that the folders are made in.
 const SHARES: usize = 8;
-/// What the machine's host does besides comes and goes: each is the best of these, in turn.
-const ROUNDS: u64 = 3;
 
 /// A connection, and the folder that it makes folders in.
 struct Maker {
