@@ -50,7 +50,7 @@ impl RealFetch {
 }
 
 async fn build() -> Result<Client, FetchError> {
-    let failed = |error: &dyn Error| FetchError::Connection(chain(error));
+    let failed = |error: &(dyn Error + 'static)| FetchError::Connection(chain(error));
     // Reading the certificates waits for a drive.
     #[expect(clippy::disallowed_methods, reason = "World's fetch is made here")]
     let built = tokio::task::spawn_blocking(|| {

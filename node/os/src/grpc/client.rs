@@ -1,6 +1,7 @@
 //! Sending: one lazily opened connection per peer and class.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
@@ -14,7 +15,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 
 use super::codec::Plain;
-use super::secure::{dial, is_unconnected, refusal};
+use super::secure::{dial, meaning};
 use super::{AT, CONNECTION_WINDOW, KEEP_ALIVE, KEEP_ALIVE_MAX, SERVICE, SIZE, STREAM_WINDOW, TO};
 use crate::cause::chain;
 use crate::net::{Shared, now};
@@ -59,7 +60,7 @@ impl Channels {
             .max_encoding_message_size(MESSAGE_MAX)
             .max_decoding_message_size(MESSAGE_MAX);
         grpc.ready().await.map_err(|error| {
-            refusal(&error).unwrap_or_else(|| NetError::Unreachable(chain(&error)))
+            meaning(&error).unwrap_or_else(|| NetError::Unreachable(chain(&error)))
         })?;
         let mut request = Request::new(request);
         request.set_timeout(limit);
@@ -103,9 +104,9 @@ fn failure(status: &Status) -> NetError {
             }
         }
         Code::DeadlineExceeded | Code::Cancelled => NetError::Elapsed,
-        _ => refusal(status).unwrap_or_else(|| {
-            let why = chain(status);
-            if is_unconnected(status) { NetError::Unreachable(why) } else { NetError::Broken(why) }
+        // A status prints its causes as a debugger would.
+        _ => meaning(status).unwrap_or_else(|| {
+            NetError::Broken(status.source().map_or_else(|| status.message().to_owned(), chain))
         }),
     }
 }

@@ -20,6 +20,7 @@ use tonic::transport::server::Connected;
 
 use super::server::QUESTIONS_MAX;
 use crate::arrivals::Arrivals;
+use crate::cause::{causes, chain};
 use crate::net::{Shared, within};
 use crate::tls::{Refused, no_name, node_of, reason};
 
@@ -38,7 +39,7 @@ pub(super) enum DialError {
     Connect(#[source] io::Error),
     #[error("{0}")]
     Refused(Refused),
-    #[error("TLS")]
+    #[error("waiting for it to say who it is")]
     Tls(#[source] io::Error),
     #[error("this node is not certified by its cluster yet")]
     NotCertified,
@@ -50,32 +51,16 @@ fn tls_reason(error: &io::Error) -> Option<&rustls::Error> {
 }
 
 /// What an error of a connection means to who called, where it says so.
-pub(super) fn refusal(error: &(dyn Error + 'static)) -> Option<NetError> {
-    let mut cause = Some(error);
-    while let Some(error) = cause {
-        if let Some(DialError::Refused(why)) = error.downcast_ref::<DialError>() {
-            return Some(NetError::Refused(Refusal(why.to_string())));
-        }
-        let tls = error.downcast_ref::<io::Error>().and_then(tls_reason);
-        if let Some(rustls::Error::AlertReceived(alert)) = tls {
-            let why = format!("the other end refuses this node's certificate ({alert:?})");
-            return Some(NetError::Refused(Refusal(why)));
-        }
-        cause = error.source();
+pub(super) fn meaning(error: &(dyn Error + 'static)) -> Option<NetError> {
+    let refused = |why: String| Some(NetError::Refused(Refusal(why)));
+    let mut of_tls = causes(error).filter_map(|cause| tls_reason(cause.downcast_ref()?));
+    if let Some(rustls::Error::AlertReceived(alert)) = of_tls.next() {
+        return refused(format!("the other end refuses this node's certificate ({alert:?})"));
     }
-    None
-}
-
-/// Whether an error of a call is that there was no connection to send it on.
-pub(super) fn is_unconnected(error: &(dyn Error + 'static)) -> bool {
-    let mut cause = Some(error);
-    while let Some(error) = cause {
-        if error.downcast_ref::<DialError>().is_some() {
-            return true;
-        }
-        cause = error.source();
+    match causes(error).find_map(|cause| cause.downcast_ref::<DialError>())? {
+        DialError::Refused(why) => refused(why.to_string()),
+        unconnected => Some(NetError::Unreachable(chain(unconnected))),
     }
-    false
 }
 
 /// Connects to the first of a name's addresses that answers. Each has its share of the time: the
