@@ -1,18 +1,20 @@
 //! Commands about the cluster: forming it, growing and shrinking it, and how it stands.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
 use node_assembly::{Addresses, JoinError, JoinSettings, Node, Settings};
 use node_base::{Duration, NodeId};
 use node_os::RealWorld;
-use node_world::OpenMode;
+use node_world::{OpenMode, World};
 use serde_json::{Value, json};
 
 use crate::address::{advertised, advertised_to, keep};
 use crate::outcome::{Exit, Failure};
+use crate::progress::Progress;
 use crate::ready::{NOBODY, SignIn};
-use crate::report::size;
+use crate::report::{Obstacle, size};
 use crate::serve::{ASKED, bind, release, start_failure, start_log};
 use crate::socket::{At, bytes, print_json, print_line, span};
 
@@ -122,7 +124,7 @@ pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
 }
 
 pub(crate) async fn identity(
-    world: &node_world::World,
+    world: &World,
     settings: &Settings,
 ) -> Result<Option<NodeId>, Failure> {
     node_assembly::identity(world, settings).await.map_err(|error| start_failure(&error))
@@ -244,7 +246,10 @@ pub(crate) fn not_joined(error: &JoinError) -> Failure {
              default, and --token (join.token) what `scaidrived join-token` prints in the same \
              cluster",
         ),
-        JoinError::Unavailable(_) => failure.exit(Exit::Unavailable),
+        JoinError::Unavailable(_) => failure.exit(Exit::Unavailable).hint(
+            "see that a node listens for nodes at --via (join.via), and that `scaidrived status` \
+             there names a leader",
+        ),
         _ => failure,
     }
 }
@@ -299,25 +304,38 @@ pub(crate) fn drain(drain: &Drain) -> Result<(), Failure> {
     if !at.json {
         print_line(&format!("node {node} drains: what its drives hold moves to the others"))?;
     }
+    let runtime = runtime()?;
+    runtime
+        .block_on(async { until_drained(&RealWorld::client(runtime.handle()), at, node).await })?;
+    let next = format!("node {node} may be removed: scaidrived remove {node}{}", at.typed());
+    done(at, &json!({ "node": node, "may_be_removed": true }), &next)
+}
+
+/// Waits until nothing on a node is needed any more; says how far that is, and what holds it up.
+async fn until_drained(world: &World, at: &At, node: u64) -> Result<(), Failure> {
+    let mut progress = Progress::counting(world, "shards moved:", 0);
+    let mut told = BTreeSet::new();
     loop {
-        let status = at.ask("GET", "/status", None)?;
+        let status = at.ask_now("GET", "/status", None).await?;
         let nodes = status["cluster"]["nodes"].as_array().cloned().unwrap_or_default();
-        let Some(line) = nodes.iter().find(|line| line["node"] == node) else { break };
+        let Some(line) = nodes.iter().find(|line| line["node"] == node) else { return Ok(()) };
         if line["seat"] != "drains" {
             let message = format!("somebody gave node {node} another seat meanwhile");
             return Err(Failure::new(Exit::Conflict, message));
         }
         if line["is_needed"] == false {
-            break;
+            return Ok(());
         }
-        #[allow(
-            clippy::disallowed_methods,
-            reason = "a command waits for a node, without a world"
-        )]
-        std::thread::sleep(DRAIN_PAUSE);
+        for obstacle in nodes.iter().filter_map(Obstacle::of) {
+            if told.insert(obstacle.clone()) {
+                progress.remark(&obstacle.to_string());
+            }
+        }
+        if let Some(left) = line["drives"]["shards"].as_u64() {
+            progress.show_left(left);
+        }
+        world.sleep(DRAIN_PAUSE).await;
     }
-    let next = format!("node {node} may be removed: scaidrived remove {node}{}", at.typed());
-    done(at, &json!({ "node": node, "may_be_removed": true }), &next)
 }
 
 pub(crate) fn repair_rate(wish: &RepairRate) -> Result<(), Failure> {

@@ -32,7 +32,9 @@ impl Progress {
 
     /// Of so many things.
     pub(crate) fn counting(world: &World, what: &'static str, all: u64) -> Self {
-        Self { say: |count| count.to_string(), ..Self::new(world, what, all) }
+        let mut progress = Self::new(world, what, all);
+        progress.say = |count| count.to_string();
+        progress
     }
 
     /// Says that so much is done.
@@ -46,9 +48,23 @@ impl Progress {
         self.shown = Some(now);
         let millis = u64::try_from(passed.as_millis()).unwrap_or(u64::MAX).max(1);
         let rate = done.saturating_mul(1_000) / millis;
-        let left = self.all.saturating_sub(done) / rate.max(1);
+        // While nothing moves nobody knows.
+        let left = self.all.saturating_sub(done).checked_div(rate);
+        let left = left.map(|seconds| format!(", {seconds} s left")).unwrap_or_default();
         let (done, all, rate) = ((self.say)(done), (self.say)(self.all), (self.say)(rate));
-        self.write(&format!("\r\x1b[K{} {done} of {all}, {rate}/s, {left} s left", self.what));
+        self.write(&format!("\r\x1b[K{} {done} of {all}, {rate}/s{left}", self.what));
+    }
+
+    /// Says that so much is left, of the most that ever was.
+    pub(crate) fn show_left(&mut self, left: u64) {
+        self.all = self.all.max(left);
+        self.show(self.all - left);
+    }
+
+    /// Says something on a line that stays, also where there is no terminal.
+    pub(crate) fn remark(&mut self, text: &str) {
+        self.end();
+        self.write(&format!("{text}\n"));
     }
 
     /// Clears the line.
@@ -62,5 +78,12 @@ impl Progress {
         // Nobody is there to hear that the terminal went away.
         let mut out = std::io::stderr().lock();
         let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    }
+}
+
+/// What is said next, an error too, has a line of its own.
+impl Drop for Progress {
+    fn drop(&mut self) {
+        self.end();
     }
 }

@@ -1,5 +1,7 @@
 //! How a cluster stands, for people.
 
+use std::fmt;
+
 use serde_json::Value;
 
 const HEAD: [&str; 11] = [
@@ -40,7 +42,64 @@ pub(crate) fn lines(status: &Value) -> Vec<String> {
         status["version"].as_str().unwrap_or("?"),
         size(number(&status["log_bytes"])),
     ));
+    let obstacles = nodes.iter().filter_map(Obstacle::of);
+    lines.extend(obstacles.map(|obstacle| format!("look at     {obstacle}")));
     lines
+}
+
+/// A node with less than one part in so many free is nearly full.
+const FREE_PARTS: u64 = 20;
+
+/// What may keep shards from getting to a node, so that repair and drains wait.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Obstacle {
+    Down {
+        node: u64,
+    },
+    /// It answers over TCP, and not where shards travel.
+    Silent {
+        node: u64,
+        address: String,
+    },
+    NearlyFull {
+        node: u64,
+    },
+}
+
+impl Obstacle {
+    /// That of a node in the answer of `/status`.
+    pub(crate) fn of(line: &Value) -> Option<Self> {
+        let (node, drives) = (number(&line["node"]), &line["drives"]);
+        let is_leaving = line["seat"] == "drains";
+        if is_leaving && line["is_needed"] == false {
+            return None;
+        }
+        let has_room = number(&drives["free_bytes"]) >= number(&drives["total_bytes"]) / FREE_PARTS;
+        match line["state"].as_str()? {
+            "down" => Some(Self::Down { node }),
+            "up" if drives.is_null() => {
+                Some(Self::Silent { node, address: line["address"].as_str()?.to_owned() })
+            }
+            "up" if !has_room && !is_leaving => Some(Self::NearlyFull { node }),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Down { node } => {
+                write!(f, "node {node} is down: its shards wait until it is back, or out")
+            }
+            Self::Silent { node, address } => {
+                write!(f, "node {node} tells nothing of its drives: UDP has to get to {address}")
+            }
+            Self::NearlyFull { node } => {
+                write!(f, "node {node} is nearly full: shards that belong on a full drive wait")
+            }
+        }
+    }
 }
 
 /// How chunks are coded, and how many are yet to be coded as new ones are.
@@ -255,6 +314,26 @@ mod tests {
         assert!(said.contains("started; at most 50.0 MiB a second on each\n"), "{said}");
         assert!(said.contains("epoch 4, 2 maps in force, while shards move home"), "{said}");
         assert!(said.contains("level       1, until these nodes are upgraded: 2\n"), "{said}");
+    }
+
+    #[test]
+    fn what_shards_wait_for_is_told() {
+        for (state, seat, free, told) in [
+            ("up", "may_vote", Some(50), None),
+            ("up", "may_vote", Some(49), Some("node 7 is nearly full")),
+            ("up", "drains", Some(0), None),
+            ("up", "drains", None, Some("node 7 tells nothing of its drives")),
+            ("down", "may_vote", None, Some("node 7 is down")),
+            ("out", "may_vote", None, None),
+        ] {
+            let drives = free.map(|free| json!({"free_bytes": free, "total_bytes": 1_000}));
+            let node = json!({
+                "node": 7, "state": state, "seat": seat, "address": "x:1", "drives": drives,
+            });
+            let said = lines(&json!({"cluster": {"nodes": [node]}}));
+            let line = said.iter().find_map(|line| line.strip_prefix("look at     "));
+            assert_eq!(line.and_then(|line| line.split(':').next()), told, "{state}, {seat}");
+        }
     }
 
     #[test]
