@@ -3,11 +3,14 @@
 use std::net::{IpAddr, SocketAddr};
 
 use node_assembly::Settings;
+use node_base::Duration;
+use node_os::{Sought, sought};
 use node_world::{OpenMode, World};
 
 use crate::cluster::home;
 use crate::outcome::{Exit, Failure};
 use crate::recover::seen;
+use crate::serve::bind;
 
 /// Whether a text is a host and a port, as `a.lan:8001` and `[fd00::1]:8001` are.
 pub(crate) fn has_host_and_port(address: &str) -> bool {
@@ -121,6 +124,33 @@ pub(crate) async fn check_known(world: &World, settings: &Settings) -> Result<()
     let message = format!("{address} leads every other node of the cluster to itself");
     Err(Failure::new(Exit::Usage, message).hint(format!(
         "they know this node at {known}: give the same --cluster-listen or --advertise as before"
+    )))
+}
+
+/// How long calls of other nodes are waited for. They come every 300 ms, or after up to two seconds
+/// where this machine was off.
+const CALLED_WITHIN: Duration = Duration::from_secs(3);
+const CALLED_WITHIN_ON_LOOPBACK: Duration = Duration::from_millis(600);
+
+/// Refuses to found a cluster where another one looks for a node of its own: the drive is new, or
+/// not mounted, and people who were sent here would find nothing of theirs.
+pub(crate) async fn check_not_sought(settings: &Settings) -> Result<(), Failure> {
+    let listen = settings.cluster_listen;
+    let address = advertised_by(settings, listen)?;
+    // Whoever chose no address tries a node out, and is not kept waiting.
+    if listen.port() == 0 || address == Settings::default().cluster_listen.to_string() {
+        return Ok(());
+    }
+    let limit = if is_loopback(&address) { CALLED_WITHIN_ON_LOOPBACK } else { CALLED_WITHIN };
+    let Some(Sought { node, by }) = sought(bind("cluster_listen", listen)?, limit).await else {
+        return Ok(());
+    };
+    let folder = home(settings).display().to_string();
+    let message =
+        format!("{by} looks for node {node} of its cluster here, and {folder} has no node");
+    Err(Failure::new(Exit::Conflict, message).hint(format!(
+        "mount its drive; where that is lost, `scaidrived join` has this machine filled again, and \
+         `scaidrived remove {node}` ends the old number. `scaidrived init` founds another cluster"
     )))
 }
 

@@ -12,7 +12,7 @@ use node_world::{Task, World};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
-use crate::address::{advertised_by, advertised_to, check_known, keep};
+use crate::address::{advertised_by, advertised_to, check_known, check_not_sought, keep};
 use crate::cluster::{home, identity, not_joined};
 use crate::https::{Certificate, renew_when_told};
 use crate::listener::{Private, Tcp};
@@ -185,7 +185,10 @@ async fn number(handle: &tokio::runtime::Handle, settings: &Settings) -> Result<
     match (identity(&world, settings).await?, &settings.join) {
         (Some(_), _) => check_known(&world, settings).await?,
         (None, Some(join)) => address = advertised_to(&join.via, settings)?,
-        (None, None) => check_asked_nobody(settings)?,
+        (None, None) => {
+            check_asked_nobody(settings)?;
+            check_not_sought(settings).await?;
+        }
     }
     let entered = node_assembly::enter(&world, settings, &address, None, &release()).await;
     let entered = entered.map_err(|error| start_failure(&error))?;

@@ -146,6 +146,28 @@ fn a_drained_node_can_be_removed_and_nothing_is_lost() {
     assert!(servers[0].command(&["status"]).contains("cluster of 2 nodes"));
 }
 
+#[test]
+fn a_node_that_comes_back_empty_founds_no_second_cluster_and_joins_again() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let mut servers = three(home.path());
+    let empty = servers.remove(2).kill();
+    fs::remove_dir_all(&empty.data_dirs[0]).expect("it can be wiped");
+    wait("it is missed", || servers[0].command(&["status"]).contains("node 3 is down"));
+
+    // As on a machine of its own, where it listens for longer than on loopback.
+    let flags = vec!["--advertise".to_owned(), "c.example.com:8001".to_owned()];
+    let (code, said) = Start { flags, ..empty.clone() }.try_ready().err().expect("it is refused");
+    assert_eq!(code, Some(5), "{said}");
+    assert!(said.contains("looks for node 3 of its cluster here"), "{said}");
+
+    let token = servers[0].command(&["join-token"]);
+    let via = servers[0].ready["cluster_listen"].as_str().expect("an address");
+    assert_eq!(succeeded(&empty.form(&["join", "--via", via, "--token", token.trim()]))["node"], 4);
+    servers.push(empty.ready());
+    servers[0].command(&["remove", "3", "--force"]);
+    wait("three nodes vote again", || servers.iter().all(|server| are_up(server, 3)));
+}
+
 fn refused(ran: &Ran, code: i32, word: &str) {
     assert_eq!(ran.code, Some(code), "{}{}", ran.output, ran.errors);
     assert!(ran.errors.contains(word), "'{word}' is not said in: {}", ran.errors);
@@ -190,7 +212,8 @@ fn who_cannot_join_is_told_why_and_the_cluster_goes_on() {
     let http = server.ready["listen"].as_str().expect("an address").to_owned();
     refused(&form(&http, &[]), 1, "TLS");
     refused(&form(&noisy(), &[]), 1, "does not speak TLS");
-    refused(&form("127.0.0.99:9", &[]), 6, "127.0.0.99:9");
+    let nobody = "127.0.0.99:9: the node cannot be reached: connecting: Connection refused";
+    refused(&form("127.0.0.99:9", &[]), 6, nobody);
     assert_eq!(form(&at.cluster_listen, &[]).code, Some(0), "the token is still good");
     refused(&form(&at.cluster_listen, &[]), 5, "node 2");
     let late = node(home.path(), 6);

@@ -17,6 +17,7 @@ mod listen;
 mod net;
 mod quic;
 mod runtime;
+mod sought;
 mod task;
 mod tls;
 pub mod uncached;
@@ -24,4 +25,5 @@ mod world;
 
 pub use listen::{Bound, ListenError, Listener, bind, is_taken, listen, pause};
 pub use runtime::runtime;
+pub use sought::{Sought, sought};
 pub use world::RealWorld;

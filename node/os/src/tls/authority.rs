@@ -74,7 +74,7 @@ pub(crate) fn name(whom: Subject) -> String {
 }
 
 /// Whose DNS name it is.
-pub(super) fn parse(name: &str) -> Option<Subject> {
+pub(crate) fn parse(name: &str) -> Option<Subject> {
     let (node, cluster) = name.strip_suffix(SUFFIX)?.split_once('.')?;
     let node = NodeId(node.strip_prefix("node-")?.parse().ok()?);
     let subject = Subject { cluster: u128::from_str_radix(cluster, 16).ok()?, node };

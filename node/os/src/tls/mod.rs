@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use webpki::KeyUsage;
 
 use authority::OwnKey;
+pub(crate) use authority::parse as named;
 pub(crate) use refusal::{Refusals, Refused};
 pub(crate) use verify::reason;
 use verify::{Introduced, Members};

@@ -48,6 +48,20 @@ async fn a_node_that_moved_is_reached_where_it_is() {
 }
 
 #[tokio::test]
+async fn a_call_for_a_node_is_heard_among_silence_and_noise() {
+    let listener = node_os::listen(anywhere()).expect("a free port");
+    let address = listener.address().expect("it is bound");
+    let _silent = TcpStream::connect(address).await.expect("it listens");
+    let mut noisy = TcpStream::connect(address).await.expect("it listens");
+    noisy.write_all(b"GET / HTTP/1.1\r\n\r\n").await.expect("sent");
+    let world = sender();
+    let calling = send(&world, (7, address), Class::Consensus, "x");
+    let (heard, answer) = tokio::join!(node_os::sought(listener, LONG), calling);
+    assert_eq!(heard.map(|sought| sought.node.0), Some(7));
+    assert!(matches!(answer, Err(NetError::Unreachable(_))), "{answer:?}");
+}
+
+#[tokio::test]
 async fn a_handler_that_panics_refuses_that_message_only() {
     let world = sender();
     let node = echo(2, anywhere()).expect("a free port");
