@@ -60,6 +60,8 @@ const COMMANDS_PER_ROUND: u32 = 20;
 const TOGETHER: usize = 1_000;
 /// So long deleted bytes stay in the trash of drives that are nearly full, if not less.
 const SHORT_TRASH_SECONDS: u64 = 3_600;
+/// So often the tables are asked about chunks whose write has not come to its end.
+const UNCOMMITTED_SECONDS: u64 = 10;
 
 const fn key(departing: &Departing) -> ChunkKey {
     let Departing { tenant, hash, generation, .. } = *departing;
@@ -94,6 +96,7 @@ struct Upkeeper {
     expired_at: Option<Instant>,
     leased_at: Instant,
     searched_at: Instant,
+    judged_at: Instant,
     retired: Vec<Retired>,
     search: Option<ListCursor>,
     deleted_up_to: u64,
@@ -109,6 +112,7 @@ impl Upkeeper {
             expired_at: None,
             leased_at: now,
             searched_at: now,
+            judged_at: now,
             retired: Vec::new(),
             search: None,
             deleted_up_to: 0,
@@ -136,7 +140,7 @@ impl Upkeeper {
         let deleted = self.delete_reaped().await;
         let settled = self.settle().await;
         let emptied = self.empty_trash().await;
-        let judged = self.judge_lost().await;
+        let judged = self.judge_lost().await.and(self.judge_uncommitted().await);
         let searched = self.search_orphans().await;
         deleted.and(settled).and(emptied).and(judged).and(searched)
     }
@@ -239,7 +243,7 @@ impl Upkeeper {
         let (orphaned, known): (Vec<_>, Vec<_>) = lost::standings(&self.ops, trashed)
             .await?
             .into_iter()
-            .partition(|(_, it)| is_orphaned(*it));
+            .partition(|(_, it)| *it == Standing::Orphaned);
         let (orphaned, known) = (keys(orphaned), keys(known));
         if !known.is_empty() {
             tracing::error!(chunks = known.len(), "chunks in use were in the trash; restored");
@@ -251,20 +255,34 @@ impl Upkeeper {
         Ok(())
     }
 
-    /// Says of chunks without enough shards which ones people miss. What a node left behind that
-    /// ended while it wrote goes to the trash: nobody was told that it is there.
+    /// Says of chunks without enough shards which ones people miss. What a write left behind that
+    /// broke off is no loss, and goes to the trash once its writer is closed.
     async fn judge_lost(&mut self) -> Result<(), OpError> {
         let new = self.ops.store.lost(TOGETHER);
         let standings = lost::standings(&self.ops, new.clone()).await?;
         self.delete_orphaned(&standings).await?;
         lost::tell(&self.ops, &standings).await?;
         self.ops.store.judged(&new);
+        self.ops.store.note_uncommitted(&lost::those(&standings, Standing::Written));
+        Ok(())
+    }
+
+    /// Looks what became of those whose writer was open then.
+    async fn judge_uncommitted(&mut self) -> Result<(), OpError> {
+        if !self.due(self.judged_at, UNCOMMITTED_SECONDS) {
+            return Ok(());
+        }
+        self.judged_at = self.ops.world.now();
+        for some in self.ops.store.uncommitted().chunks(TOGETHER) {
+            let standings = lost::standings(&self.ops, some.to_vec()).await?;
+            self.ops.store.note_committed(&lost::those(&standings, Standing::Recorded));
+            self.delete_orphaned(&standings).await?;
+        }
         Ok(())
     }
 
     async fn delete_orphaned(&self, standings: &[(ChunkKey, Standing)]) -> Result<(), OpError> {
-        let orphaned = standings.iter().filter(|(_, standing)| is_orphaned(*standing));
-        let orphaned: Vec<ChunkKey> = orphaned.map(|(key, _)| *key).collect();
+        let orphaned = lost::those(standings, Standing::Orphaned);
         if orphaned.is_empty() {
             return Ok(());
         }
@@ -306,10 +324,6 @@ impl Upkeeper {
         self.leased_at = self.ops.world.now();
         Ok(())
     }
-}
-
-fn is_orphaned(standing: Standing) -> bool {
-    standing == Standing::Orphaned
 }
 
 fn keys(standings: Vec<(ChunkKey, Standing)>) -> Vec<ChunkKey> {

@@ -146,10 +146,14 @@ pub(crate) async fn standings(
     ops.look_now(look).await
 }
 
+/// The chunks that stand so.
+pub(crate) fn those(standings: &[(ChunkKey, Standing)], so: Standing) -> Vec<ChunkKey> {
+    standings.iter().filter(|(_, standing)| *standing == so).map(|(key, _)| *key).collect()
+}
+
 /// Says of those chunks whose bytes a record names that they are lost.
 pub(crate) async fn tell(ops: &Ops, standings: &[(ChunkKey, Standing)]) -> Result<(), OpError> {
-    let recorded = standings.iter().filter(|(_, standing)| *standing == Standing::Recorded);
-    let lost: Vec<ChunkKey> = recorded.map(|(key, _)| *key).collect();
+    let lost = those(standings, Standing::Recorded);
     let Some(first) = lost.first() else { return Ok(()) };
     state(ops, &lost, true).await?;
     tracing::error!(

@@ -290,7 +290,11 @@ impl Drive {
 
     /// Remembers that a shard cannot be read where it lies; whether that was not known.
     pub(crate) fn mark_rotten(&self, print: Print, slot: Slot) -> bool {
-        held(&self.index).mark_rotten(print, slot)
+        let is_new = held(&self.index).mark_rotten(print, slot);
+        if is_new {
+            tracing::warn!(drive = %self.id, pack = slot.pack, "a shard is rotten");
+        }
+        is_new
     }
 
     /// Writes a note for certain shards.

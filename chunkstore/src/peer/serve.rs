@@ -83,6 +83,10 @@ impl Inner {
                 let kept = self.keep(drives, shards, true).await;
                 self.note_fresh(&chunks, &kept);
                 drop(writing);
+                if away {
+                    // Again: a survey that began while they were written has not seen them.
+                    self.want_survey();
+                }
                 (Reply::Put(kept), Vec::new())
             }
             Request::Get { key, skip, count, check } => {

@@ -28,11 +28,11 @@ const AMISS_MAX: usize = 100_000;
 const MENDED_TOGETHER: usize = 4;
 /// At least so often all shards are counted.
 const SURVEY_EVERY: Duration = Duration::from_secs(24 * 3600);
-/// A survey that could not do all is repeated, ever less often, until so much of the time goes into
+/// A survey that gets no further is repeated, ever less often, until so much of the time goes into
 /// it; but no less often than the first of these wants, and no more often than the second.
 const SURVEY_SHARE: u32 = 10;
 const SURVEY_WAIT_MAX: Duration = Duration::from_secs(600);
-const SURVEY_WAIT_MIN: Duration = Duration::from_secs(60);
+const SURVEY_WAIT_MIN: Duration = Duration::from_secs(15);
 
 /// What care has found and done.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -60,15 +60,6 @@ impl CareReport {
             lost_chunks: self.lost_chunks + other.lost_chunks,
             compacted_packs: self.compacted_packs + other.compacted_packs,
             postponed_chunks: self.postponed_chunks + other.postponed_chunks,
-        }
-    }
-
-    fn add(&mut self, mended: Option<Mended>) {
-        match mended {
-            Some(Mended::Written(_)) => self.mended_chunks += 1,
-            Some(Mended::Lost) => self.lost_chunks += 1,
-            Some(Mended::Sound) => {}
-            None => self.postponed_chunks += 1,
         }
     }
 }
@@ -124,7 +115,7 @@ impl Store {
             let report = self.survey().await;
             surveyed = self.0.world.now();
             // While a node is away each survey finds the same.
-            let is_held_up = report.postponed_chunks > 0;
+            let is_held_up = report.postponed_chunks > 0 && report.mended_chunks == 0;
             let longest = surveyed.since(begun).saturating_mul(SURVEY_SHARE);
             let longest = longest.clamp(SURVEY_WAIT_MIN, SURVEY_WAIT_MAX).max(every);
             wait = if is_held_up { (wait * 2).min(longest) } else { every };
@@ -348,15 +339,29 @@ impl Inner {
         let next = order.into_iter().take_while(|_| goes_on(self.world.now().since(begun)));
         let mends = next.map(|(_, key)| self.mend_and_tell(key));
         let mut mends = futures_util::stream::iter(mends).buffer_unordered(MENDED_TOGETHER);
+        let (mut done, mut obstacle) = (CareReport::default(), None);
         while let Some(mended) = mends.next().await {
-            if mended.is_none() {
-                // Whoever found it may not come by again for two weeks.
-                self.want_survey();
+            match mended {
+                Ok(Mended::Written(_)) => done.mended_chunks += 1,
+                Ok(Mended::Lost) => done.lost_chunks += 1,
+                Ok(Mended::Sound) => {}
+                Err(error) => {
+                    // Whoever found it may not come by again for two weeks.
+                    self.want_survey();
+                    done.postponed_chunks += 1;
+                    obstacle = Some(error);
+                }
             }
-            report.add(mended);
             left -= 1;
         }
-        report.postponed_chunks += left;
+        if done.mended_chunks > 0 {
+            tracing::info!(chunks = done.mended_chunks, "chunks were mended");
+        }
+        if let Some(last) = obstacle {
+            tracing::info!(chunks = done.postponed_chunks, %last, "chunks are not mended yet");
+        }
+        done.postponed_chunks += left;
+        *report = report.and(done);
         left == 0
     }
 

@@ -24,10 +24,13 @@ const LOST_MAX: usize = 10_000;
 #[derive(Default)]
 pub(super) struct Lost(Mutex<BTreeMap<ChunkKey, bool>>);
 
+/// Chunks with too few shards that are no loss: no record names them, though one still may.
+#[derive(Default)]
+pub(super) struct Uncommitted(Mutex<BTreeSet<ChunkKey>>);
+
 impl Store {
     /// Chunks of which this node has found too few shards and that were not judged yet, the first
-    /// of them. They are lost; or they were never acknowledged, because a node ended while it wrote
-    /// them.
+    /// of them. They are lost; or they were never acknowledged, because their write broke off.
     pub fn lost(&self, limit: usize) -> Vec<ChunkKey> {
         let lost = held(&self.0.lost.0);
         let new = lost.iter().filter(|(_, is_judged)| !**is_judged);
@@ -39,6 +42,28 @@ impl Store {
         let mut lost = held(&self.0.lost.0);
         for key in keys {
             lost.entry(*key).and_modify(|is_judged| *is_judged = true);
+        }
+    }
+
+    /// No record names these, and their writers are open: they do not count as lost.
+    pub fn note_uncommitted(&self, keys: &[ChunkKey]) {
+        let (mut lost, mut uncommitted) = (held(&self.0.lost.0), held(&self.0.uncommitted.0));
+        let room = LOST_MAX.saturating_sub(uncommitted.len());
+        uncommitted.extend(keys.iter().take(room).filter(|key| lost.remove(key).is_some()));
+    }
+
+    /// The chunks of which that was said, as far as they are still here.
+    pub fn uncommitted(&self) -> Vec<ChunkKey> {
+        let mut uncommitted = held(&self.0.uncommitted.0);
+        uncommitted.retain(|key| self.0.is_here(key));
+        uncommitted.iter().copied().collect()
+    }
+
+    /// A record names these after all. Their shards are counted anew: the rest may have come.
+    pub fn note_committed(&self, keys: &[ChunkKey]) {
+        for key in keys {
+            self.0.forget_lost(key);
+            self.0.want_survey();
         }
     }
 
@@ -86,16 +111,25 @@ impl Inner {
         is_new
     }
 
+    pub(super) fn is_uncommitted(&self, key: &ChunkKey) -> bool {
+        held(&self.uncommitted.0).contains(key)
+    }
+
     /// A chunk is whole after all, or for another node to judge.
     pub(super) fn forget_lost(&self, key: &ChunkKey) {
         held(&self.lost.0).remove(key);
+        held(&self.uncommitted.0).remove(key);
     }
 
     /// How many chunks are lost, without those that were deleted or moved away since.
     pub(super) fn lost_chunks(&self) -> u64 {
         let mut lost = held(&self.lost.0);
-        lost.retain(|key, _| self.found(key).iter().any(|found| !found.is_trashed));
+        lost.retain(|key, _| self.is_here(key));
         lost.len() as u64
+    }
+
+    fn is_here(&self, key: &ChunkKey) -> bool {
+        self.found(key).iter().any(|found| !found.is_trashed)
     }
 
     /// A shard could not be read. Where it is its bytes it is marked by now; where it is its head,

@@ -4,6 +4,9 @@
 //! that is responsible for the chunk, out of any shards that are enough. A shard is dropped only
 //! once its home has vouched for another one, and while the chunk lacks none: what stands in for a
 //! node that is away may be the last that another node's damage leaves.
+//!
+//! Redundancy does not wait for a home that is full or fails. What is made for it is handed off to
+//! a spare, as a write would, and lies astray there until the home takes it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,14 +28,16 @@ use crate::peer::{Collected, Found, Kept, Reply, Request, Shard};
 
 /// For so long it holds where the shards of a chunk were seen.
 const SIGHT_HOLDS: Duration = Duration::from_secs(1);
-/// For so long nothing is made for a home that is full or fails: else every chunk that belongs
+/// For so long nothing is made for a drive that is full or fails: else every chunk that belongs
 /// there would be read and coded for nothing, and those that can be mended would wait for it.
 const REFUSES_FOR: Duration = Duration::from_secs(60);
+/// So many drives behind a chunk's homes may stand in for them.
+const SPARES_MAX: usize = 16;
 
 /// What came of mending a chunk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Mended {
-    /// Nothing was amiss that is this node's to mend, or the chunk is in the trash.
+    /// Nothing was amiss that is this node's to mend, or the chunk is in the trash, or of no file.
     Sound,
     /// So many shards were written.
     Written(u64),
@@ -53,6 +58,8 @@ pub(crate) enum MendError {
     Unfinished,
     #[error("the drive where a shard belongs does not take it")]
     NotTaken,
+    #[error("a drive refused a shard that was made for it")]
+    Refused,
     #[error("the drive where a shard belongs does not vouch for it")]
     NotVouched,
     #[error("another node has yet to make a shard of it")]
@@ -65,10 +72,10 @@ struct Work {
     amiss: Amiss,
     /// Shards of its own that belong elsewhere: from where to where.
     moves: Vec<(u8, DriveId, DriveId)>,
-    /// Those to be made of the others, and where they belong.
+    /// Those to be made of the others, and where they go.
     anew: Vec<(u8, DriveId)>,
-    /// How many more there are for homes that take nothing now.
-    refused: usize,
+    /// Whether a home takes nothing now: its shard stays where it is, or goes to a spare.
+    is_home_refusing: bool,
 }
 
 impl Work {
@@ -89,43 +96,41 @@ impl Inner {
         };
         let inner = Arc::clone(self);
         self.world.spawn(async move {
-            if inner.mend_and_tell(key).await.is_none() {
+            if inner.mend_and_tell(key).await.is_err() {
                 inner.want_survey();
             }
             drop(place);
         });
     }
 
-    /// Mends a chunk and says so in log and numbers; nothing when it could not be done now.
-    pub(super) async fn mend_and_tell(self: &Arc<Self>, key: ChunkKey) -> Option<Mended> {
+    /// Mends a chunk and says so in log and numbers.
+    pub(super) async fn mend_and_tell(
+        self: &Arc<Self>,
+        key: ChunkKey,
+    ) -> Result<Mended, MendError> {
         let (hash, generation) = (key.hash, key.generation.0);
         let mended = self.mend(key).await;
-        if matches!(mended, Ok(Mended::Sound | Mended::Written(_))) {
-            self.forget_lost(&key);
-        }
-        match mended {
+        match &mended {
+            Ok(Mended::Sound) => self.forget_lost(&key),
             Ok(Mended::Written(shards)) => {
-                stats::add(&self.counts.mended_shards, shards);
+                self.forget_lost(&key);
+                stats::add(&self.counts.mended_shards, *shards);
                 if self.found(&key).iter().any(|found| !found.is_sound) {
                     // More of it was found rotten on the way.
                     self.want_survey();
                 }
-                tracing::warn!(%hash, generation, shards, "a chunk was mended");
-                Some(Mended::Written(shards))
+                tracing::debug!(%hash, generation, shards, "a chunk was mended");
             }
+            Ok(Mended::Lost) if self.is_uncommitted(&key) => return Ok(Mended::Sound),
             Ok(Mended::Lost) => {
                 if self.note_lost(key) {
-                    // Or a node ended while it wrote it. Who knows finds out: see `Store::lost`.
+                    // Or its write broke off. Who knows finds out: see `Store::lost`.
                     tracing::info!(%hash, generation, "too few shards of a chunk are left");
                 }
-                Some(Mended::Lost)
             }
-            Ok(Mended::Sound) => Some(Mended::Sound),
-            Err(error) => {
-                tracing::info!(%hash, generation, %error, "a chunk could not be mended yet");
-                None
-            }
+            Err(error) => tracing::debug!(%hash, generation, %error, "a chunk is not mended yet"),
         }
+        mended
     }
 
     /// Brings a chunk to full redundancy, as far as that is this node's to do.
@@ -134,6 +139,21 @@ impl Inner {
             Ok(shape) => shape,
             Err(mended) => return Ok(mended),
         };
+        for _ in 0..=SPARES_MAX {
+            match self.try_to_mend(key, shape).await {
+                Err(MendError::Refused) => {}
+                mended => return mended,
+            }
+        }
+        Err(MendError::Refused)
+    }
+
+    /// The same with the drives that are not known to refuse.
+    async fn try_to_mend(
+        self: &Arc<Self>,
+        key: ChunkKey,
+        shape: Shape,
+    ) -> Result<Mended, MendError> {
         let Some(mut work) = self.work_on(key, shape).await else { return Ok(Mended::Sound) };
         let seen = self.world.now();
         let in_hand = self.repairing.take(&self.world, work.bytes()).await;
@@ -162,9 +182,16 @@ impl Inner {
         };
         // Who gets a shard may be the one now that is to make those that this node does not.
         let are_others_lacking = work.amiss.plan.writes.len() > shards.len();
-        let written = self.bring(&shards, are_others_lacking).await;
+        let written = self.bring(&shards, are_others_lacking || work.is_home_refusing).await;
         let is_clear = self.clear(&work.looked, &work.amiss, &written).await?;
-        match (written.len(), shards.len() + work.refused) {
+        if work.is_home_refusing {
+            self.want_survey();
+        }
+        let is_refused =
+            |place: &(u8, DriveId)| !written.contains(place) && self.is_refusing(place.1);
+        match (written.len(), shards.len()) {
+            _ if work.anew.iter().any(is_refused) => Err(MendError::Refused),
+            (0, _) if work.is_home_refusing => Err(MendError::NotTaken),
             (0, 0) if !is_clear => Err(MendError::Lacking),
             (0, 0) => Ok(Mended::Sound),
             (done, all) if done < all => Err(MendError::NotTaken),
@@ -193,15 +220,35 @@ impl Inner {
                 None => {}
             }
         }
-        let wanted = moves.len() + anew.len();
-        moves.retain(|(.., to)| !self.is_refusing(*to));
-        anew.retain(|(_, to)| !self.is_refusing(*to));
-        let refused = wanted - moves.len() - anew.len();
-        (!looked.is_trashed()).then_some(Work { looked, amiss, moves, anew, refused })
+        let stay = moves.extract_if(.., |(.., to)| self.is_refusing(*to)).count();
+        let homeless: Vec<_> = anew.extract_if(.., |(_, to)| self.is_refusing(*to)).collect();
+        let is_home_refusing = stay > 0 || !homeless.is_empty();
+        for (index, _) in homeless {
+            anew.extend(self.spare_for(&looked, &anew).map(|spare| (index, spare)));
+        }
+        (!looked.is_trashed()).then_some(Work { looked, amiss, moves, anew, is_home_refusing })
     }
 
-    fn is_refusing(&self, home: DriveId) -> bool {
-        let since = held(&self.refusing).get(&home).copied();
+    /// The drive to hand a shard off to: one that neither has nor gets another of the chunk, on a
+    /// node with as few as can be.
+    fn spare_for(&self, looked: &Looked, anew: &[(u8, DriveId)]) -> Option<DriveId> {
+        let layout = self.layout();
+        let holders = looked.found.iter().filter(|found| found.is_sound).map(|found| found.drive);
+        let taken: Vec<DriveId> = holders.chain(anew.iter().map(|(_, to)| *to)).collect();
+        let may_take = |drive: &DriveId| {
+            let is_there = layout.node_of(*drive).is_some_and(|node| !self.is_away(node));
+            let is_spare = !looked.homes.contains(drive) && !taken.contains(drive);
+            is_there && is_spare && !self.is_refusing(*drive)
+        };
+        let on_its_node = |drive: &DriveId| {
+            taken.iter().filter(|other| layout.node_of(**other) == layout.node_of(*drive)).count()
+        };
+        let ranked = layout.ranked(&looked.key, looked.homes.len() + SPARES_MAX);
+        ranked.into_iter().filter(may_take).min_by_key(on_its_node)
+    }
+
+    fn is_refusing(&self, drive: DriveId) -> bool {
+        let since = held(&self.refusing).get(&drive).copied();
         since.is_some_and(|since| self.world.now().since(since) < REFUSES_FOR)
     }
 
@@ -271,12 +318,12 @@ impl Inner {
         self.world.blocking(read).await
     }
 
-    /// Writes shards to where they belong, and has those who get them look after their chunk when
-    /// it lacks others; answers which of them are durable there.
+    /// Writes shards to these drives, and has those who get them look after their chunk when it
+    /// stays amiss; answers which of them are durable there.
     async fn bring(
         self: &Arc<Self>,
         shards: &[(Shard, DriveId)],
-        are_others_lacking: bool,
+        stays_amiss: bool,
     ) -> Vec<(u8, DriveId)> {
         let layout = self.layout();
         let mut by_node: BTreeMap<NodeId, Vec<&(Shard, DriveId)>> = BTreeMap::new();
@@ -293,14 +340,14 @@ impl Inner {
             let kept = if node == self.settings.node {
                 self.keep(drives.clone(), bodies, false).await
             } else {
-                let request = Request::Put { drives: drives.clone(), away: are_others_lacking };
+                let request = Request::Put { drives: drives.clone(), away: stays_amiss };
                 match self.ask(node, Class::ShardBackground, &request, &bodies).await {
                     Ok((Reply::Put(kept), _)) => kept,
                     _ => Vec::new(),
                 }
             };
             for (to, kept) in drives.iter().zip(&kept) {
-                if matches!(kept, Kept::Full | Kept::Failed) {
+                if matches!(kept, Kept::Full | Kept::Failed | Kept::NoSuchDrive) {
                     held(&self.refusing).insert(*to, self.world.now());
                 }
             }

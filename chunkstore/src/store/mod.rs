@@ -64,7 +64,7 @@ pub(crate) struct Inner {
     transfers: Transfers,
     repairing: repair::Budget,
     leaving: leave::Leaving,
-    /// Homes that did not take what was made for them, and when that was.
+    /// Drives that did not take what was made for them, and when that was.
     refusing: Mutex<BTreeMap<DriveId, Instant>>,
     packers: Mutex<Vec<Packer>>,
     buffers: Buffers,
@@ -76,6 +76,7 @@ pub(crate) struct Inner {
     /// How often something was lost of which nobody here can tell what it was.
     losses: AtomicU64,
     lost: losses::Lost,
+    uncommitted: losses::Uncommitted,
     doubts: doubts::Doubts,
     pub(crate) counts: stats::Counts,
 }
@@ -119,6 +120,7 @@ impl Store {
             under_way: fresh::UnderWay::default(),
             losses: AtomicU64::new(u64::from(drives.iter().any(|drive| drive.is_torn))),
             lost: losses::Lost::default(),
+            uncommitted: losses::Uncommitted::default(),
             doubts: doubts::Doubts::default(),
             counts: stats::Counts::default(),
             drives,

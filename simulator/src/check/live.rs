@@ -155,12 +155,10 @@ pub(super) async fn tidy(
     // be as far ahead as a clock once was.
     let held = if options.workload.savers > 0 { HELD_WITHIN } else { Duration::ZERO };
     let end = cluster.now() + TIDY_WITHIN + held;
-    // What was never written to its end lacks shards until its lease is over.
-    let must_be_whole = !may_be_lost && !excuses.may_be_written;
     let (mut is_read, mut is_tidy) = (may_be_lost, false);
     loop {
         let is_whole = Box::pin(is_said_to_be_whole(cluster)).await;
-        let is_late = must_be_whole && !is_whole;
+        let is_late = !may_be_lost && !is_whole;
         if is_tidy && is_late && cluster.now() < end {
             cluster.sleep(PAUSE * 4).await;
             continue;

@@ -515,7 +515,53 @@ fn what_is_lost_counts_as_lost_until_it_is_deleted_and_never_as_to_be_repaired()
             (stats.shards_to_repair, stats.lost_chunks, stats.is_survey_wanted)
         };
         assert_eq!([1, 2, 3].map(told), [(0, 0, false), (0, 0, false), (0, 1, false)]);
+
+        // While no file has it, it is no loss; once one has, its shards are counted again.
+        let store = cluster.store(3);
+        store.note_uncommitted(&[key]);
+        assert_eq!(cluster.survey(3).await.lost_chunks, 0);
+        assert_eq!((told(3), store.uncommitted()), ((0, 0, false), vec![key]));
+        store.note_committed(&[key]);
+        assert_eq!((told(3), store.uncommitted()), ((0, 0, true), vec![]));
+        assert_eq!(cluster.survey(3).await.lost_chunks, 1);
+        cluster.settle().await;
+        assert_eq!((told(3), store.lost(9)), ((0, 1, false), vec![key]));
+
         cluster.on(3, |store| async move { store.purge(vec![key]).await }).await.expect("noted");
         assert_eq!(told(3), (0, 0, false));
+    });
+}
+
+#[test]
+fn what_a_full_home_lacks_is_made_on_a_spare_and_goes_home_when_there_is_room() {
+    simulate(20, async |sim| {
+        let cluster = Cluster::start(&sim, 8, 1).await;
+        let key = cluster.put(1, 1, 100_000).await;
+        cluster.settle().await;
+        let drives = rank(&cluster.map, key.tenant, key.hash, 8);
+        let node = |at: usize| cluster.store(1).0.layout().node_of(drives[at]).expect("in the map");
+        lose_shards(&cluster, node(5).0, key).await;
+        // The last of six homes is full, and so is the first of two spares.
+        let limit = |capacity| {
+            for at in [5, 6] {
+                sim.set_disk_faults(node(at), DiskFaults { capacity, ..DiskFaults::default() });
+            }
+        };
+        limit(Some(0));
+        cluster.survey(node(0).0).await;
+        let places = cluster.places(key).await;
+        assert_eq!(places.iter().map(|(index, _)| *index).collect::<Vec<_>>(), [0, 1, 2, 3, 4, 5]);
+        assert!(places.iter().any(|(_, drive)| *drive == drives[7]), "{places:?}");
+        assert!(cluster.store(node(7).0).stats().is_survey_wanted, "the spare looks after it");
+
+        for node in 1..=8 {
+            cluster.survey(node).await;
+        }
+        assert_eq!(cluster.places(key).await, places, "it is made once");
+        assert!(!is_said_to_be_whole(&cluster));
+        limit(None);
+        sim.sleep(Duration::from_secs(60)).await;
+        cluster.settle().await;
+        cluster.assert_home(key, 6).await;
     });
 }

@@ -5,7 +5,7 @@ use api_ops::meta::table::cluster::{Maps, Nodes, Seat};
 use api_ops::meta::table::{self};
 use axum::http::StatusCode;
 use chunkstore::DriveStats;
-use node_base::{Duration, NodeId};
+use node_base::{Duration, NodeId, TenantId};
 use raft::Consistency;
 use simulator_world::DiskFaults;
 
@@ -299,5 +299,31 @@ fn trash_is_kept_for_a_day_and_for_an_hour_where_the_drives_are_nearly_full() {
         while drive(&cluster).await.trashed_shards > 0 {
             sim.sleep(Duration::from_millis(500)).await;
         }
+    });
+}
+
+#[test]
+fn half_a_chunk_that_no_file_has_is_not_said_to_be_lost() {
+    run(10, async |sim| {
+        let mut cluster = Cluster::of(sim.clone(), 3).await;
+        cluster.voters(&[1, 2, 3]).await;
+        sim.sleep(Duration::from_secs(1)).await;
+        let (world, node) = cluster.node(1);
+        let ops = node.ops().clone();
+        let write = async move {
+            let generation = ops.lease.ticket().next().expect("the lease is new");
+            ops.store.put(TenantId::from(1), generation, long(400_000, 13).into(), None).await
+        };
+        on(world, write).await.expect("all nodes take it");
+        // What is left is what a write leaves that broke off: one shard, and its writer is open.
+        for number in [2, 3] {
+            cluster.crash(number);
+            sim.lose(NodeId(number as u64), Path::new("/data/chunks")).expect("a path");
+            cluster.restart(number).await;
+        }
+        sim.sleep(Duration::from_secs(300)).await;
+        let stats = [1, 2, 3].map(|number| cluster.node(number).1.ops().store.stats());
+        assert_eq!(stats.each_ref().map(|stats| stats.drives[0].shards), [1, 0, 0]);
+        assert!(stats.iter().all(chunkstore::Stats::is_whole), "{stats:?}");
     });
 }
