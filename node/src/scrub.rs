@@ -24,17 +24,12 @@ pub(crate) fn run(order: &Scrub) -> Result<(), Failure> {
     runtime.block_on(async {
         let world = RealWorld::client(runtime.handle());
         let started = world.now();
-        let mut progress: Option<(Progress, u64)> = None;
+        let (mut progress, mut anew) = (Progress::new(&world, "read", 0), true);
         let scrubbed = loop {
-            let body = json!({ "anew": progress.is_none() });
+            let body = json!({ "anew": std::mem::take(&mut anew) });
             let step = order.at.ask_now("POST", "/scrub", Some(body)).await?;
             let left = number(&step, "left_bytes");
-            let begin = || {
-                let all = number(&step, "read_bytes") + left;
-                (Progress::new(&world, "read", all), all)
-            };
-            let (progress, all) = progress.get_or_insert_with(begin);
-            progress.show(all.saturating_sub(left));
+            progress.show_left(left);
             if left == 0 {
                 progress.end();
                 break step;
