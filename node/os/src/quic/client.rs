@@ -180,7 +180,7 @@ async fn exchange(
     // Only a stream that was finished or stopped before cannot be.
     let _ = waiting.stream.finish();
     let reply = read_reply(&mut receive, buffers).await.map_err(broken)?;
-    // Which end's patience ends first is chance, and must not make a difference.
+    // A peer whose patience has ended does not want the rest of the message either.
     waiting.answered = reply != Err(NetError::Elapsed);
     Ok(reply)
 }

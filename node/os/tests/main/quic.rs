@@ -84,7 +84,8 @@ async fn a_silent_connection_is_given_up_for_a_new_one() {
 
     assert_eq!(gate.forget_permits(1), 1);
     let waiting = a.world.spawn(ask(LONG));
-    assert_eq!(ask(Duration::from_secs(3)).await, Err(NetError::Elapsed));
+    // This end alone gives up: a peer that says that the time is over is not silent.
+    assert!(a.world.within(Duration::from_secs(3), ask(LONG)).await.is_err());
     let waiting = waiting.await.expect("it runs on");
     assert!(matches!(waiting, Err(NetError::Broken(_))), "the connection is gone: {waiting:?}");
     gate.add_permits(1);
