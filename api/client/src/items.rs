@@ -6,7 +6,7 @@ use api_types::v1::files::{File, Manifest, PatchFile, VersionQuery};
 use api_types::v1::folders::{
     Children, ChildrenQuery, CreateFolder, Folder, FolderQuery, PatchFolder, Target,
 };
-use api_types::v1::versions::{TrashQuery, VersionList};
+use api_types::v1::versions::{TrashQuery, Version, VersionList};
 use api_types::v1::{DeleteQuery, Item, ItemList, ItemType, PageQuery};
 
 use crate::Client;
@@ -153,10 +153,13 @@ impl Client {
         self.ask(Call::get(&["files", id, "manifest"]).query(&VersionQuery { version })).await
     }
 
+    /// The versions of a file, all pages.
+    ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn versions(&self, id: &str, page: &PageQuery) -> Result<VersionList, CallError> {
-        self.ask(Call::get(&["files", id, "versions"]).query(page)).await
+    pub async fn versions(&self, id: &str) -> Result<Vec<Version>, CallError> {
+        let call = |page| Call::get(&["files", id, "versions"]).query(&page);
+        self.all_pages(call, |page: VersionList| (page.versions, page.total)).await
     }
 
     /// # Errors
@@ -166,10 +169,15 @@ impl Client {
         self.ask(Call::post(&["files", id, "versions", &version, "restore"])).await
     }
 
+    /// What is in the trash of a share, all pages.
+    ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn trash(&self, query: &TrashQuery) -> Result<ItemList, CallError> {
-        self.ask(Call::get(&["trash"]).query(query)).await
+    pub async fn trash(&self, share: &str) -> Result<Vec<Item>, CallError> {
+        let call = |PageQuery { limit, offset }| {
+            Call::get(&["trash"]).query(&TrashQuery { share_id: share.to_owned(), limit, offset })
+        };
+        self.all_pages(call, |page: ItemList| (page.items, page.total)).await
     }
 
     /// # Errors

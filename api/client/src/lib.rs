@@ -12,6 +12,7 @@ mod auth;
 mod call;
 mod error;
 mod items;
+mod pages;
 mod retry;
 mod send;
 mod shares;

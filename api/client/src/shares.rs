@@ -1,18 +1,15 @@
 //! Section 5: shares.
 
+use api_types::v1::DeleteQuery;
 use api_types::v1::shares::{
     AddMember, CreateShare, Member, MemberList, PatchMember, Principals, PrincipalsQuery, Share,
-    ShareList, SharesQuery,
+    ShareList,
 };
 use api_types::v1::users::MyShares;
-use api_types::v1::{DeleteQuery, PageQuery};
 
 use crate::Client;
 use crate::call::Call;
 use crate::error::CallError;
-
-/// The largest page of ordinary lists.
-const PAGE: u32 = node_base::limits::PAGE_MAX;
 
 impl Client {
     /// The shares that the caller is a member of, all pages.
@@ -20,27 +17,18 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn my_shares(&self) -> Result<MyShares, CallError> {
-        let mut all = MyShares { shares: Vec::new(), total: 0 };
-        loop {
-            let offset = u32::try_from(all.shares.len()).unwrap_or(u32::MAX);
-            let page = PageQuery { limit: Some(PAGE), offset: Some(offset) };
-            let page: MyShares =
-                self.ask(Call::get(&["users", "me", "shares"]).query(&page)).await?;
-            all.total = page.total;
-            let last = page.shares.is_empty();
-            all.shares.extend(page.shares);
-            if last || all.shares.len() as u64 >= all.total {
-                return Ok(all);
-            }
-        }
+        let call = |page| Call::get(&["users", "me", "shares"]).query(&page);
+        let shares = self.all_pages(call, |page: MyShares| (page.shares, page.total)).await?;
+        Ok(MyShares { total: shares.len() as u64, shares })
     }
 
-    /// One page of the shares that the caller sees.
+    /// The shares that the caller sees, all pages.
     ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn shares(&self, query: &SharesQuery) -> Result<ShareList, CallError> {
-        self.ask(Call::get(&["shares"]).query(query)).await
+    pub async fn shares(&self) -> Result<Vec<Share>, CallError> {
+        let call = |page| Call::get(&["shares"]).query(&page);
+        self.all_pages(call, |page: ShareList| (page.shares, page.total)).await
     }
 
     /// # Errors
@@ -66,19 +54,9 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn members(&self, share: &str) -> Result<MemberList, CallError> {
-        let mut all = MemberList { members: Vec::new(), total: 0 };
-        loop {
-            let offset = u32::try_from(all.members.len()).unwrap_or(u32::MAX);
-            let page = PageQuery { limit: Some(PAGE), offset: Some(offset) };
-            let page: MemberList =
-                self.ask(Call::get(&["shares", share, "members"]).query(&page)).await?;
-            all.total = page.total;
-            let is_last = page.members.is_empty();
-            all.members.extend(page.members);
-            if is_last || all.members.len() as u64 >= all.total {
-                return Ok(all);
-            }
-        }
+        let call = |page| Call::get(&["shares", share, "members"]).query(&page);
+        let members = self.all_pages(call, |page: MemberList| (page.members, page.total)).await?;
+        Ok(MemberList { total: members.len() as u64, members })
     }
 
     /// # Errors

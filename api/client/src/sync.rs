@@ -1,12 +1,11 @@
 //! Section 11: devices, cursors, changes.
 
 use api_types::v1::Item;
-use api_types::v1::conflicts::{Conflict, ConflictList, ConflictsQuery, ResolveQuery, Strategy};
+use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::sync::{
     AcknowledgeCursor, Applied, Apply, Changes, ChangesQuery, Device, RegisterDevice, SnapshotEnd,
     SnapshotLine, SnapshotQuery,
 };
-use node_base::limits::PAGE_MAX;
 use reqwest::Response;
 
 use crate::Client;
@@ -54,23 +53,9 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn open_conflicts(&self) -> Result<ConflictList, CallError> {
-        let mut all = ConflictList { conflicts: Vec::new(), total: 0 };
-        loop {
-            let query = ConflictsQuery {
-                limit: Some(PAGE_MAX),
-                offset: Some(u32::try_from(all.conflicts.len()).unwrap_or(u32::MAX)),
-                ..ConflictsQuery::default()
-            };
-            let page: ConflictList =
-                self.ask(Call::get(&["sync", "conflicts"]).query(&query)).await?;
-            all.total = page.total;
-            let is_last = page.conflicts.is_empty();
-            all.conflicts.extend(page.conflicts);
-            if is_last || all.conflicts.len() as u64 >= all.total {
-                return Ok(all);
-            }
-        }
+    pub async fn open_conflicts(&self) -> Result<Vec<Conflict>, CallError> {
+        let call = |page| Call::get(&["sync", "conflicts"]).query(&page);
+        self.all_pages(call, |page: ConflictList| (page.conflicts, page.total)).await
     }
 
     /// # Errors

@@ -3,7 +3,7 @@
 use api_client::Client;
 use api_types::v1::Item;
 use api_types::v1::folders::{ChildrenQuery, ROOT};
-use api_types::v1::shares::{NamePolicyName, Share, SharesQuery};
+use api_types::v1::shares::{NamePolicyName, Share};
 use node_base::{Name, NameKey, NamePolicy};
 
 use crate::failure::{Exit, Failure};
@@ -212,20 +212,9 @@ async fn find_share(client: &Client, text: &str) -> Result<Share, Failure> {
 
 /// Administrators see shares that they are no members of.
 async fn visible(client: &Client, name: &str) -> Result<Vec<String>, Failure> {
-    let mut ids = Vec::new();
-    let mut offset = 0;
-    loop {
-        let limit = Some(node_base::limits::PAGE_MAX);
-        let query = SharesQuery { limit, offset: Some(offset), ..SharesQuery::default() };
-        let page = client.shares(&query).await?;
-        offset += u32::try_from(page.shares.len()).unwrap_or(u32::MAX);
-        let done = page.shares.is_empty() || u64::from(offset) >= page.total;
-        let named = page.shares.into_iter().filter(|share| share.name == name && !share.is_deleted);
-        ids.extend(named.map(|share| share.id));
-        if done {
-            return Ok(ids);
-        }
-    }
+    let shares = client.shares().await?;
+    let named = shares.into_iter().filter(|share| share.name == name && !share.is_deleted);
+    Ok(named.map(|share| share.id).collect())
 }
 
 #[cfg(test)]

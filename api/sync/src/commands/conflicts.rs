@@ -25,7 +25,7 @@ pub(crate) async fn run(desk: &Desk, command: Option<ConflictCommand>) -> Result
 }
 
 async fn list(desk: &Desk, client: &Client) -> Result<(), Failure> {
-    for conflict in client.open_conflicts().await?.conflicts {
+    for conflict in client.open_conflicts().await? {
         if desk.output.json {
             desk.output.document(&conflict)?;
             continue;

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use api_types::v1::Item;
 use api_types::v1::files::File;
 use api_types::v1::sync::{SnapshotLine, SnapshotQuery};
-use api_types::v1::{Item, PageQuery};
 use futures_util::{StreamExt, stream};
-use node_base::limits::PAGE_MAX;
 use node_base::{Name, NamePolicy};
 
 use crate::commands::{Desk, finish, gather};
@@ -120,27 +119,20 @@ async fn old(
     number: u32,
     target: PathBuf,
 ) -> Result<Wanted, Failure> {
-    let mut offset = 0;
-    loop {
-        let page = PageQuery { limit: Some(PAGE_MAX), offset: Some(offset) };
-        let page = engine.client.versions(&file.id, &page).await?;
-        offset += u32::try_from(page.versions.len()).unwrap_or(u32::MAX);
-        let done = page.versions.is_empty() || u64::from(offset) >= page.total;
-        let found = page.versions.into_iter().find(|version| version.version_number == number);
-        if let Some(version) = found {
-            let mut wanted = current(file, target);
-            wanted.part = wanted.target.with_file_name(scan::part_name(&file.name, &version.id));
-            wanted.version = Some(number);
-            wanted.version_id = Some(version.id);
-            wanted.size = version.size;
-            wanted.checksum = version.checksum_sha256.map(|hash| hash.0);
-            wanted.modified = Some(version.created_at.0);
-            return Ok(wanted);
-        }
-        if done {
-            return Err(Failure::not_found(format!("{} has no version {number}", file.path)));
-        }
-    }
+    let versions = engine.client.versions(&file.id).await?;
+    let Some(version) = versions.into_iter().find(|version| version.version_number == number)
+    else {
+        return Err(Failure::not_found(format!("{} has no version {number}", file.path)));
+    };
+    Ok(Wanted {
+        part: target.with_file_name(scan::part_name(&file.name, &version.id)),
+        version: Some(number),
+        version_id: Some(version.id),
+        size: version.size,
+        checksum: version.checksum_sha256.map(|hash| hash.0),
+        modified: Some(version.created_at.0),
+        ..current(file, target)
+    })
 }
 
 /// Fetches a file; what is at its target now is cut, so that only what differs travels.

@@ -1,9 +1,6 @@
 //! Versions and trash.
 
-use api_client::Client;
-use api_types::v1::versions::{TrashQuery, Version};
-use api_types::v1::{Item, PageQuery};
-use node_base::limits::PAGE_MAX;
+use api_types::v1::Item;
 
 use crate::commands::{Desk, change};
 use crate::failure::Failure;
@@ -13,18 +10,7 @@ use crate::place::Place;
 pub(crate) async fn versions(desk: &Desk, text: &str) -> Result<(), Failure> {
     let client = desk.client()?;
     let file = Place::read(&client, text).await?.find_file(&client).await?;
-    let mut all: Vec<Version> = Vec::new();
-    loop {
-        let offset = u32::try_from(all.len()).unwrap_or(u32::MAX);
-        let page = PageQuery { limit: Some(PAGE_MAX), offset: Some(offset) };
-        let answer = client.versions(&file.id, &page).await?;
-        let done = answer.versions.is_empty();
-        all.extend(answer.versions);
-        if done || all.len() as u64 >= answer.total {
-            break;
-        }
-    }
-    for version in &all {
+    for version in &client.versions(&file.id).await? {
         if desk.output.json {
             desk.output.document(version)?;
         } else {
@@ -59,7 +45,7 @@ pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Re
             let keys = |path: &str| path.split('/').map(|name| place.key(name)).collect::<Vec<_>>();
             let path = format!("/{}", place.names.join("/"));
             let wanted = keys(&path);
-            let all = trashed(&client, &place.share.id).await?;
+            let all = client.trash(&place.share.id).await?;
             let exact = all.iter().find(|item| path_of(item) == path);
             let item = exact.or_else(|| all.iter().find(|item| keys(path_of(item)) == wanted));
             let item = item.ok_or_else(|| {
@@ -79,25 +65,10 @@ fn path_of(item: &Item) -> &str {
     }
 }
 
-async fn trashed(client: &Client, share_id: &str) -> Result<Vec<Item>, Failure> {
-    let mut all = Vec::new();
-    loop {
-        let offset = u32::try_from(all.len()).unwrap_or(u32::MAX);
-        let share_id = share_id.to_owned();
-        let query = TrashQuery { share_id, limit: Some(PAGE_MAX), offset: Some(offset) };
-        let page = client.trash(&query).await?;
-        let done = page.items.is_empty();
-        all.extend(page.items);
-        if done || all.len() as u64 >= page.total {
-            return Ok(all);
-        }
-    }
-}
-
 pub(crate) async fn trash(desk: &Desk, share: &str, purge: Option<String>) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, share).await?;
-    let all = trashed(&client, &place.share.id).await?;
+    let all = client.trash(&place.share.id).await?;
     if let Some(id) = purge {
         let item = all.iter().find(|item| item.id() == id).ok_or_else(|| {
             Failure::not_found(format!("{id} is not in the trash of {}", place.share.name))
