@@ -55,10 +55,16 @@ impl Progress {
         self.write(&format!("\r\x1b[K{} {done} of {all}, {rate}/s{left}", self.what));
     }
 
+    /// Says that so much is done, where it turns out only on the way how much there is.
+    pub(crate) fn show_of(&mut self, done: u64, all: u64) {
+        self.all = all;
+        self.show(done);
+    }
+
     /// Says that so much is left, of the most that ever was.
     pub(crate) fn show_left(&mut self, left: u64) {
-        self.all = self.all.max(left);
-        self.show(self.all - left);
+        let all = self.all.max(left);
+        self.show_of(all - left, all);
     }
 
     /// Says something on a line that stays, also where there is no terminal.

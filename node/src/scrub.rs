@@ -29,7 +29,8 @@ pub(crate) fn run(order: &Scrub) -> Result<(), Failure> {
             let body = json!({ "anew": std::mem::take(&mut anew) });
             let step = order.at.ask_now("POST", "/scrub", Some(body)).await?;
             let left = number(&step, "left_bytes");
-            progress.show_left(left);
+            let read = number(&step, "read_bytes");
+            progress.show_of(read, read + left);
             if left == 0 {
                 progress.end();
                 break step;
