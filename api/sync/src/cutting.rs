@@ -7,7 +7,7 @@ use bytes::Bytes;
 use chunkstore_core::cut::Cutter;
 use node_base::buffer::Buffers;
 use node_base::limits::{CDC_MAX, CDC_MIN};
-use node_base::sha256;
+use node_base::{Sha256, sha256, sha256_each};
 
 use crate::disk::{self, Reader, Seen};
 use crate::state::Chunk;
@@ -49,9 +49,10 @@ pub(crate) fn cut(path: &Path, mut take: impl FnMut(Group) -> bool) -> io::Resul
         total += read as u64;
         cutter.feed(&new[..read], &mut lengths);
         pending = buffer.freeze(pending.len() + read);
-        for len in lengths.drain(..) {
-            let piece = pending.split_to(len);
-            group.push((chunk(&piece), piece));
+        let pieces: Vec<Bytes> = lengths.drain(..).map(|len| pending.split_to(len)).collect();
+        let hashes = sha256_each(pieces.iter().map(|piece| &piece[..]));
+        for (piece, hash) in pieces.into_iter().zip(hashes) {
+            group.push((named(&piece, hash), piece));
         }
         reads += 1;
         if reads >= GROUP_READS && !group.is_empty() {
@@ -72,8 +73,12 @@ pub(crate) fn cut(path: &Path, mut take: impl FnMut(Group) -> bool) -> io::Resul
 
 /// The piece that these bytes are.
 pub(crate) fn chunk(bytes: &[u8]) -> Chunk {
+    named(bytes, sha256(bytes))
+}
+
+fn named(bytes: &[u8], hash: Sha256) -> Chunk {
     let size = u32::try_from(bytes.len()).expect("a chunk is at most 8 MiB");
-    Chunk { hash: sha256(bytes), size }
+    Chunk { hash, size }
 }
 
 /// Whether a file consists of these pieces and nothing else.

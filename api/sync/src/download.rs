@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use api_client::CallError;
 use api_sync_core::Stamp;
 use api_types::v1::files::Manifest;
-use node_base::{Sha256, Timestamp, limits, sha256};
+use node_base::{Sha256, Timestamp, limits, sha256, sha256_each};
 use node_os::uncached::Stretch;
 
 use crate::cutting::{self, SMALL_MAX};
@@ -469,12 +469,9 @@ async fn keep(
 /// Writes chunks that follow each other, `len` bytes in all, if those are what their hashes say.
 fn write_verified(part: &Part, chunks: &[Chunk], bytes: &Stretch, len: usize) -> io::Result<bool> {
     let mut rest = bytes.bytes();
-    for chunk in chunks {
-        let (piece, behind) = rest.split_at(chunk.size as usize);
-        if sha256(piece) != chunk.hash {
-            return Ok(false);
-        }
-        rest = behind;
+    let pieces = chunks.iter().map_while(|chunk| rest.split_off(..chunk.size as usize));
+    if !sha256_each(pieces).iter().eq(chunks.iter().map(|chunk| &chunk.hash)) {
+        return Ok(false);
     }
     part.write(bytes, len).map(|()| true)
 }

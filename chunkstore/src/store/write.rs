@@ -10,7 +10,7 @@ use chunkstore_core::shard::{ChunkKey, ShardHeader, checksum};
 use chunkstore_core::stripe::{Form, Shape, encode};
 use futures_util::future::join_all;
 use node_base::limits::CHUNK_MAX;
-use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId, sha256};
+use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId, sha256_each};
 use node_world::Class;
 
 use super::error::PutError;
@@ -179,8 +179,9 @@ impl Batch {
         let kept = held(&inner.packers).pop();
         match kept.map_or_else(Packer::new, Ok) {
             Ok(mut packer) => {
-                for chunk in chunks {
-                    let coded = batch.code(layout.current(), &mut packer, &chunk);
+                let hashes = sha256_each(chunks.iter().map(|chunk| &chunk.plain[..]));
+                for (chunk, hash) in chunks.iter().zip(hashes) {
+                    let coded = batch.code(layout.current(), &mut packer, chunk, hash);
                     batch.chunks.push(coded);
                 }
                 held(&inner.packers).push(packer);
@@ -200,18 +201,18 @@ impl Batch {
         self.inner.begin_writing(keys.map(|shard| shard.header.key).collect())
     }
 
-    /// Checks a chunk and makes its shards.
+    /// Checks a chunk whose bytes have this hash, and makes its shards.
     fn code(
         &mut self,
         map: &ClusterMap,
         packer: &mut Packer,
         chunk: &NewChunk,
+        hash: Sha256,
     ) -> Result<Coded, PutError> {
         let size = chunk.plain.len();
         if !(1..=CHUNK_MAX).contains(&size) {
             return Err(PutError::Size { size });
         }
-        let hash = sha256(&chunk.plain);
         if let Some(expected) = chunk.expected.filter(|expected| *expected != hash) {
             return Err(PutError::Checksum { expected, actual: hash });
         }

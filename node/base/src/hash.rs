@@ -1,5 +1,8 @@
 //! Content addresses.
 
+#[cfg(target_arch = "x86_64")]
+mod lanes;
+
 use std::fmt;
 use std::str::FromStr;
 
@@ -13,6 +16,17 @@ pub struct Sha256(pub [u8; 32]);
 /// The SHA-256 of `bytes`.
 pub fn sha256(bytes: &[u8]) -> Sha256 {
     taken(&digest::digest(&digest::SHA256, bytes))
+}
+
+/// The SHA-256 of each of `messages`, in their order. Where the processor can work on two at once,
+/// that takes little more than half the time of one after the other.
+pub fn sha256_each<'a>(messages: impl IntoIterator<Item = &'a [u8]>) -> Vec<Sha256> {
+    let messages: Vec<&[u8]> = messages.into_iter().collect();
+    #[cfg(target_arch = "x86_64")]
+    if let Some(hashes) = lanes::sha256_each(&messages) {
+        return hashes;
+    }
+    messages.into_iter().map(sha256).collect()
 }
 
 fn taken(digest: &digest::Digest) -> Sha256 {
@@ -109,7 +123,8 @@ mod tests {
     use proptest::prelude::*;
     use sha2::Digest;
 
-    use super::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256};
+    use super::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
+    use crate::limits::CHUNK_MAX;
 
     #[test]
     fn the_published_vector() {
@@ -128,6 +143,22 @@ mod tests {
             let other = Sha256(sha2::Sha256::digest(&whole).into());
             prop_assert_eq!((sha256(&whole), hasher.finish()), (other, other));
         }
+
+        #[test]
+        fn messages_have_the_same_hashes_together_as_alone(
+            messages in vec(vec(any::<u8>(), 0..700), 0..8),
+        ) {
+            let alone: Vec<Sha256> = messages.iter().map(|message| sha256(message)).collect();
+            prop_assert_eq!(sha256_each(messages.iter().map(Vec::as_slice)), alone);
+        }
+    }
+
+    #[test]
+    fn a_message_may_end_anywhere_in_a_block_and_beside_the_longest_chunk() {
+        let bytes: Vec<u8> = (0..CHUNK_MAX).map(|at| (at * 7 + at / 251) as u8).collect();
+        let messages = [CHUNK_MAX].into_iter().chain(0..=256).map(|len| &bytes[CHUNK_MAX - len..]);
+        let alone: Vec<Sha256> = messages.clone().map(sha256).collect();
+        assert_eq!(sha256_each(messages), alone);
     }
 
     #[test]

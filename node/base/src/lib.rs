@@ -18,7 +18,7 @@ pub mod permission;
 pub mod plant;
 pub mod time;
 
-pub use hash::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256};
+pub use hash::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
 pub use id::{
     AceId, ChangeId, ConflictId, DeviceId, EventId, FileId, FolderId, GroupId, IdError, IdSeed,
     InvitationId, PartnerId, QuotaId, ShareId, TenantId, UploadId, UserId, VersionId,
