@@ -164,10 +164,17 @@ pub(super) async fn tidy(
             continue;
         }
         let mut found = match Box::pin(bytes(cluster, tenant)).await {
-            Ok(bytes) => {
+            Ok(mut bytes) => {
                 let lie = leftover::belied(&bytes).filter(|_| is_whole && !may_be_lost);
                 if lie.is_some() && Box::pin(is_said_to_be_whole(cluster)).await {
-                    return lie.into_iter().collect();
+                    // One node told the records, and may not have heard yet of a chunk that was
+                    // coded anew, whose old shards another has in its trash already.
+                    if let Some(agreed) = Box::pin(agreed_records(cluster, tenant)).await {
+                        bytes.recorded = agreed;
+                    }
+                    if let Some(lie) = leftover::belied(&bytes) {
+                        return vec![lie];
+                    }
                 }
                 leftover::check(&bytes, excuses)
             }
@@ -332,12 +339,22 @@ fn standings(
 ) -> Result<(Vec<Standing>, Vec<Recorded>), TableError> {
     let of = |key: &ChunkKey| chunk::standing(tables, key.tenant, key.hash, key.generation);
     let standings = keys.iter().map(of).collect::<Result<_, _>>()?;
+    Ok((standings, records(tables, tenant)?))
+}
+
+/// All that are recorded, as a node has them that has heard of everything.
+async fn agreed_records(cluster: &Cluster, tenant: TenantId) -> Option<Vec<Recorded>> {
+    let asked = move |ops: Ops| async move { ops.look_now(move |it| records(it, tenant)).await };
+    Box::pin(cluster.inspect(*cluster.nodes().first()?, asked)).await?.ok()
+}
+
+fn records(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Recorded>, TableError> {
     let rows = table::all::<Chunks>(tables, &(tenant,))?;
     let recorded = rows.into_iter().map(|((tenant, hash), chunk)| Recorded {
         key: ChunkKey { tenant, hash, generation: chunk.generation },
         references: chunk.references,
     });
-    Ok((standings, recorded.collect()))
+    Ok(recorded.collect())
 }
 
 #[cfg(test)]
