@@ -397,6 +397,10 @@ async fn insist(
             Err(StartError::Propose(
                 ProposeError::Unavailable { .. } | ProposeError::Uncertain { .. },
             )) => world.sleep(START_PAUSE).await,
+            // It may be all that votes: it stays until the others can agree without it.
+            Err(StartError::Removed) if raft.status().voters.contains(&node) => {
+                world.sleep(START_PAUSE).await;
+            }
             answer => return answer,
         }
     }

@@ -52,6 +52,11 @@ pub(crate) const ALL: &[Story] = &[
         make: seats::of_the_only_voter,
     },
     Story {
+        name: "the-only-voter-crashes",
+        title: "three nodes, of which the only one that votes is removed and crashes: all go on",
+        make: seats::of_the_only_voter_that_crashes,
+    },
+    Story {
         name: "a-node-stands-still",
         title: "three nodes, of which one stands still for 90 s: it tells nothing of before when \
                 it goes on",

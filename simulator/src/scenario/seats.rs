@@ -4,7 +4,7 @@ use node_base::NodeId;
 
 use super::calm;
 use crate::fault::{Plan, Planned};
-use crate::options::Seed;
+use crate::options::{Network, Options, Seed};
 use crate::run::Run;
 
 /// Found by seed 3.892: of three nodes one may not vote, so that one of the two others does, alone.
@@ -18,4 +18,21 @@ pub(super) fn of_the_only_voter() -> Vec<Run> {
         Run { plan, ..Run::of(calm(Seed(seed), 3, 15_000)) }
     };
     (1..=4).map(run).collect()
+}
+
+/// Found by seed 10.13018107: the only voter went down between its removal and the handing on of
+/// its vote. Its next start ended at once, as that of a removed node, and nobody could be elected.
+pub(super) fn of_the_only_voter_that_crashes() -> Vec<Run> {
+    let run = |seed| {
+        let plan = Plan(vec![
+            Planned::demotion(0, NodeId(1), 3_000, 12_000),
+            Planned::removal(1, NodeId(2), 8_000),
+            Planned::crash(2, NodeId(2), 8_060 + 20 * seed, 500),
+        ]);
+        // On a quick network even a start that ends may last long enough.
+        let network =
+            Network { delay_us_max: 20_000, client_delay_us_max: 1_000, client_loss: 0.0 };
+        Run { plan, ..Run::of(Options { network, ..calm(Seed(seed), 3, 15_000) }) }
+    };
+    (1..=6).map(run).collect()
 }
