@@ -165,16 +165,11 @@ pub(super) async fn tidy(
         }
         let mut found = match Box::pin(bytes(cluster, tenant)).await {
             Ok(mut bytes) => {
-                let lie = leftover::belied(&bytes).filter(|_| is_whole && !may_be_lost);
-                if lie.is_some() && Box::pin(is_said_to_be_whole(cluster)).await {
-                    // One node told the records, and may not have heard yet of a chunk that was
-                    // coded anew, whose old shards another has in its trash already.
-                    if let Some(agreed) = Box::pin(agreed_records(cluster, tenant)).await {
-                        bytes.recorded = agreed;
-                    }
-                    if let Some(lie) = leftover::belied(&bytes) {
-                        return vec![lie];
-                    }
+                if is_whole
+                    && !may_be_lost
+                    && let Some(lie) = Box::pin(lie(cluster, tenant, &mut bytes)).await
+                {
+                    return vec![lie];
                 }
                 leftover::check(&bytes, excuses)
             }
@@ -202,6 +197,19 @@ pub(super) async fn tidy(
         }
         cluster.sleep(PAUSE * 4).await;
     }
+}
+
+/// What the drives lack though all nodes go on calling it whole. One node told the records in
+/// `bytes`, and may not have heard yet of a chunk that was coded anew, whose old shards another has
+/// in its trash already: so nobody is accused before they are replaced by those that are agreed on.
+async fn lie(cluster: &Cluster, tenant: TenantId, bytes: &mut Bytes) -> Option<Violation> {
+    if leftover::belied(bytes).is_none() || !Box::pin(is_said_to_be_whole(cluster)).await {
+        return None;
+    }
+    if let Some(agreed) = Box::pin(agreed_records(cluster, tenant)).await {
+        bytes.recorded = agreed;
+    }
+    leftover::belied(bytes)
 }
 
 /// Whether all nodes say that nothing is to be mended or coded anew, and that they would know.
