@@ -100,6 +100,13 @@ pub(crate) fn file(path: &Path, size: u64, seed: u64) -> Result<(), Failure> {
     write().map_err(Failure::file(path))
 }
 
+/// Has a file in the machine's memory. Some machines give up what nobody has read for a minute, and
+/// who is measured next would then pay for a drive that the one before was spared.
+pub(crate) fn warm(path: &Path) -> Result<(), Failure> {
+    let read = || std::io::copy(&mut File::open(path)?, &mut std::io::sink());
+    read().map(drop).map_err(Failure::file(path))
+}
+
 /// A folder of `count` files, a hundred to a folder.
 pub(crate) fn small_files(folder: &Path, count: u64, size: u64, seed: u64) -> Result<(), Failure> {
     for index in 0..count {

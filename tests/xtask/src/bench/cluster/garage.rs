@@ -37,8 +37,8 @@ impl Garage {
     /// Forms a cluster; nothing where there is no binary.
     pub(super) fn start(place: &Place<'_>) -> Result<Option<Self>, Failure> {
         let program = place.garage.clone().unwrap_or_else(|| PathBuf::from("garage"));
-        let version = Command::new(&program).arg("--version").stdout(Stdio::null()).status();
-        match version {
+        // What it prints says which release the figures are of.
+        match Command::new(&program).arg("--version").status() {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             version => version.map_err(Failure::file(&program))?,
         };

@@ -108,6 +108,7 @@ fn ours(place: &Place<'_>, file: &Path) -> Result<(Speed, u64), Failure> {
     let share = client.share()?;
     let before = cluster.bytes_on_disk()?;
     let path = file.to_str().expect("cargo answered the target folder as JSON text");
+    data::warm(file)?;
     let large = client.transfer(&["put", path, &format!("{share}:/upload.bin")])?.took;
     let on_disk = cluster.bytes_on_disk()? - before;
     let mut connections = cluster.connect(CONNECTIONS)?;
@@ -133,6 +134,7 @@ fn garages(place: &Place<'_>, file: &Path) -> Result<Option<Speed>, Failure> {
     let Some(garage) = Garage::start(place)? else { return Ok(None) };
     let mut content = File::open(file).map_err(Failure::file(file))?;
     let mut connections = garage.connect(CONNECTIONS)?;
+    data::warm(file)?;
     let start = Instant::now();
     garage.put(&mut connections[0], "large", &mut content, place.sizes.large)?;
     let large = Figure::Seconds(start.elapsed().as_secs_f64());
