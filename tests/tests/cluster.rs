@@ -3,10 +3,11 @@
 use std::fs;
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use tests::{Client, Ran, Server, Start};
+use tests::{Bench, Client, Ran, Server, Start, binary};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -166,6 +167,38 @@ fn a_node_that_comes_back_empty_founds_no_second_cluster_and_joins_again() {
     servers.push(empty.ready());
     servers[0].command(&["remove", "3", "--force"]);
     wait("three nodes vote again", || servers.iter().all(|server| are_up(server, 3)));
+}
+
+#[test]
+fn the_only_voter_hands_its_vote_on_though_it_was_removed_and_killed() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let mut bench = Bench::form(home.path(), 3, false);
+    let leader = bench.leader().expect("one leads");
+    let others = [1, 2].map(|further| (leader + further) % 3);
+    let [voter, demoted] = [leader, others[0]].map(|at| bench.members[at].number);
+    bench.server(leader).command(&["demote", &demoted.to_string()]);
+    let learners = || bench.seen().iter().filter(|node| node["role"] == "learner").count();
+    wait("one node votes alone", || learners() == 2);
+    others.into_iter().for_each(|at| bench.kill(at));
+
+    // With nobody to take the vote, the command does not end before the node does.
+    let mut removal = Command::new(binary("scaidrived"));
+    removal.args(["remove", &voter.to_string(), "--force", "--data-dir"]);
+    removal.arg(bench.server(leader).data_dir()).stderr(Stdio::null());
+    let mut removal = removal.spawn().expect("the binary can be started");
+    wait("the removal is agreed on", || bench.seen().len() == 2);
+    bench.kill(leader);
+    assert!(!removal.wait().expect("it was started").success());
+
+    bench.begin(leader);
+    assert_eq!(bench.is_ready(leader, Duration::from_secs(3)), Ok(false), "it waits for others");
+    others.into_iter().for_each(|at| bench.begin(at));
+    let ended = bench.is_ready(leader, PATIENCE).expect_err("it goes once it does not vote");
+    assert!(ended.contains("this node was removed"), "{ended}");
+    for at in others {
+        assert_eq!(bench.is_ready(at, PATIENCE), Ok(true));
+    }
+    Client::new(bench.any(), "ann@example.com").json(&["share", "create", "Team"]);
 }
 
 fn refused(ran: &Ran, code: i32, word: &str) {
