@@ -131,7 +131,7 @@ fn names<T: ToString>(all: impl IntoIterator<Item = T>) -> String {
 
 /// Whether the node goes on by itself when it is started.
 fn votes_alone(survey: &Survey) -> bool {
-    survey.agreement.voters == [survey.agreement.node]
+    survey.agreement.voters.all() == [survey.agreement.node]
 }
 
 fn lines(survey: &Survey, flags: &str, to_serve: &str) -> Vec<String> {
@@ -146,7 +146,7 @@ fn lines(survey: &Survey, flags: &str, to_serve: &str) -> Vec<String> {
         format!("node {} of cluster {:032x}{address}", found.node, found.cluster),
         format!("log       ends at {} (term, leader, entry)", found.end),
         format!("tables    have applied up to entry {applied}"),
-        format!("voters    {}", names(&found.voters)),
+        format!("voters    {}", found.voters),
         format!("drives    {drives}"),
     ];
     if votes_alone(survey) {
@@ -165,6 +165,7 @@ fn lines(survey: &Survey, flags: &str, to_serve: &str) -> Vec<String> {
 
 fn document(survey: &Survey) -> Value {
     let found = &survey.agreement;
+    let sets = found.voters.sets().iter().map(|set| set.iter().map(|node| node.0).collect());
     let nodes = found.nodes.iter().map(
         |node| json!({ "node": node.id.0, "address": node.address, "seat": node.seat.name() }),
     );
@@ -178,7 +179,8 @@ fn document(survey: &Survey) -> Value {
             "entry": found.end.entry,
         },
         "applied_entry": found.applied_entry,
-        "voters": found.voters.iter().map(|node| node.0).collect::<Vec<_>>(),
+        "voters": found.voters.all().iter().map(|node| node.0).collect::<Vec<_>>(),
+        "voter_sets": sets.collect::<Vec<Vec<_>>>(),
         "nodes": nodes.collect::<Vec<_>>(),
         "missing_drives": survey.missing.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "votes_alone": votes_alone(survey),
@@ -233,17 +235,18 @@ const ANSWER_MAX: Duration = Duration::from_secs(2);
 /// Refuses to make a second cluster beside the one that still goes on.
 async fn check_most_are_lost(world: &World, survey: &Survey) -> Result<(), Failure> {
     let found = &survey.agreement;
-    let is_other_voter = |id: NodeId| id != found.node && found.voters.contains(&id);
+    let is_other_voter = |id: NodeId| id != found.node && found.voters.contains(id);
     let mut running = Vec::new();
     for node in found.nodes.iter().filter(|node| is_other_voter(node.id)) {
         if world.within(ANSWER_MAX, is_taken(&node.address)).await == Ok(true) {
-            running.push(format!("{} at {}", node.id, node.address));
+            running.push(node);
         }
     }
-    if running.len() <= found.voters.len() / 2 {
+    if !found.voters.is_quorum(|id| running.iter().any(|node| node.id == id)) {
         return Ok(());
     }
-    let message = format!("nothing was changed: most of the voters run, {}", running.join(", "));
+    let running = names(running.iter().map(|node| format!("{} at {}", node.id, node.address)));
+    let message = format!("nothing was changed: most of the voters run, {running}");
     Err(Failure::new(Exit::Unavailable, message).hint(
         "start this node, and it goes on with them. To give them up, stop them first; where they \
          are gone and something else answers for them, say --others-are-lost",

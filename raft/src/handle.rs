@@ -28,6 +28,7 @@ use crate::snapshot::Note;
 use crate::succession::Successor;
 use crate::tables::{Engine, Snapshot, buffered::Buffered, memory::Memory, redb::Redb, sled::Sled};
 use crate::types::{Entry, LogId, Types, encode_entry};
+use crate::voters::Voters;
 use crate::{alone, deposed, forward, members, propose, read, succession};
 
 /// What openraft says of it; for the log.
@@ -94,10 +95,11 @@ pub struct Status {
     pub applied: u64,
     /// Everyone who votes or learns, by node.
     pub members: Vec<Peer>,
-    /// Those of them who vote.
-    pub voters: Vec<NodeId>,
-    /// Whether those who voted before still have a say: a majority of either is needed then.
-    pub is_changing_voters: bool,
+    /// Those of them who vote, by the log of this node.
+    pub voters: Voters,
+    /// Whether no others can be needed. The entry that ends a change counts before it is agreed on,
+    /// and where it is lost, those who voted before have a say again.
+    pub are_voters_certain: bool,
     pub log_bytes: u64,
 }
 
@@ -265,6 +267,7 @@ impl Raft {
         let progress = *self.group.machine.progress().borrow();
         let peer = |(node, at): (&u64, &String)| Peer { node: NodeId(*node), address: at.clone() };
         let members: Vec<Peer> = metrics.membership_config.nodes().map(peer).collect();
+        let voters = Voters::of(metrics.membership_config.membership());
         // A leader leads on, in vain, while most of those who vote are silent.
         let patience = self.group.settings.patience_ms;
         let is_heard = metrics.state != ServerState::Leader
@@ -280,8 +283,10 @@ impl Raft {
             applied_entry: progress.entry,
             applied: progress.command,
             members,
-            voters: metrics.membership_config.membership().voter_ids().map(NodeId).collect(),
-            is_changing_voters: metrics.membership_config.membership().get_joint_config().len() > 1,
+            // A change begins only when the voters before it are agreed on.
+            are_voters_certain: voters.is_changing()
+                || *metrics.membership_config.log_id() <= metrics.last_applied,
+            voters,
             log_bytes: self.group.log.bytes(),
         }
     }

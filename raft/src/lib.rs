@@ -41,6 +41,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod types;
+mod voters;
 mod wire;
 
 pub use check::{CheckError, Checked, TablesFound, check};
@@ -54,3 +55,4 @@ pub use propose::ProposeError;
 pub use read::{Consistency, ReadError};
 pub use recover::{FollowError, Place, RecoverError, Recovered, Survey, follow, recover, survey};
 pub use settings::{EngineKind, Settings};
+pub use voters::Voters;

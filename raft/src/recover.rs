@@ -35,6 +35,7 @@ use crate::settings::Settings;
 use crate::snapshot::Note;
 use crate::tables::Engine;
 use crate::types::{Entry, LogId, Members, Vote};
+use crate::voters::Voters;
 
 /// More commands than anybody can have lost, and few enough for some hundred recoveries.
 const LEAP: u64 = 1 << 32;
@@ -131,7 +132,7 @@ pub struct Survey {
     /// The last entry that its tables have applied; the log has those behind it.
     pub applied_entry: Option<u64>,
     /// Who votes, as far as this node knows.
-    pub voters: Vec<NodeId>,
+    pub voters: Voters,
     /// Every node that its tables know, those that were removed too.
     pub nodes: Vec<Node>,
 }
@@ -241,7 +242,7 @@ impl Remains {
             cluster_id,
             end: end.into(),
             applied_entry: note.applied.map(|id| id.index),
-            voters: members.voter_ids().map(NodeId).collect(),
+            voters: Voters::of(&members),
             nodes: rows.into_iter().map(|(_, node)| node).collect(),
         })
     }
@@ -354,7 +355,7 @@ pub(crate) async fn recover_with(
     let (folder, remains) = Remains::open(world, path, settings, rules, true).await?;
     let survey = remains.survey().await?;
     let node = survey.node;
-    if survey.voters == [node] && !remains.is_begun {
+    if survey.voters.all() == [node] && !remains.is_begun {
         return Err(RecoverError::Alone { node });
     }
     let address = survey.own().ok_or(RecoverError::Unknown { node })?.address.clone();

@@ -291,13 +291,6 @@ impl Cluster {
         Some(lock(&self.0.nodes).get(&node)?.as_ref()?.node.ops().clone())
     }
 
-    /// Whether the agreement goes on when one of the nodes that vote is lost, as far as is known.
-    pub(crate) fn bears_a_loss(&self) -> bool {
-        let nodes = self.nodes().into_iter().filter_map(|node| self.ops(node));
-        let latest = nodes.map(|ops| ops.raft.status()).max_by_key(|status| status.applied_entry);
-        latest.is_some_and(|status| !status.is_changing_voters && status.voters.len() > 2)
-    }
-
     /// Ready once a node that is up now has another vote, or another part in the agreement.
     pub(crate) fn turned(&self) -> impl Future<Output = ()> + use<> {
         let nodes = self.nodes().into_iter().filter_map(|node| self.ops(node));

@@ -208,6 +208,7 @@ async fn all_up_but(
     when: &str,
 ) -> Result<(), Violation> {
     let is_there = |node: NodeId| Some(node) == absent || cluster.is_up(node);
+    let since = cluster.now();
     let up = async {
         while !cluster.nodes().into_iter().all(is_there) {
             cluster.sleep(LOOK).await;
@@ -218,8 +219,13 @@ async fn all_up_but(
     }
     let down = cluster.nodes().into_iter().filter(|node| !is_there(*node));
     let down: Vec<String> = down.map(|node| node.to_string()).collect();
-    let last = cluster.failures().pop().map_or(String::new(), |failure| failure.what);
-    Err(stuck(&format!("nodes {} are not up {when} ({last})", down.join(", ")), UP_WITHIN))
+    let failure = cluster.failures().pop().filter(|failure| failure.at >= since);
+    let why = match (failure, cluster.agreement()) {
+        (Some(failure), _) => failure.what,
+        (None, Some(status)) => format!("in term {} the voters are {}", status.term, status.voters),
+        (None, None) => "they wait for each other".to_owned(),
+    };
+    Err(stuck(&format!("nodes {} are not up {when} ({why})", down.join(", ")), UP_WITHIN))
 }
 
 fn unexcused(cluster: &Cluster) -> Vec<Violation> {

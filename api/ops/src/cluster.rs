@@ -146,7 +146,7 @@ impl Ops {
         let begun = self.world.now();
         loop {
             let status = self.raft.status();
-            if !status.is_changing_voters && !status.voters.contains(&node) {
+            if status.are_voters_certain && !status.voters.contains(node) {
                 return Ok(());
             }
             if self.world.now().since(begun) >= UNSEATED_WITHIN {
@@ -237,7 +237,7 @@ impl Ops {
             NodeStatus {
                 release: releases.remove(&(id.0,)),
                 leads: raft.leader == Some(id),
-                votes: raft.voters.contains(&id),
+                votes: raft.voters.contains(id),
                 is_up: id == self.node || progress.contains_key(&id) || drives.is_some(),
                 applied_entry: progress.get(&id).copied(),
                 is_needed: leads_there(id),

@@ -54,7 +54,7 @@ pub(super) fn write(
     gauge(text, "node_level", "Newest feature level that this node knows", newest)?;
     let raft = state.ops.raft.status();
     gauge(text, "raft_is_member", "Whether this node is of a cluster", u64::from(raft.is_member))?;
-    gauge(text, "raft_voters", "Nodes that vote", raft.voters.len() as u64)?;
+    gauge(text, "raft_voters", "Nodes that vote", raft.voters.all().len() as u64)?;
     gauge(text, "raft_members", "Nodes that vote or learn", raft.members.len() as u64)?;
     if let Some(standing) = standing {
         writeln!(text, "# HELP scaidrive_cluster_nodes Nodes of the cluster, removed ones apart.")?;

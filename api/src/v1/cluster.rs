@@ -116,7 +116,7 @@ async fn get_status(
         log_bytes: raft.log_bytes,
         nodes: nodes.len() as u64,
         nodes_up: up as u64,
-        voters: raft.voters.len() as u64,
+        voters: raft.voters.all().len() as u64,
         epoch: told.epoch(),
         layouts: told.maps.len() as u64,
         profile: told.profile.map(|profile| profile.to_string()),

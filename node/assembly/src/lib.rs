@@ -37,7 +37,7 @@ pub use api::serve::{ServeSettings, serve};
 pub use api_ops::Ops;
 pub use axum::{Router, body::Body};
 pub use first::{EMAIL as FIRST_EMAIL, FirstSignIn};
-pub use raft::{CheckError, FolderError, JoinError};
+pub use raft::{CheckError, FolderError, JoinError, Status};
 pub use settings::{ChunkSettings, JoinSettings, Settings};
 
 /// Why a node does not start.
@@ -398,7 +398,7 @@ async fn insist(
                 ProposeError::Unavailable { .. } | ProposeError::Uncertain { .. },
             )) => world.sleep(START_PAUSE).await,
             // It may be all that votes: it stays until the others can agree without it.
-            Err(StartError::Removed) if raft.status().voters.contains(&node) => {
+            Err(StartError::Removed) if raft.status().voters.contains(node) => {
                 world.sleep(START_PAUSE).await;
             }
             answer => return answer,

@@ -161,7 +161,7 @@ impl Cluster {
         for (_, raft) in &self.nodes {
             let is_done = || {
                 let status = raft.status();
-                status.voters == wanted && !status.is_changing_voters
+                status.voters.all() == wanted && !status.voters.is_changing()
             };
             while !is_done() {
                 self.sim.sleep(Duration::from_millis(20)).await;

@@ -243,7 +243,7 @@ fn a_leader_that_is_removed_hands_over_and_ends() {
         while !cluster.propose(0, 5, 5).await && !cluster.propose(1, 5, 6).await {
             sim.sleep(Duration::from_millis(50)).await;
         }
-        let at_rest = |status: Status| status.voters.len() == 1 && status.members.len() == 2;
+        let at_rest = |status: Status| status.voters.all().len() == 1 && status.members.len() == 2;
         while !cluster.nodes.iter().all(|(_, raft)| at_rest(raft.status())) {
             sim.sleep(Duration::from_millis(50)).await;
         }
@@ -275,7 +275,7 @@ fn the_only_vote_goes_to_another_node_though_its_holder_restarts_meanwhile() {
         let mut cluster = Cluster::of_one(sim.clone()).await;
         cluster.nodes.push(cluster.join(NodeId(2)).await.expect("it may join"));
         set_seat(&cluster.nodes[1], 2, 1, Seat::Learns).await;
-        while !cluster.nodes[1].1.status().is_changing_voters {
+        while !cluster.nodes[1].1.status().voters.is_changing() {
             sim.sleep(Duration::from_micros(100)).await;
         }
         // How the change ends is in the log of node 1 alone.
@@ -285,6 +285,30 @@ fn the_only_vote_goes_to_another_node_though_its_holder_restarts_meanwhile() {
         sim.heal();
         cluster.voters(&[2]).await;
         assert!(cluster.propose(0, 4, 4).await && cluster.propose(1, 4, 5).await);
+    });
+}
+
+#[test]
+fn voters_are_not_certain_while_the_end_of_their_change_may_be_lost() {
+    run(9, async |sim: Sim| {
+        let mut cluster = Cluster::of_one(sim.clone()).await;
+        for node in 2..=3 {
+            let joined = cluster.join(NodeId(node)).await.expect("it may join");
+            cluster.nodes.push(joined);
+        }
+        let first = || cluster.nodes[0].1.status();
+        while first().voters.all().len() < 3 || first().voters.is_changing() {
+            sim.sleep(Duration::from_micros(100)).await;
+        }
+        (2..=3).for_each(|node| sim.partition_one_way(NodeId(1), NodeId(node)));
+        sim.sleep(Duration::from_millis(50)).await;
+        assert!(cluster.nodes[1].1.status().voters.is_changing(), "the end is in one log alone");
+        assert!(!first().are_voters_certain);
+        sim.heal();
+        while !first().are_voters_certain {
+            sim.sleep(Duration::from_millis(20)).await;
+        }
+        cluster.voters(&[1, 2, 3]).await;
     });
 }
 
@@ -300,7 +324,7 @@ fn four_nodes_go_on_whose_leader_is_lost_while_it_takes_the_vote_of_one() {
         let even = NetFaults { delay_min: delay, delay_max: delay, ..NetFaults::default() };
         sim.set_net_faults(even);
         set_seat(&cluster.nodes[leader], number(leader).0, number(demoted).0, Seat::Learns).await;
-        while !cluster.nodes.iter().all(|(_, raft)| raft.status().is_changing_voters) {
+        while !cluster.nodes.iter().all(|(_, raft)| raft.status().voters.is_changing()) {
             sim.sleep(Duration::from_micros(100)).await;
         }
         // How the change ends could come to the one that has no say in it, and to nobody else.

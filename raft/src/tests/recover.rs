@@ -92,7 +92,7 @@ fn one_of_three_goes_on_with_all_it_had_and_what_comes_back_cannot_mix_in() {
         let before = lost(&sim).await;
         let world = sim.world(NodeId(3));
         let found = look(&world).await.expect("it is a node's");
-        assert_eq!(found.voters, [1, 2, 3].map(NodeId));
+        assert_eq!(found.voters.all(), [1, 2, 3].map(NodeId));
         assert!(found.applied_entry < Some(found.end.entry), "the tables lack the end of the log");
         assert_eq!(found.own().map(|own| own.address.as_str()), Some("node-3"));
         assert_eq!(look(&world).await.expect("nothing changed"), found);
@@ -249,5 +249,33 @@ fn a_folder_that_is_nobodys_or_in_use_is_refused_and_not_made() {
         sim.crash(NodeId(5));
         let nobody = recover(&sim.world(NodeId(5))).await;
         assert!(matches!(nobody, Err(RecoverError::Nobody { .. })), "{nobody:?}");
+    });
+}
+
+#[test]
+fn one_of_two_goes_on_whose_founder_is_lost_while_they_get_their_votes() {
+    run(3, async |sim: Sim| {
+        let mut cluster = Cluster::of_one(sim.clone()).await;
+        assert!(cluster.propose(0, 7, 0).await, "it needs nobody");
+        for node in 2..=3 {
+            let joined = cluster.join(NodeId(node)).await.expect("it may join");
+            cluster.nodes.push(joined);
+        }
+        while !cluster.nodes[2].1.status().voters.is_changing() {
+            sim.sleep(Duration::from_micros(100)).await;
+        }
+        sim.crash(NodeId(1));
+        sim.sleep(Duration::from_secs(5)).await;
+        assert!(!cluster.propose(2, 7, 1).await, "two of three are not enough yet");
+        (2..=3).for_each(|node| sim.crash(NodeId(node)));
+
+        let world = sim.world(NodeId(3));
+        let found = look(&world).await.expect("it is a node's");
+        assert_eq!(found.voters.all(), [1, 2, 3].map(NodeId));
+        assert!(!found.voters.is_quorum(|node| node != NodeId(1)), "{}", found.voters);
+        recover(&world).await.expect("it can be");
+        let new = Cluster { sim: sim.clone(), nodes: vec![start(&sim, NodeId(3)).await] };
+        new.voters(&[3]).await;
+        assert!(has(&new.rows(0).await, 7, 0) && new.propose(0, 8, 0).await);
     });
 }

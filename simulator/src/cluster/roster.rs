@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use node_assembly::Status;
 use node_base::{Duration, NodeId};
 use raft_meta::table::cluster::Seat;
 
 use super::{Cluster, Up, chain, folder, lock};
 
-/// With so many voters, one may be lost for good.
-const VOTERS_MIN: usize = 3;
 /// How often a change of seats is asked for that may be refused: somebody has to vote.
 const SEAT_TRIES: u32 = 20;
 /// Between two of them.
@@ -107,12 +106,24 @@ impl Cluster {
         }
     }
 
+    /// How the agreement stands, by the node that is up and has applied most.
+    pub(crate) fn agreement(&self) -> Option<Status> {
+        let nodes = self.nodes().into_iter().filter_map(|node| self.ops(node));
+        nodes.map(|ops| ops.raft.status()).max_by_key(|status| status.applied_entry)
+    }
+
+    /// Whether the agreement goes on when one of the nodes that vote is lost, as far as is known.
+    pub(crate) fn bears_a_loss(&self) -> bool {
+        self.agreement().is_some_and(|Status { voters, are_voters_certain, .. }| {
+            let is_spare = |lost: &NodeId| voters.is_quorum(|node| node != *lost);
+            are_voters_certain && voters.all().iter().all(is_spare)
+        })
+    }
+
     /// Takes a node away with all its drives, and has another join in its place; unless the node
     /// may be one that the agreement cannot do without.
     pub(crate) fn replace(&self, node: NodeId, by: NodeId) {
-        let voters = |node: NodeId| self.ops(node).map(|ops| ops.raft.status().voters.len());
-        let fewest = self.nodes().into_iter().filter_map(voters).min();
-        if fewest.is_none_or(|voters| voters < VOTERS_MIN) {
+        if !self.bears_a_loss() {
             self.note(format_args!("node {node} stays: too few vote"));
             return;
         }

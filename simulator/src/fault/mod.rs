@@ -282,6 +282,12 @@ impl Planned {
     pub(crate) fn removal(number: usize, node: NodeId, at_ms: u64) -> Self {
         Self { number, at_ms, for_ms: 1, fault: Fault::Roster(roster::Roster::Remove { node }) }
     }
+
+    /// A node that is lost for good, for a story.
+    pub(crate) fn replacement(number: usize, node: NodeId, by: NodeId, at_ms: u64) -> Self {
+        let fault = Fault::Roster(roster::Roster::Replace { node, by });
+        Self { number, at_ms, for_ms: 1, fault }
+    }
 }
 
 impl<F> Span<F> {

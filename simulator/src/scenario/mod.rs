@@ -57,6 +57,12 @@ pub(crate) const ALL: &[Story] = &[
         make: seats::of_the_only_voter_that_crashes,
     },
     Story {
+        name: "the-founder-lost-early",
+        title: "three nodes, whose founder is lost as soon as the others have their votes: they go \
+                on",
+        make: seats::of_those_whose_founder_is_lost,
+    },
+    Story {
         name: "a-node-stands-still",
         title: "three nodes, of which one stands still for 90 s: it tells nothing of before when \
                 it goes on",
