@@ -12,10 +12,10 @@ use super::{Step, Stop};
 use crate::caller::Caller;
 use crate::table::acl::Target;
 use crate::table::change::{
-    Aspect, Change, ChangeKind, Changes, Feed, ListBefore, ShareFeeds, TenantChanges, TenantFeeds,
-    Turns,
+    Arrivals, Aspect, Change, ChangeKind, Changes, Feed, ListBefore, ShareFeeds, TenantChanges,
+    TenantFeeds, Turns,
 };
-use crate::table::item::{Body, Items, Parent};
+use crate::table::item::{Body, ItemId, Items, Parent};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
 
@@ -77,6 +77,20 @@ pub(crate) fn append(
     all.last += 1;
     table::put::<TenantFeeds>(step.tables, &(tenant,), &all)?;
     table::put::<TenantChanges>(step.tables, &(tenant, all.last), &(share, feed.last))?;
+    Ok(())
+}
+
+/// Notes what came from another share by the share's newest row.
+pub(crate) fn note_arrivals(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    share: ShareId,
+    items: impl Iterator<Item = ItemId>,
+) -> Result<(), Stop> {
+    let feed = table::get::<ShareFeeds>(step.reader(), &(tenant, share))?.unwrap_or_default();
+    for id in items {
+        table::put::<Arrivals>(step.tables, &(tenant, id), &feed.last)?;
+    }
     Ok(())
 }
 

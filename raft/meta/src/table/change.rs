@@ -6,7 +6,7 @@ use node_base::{
 use serde::{Deserialize, Serialize};
 
 use super::acl::{Entry, Target};
-use super::item::Parent;
+use super::item::{ItemId, Parent};
 use super::people::Principal;
 use super::tables;
 
@@ -19,6 +19,9 @@ tables! {
     /// The last changes by which something, and what lies in it, may have come into or out of sight
     /// for somebody.
     Turns(54, "turns"): (TenantId, ShareId, Target) => Turned;
+    /// What came from another share, by itself or within a folder: the number of the row that
+    /// brought it.
+    Arrivals(55, "arrivals"): (TenantId, ItemId) => u64;
 }
 
 /// The numbers of the last changes of what decides who sees a thing; 0 where there was none.

@@ -65,6 +65,7 @@ tables_by_kind!(
     change::ShareFeeds,
     change::TenantFeeds,
     change::Turns,
+    change::Arrivals,
     upload::Uploads,
     upload::Wants,
     upload::Writers,

@@ -18,7 +18,7 @@ use crate::apply::{Step, Stop, feed, people, permission};
 use crate::outcome::Refusal;
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::change::Turns;
+use crate::table::change::{Arrivals, Turns};
 use crate::table::item::{Extents, Item, ItemId, ItemState, Items, Purges, TrashByAge};
 use crate::table::people::Tenants;
 use crate::table::share::Shares;
@@ -218,6 +218,7 @@ fn remove(
     }
     permission::forget(step, tenant, item.share, target)?;
     table::delete::<Turns>(step.tables, &(tenant, item.share, target))?;
+    table::delete::<Arrivals>(step.tables, &(tenant, id))?;
     table::delete::<Items>(step.tables, &(tenant, id))?;
     Ok((rows, true))
 }

@@ -126,8 +126,8 @@ fn across(
     }
     moving.take(id, &mut moved)?;
     list(moving.step, tenant, id, &moved, policy(folder))?;
-    for (id, item) in below {
-        moving.take_below(id, item)?;
+    for (id, item) in &below {
+        moving.take_below(*id, item)?;
     }
     for (owner, sum) in moving.sums {
         quota::shift(step, tenant, (from, owner), (to, owner), sum)?;
@@ -136,6 +136,7 @@ fn across(
     let mut draft = change(id, &moved, ChangeKind::Created);
     draft.subtree = matches!(id, ItemId::Folder(_));
     feed::append(step, tenant, to, draft)?;
+    feed::note_arrivals(step, tenant, to, below.iter().map(|(id, _)| *id).chain([id]))?;
     record(step, tenant, action(id), id, vec![("from_share", from.to_string())])
 }
 
@@ -174,19 +175,19 @@ struct Moving<'s, 't> {
 
 impl Moving<'_, '_> {
     /// Gives an item that lies below to the new share, under the name it has.
-    fn take_below(&mut self, id: ItemId, mut item: Item) -> Result<(), Stop> {
+    fn take_below(&mut self, id: ItemId, old: &Item) -> Result<(), Stop> {
         let (tenant, policy) = (self.tenant, policy(self.folder));
-        let old = item.clone();
+        let mut item = old.clone();
         item.name = Name::new(item.name.as_str(), policy)
             .map_err(|error| Refusal::invalid("name", error))?;
         match old.state {
             ItemState::Trashed(trashed) => {
-                undiscard(self.step, tenant, id, &old, trashed)?;
+                undiscard(self.step, tenant, id, old, trashed)?;
                 self.take(id, &mut item)?;
                 discard(self.step, tenant, id, &item, trashed)?;
             }
             ItemState::Live | ItemState::Purging => {
-                unlist(self.step, tenant, id, &old)?;
+                unlist(self.step, tenant, id, old)?;
                 let place = (tenant, self.folder.share_id, item.parent);
                 let tables = self.step.reader();
                 let taken = children::find(tables, place, &item.name, &self.folder.share, None)?;

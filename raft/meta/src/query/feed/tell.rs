@@ -14,8 +14,9 @@
 //!   all that is known of it: where closed folders lie between what is seen, nobody but the server
 //!   knows what lies below what. Where it is refused, nothing is seen of the share any more.
 //!
-//! What went to another share and came back with a folder that it lay in is told, where it went, as
-//! it is now: no later row speaks of it.
+//! What went to another share and came back is told as it is now by all its rows from before. No
+//! row says what became of it meanwhile, and the snapshot of a folder that brought it back misses
+//! it once it has left that folder.
 //!
 //! Of folders that are closed to the reader not even an id is told. That a share is gone for good
 //! is told to everybody, without its name: who saw it is known no more.
@@ -26,7 +27,7 @@ use super::sight::{Eyes, Sight, View, plain};
 use crate::chain::Chain;
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::change::{Aspect, Change, ChangeKind, ListBefore, Turns};
+use crate::table::change::{Arrivals, Aspect, Change, ChangeKind, ListBefore, Turns};
 use crate::table::item::{Body, Checksum, Item, ItemId, ItemState, Items, Parent, Versions};
 use crate::tables::TableError;
 
@@ -70,6 +71,8 @@ pub(super) struct Row<'a> {
 enum How {
     /// As it is written.
     Plain { kind: ChangeKind, subtree: bool },
+    /// It was away since: created, as it is now.
+    Back,
     /// It is out of sight: deleted, without a name.
     Hidden { subtree: bool },
     /// The share is to be looked at again: `permissions` where something of it is in sight.
@@ -82,7 +85,14 @@ pub(super) fn tell(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<Told>, Ta
         Target::Item(id) => item(eyes, row, id)?,
     };
     match how {
-        Some(How::Plain { kind, subtree }) => plainly(eyes, row, kind, subtree).map(Some),
+        Some(How::Plain { kind, subtree }) => {
+            let is_as_now = row.change.kind == ChangeKind::Permissions;
+            plainly(eyes, row, kind, subtree, is_as_now).map(Some)
+        }
+        Some(How::Back) => {
+            let subtree = matches!(row.change.target, Target::Item(ItemId::Folder(_)));
+            plainly(eyes, row, ChangeKind::Created, subtree, true).map(Some)
+        }
         Some(How::Hidden { subtree }) => {
             let target = row.change.target;
             Ok(Some(masked(row, target, ChangeKind::Deleted, subtree)))
@@ -122,6 +132,9 @@ fn item(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<Option<How>, Ta
     let here = |item: &Item| item.share == row.share && item.state != ItemState::Purging;
     let Some(item) = found.filter(here) else { return gone(eyes, row, id) };
     let now = eyes.item(id, &item)?;
+    if now.sight == Sight::Itself && has_arrived_since(eyes, row, id)? {
+        return back(eyes, row, id).map(Some);
+    }
     match row.change.kind {
         ChangeKind::Permissions => {
             let Some(chain) = Chain::of(eyes.tables, eyes.viewer.tenant(), id)? else {
@@ -135,15 +148,6 @@ fn item(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<Option<How>, Ta
         ChangeKind::Moved => moved(eyes, row, (id, &item), now),
         // Where it went, or what it lies in is gone by now, nothing is seen of it.
         ChangeKind::Deleted if now.sight == Sight::Nothing => gone(eyes, row, id),
-        // It went to another share, and is here again because a folder that it lay in was brought
-        // here. No row says so of the thing itself, and it may have left that folder since.
-        ChangeKind::Deleted
-            if (now.sight, item.state) == (Sight::Itself, ItemState::Live)
-                && !has_moved_since(eyes, row)? =>
-        {
-            let subtree = matches!(id, ItemId::Folder(_));
-            Ok(Some(How::Plain { kind: ChangeKind::Created, subtree }))
-        }
         ChangeKind::Deleted => {
             let has_closed = match id {
                 ItemId::Folder(folder) => eyes.has_closed(row.share, Some(folder))?,
@@ -155,6 +159,26 @@ fn item(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<Option<How>, Ta
             Ok(as_written(row, now, row.change.subtree))
         }
     }
+}
+
+/// A row from before its target came back from another share.
+fn back(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<How, TableError> {
+    if let ItemId::Folder(folder) = id {
+        let had_listed = row.change.kind == ChangeKind::Deleted && row.change.subtree;
+        if had_listed || eyes.has_listed(row.share, Some(folder))? {
+            return Ok(How::Anew);
+        }
+    }
+    Ok(match Chain::of(eyes.tables, eyes.viewer.tenant(), id)? {
+        Some(chain) if !chain.is_trashed() => How::Back,
+        _ => How::Hidden { subtree: false },
+    })
+}
+
+/// Whether something that is in the row's share came there, from another share, after the row.
+fn has_arrived_since(eyes: &Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<bool, TableError> {
+    let arrival = table::get::<Arrivals>(eyes.tables, &(eyes.viewer.tenant(), id))?;
+    Ok(arrival.is_some_and(|arrival| arrival > row.number))
 }
 
 /// Whether the row's target was moved, or restored, by itself after the row.
@@ -349,8 +373,8 @@ fn gone(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<Option<How>, Ta
     }
 }
 
-/// Whether a folder that the row's target was in is gone, or on its way, or was ever moved or had
-/// its rights changed.
+/// Whether a folder that the row's target was in is gone, or on its way, or has been in another
+/// share since, or was ever moved or had its rights changed.
 fn is_going_or_turned(eyes: &Eyes<'_>, row: Row<'_>) -> Result<bool, TableError> {
     let Some(folder) = row.change.parent else { return Ok(false) };
     let tenant = eyes.viewer.tenant();
@@ -359,7 +383,8 @@ fn is_going_or_turned(eyes: &Eyes<'_>, row: Row<'_>) -> Result<bool, TableError>
     };
     for (id, item) in &chain.items {
         let key = (tenant, row.share, Target::Item(*id));
-        if item.state != ItemState::Live || table::has::<Turns>(eyes.tables, &key)? {
+        let was_away = item.share != row.share || has_arrived_since(eyes, row, *id)?;
+        if item.state != ItemState::Live || was_away || table::has::<Turns>(eyes.tables, &key)? {
             return Ok(true);
         }
     }
@@ -430,6 +455,7 @@ fn plainly(
     row: Row<'_>,
     kind: ChangeKind,
     subtree: bool,
+    is_as_now: bool,
 ) -> Result<Told, TableError> {
     let change = row.change;
     let mut told = masked(row, change.target, kind, subtree);
@@ -438,8 +464,7 @@ fn plainly(
     told.name.clone_from(&change.name);
     (told.version, told.version_number, told.size) = (change.version, change.number, change.size);
     if let Target::Item(id) = change.target {
-        let has_come_back = (change.kind, kind) == (ChangeKind::Deleted, ChangeKind::Created);
-        if change.kind == ChangeKind::Permissions || has_come_back {
+        if is_as_now {
             as_it_is(eyes, id, &mut told)?;
         } else if kind != ChangeKind::Deleted {
             where_it_is(eyes, row, id, &mut told)?;

@@ -139,7 +139,7 @@ impl Known {
 /// Follows one share.
 pub(crate) struct Follower {
     pub(crate) user: UserId,
-    share: ShareId,
+    pub(crate) share: ShareId,
     pub(crate) known: BTreeMap<ItemId, Known>,
     cursor: Option<String>,
     /// Numbers of the changes it was told of: each once, and rising.
@@ -215,6 +215,7 @@ impl Follower {
                 Some(now) => known = now,
                 None => return self.drop_below(id),
             }
+            self.learn(tree, known.parent);
         }
         if let ItemId::Folder(folder) = id
             && (told.subtree || !is_known)
@@ -223,6 +224,16 @@ impl Follower {
             self.known.extend(snapshot(tree, self.user, self.share, Some(folder)));
         }
         self.known.insert(id, known);
+    }
+
+    /// Takes in a folder that is not known, where it is now and with all that is in it.
+    fn learn(&mut self, tree: &Tree, folder: Parent) {
+        let unknown = folder.map(ItemId::Folder).filter(|id| !self.known.contains_key(id));
+        let seen = unknown.and_then(|id| tree.seen(self.user, self.share).remove_entry(&id));
+        let Some((id, now)) = seen else { return };
+        self.learn(tree, now.parent);
+        self.known.extend(snapshot(tree, self.user, self.share, folder));
+        self.known.insert(id, now);
     }
 
     fn look_again(&mut self, tree: &Tree) {

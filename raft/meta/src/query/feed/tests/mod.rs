@@ -3,5 +3,6 @@
 mod follower;
 mod random;
 mod stories;
+mod travels;
 
 pub(crate) use follower::{Follower, Tree};
