@@ -126,6 +126,33 @@ fn a_tree_goes_up_and_down_and_stays_in_step() {
 }
 
 #[test]
+fn who_syncs_late_gets_what_was_written_while_a_folder_was_in_another_share() {
+    let (_home, server) = server();
+    let ann = Client::new(&server, "ann@example.com");
+    ann.run(&["share", "create", "Team"]);
+    ann.run(&["share", "create", "Drafts"]);
+    fs::create_dir(ann.path("desk")).expect("writable");
+    ann.json(&["sync", "desk", "Team", "--once"]);
+    let write = |share: &str, text: &str| {
+        fs::write(ann.path("plan.txt"), text).expect("writable");
+        ann.json(&["put", "plan.txt", &format!("{share}:/outer/inner/plan.txt")]);
+    };
+
+    ann.run(&["mkdir", "-p", "Drafts:/outer/inner"]);
+    write("Drafts", "first");
+    ann.run(&["mv", "Drafts:/outer", "Team:/outer"]);
+    write("Team", "second");
+    write("Team", "third");
+    ann.run(&["mv", "Team:/outer", "Drafts:/outer"]);
+    write("Drafts", "last");
+    ann.run(&["mv", "Drafts:/outer", "Team:/outer"]);
+    ann.run(&["mv", "Team:/outer/inner", "Team:/inner"]);
+
+    ann.json(&["sync", "desk", "Team", "--once"]);
+    assert_eq!(tree(&ann.path("desk")), [("inner/plan.txt".to_owned(), b"last".to_vec())]);
+}
+
+#[test]
 fn a_share_is_opened_to_others_by_their_addresses() {
     let (_home, server) = server();
     let ann = Client::new(&server, "ann@example.com");
