@@ -320,6 +320,13 @@ impl Drive {
         page
     }
 
+    /// Up to `count` shards that are marked rotten.
+    pub(crate) fn rotten(&self, count: usize) -> Vec<Held> {
+        let index = held(&self.index);
+        let marked = |print| Some(Held { print, slot: index.get(print)?, is_rotten: true });
+        index.rotten(count).into_iter().filter_map(marked).collect()
+    }
+
     /// Up to `count` shards that were in the trash by then.
     pub(crate) fn trashed_by(&self, by: Timestamp, count: usize) -> Vec<Print> {
         held(&self.index).trashed_by(by, count).into_iter().map(|(print, _)| print).collect()

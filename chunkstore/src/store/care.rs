@@ -17,6 +17,7 @@ use super::mend::Mended;
 use super::read::read_checked;
 use super::stats::LACKING;
 use super::{Inner, Store, stats};
+use crate::drive::index::Index;
 use crate::drive::{Drive, Held, ReadError};
 
 /// Shards looked at in one go.
@@ -33,6 +34,9 @@ const SURVEY_EVERY: Duration = Duration::from_secs(24 * 3600);
 const SURVEY_SHARE: u32 = 10;
 const SURVEY_WAIT_MAX: Duration = Duration::from_secs(600);
 const SURVEY_WAIT_MIN: Duration = Duration::from_secs(15);
+/// Shards that stay rotten are tried again after so long, then after twice as long, up to a day.
+const RETRY_WAIT_MIN: Duration = Duration::from_secs(30);
+const RETRY_WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// What care has found and done.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -87,9 +91,26 @@ impl Store {
     }
 
     async fn scrub_when_due(&self) {
+        let (mut tried, mut wait) = (self.0.world.now(), RETRY_WAIT_MIN);
         loop {
             self.0.world.sleep(self.0.settings.care_interval).await;
             self.scrub_due().await;
+            if self.0.drives.iter().all(|drive| drive.with_index(Index::rotten_count) == 0) {
+                (tried, wait) = (self.0.world.now(), RETRY_WAIT_MIN);
+            } else if self.0.world.now().since(tried) >= wait {
+                self.retry_rotten().await;
+                (tried, wait) = (self.0.world.now(), (wait * 2).min(RETRY_WAIT_MAX));
+            }
+        }
+    }
+
+    /// Tries to mend some of the shards that are marked rotten. A drive that failed for a while has
+    /// them still, and where they have no siblings their chunks count as lost until they are read.
+    async fn retry_rotten(&self) {
+        for drive in &self.0.drives {
+            let mut found = Survey::default();
+            self.0.look(drive, drive.rotten(PAGE), false, &mut found).await;
+            self.0.mend_some(&mut found, &mut CareReport::default()).await;
         }
     }
 
@@ -136,7 +157,7 @@ impl Store {
     pub async fn compact(&self) -> CareReport {
         let mut report = CareReport::default();
         for drive in &self.0.drives {
-            let rotten = drive.with_index(crate::drive::index::Index::rotten_count);
+            let rotten = drive.with_index(Index::rotten_count);
             for _ in 0..COMPACTIONS {
                 match drive.compact_one().await {
                     Ok(Some(done)) => {
@@ -150,7 +171,7 @@ impl Store {
                     }
                 }
             }
-            if drive.with_index(crate::drive::index::Index::rotten_count) > rotten {
+            if drive.with_index(Index::rotten_count) > rotten {
                 self.0.want_survey();
             }
         }

@@ -69,7 +69,7 @@ impl Store {
         report
     }
 
-    /// Reads every byte now, due or not.
+    /// Reads the cycle that is under way to its end now, due or not.
     pub async fn scrub_all(&self) -> CareReport {
         let mut report = CareReport::default();
         for drive in &self.0.drives {

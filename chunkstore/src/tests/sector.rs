@@ -121,6 +121,31 @@ fn a_read_that_meets_a_bad_sector_has_the_shard_made_anew() {
 }
 
 #[test]
+fn the_only_shard_of_a_chunk_is_tried_again_until_its_sector_can_be_read() {
+    simulate(7, async |sim| {
+        let world = sim.world(NODE);
+        let (here, drives) = (world.clone(), sim.clone());
+        on(&world, async move {
+            let store = open(&here, 1).await;
+            put(&store, 1, 100_000).await;
+            drives.set_disk_faults_below(NODE, Path::new(PACK), bad(50_000)).expect("a path");
+            assert_eq!(store.scrub_all().await.lost_chunks, 1);
+            let caring = store.clone();
+            drop(here.spawn(async move { caring.care().await }));
+            here.sleep(Duration::from_secs(600)).await;
+            assert_eq!(store.stats().lost_chunks, 1);
+
+            let well = DiskFaults::default();
+            drives.set_disk_faults_below(NODE, Path::new(PACK), well).expect("a path");
+            here.sleep(Duration::from_secs(900)).await;
+            let stats = store.stats();
+            assert!(stats.is_whole() && stats.drives[0].rotten_shards == 0, "{stats:?}");
+        })
+        .await;
+    });
+}
+
+#[test]
 fn a_start_bears_hints_shards_and_heads_that_cannot_be_read() {
     // The second of three chunks begins in one sector and ends its head in the next.
     let pack = |at| (PACK, bad(at));

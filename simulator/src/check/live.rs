@@ -236,7 +236,7 @@ async fn wrongly_coded(cluster: &Cluster) -> Option<Violation> {
     }
 }
 
-/// Has each node read every byte that it has, and mend what is damaged.
+/// Has each node read every byte that its scrub has not come to yet, and mend what is damaged.
 async fn read_everything(cluster: &Cluster) {
     for node in cluster.nodes() {
         let reads = |ops: Ops| async move { ops.store.scrub_all().await };
