@@ -88,7 +88,15 @@ impl Redb {
         folder::make(world.disk(), folder).map_err(engine)?;
         let place = Place { world: world.clone(), folder: folder.to_owned(), cache_bytes };
         place.clear_incoming()?;
-        place.open(FILE, OpenMode::Create)
+        match world.disk().open(&folder.join(FILE), OpenMode::Read).map(drop) {
+            // Made aside: a file whose making was cut short is none that redb opens again.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                let redb = place.open(INCOMING, OpenMode::CreateNew)?;
+                redb.place.install_incoming()?;
+                Ok(redb)
+            }
+            _ => place.open(FILE, OpenMode::Write),
+        }
     }
 }
 
@@ -125,6 +133,13 @@ impl Place {
             Ok(())
         })?;
         Ok(redb)
+    }
+
+    /// Has the new tables be those in use, from now on and after a crash.
+    fn install_incoming(&self) -> Result<(), TableError> {
+        let (disk, folder) = (self.world.disk(), &self.folder);
+        disk.rename(&folder.join(INCOMING), &folder.join(FILE)).map_err(engine)?;
+        disk.sync_folder(folder).map_err(engine)
     }
 
     /// Removes what an interrupted replacement left.
@@ -202,9 +217,7 @@ impl Replacement for Redb {
 
     fn finish(self: Box<Self>, note: &[u8]) -> Result<Arc<dyn Engine>, TableError> {
         self.commit(true, |transaction| set_note(transaction, note))?;
-        let (disk, folder) = (self.place.world.disk(), &self.place.folder);
-        disk.rename(&folder.join(INCOMING), &folder.join(FILE)).map_err(engine)?;
-        disk.sync_folder(folder).map_err(engine)?;
+        self.place.install_incoming()?;
         Ok(Arc::new(*self))
     }
 }
@@ -297,9 +310,28 @@ mod tests {
     use std::path::Path;
 
     use node_base::NodeId;
+    use node_world::World;
     use simulator_world::{Options, Simulation};
 
     use super::{Engine, Redb, UNSYNCED_MAX};
+
+    #[test]
+    fn tables_open_after_a_power_loss_at_any_moment_of_their_making() {
+        const NODE: NodeId = NodeId(1);
+        let open = |world: &World| Redb::open(world, Path::new("/tables"), 1 << 20).map(drop);
+        for seed in 0..200 {
+            Simulation::new(seed, Options::default()).run(async |sim| {
+                let world = sim.world(NODE);
+                sim.crash_instead_of_change(NODE, seed % 40);
+                let here = world.clone();
+                let _ = world.spawn(async move { open(&here) }).await;
+                sim.crash(NODE);
+                sim.crash_instead_of_change(NODE, u64::MAX);
+                let opened = open(&sim.world(NODE));
+                assert!(opened.is_ok(), "seed {seed}: {opened:?}");
+            });
+        }
+    }
 
     #[test]
     fn new_tables_reach_the_drive_while_they_are_filled() {
