@@ -95,12 +95,21 @@ fn format(identity: Identity) -> Vec<u8> {
     bytes
 }
 
+/// The file `joining`: a nonce of 16 bytes, and their CRC-32C.
+fn joining(nonce: u128) -> Vec<u8> {
+    let mut bytes = nonce.to_le_bytes().to_vec();
+    bytes.put_u32_le(crc32c::crc32c(&bytes));
+    bytes
+}
+
 /// Makes a folder and those above it, where they are not there, durably. Blocks.
 pub(crate) fn make(disk: &dyn Disk, path: &Path) -> io::Result<()> {
     let is_new = |folder: &&Path| disk.list(folder).is_err();
-    let new: Vec<&Path> = path.ancestors().take_while(is_new).collect();
+    let new_above: Vec<&Path> = path.ancestors().skip(1).take_while(is_new).collect();
     disk.create_folder(path)?;
-    new.iter().rev().filter_map(|folder| folder.parent()).try_for_each(|at| disk.sync_folder(at))
+    // Its own name in any case: who was killed may have made it, and not synced that.
+    let named = new_above.into_iter().rev().chain([path]);
+    named.filter_map(Path::parent).try_for_each(|at| disk.sync_folder(at))
 }
 
 /// Removes all files below a folder, durably.
@@ -177,34 +186,24 @@ impl Folder {
     pub(crate) fn nonce(&self) -> Result<u128, FolderError> {
         let path = self.path.join(JOINING);
         let disk = self.world.disk();
-        let read = || -> io::Result<Option<u128>> {
-            let mut bytes = [0; 20];
-            let file = match disk.open(&path, OpenMode::Read) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-                file => file?,
-            };
-            if file.len()? < bytes.len() as u64 {
-                return Ok(None);
-            }
-            file.read_at(&mut bytes, 0)?;
-            let (nonce, checksum) = ((&bytes[..16]).get_u128_le(), (&bytes[16..]).get_u32_le());
-            // Torn, it was never sent: the next one is as good.
-            Ok(Some(nonce).filter(|_| crc32c::crc32c(&bytes[..16]) == checksum))
-        };
-        if let Some(nonce) = read().map_err(|source| FolderError::disk("read", &path, source))? {
-            return Ok(nonce);
-        }
-        let nonce = self.world.random().max(1);
-        let mut bytes = nonce.to_le_bytes().to_vec();
-        bytes.put_u32_le(crc32c::crc32c(&bytes));
-        let write = || -> io::Result<()> {
+        let keep = || -> io::Result<u128> {
             let file = disk.open(&path, OpenMode::Create)?;
-            file.write_at(&bytes, 0)?;
+            let mut bytes = [0; 20];
+            if file.len()? >= bytes.len() as u64 {
+                file.read_at(&mut bytes, 0)?;
+            }
+            let mut nonce = (&bytes[..]).get_u128_le();
+            // Torn, it was never sent: the next one is as good.
+            if bytes[..] != joining(nonce) {
+                nonce = self.world.random().max(1);
+                file.write_at(&joining(nonce), 0)?;
+            }
+            // One that was found too: who was killed may not have synced it.
             file.sync_data()?;
-            disk.sync_folder(&self.path)
+            disk.sync_folder(&self.path)?;
+            Ok(nonce)
         };
-        write().map_err(|source| FolderError::disk("write", &path, source))?;
-        Ok(nonce)
+        keep().map_err(|source| FolderError::disk("write", &path, source))
     }
 
     /// The file `format`; nothing when the folder is new, or has nothing but what may be there

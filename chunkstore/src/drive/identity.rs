@@ -60,10 +60,16 @@ pub(crate) fn take(
     })?;
     disk.create_folder(&folder.join("packs")).map_err(failed)?;
     if entries.iter().any(|entry| entry.name == "drive") {
-        return Ok((read(world, folder, cluster)?, lock));
+        let id = read(world, folder, cluster)?;
+        // Who was killed may have named the drive, and not synced the name.
+        disk.sync_folder(folder).map_err(failed)?;
+        return Ok((id, lock));
     }
     if !disk.list(&folder.join("packs")).map_err(failed)?.is_empty() {
         return Err(OpenError::NoIdentity { path: folder.to_owned() });
+    }
+    if let Some(above) = folder.parent().filter(|above| !above.as_os_str().is_empty()) {
+        disk.sync_folder(above).map_err(failed)?;
     }
     let id = DriveId(world.random());
     write(world, folder, id, cluster).map_err(failed)?;
@@ -98,11 +104,7 @@ fn write(world: &World, folder: &Path, id: DriveId, cluster: u128) -> io::Result
     bytes.extend_from_slice(&cluster.to_be_bytes());
     let check = blake3::hash(&bytes);
     bytes.extend_from_slice(&check.as_bytes()[..8]);
-    replace(world, folder, "drive", &bytes)?;
-    match folder.parent() {
-        Some(above) if !above.as_os_str().is_empty() => world.disk().sync_folder(above),
-        _ => Ok(()),
-    }
+    replace(world, folder, "drive", &bytes)
 }
 
 /// Which drive of a cluster a folder is, without taking it or changing anything; nothing where it

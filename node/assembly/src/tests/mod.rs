@@ -1,6 +1,7 @@
 //! Whole nodes in pretend worlds, asked through their routers.
 
 mod backups;
+mod first_starts;
 mod levels;
 mod recoveries;
 mod stories;
@@ -11,7 +12,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::{Request, StatusCode, header};
 use node_base::{Duration, LEVELS, Levels, NodeId, Release, sha256};
-use node_world::World;
+use node_world::{Task, World};
 use simulator_world::{Options, Sim, Simulation};
 use tower::ServiceExt;
 
@@ -52,6 +53,17 @@ async fn start_knowing(
     join: Option<JoinSettings>,
     levels: Levels,
 ) -> Result<(World, Node), StartError> {
+    let (world, start) = begin_start(sim, node, join, levels);
+    Ok((world, start.await.expect("the node is up")?))
+}
+
+/// The same of a node that may go down before it is up.
+fn begin_start(
+    sim: &Sim,
+    node: u64,
+    join: Option<JoinSettings>,
+    levels: Levels,
+) -> (World, Task<Result<Node, StartError>>) {
     let world = sim.world(NodeId(node));
     let addresses = Addresses {
         node: NodeId(node),
@@ -61,8 +73,8 @@ async fn start_knowing(
     let inner = world.clone();
     let release = Release { version: format!("{}.0", levels.newest), levels };
     let start = async move { Node::start(inner, &settings(join), addresses, release).await };
-    let node = on(&world, start).await?;
-    Ok((world, node))
+    let start = world.spawn(start);
+    (world, start)
 }
 
 /// A cluster whose nodes are numbered from one.
