@@ -9,7 +9,7 @@ use super::{Cluster, begin_start, long, on, run, start};
 use crate::JoinSettings;
 
 /// How a start ends.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 enum End {
     Power,
     /// The next start sees what was written and not synced, and may take it for durable.
@@ -17,12 +17,12 @@ enum End {
 }
 
 /// Tells a story for each change of a start, until one says that the start had no more of them.
+/// The seed that a failure names ends in the number of the change.
 fn at_each_change(story: impl AsyncFn(Sim, End, u64) -> bool + Sync) {
-    for end in [End::Power, End::Process] {
+    for (end, first_seed) in [(End::Power, 0), (End::Process, 1_000)] {
         let (mut change, mut was_cut) = (0, true);
         while was_cut {
-            println!("{end:?} instead of change {change}, which is the seed too");
-            run(change, async |sim| was_cut = story(sim, end, change).await);
+            run(first_seed + change, async |sim| was_cut = story(sim, end, change).await);
             change += 1;
         }
         assert!(change > 20, "a first start has more changes than {change}");
@@ -101,7 +101,6 @@ fn a_node_that_is_killed_as_it_asks_to_join_and_then_loses_power_joins_with_the_
     const CHANGES: u64 = 20;
     for seed in 0..CHANGES * CHANGES {
         let (first, second) = (seed / CHANGES, seed % CHANGES);
-        println!("seed {seed}: killed instead of change {first}, no power instead of {second}");
         run(seed, async |sim| {
             let cluster = Cluster::of(sim.clone(), 1).await;
             let join = cluster.invitation().await;
