@@ -16,6 +16,10 @@ const PAUSE: Duration = Duration::from_millis(200);
 #[derive(PartialEq)]
 struct Known {
     peers: Vec<Peer>,
+    /// Of the peers. The store surveys whenever it is told, and has to when one was started anew:
+    /// that one may have answered for chunks whose last shards it never wrote. It need not have a
+    /// shard of them itself, and may be back before anybody has missed it.
+    incarnations: Vec<u64>,
     maps: Vec<ClusterMap>,
 }
 
@@ -58,14 +62,15 @@ async fn look(ops: &Ops) -> Result<Known, OpError> {
     ops.look(|tables| {
         let nodes = table::all::<Nodes>(tables, &())?.into_iter().map(|(_, node)| node);
         let here = nodes.filter(|node| node.seat != Seat::Removed);
-        let peers: Vec<Peer> =
-            here.map(|node| Peer { node: node.id, address: node.address }).collect();
+        let (peers, incarnations): (Vec<Peer>, _) = here
+            .map(|node| (Peer { node: node.id, address: node.address }, node.incarnation))
+            .unzip();
         let mut maps: Vec<ClusterMap> =
             table::all::<Maps>(tables, &())?.into_iter().map(|(_, map)| map).collect();
         for map in &mut maps {
             map.drives.retain(|drive| peers.iter().any(|peer| peer.node == drive.node));
         }
-        Ok::<_, TableError>(Known { peers, maps })
+        Ok::<_, TableError>(Known { peers, incarnations, maps })
     })
     .await
 }
