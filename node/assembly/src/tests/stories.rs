@@ -4,7 +4,7 @@ use std::sync::Arc;
 use api_ops::meta::table::cluster::{Maps, Nodes, Seat};
 use api_ops::meta::table::{self};
 use axum::http::StatusCode;
-use chunkstore::DriveStats;
+use chunkstore::{DriveStats, Stats};
 use node_base::{Duration, NodeId, TenantId};
 use raft::Consistency;
 use simulator_world::DiskFaults;
@@ -322,8 +322,50 @@ fn half_a_chunk_that_no_file_has_is_not_said_to_be_lost() {
             cluster.restart(number).await;
         }
         sim.sleep(Duration::from_secs(300)).await;
-        let stats = [1, 2, 3].map(|number| cluster.node(number).1.ops().store.stats());
-        assert_eq!(stats.each_ref().map(|stats| stats.drives[0].shards), [1, 0, 0]);
-        assert!(stats.iter().all(chunkstore::Stats::is_whole), "{stats:?}");
+        assert_eq!(shards(&cluster), [1, 0, 0]);
+        let stats = stats(&cluster);
+        assert!(stats.iter().all(Stats::is_whole), "{stats:?}");
     });
+}
+
+/// What the nodes that are up say of their drives.
+fn stats(cluster: &Cluster) -> Vec<Stats> {
+    cluster.nodes.iter().flatten().map(|(_, node)| node.ops().store.stats()).collect()
+}
+
+/// How many shards each of them has.
+fn shards(cluster: &Cluster) -> Vec<u64> {
+    stats(cluster).iter().map(|stats| stats.drives[0].shards).collect()
+}
+
+async fn until_whole(cluster: &Cluster) {
+    while !stats(cluster).iter().all(Stats::is_whole) {
+        cluster.sim.sleep(Duration::from_millis(200)).await;
+    }
+}
+
+#[test]
+fn a_chunk_is_not_called_whole_whose_writer_was_restarted_before_its_last_shard() {
+    // Where a chunk belongs is drawn: seeds are tried until its writer is left without a shard.
+    let (mut seed, mut is_met) = (0, false);
+    while !is_met {
+        run(seed, async |sim| {
+            let mut cluster = Cluster::of(sim.clone(), 5).await;
+            let share = cluster.share(1).await;
+            until_whole(&cluster).await;
+            // Until the maps of the growing cluster are retired, and late into a round of care: the
+            // next one is too early to look after what is written now.
+            sim.sleep(Duration::from_secs(3 * 60 + 40)).await;
+            sim.partition(NodeId(5), NodeId(4));
+            cluster.upload(5, &share, "f", &long(1_000, 1)).await;
+            cluster.crash(5);
+            sim.heal();
+            cluster.restart(5).await;
+            is_met = matches!(shards(&cluster)[..], [a, b, c, 0, 0] if a + b + c == 2);
+            until_whole(&cluster).await;
+            assert_eq!(shards(&cluster).iter().sum::<u64>(), 3);
+        });
+        seed += 1;
+        assert!(seed < 50, "no write is cut short so");
+    }
 }
