@@ -49,10 +49,16 @@ async fn cut_short(
 async fn keeps_a_file(cluster: &mut Cluster) {
     let (share, content) = (cluster.share(1).await, long(1_000, 1));
     let file = cluster.upload(1, &share, "kept", &content).await;
-    // Enough for the log to be purged: from then on the tables alone have the file.
+    let written = cluster.node(1).1.ops().raft.status().last_entry;
+    // Enough for the log to be purged.
     for number in 0..100 {
         let folder = format!(r#"{{"name":"{number}","share_id":"{share}"}}"#);
         cluster.ask(1, "POST", "/folders", &folder).await;
+    }
+    for (world, node) in cluster.nodes.iter().flatten() {
+        let raft = node.ops().raft.clone();
+        let log = on(world, async move { raft.marks(0).await }).await;
+        assert!(log.first().map(|mark| mark.index) > written, "the tables alone have the file");
     }
     let drives = |cluster: &Cluster, number| -> Vec<_> {
         cluster.node(number).1.ops().store.drives().iter().map(|drive| drive.id).collect()
@@ -97,8 +103,15 @@ fn a_node_that_ends_at_any_moment_of_its_joining_joins_once_with_the_same_token(
 
 #[test]
 fn a_node_that_is_killed_as_it_asks_to_join_and_then_loses_power_joins_with_the_same_token() {
-    /// The answer is written down after fewer changes than these.
     const CHANGES: u64 = 20;
+    // So many reach beyond the writing down of the answer: from then on it needs no token.
+    run(0, async |sim| {
+        let cluster = Cluster::of(sim.clone(), 1).await;
+        let join = cluster.invitation().await;
+        assert!(cut_short(&sim, 2, Some(join), End::Power, CHANGES - 1).await);
+        let (_, node) = start(&sim, 2, None).await.expect("it has joined");
+        assert_eq!(node.ops().raft.status().members.len(), 2);
+    });
     for seed in 0..CHANGES * CHANGES {
         let (first, second) = (seed / CHANGES, seed % CHANGES);
         run(seed, async |sim| {
