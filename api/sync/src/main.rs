@@ -6,29 +6,13 @@
 //!
 //! Never here: anything of the server; a rule about what wins.
 
-mod answers;
-mod args;
-mod commands;
-mod cutting;
-mod deletions;
-mod disk;
-mod download;
-mod engine;
-mod execute;
+mod cli;
 mod failure;
-mod feed;
-mod jobs;
-mod omit;
-mod output;
-mod place;
-mod scan;
-mod server_steps;
-mod session;
+mod local;
+mod reconcile;
+mod remote;
 mod state;
-mod sync;
-mod upload;
-mod wait;
-mod watcher;
+mod transfer;
 
 #[cfg(test)]
 mod fake;
@@ -42,9 +26,10 @@ use clap::Parser;
 use node_os::RealWorld;
 use tracing_subscriber::EnvFilter;
 
-use crate::args::Arguments;
+use crate::cli::args::Arguments;
+use crate::cli::commands;
+use crate::cli::output::Output;
 use crate::failure::{Exit, Failure};
-use crate::output::Output;
 
 fn main() -> ExitCode {
     // clap ends the process with 2 for wrong usage, as the manual says.

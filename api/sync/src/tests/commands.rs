@@ -11,11 +11,11 @@ use clap::Parser;
 use node_os::RealWorld;
 use serde_json::{Value, json};
 
-use crate::args::Arguments;
-use crate::commands;
+use crate::cli::args::Arguments;
+use crate::cli::commands;
+use crate::cli::output::Output;
 use crate::failure::{Exit, Failure};
-use crate::output::Output;
-use crate::scan::path_of;
+use crate::local::scan::path_of;
 
 const TIME: &str = "2026-11-23T14:05:09.000Z";
 

@@ -18,15 +18,15 @@ use indicatif::ProgressBar;
 use node_base::{Duration, NamePolicy};
 use node_os::RealWorld;
 
-use crate::disk::Habits;
-use crate::engine::{Engine, Figures, WorldMachine};
 use crate::failure::Failure;
 use crate::fake::{self, SHARE, Server};
-use crate::scan::Selection;
+use crate::local::disk::Habits;
+use crate::local::scan::Selection;
+use crate::local::watcher::Watcher;
+use crate::reconcile::sync::{self, Memory, Outcome, Pair};
+use crate::reconcile::wait;
 use crate::state::{Edit, State};
-use crate::sync::{self, Memory, Outcome, Pair};
-use crate::wait;
-use crate::watcher::Watcher;
+use crate::transfer::engine::{Engine, Figures, WorldMachine};
 
 /// A person with a folder.
 struct Person {
@@ -372,7 +372,7 @@ async fn a_download_that_broke_off_goes_on_where_it_was() {
     // What a killed run leaves: the file on its way, with half of it good.
     let mut half = bytes.clone();
     half[4 << 20..].fill(0);
-    let part = crate::scan::part_name("large", "ver_fil_1_1");
+    let part = crate::local::scan::part_name("large", "ver_fil_1_1");
     ann.write(&part, &half);
     let figures = ann.sync().await;
     assert!(figures.received_bytes < 5 << 20, "{} bytes came again", figures.received_bytes);

@@ -3,9 +3,9 @@
 use std::fs;
 
 use super::{Person, alike, noise, server};
-use crate::disk::Part;
 use crate::fake;
-use crate::scan::part_name;
+use crate::local::disk::Part;
+use crate::local::scan::part_name;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_another_run_is_writing_is_not_cleared_away_and_what_nobody_writes_is() {

@@ -7,7 +7,7 @@ use node_base::{Duration, NamePolicy};
 
 use super::{Person, Watcher, alike, server};
 use crate::fake;
-use crate::scan::Selection;
+use crate::local::scan::Selection;
 
 /// Longer than any test: what ends a wait is a change.
 const NEVER: Duration = Duration::from_secs(3_600);

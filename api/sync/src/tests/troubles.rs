@@ -6,9 +6,10 @@ use node_base::Duration;
 use tokio::sync::Semaphore;
 
 use super::{Person, alike, noise, server};
-use crate::disk::{self, Habits};
 use crate::failure::Exit;
-use crate::{fake, sync};
+use crate::fake;
+use crate::local::disk::{self, Habits};
+use crate::reconcile::sync;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_cannot_be_compared_stays_as_it_is_and_the_others_move() {

@@ -1,0 +1,185 @@
+//! The folders of a tree that is put: found on the server in one look, or made many at a time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_client::{CallError, Client, Refusal};
+use api_sync_core::Local;
+use api_types::v1::conflicts::Strategy;
+use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo, ItemError};
+use api_types::v1::folders::ROOT;
+use api_types::v1::sync::{
+    Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice, SnapshotLine,
+    SnapshotQuery,
+};
+use api_types::v1::{Item, ItemType};
+use node_base::NameKey;
+use node_base::limits::BATCH_ITEMS_MAX;
+
+use crate::cli::place::Place;
+use crate::failure::{Exit, Failure};
+use crate::transfer::engine::{Engine, TransferError};
+
+/// Who makes folders. It is one on all machines: some have another name at each start, and the
+/// server knows a limited number of devices for each user.
+const DEVICE: &str = "dev_scaidrive-put";
+
+/// Items by what their names have in common with those that mean the same.
+pub(super) type Listed = BTreeMap<Option<NameKey>, Item>;
+
+/// The folder that a path leads into, and the last name. What is at the top is in the empty path.
+pub(super) fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+/// All that the server has below a folder, by the ids of the folders that it lies in.
+pub(super) async fn all_below(
+    engine: &Engine,
+    place: &Place,
+    folder: &str,
+) -> Result<BTreeMap<String, Listed>, Failure> {
+    let (share_id, folder_id) = (place.share.id.clone(), Some(folder.to_owned()));
+    let mut lines = engine.client.snapshot(&SnapshotQuery { share_id, folder_id }).await?;
+    let mut below: BTreeMap<String, Listed> = BTreeMap::new();
+    while let Some(line) = lines.next().await? {
+        let SnapshotLine::Item(item) = line else { continue };
+        let parent = match &item {
+            Item::File(file) => file.folder_id.clone(),
+            Item::Folder(folder) => folder.parent_id.clone(),
+        };
+        let parent = parent.unwrap_or_else(|| ROOT.to_owned());
+        below.entry(parent).or_default().insert(place.key(item.name()), item);
+    }
+    Ok(below)
+}
+
+/// The ids of the folders of a tree, by their paths here. Those that are missing are made, many in
+/// one request. Where one cannot be made, that is a problem, and what is below it is left out.
+pub(super) async fn place_folders(
+    engine: &Engine,
+    place: &Place,
+    root: String,
+    tree: &BTreeMap<String, Local>,
+    there: &BTreeMap<String, Listed>,
+    problems: &mut BTreeMap<String, Failure>,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let mut folders = BTreeMap::from([(String::new(), root)]);
+    // In order, so that parents come first and can be searched for.
+    let mut missing: Vec<&str> = Vec::new();
+    let mut wanted: BTreeSet<(&str, Option<NameKey>)> = BTreeSet::new();
+    for (path, local) in tree {
+        let (above, name) = split(path);
+        let is_placed = folders.contains_key(above) || missing.binary_search(&above).is_ok();
+        if !is_placed || matches!(local, Local::File(_)) {
+            continue;
+        }
+        let key = place.key(name);
+        match folders.get(above).and_then(|id| there.get(id)).and_then(|items| items.get(&key)) {
+            Some(Item::Folder(known)) => drop(folders.insert(path.clone(), known.id.clone())),
+            Some(Item::File(_)) => {
+                let text = format!("{}/{path} is a file, not a folder", place.shown());
+                problems.insert(path.clone(), Failure::new(Exit::Conflict, text));
+            }
+            None => {
+                if wanted.insert((above, key)) {
+                    missing.push(path);
+                } else {
+                    problems.insert(path.clone(), name_taken().about(path));
+                }
+            }
+        }
+    }
+    for batch in missing.chunks(BATCH_ITEMS_MAX) {
+        let changes = (0..batch.len()).filter_map(|at| creation(&folders, batch, at)).collect();
+        for result in apply(&engine.client, &place.share.id, changes).await?.results {
+            let at: Option<usize> = result.client_ref.parse().ok();
+            let Some(path) = at.and_then(|at| batch.get(at)).copied() else { continue };
+            // With a folder all is refused that was to lie in it.
+            if !folders.contains_key(split(path).0) {
+                continue;
+            }
+            match made(path, result) {
+                Ok(id) => drop(folders.insert(path.to_owned(), id)),
+                Err(failure) if failure.exit == Exit::Unavailable => return Err(failure),
+                Err(failure) => drop(problems.insert(path.to_owned(), failure.about(path))),
+            }
+        }
+    }
+    Ok(folders)
+}
+
+/// How the server is told of a folder. The one above it is there, or comes earlier in the batch;
+/// where that was refused, there is nothing to tell.
+fn creation(folders: &BTreeMap<String, String>, batch: &[&str], at: usize) -> Option<ApplyChange> {
+    let (above, name) = split(batch[at]);
+    let parent_id = folders.get(above).cloned();
+    let parent_ref = batch.binary_search(&above).ok().map(|above| above.to_string());
+    if parent_id.is_none() && parent_ref.is_none() {
+        return None;
+    }
+    Some(ApplyChange {
+        client_ref: at.to_string(),
+        resource_type: ItemType::Folder,
+        resource_id: None,
+        change_type: ApplyType::Created,
+        parent_id,
+        parent_ref,
+        name: Some(name.to_owned()),
+        base_version_id: None,
+        upload_session_id: None,
+        client_modified_at: None,
+        executable: None,
+    })
+}
+
+/// Has the server make changes. It must know the device first.
+async fn apply(
+    client: &Client,
+    share_id: &str,
+    changes: Vec<ApplyChange>,
+) -> Result<Applied, CallError> {
+    let apply = Apply {
+        device_id: DEVICE.to_owned(),
+        share_id: share_id.to_owned(),
+        // A share's own strategy could make a folder of another name.
+        conflict_resolution: Some(Strategy::ServerWins),
+        changes,
+    };
+    match client.apply(&apply).await {
+        Err(error) if error.status() == Some(404) => {
+            let device = RegisterDevice {
+                device_id: DEVICE.to_owned(),
+                device_name: "scaidrive put".to_owned(),
+                platform: None,
+                client_version: None,
+            };
+            client.register_device(&device).await?;
+            client.apply(&apply).await
+        }
+        other => other,
+    }
+}
+
+/// The id of a folder that was to be made.
+fn made(path: &str, result: ApplyResult) -> Result<String, Failure> {
+    match (result.status, result.resource) {
+        (ApplyStatus::Applied, Some(folder)) => Ok(folder.id().to_owned()),
+        (ApplyStatus::Applied, None) => Err(TransferError::Unseen(path.to_owned()).into()),
+        (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => {
+            Err(result.error.map_or_else(name_taken, refused))
+        }
+    }
+}
+
+fn name_taken() -> Failure {
+    let detail = "Something of this name is there already.".to_owned();
+    refused(ItemError { code: ErrorCode::NameConflict, detail })
+}
+
+/// What is said where a request about one thing alone is refused.
+fn refused(error: ItemError) -> Failure {
+    let ItemError { code, detail } = error;
+    let (detail, error) = (Detail::Sentence(detail), ErrorInfo::new(code, String::new()));
+    let body = Some(ErrorBody { detail, error });
+    let refusal = Refusal { status: code.status(), body, oauth: None, retry_after: None };
+    CallError::Refused(Box::new(refusal)).into()
+}

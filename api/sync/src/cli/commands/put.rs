@@ -1,0 +1,375 @@
+//! One-off uploads.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use api_sync_core::Local;
+use api_types::v1::folders::ROOT;
+use api_types::v1::{Item, files};
+use futures_util::{StreamExt, stream};
+
+use crate::cli::commands::folders::{Listed, all_below, place_folders, split};
+use crate::cli::commands::{Desk, change, finish, gather};
+use crate::cli::place::{self, Found, Place};
+use crate::cli::session;
+use crate::failure::{Exit, Failure};
+use crate::local::disk::{self, Kind};
+use crate::local::scan::{self, LeftAlone, Selection};
+use crate::state::{Edit, State};
+use crate::transfer::cutting::SMALL_MAX;
+use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::upload::{self, Destination, Small, Source};
+
+/// Small files in one request, and their bytes; requests under way.
+const BATCH_FILES: usize = 250;
+const BATCH_BYTES: u64 = 4 << 20;
+const IN_FLIGHT: usize = 4;
+const LARGE_IN_FLIGHT: usize = 2;
+
+/// A file and where it goes.
+struct Work {
+    source: Source,
+    /// `root` for the root.
+    folder: String,
+    name: String,
+    /// The file that has the name there now.
+    there: Option<files::File>,
+}
+
+impl Work {
+    /// The file and the version that it replaces.
+    fn replaces(&self) -> Option<(String, String)> {
+        self.there.as_ref().map(|file| (file.id.clone(), file.version_id.clone()))
+    }
+}
+
+pub(crate) async fn put(
+    desk: &Desk,
+    files: &[PathBuf],
+    text: &str,
+    recursive: bool,
+) -> Result<(), Failure> {
+    if !place::is_place(text) {
+        return Err(Failure::usage(format!("'{text}' is no place on a server"))
+            .hint("write it as SHARE:/path, such as Team:/reports/"));
+    }
+    let client = desk.client()?;
+    let target = Place::read(&client, text).await?;
+    let engine = Engine::new(client, desk.world.clone(), desk.output.bar());
+    let found = target.look(&engine.client).await?;
+    let mut target = Target { place: target, found, several: files.len() > 1, items: None };
+    let mut plan = Plan::default();
+    for file in files {
+        let planned = plan_one(&engine, &mut target, file, recursive, &mut plan).await;
+        plan.problems.extend(planned.err());
+    }
+    let Plan { work, left_alone, lacking, mut problems } = plan;
+    desk.output.some_of(left_alone.iter().map(LeftAlone::to_string));
+    engine.bar.inc_length(work.iter().map(|work| work.source.stamp.size).sum());
+    send_all(&engine, &target.place, work, &mut problems).await;
+    // Last: the first problem says how the command ends.
+    problems.extend(lacking);
+    finish(desk, &engine, problems)
+}
+
+/// Where all goes that was named.
+struct Target {
+    place: Place,
+    found: Option<Found>,
+    /// More than one thing was named.
+    several: bool,
+    /// What is in it, once that was asked.
+    items: Option<Listed>,
+}
+
+impl Target {
+    fn is_missing(&self) -> Failure {
+        Failure::not_found(format!("there is no folder {}", self.place.shown()))
+            .hint("make it first: scaidrive mkdir -p")
+    }
+}
+
+async fn listed(engine: &Engine, place: &Place, folder: &str) -> Result<Listed, Failure> {
+    let items = place::children(&engine.client, &place.share.id, folder).await?;
+    Ok(items.into_iter().map(|item| (place.key(item.name()), item)).collect())
+}
+
+/// What is to be sent, and what cannot be.
+#[derive(Default)]
+struct Plan {
+    work: Vec<Work>,
+    left_alone: Vec<LeftAlone>,
+    /// What would have been sent, had it a name that can be.
+    lacking: Vec<Failure>,
+    problems: Vec<Failure>,
+}
+
+/// Sessions of earlier runs. While another run has them, or where nothing can be written, uploads
+/// begin anew.
+fn open_transfers() -> Option<Arc<State>> {
+    let folder = session::state_folder();
+    let opened = folder.and_then(|folder| Ok(State::open(&folder.join("transfers.redb"))?));
+    match opened {
+        Ok(state) => Some(Arc::new(state)),
+        Err(failure) => {
+            tracing::debug!(reason = failure.line(), "an upload that breaks off begins anew");
+            None
+        }
+    }
+}
+
+async fn plan_one(
+    engine: &Engine,
+    target: &mut Target,
+    file: &Path,
+    recursive: bool,
+    plan: &mut Plan,
+) -> Result<(), Failure> {
+    let whole = disk::absolute(file).map_err(|error| not_here(file, &error))?;
+    let kind = disk::look(&whole).map_err(|error| not_here(file, &error))?;
+    // Of a link, its own.
+    let name =
+        file.file_name().or_else(|| whole.file_name()).and_then(|name| name.to_str()).ok_or_else(
+            || Failure::usage(format!("{} has no name that is UTF-8", file.display())),
+        )?;
+    match kind {
+        Some(Kind::File { seen, executable }) => {
+            let (path, disk, stamp) = (file.display().to_string(), whole.clone(), seen.stamp);
+            let source = Source { path, disk, stamp, executable };
+            plan.work.push(place_file(engine, target, source, name).await?);
+            Ok(())
+        }
+        Some(Kind::Folder { .. }) if recursive => {
+            let Target { place, found, several, .. } = &*target;
+            // Where it was put before it is put again, so that a run that was killed goes on.
+            let again = !several
+                && !place.is_folder
+                && place.names.last().is_some_and(|last| place.key(last) == place.key(name));
+            let place = match found {
+                None if *several => return Err(target.is_missing()),
+                Some(_) if !again => place.join(name),
+                Some(_) | None => place.clone(),
+            };
+            plan_folder(engine, &place, &whole, plan).await
+        }
+        Some(Kind::Folder { .. }) => Err(Failure::usage(format!("{} is a folder", file.display()))
+            .hint("upload it with all that is in it: scaidrive put -r")),
+        Some(Kind::Other) | None => {
+            Err(Failure::usage(format!("{} is neither file nor folder", file.display())))
+        }
+    }
+}
+
+fn not_here(file: &Path, error: &std::io::Error) -> Failure {
+    let mut failure = Failure::file("reading", file, error);
+    if error.kind() == std::io::ErrorKind::NotFound {
+        failure.exit = Exit::NotFound;
+    }
+    failure
+}
+
+async fn place_file(
+    engine: &Engine,
+    target: &mut Target,
+    source: Source,
+    name: &str,
+) -> Result<Work, Failure> {
+    if let Some(folder) = target.found.as_ref().and_then(Found::folder_id) {
+        let items = match target.items.take() {
+            Some(items) => items,
+            None => listed(engine, &target.place, folder).await?,
+        };
+        let there = match items.get(&target.place.key(name)) {
+            Some(Item::File(file)) => Some(file.clone()),
+            Some(Item::Folder(_)) | None => None,
+        };
+        target.items = Some(items);
+        return Ok(Work { source, folder: folder.to_owned(), name: name.to_owned(), there });
+    }
+    match target.place.split_last() {
+        Some((above, last)) if !target.several && !target.place.is_folder => {
+            let folder = above.find_folder(&engine.client).await?;
+            let there = match &target.found {
+                Some(Found::Item(Item::File(file))) => Some(file.clone()),
+                Some(_) | None => None,
+            };
+            Ok(Work { source, folder, name: last.to_owned(), there })
+        }
+        _ => Err(target.is_missing()),
+    }
+}
+
+async fn plan_folder(
+    engine: &Engine,
+    place: &Place,
+    disk_root: &Path,
+    plan: &mut Plan,
+) -> Result<(), Failure> {
+    let root = change::make_all(&engine.client, place).await?;
+    let (at, policy) = (disk_root.to_owned(), place.policy());
+    let selection = Selection::default().without(session::own_folders()?);
+    let scanned = engine.world.blocking(move || scan::scan(&at, policy, &selection, None)).await;
+    let mut scan = scanned.map_err(|error| Failure::file("looking into", disk_root, &error))?;
+    plan.problems.append(&mut scan.problems);
+    // Who asks for all of a folder may delete it here afterwards.
+    let (lacking, left_alone): (Vec<_>, Vec<_>) =
+        scan.left_alone.drain(..).partition(|left| left.is_content);
+    plan.lacking.extend(lacking.iter().map(|left| Failure::new(Exit::Failed, left.to_string())));
+    plan.left_alone.extend(left_alone);
+    let there = all_below(engine, place, &root).await?;
+    let mut problems = BTreeMap::new();
+    let placed = place_folders(engine, place, root, &scan.tree, &there, &mut problems).await;
+    plan.problems.extend(problems.into_values());
+    let folders = placed?;
+    for (path, local) in &scan.tree {
+        let Local::File(file) = local else { continue };
+        let (above, name) = split(path);
+        let Some(folder) = folders.get(above) else { continue };
+        let there = match there.get(folder).and_then(|items| items.get(&place.key(name))) {
+            Some(Item::File(known)) => Some(known.clone()),
+            Some(Item::Folder(_)) | None => None,
+        };
+        let source = Source {
+            path: path.clone(),
+            disk: disk_root.join(scan.on_disk(path)),
+            stamp: file.stamp,
+            executable: file.executable,
+        };
+        plan.work.push(Work { source, folder: folder.clone(), name: name.to_owned(), there });
+    }
+    Ok(())
+}
+
+async fn send_all(engine: &Engine, target: &Place, work: Vec<Work>, problems: &mut Vec<Failure>) {
+    let (small, large): (Vec<Work>, Vec<Work>) =
+        work.into_iter().partition(|work| work.source.stamp.size <= SMALL_MAX);
+    let share_id = &target.share.id;
+    let batches = batches(small).into_iter();
+    let sent = batches.map(|batch| send_batch(engine, share_id, batch));
+    gather(Box::pin(stream::iter(sent).buffer_unordered(IN_FLIGHT)), problems).await;
+    if problems.iter().any(|problem| problem.exit == Exit::Unavailable) {
+        return;
+    }
+    let state = &if large.is_empty() { None } else { open_transfers() };
+    let sent = large.into_iter().map(|work| async move {
+        let path = work.source.path.clone();
+        let sent = send_large(engine, share_id, work, state.as_ref()).await;
+        sent.err().map(|error| (path, error)).into_iter().collect()
+    });
+    gather(Box::pin(stream::iter(sent).buffer_unordered(LARGE_IN_FLIGHT)), problems).await;
+}
+
+fn batches(work: Vec<Work>) -> Vec<Vec<Work>> {
+    let mut batches: Vec<Vec<Work>> = Vec::new();
+    let mut bytes = 0;
+    for work in work {
+        let size = work.source.stamp.size;
+        match batches.last_mut() {
+            Some(batch) if batch.len() < BATCH_FILES && bytes + size <= BATCH_BYTES => {
+                bytes += size;
+                batch.push(work);
+            }
+            _ => {
+                bytes = size;
+                batches.push(vec![work]);
+            }
+        }
+    }
+    batches
+}
+
+/// Sends small files together, those that are not there as they are here; what was not sent.
+async fn send_batch(
+    engine: &Engine,
+    share_id: &str,
+    batch: Vec<Work>,
+) -> Vec<(String, TransferError)> {
+    let sort = move || batch.into_iter().partition::<Vec<Work>, _>(is_there);
+    let (there, missing) = engine.world.blocking(sort).await;
+    for work in &there {
+        engine.count_file(work.source.stamp.size);
+        engine.count_known(1);
+        engine.bar.inc(work.source.stamp.size);
+    }
+    let paths: Vec<String> = missing.iter().map(|work| work.source.path.clone()).collect();
+    let files = missing.into_iter().map(|work| Small {
+        replaces: work.replaces(),
+        path: work.name,
+        folder_id: Some(work.folder).filter(|id| id != ROOT),
+        source: work.source,
+    });
+    match upload::send_small(engine, share_id, files.collect()).await {
+        Ok(outcomes) => {
+            let outcomes = paths.into_iter().zip(outcomes);
+            outcomes.filter_map(|(path, outcome)| Some((path, outcome.err()?))).collect()
+        }
+        // All met the same: it is told once.
+        Err(error) => match paths.as_slice() {
+            [] => Vec::new(),
+            [path] => vec![(path.clone(), error)],
+            [path, more @ ..] => vec![(format!("{path} and {} more", more.len()), error)],
+        },
+    }
+}
+
+/// The file on the server, if it looks like the one here. One that was touched since is sent: its
+/// time goes along.
+fn alike(work: &Work) -> Option<&files::File> {
+    let (stamp, executable) = (work.source.stamp, work.source.executable);
+    work.there.as_ref().filter(|there| {
+        there.size == stamp.size
+            && there.executable == executable
+            && there.client_modified_at.map(|time| time.0) == Some(disk::moment_of(&stamp))
+    })
+}
+
+/// Whether the server has the file as it is here. What cannot be read is found when it is sent.
+fn is_there(work: &Work) -> bool {
+    let Some(checksum) = alike(work).and_then(|there| there.checksum_sha256) else { return false };
+    let bytes = disk::read_small(&work.source.disk, SMALL_MAX as usize).ok().flatten();
+    bytes.is_some_and(|bytes| node_base::sha256(&bytes) == checksum.0)
+}
+
+/// The same for a large file, of which the server may know nothing but its chunks.
+async fn is_large_there(engine: &Engine, work: &Work) -> bool {
+    let Some(there) = alike(work) else { return false };
+    match engine.pieces(&there.id, None, there.size, None).await {
+        Ok(pieces) => engine.has_all(work.source.disk.clone(), pieces).await,
+        Err(_) => false,
+    }
+}
+
+async fn send_large(
+    engine: &Engine,
+    share_id: &str,
+    work: Work,
+    state: Option<&Arc<State>>,
+) -> Result<(), TransferError> {
+    if is_large_there(engine, &work).await {
+        engine.count_file(work.source.stamp.size);
+        engine.bar.inc(work.source.stamp.size);
+        return Ok(());
+    }
+    let key = key(share_id, &work);
+    let resume = state.and_then(|state| state.upload(&key).ok()?);
+    let keep = |resume| {
+        let kept = state.map(|state| state.write(&[Edit::Upload { path: key.clone(), resume }]));
+        if let Some(Err(error)) = kept {
+            tracing::debug!(%error, "the upload begins anew if it breaks off");
+        }
+        Ok(())
+    };
+    let destination = Destination {
+        share_id: share_id.to_owned(),
+        replaces: work.replaces(),
+        folder_id: Some(work.folder).filter(|id| id != ROOT),
+        name: work.name,
+    };
+    upload::send(engine, &work.source, &destination, resume, &keep).await.map(drop)
+}
+
+/// What an unfinished upload is found by: the file here, and its place there.
+fn key(share_id: &str, work: &Work) -> String {
+    format!("{share_id}/{}/{}\n{}", work.folder, work.name, work.source.disk.display())
+}

@@ -1,0 +1,3 @@
+//! The server's tree, as known from listings and the change feed.
+
+pub(crate) mod feed;

@@ -1,0 +1,292 @@
+//! The pieces of work that move content, each on its own.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use api_client::Client;
+use api_sync_core::{RemoteFile, Step};
+use api_types::Patch;
+use api_types::v1::files::PatchFile;
+use node_base::Sha256;
+use node_world::BoxFuture;
+
+use crate::failure::{self, Exit};
+use crate::local::disk::Seen;
+use crate::local::scan;
+use crate::remote::feed::remote_file;
+use crate::state::{Edit, State};
+use crate::transfer::download::{self, Fetched, Finder, Here, Wanted};
+use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::upload::{self, Destination, Sent, Small, Source};
+
+/// Small files in one request.
+const BATCH_FILES: usize = 250;
+const BATCH_BYTES: u64 = 4 << 20;
+
+/// What became of a file.
+pub(crate) enum Moved {
+    Up(Box<Sent>),
+    Down(RemoteFile, Fetched),
+    /// Its Unix bit went up.
+    Marked,
+    Nothing,
+}
+
+/// A longer file has a line to itself, and memory: few of them are on their way at once. What goes
+/// up of it is noted, so that a run that was killed goes on there.
+const LARGE_MIN: u64 = 4 << 20;
+
+/// Work that begins when it is its turn: of hundreds of thousands of files, few are on their way.
+pub(crate) struct Job {
+    pub(crate) is_large: bool,
+    pub(crate) work: Work,
+}
+
+/// Tells what became of each of its steps.
+type Work = Box<dyn FnOnce() -> BoxFuture<Vec<(Step, Result<Moved, TransferError>)>> + Send>;
+
+fn job<F>(size: u64, work: impl FnOnce() -> F + Send + 'static) -> Job
+where
+    F: Future<Output = Vec<(Step, Result<Moved, TransferError>)>> + Send + 'static,
+{
+    Job { is_large: size >= LARGE_MIN, work: Box::new(move || Box::pin(work())) }
+}
+
+/// Small files that go together.
+#[derive(Default)]
+pub(crate) struct Batch {
+    pub(crate) files: Vec<(Step, Small)>,
+    bytes: u64,
+}
+
+impl Batch {
+    /// Takes a file; the batch so far, if it is full now.
+    pub(crate) fn push(
+        &mut self,
+        step: Step,
+        small: Small,
+        size: u64,
+    ) -> Option<Vec<(Step, Small)>> {
+        self.files.push((step, small));
+        self.bytes += size;
+        let full = self.files.len() >= BATCH_FILES || self.bytes >= BATCH_BYTES;
+        full.then(|| std::mem::take(self).files)
+    }
+}
+
+/// Changes the Unix bit on the server.
+pub(crate) fn mark(client: Client, step: Step, id: String, executable: bool) -> Job {
+    job(0, move || async move {
+        let patch = PatchFile { executable: Patch::Set(executable), ..PatchFile::default() };
+        let result = client.patch_file(&id, &patch).await;
+        vec![(step, result.map(|_| Moved::Marked).map_err(Into::into))]
+    })
+}
+
+/// Sends small files together.
+pub(crate) fn small(engine: Engine, share_id: String, files: Vec<(Step, Small)>) -> Job {
+    job(0, move || async move {
+        let (fit, too_large): (Vec<_>, Vec<_>) =
+            files.into_iter().partition(|(_, small)| engine.fits(small.source.stamp.size));
+        let (steps, files): (Vec<Step>, Vec<Small>) = fit.into_iter().unzip();
+        let sizes: Vec<u64> = files.iter().map(|small| small.source.stamp.size).collect();
+        let mut results = match upload::send_small(&engine, &share_id, files).await {
+            Ok(results) => {
+                let moved = |sent| Moved::Up(Box::new(sent));
+                let results = results.into_iter().map(|result| result.map(moved));
+                steps.into_iter().zip(results).collect()
+            }
+            Err(error) => refused_together(steps, error),
+        };
+        for ((_, result), size) in results.iter().zip(sizes) {
+            note(&engine, result, size);
+        }
+        results.extend(too_large.into_iter().map(|(step, _)| no_room(step)));
+        results
+    })
+}
+
+/// Takes note of what else depends on how a file's way up ended.
+fn note<T>(engine: &Engine, result: &Result<T, TransferError>, size: u64) {
+    let Err(error) = result else { return };
+    if error.is_quota() {
+        engine.note_full(size);
+    }
+    if let Some(conflict) = error.conflict() {
+        engine.note_conflict(conflict);
+    }
+}
+
+fn no_room(step: Step) -> (Step, Result<Moved, TransferError>) {
+    let error = TransferError::no_room(step.path().to_owned());
+    (step, Err(error))
+}
+
+/// Sends one file in pieces.
+pub(crate) fn large(
+    engine: Engine,
+    state: Arc<State>,
+    step: Step,
+    source: Source,
+    destination: Destination,
+) -> Job {
+    let size = source.stamp.size;
+    job(size, move || async move {
+        if !engine.fits(size) {
+            return vec![no_room(step)];
+        }
+        let result = send_large(&engine, &state, &source, &destination).await;
+        note(&engine, &result, size);
+        vec![(step, result.map(|sent| Moved::Up(Box::new(sent))))]
+    })
+}
+
+/// Where a file comes to.
+pub(crate) struct Target {
+    /// The folder that is kept in step.
+    pub(crate) root: PathBuf,
+    pub(crate) path: PathBuf,
+    /// What was there when it was last looked at.
+    pub(crate) over: Option<Seen>,
+}
+
+/// Fetches one file.
+pub(crate) fn download(engine: Engine, state: Arc<State>, step: Step, target: Target) -> Job {
+    let size = if let Step::Download { size, .. } = &step { *size } else { 0 };
+    job(size, move || async move {
+        if engine.is_disk_full() {
+            let source = ErrorKind::StorageFull.into();
+            let path = step.path().to_owned();
+            return vec![(step, Err(TransferError::File { doing: "writing", path, source }))];
+        }
+        let result = fetch(&engine, &state, target, &step).await;
+        if matches!(&result, Err(error) if error.is_disk_full()) {
+            engine.note_disk_full();
+        }
+        vec![(step, result)]
+    })
+}
+
+fn refused_together(
+    steps: Vec<Step>,
+    error: TransferError,
+) -> Vec<(Step, Result<Moved, TransferError>)> {
+    // What befell the request need not befall each file in it: they are tried again.
+    let is_lasting = error.is_refusal() || error.is_quota();
+    let exit = if is_lasting { exit_of(&error) } else { Exit::Unavailable };
+    let detail = error.to_string();
+    let ends = error.ends_the_run();
+    let mut results: Vec<_> = steps
+        .into_iter()
+        .map(|step| {
+            let path = step.path().to_owned();
+            let detail = detail.clone();
+            (step, Err(TransferError::Rejected { path, detail, exit }))
+        })
+        .collect();
+    // One of them carries the error itself, so that what ends the run is seen as that.
+    if let Some(first) = results.first_mut().filter(|_| ends) {
+        first.1 = Err(error);
+    }
+    results
+}
+
+async fn send_large(
+    engine: &Engine,
+    state: &Arc<State>,
+    source: &Source,
+    destination: &Destination,
+) -> Result<Sent, TransferError> {
+    // A session brings its file to the folder that it was begun for, wherever that is by now. So
+    // it is found by that folder: another one may have come to be at the same path.
+    let folder = destination.folder_id.as_deref().unwrap_or_default();
+    let place = format!("{folder}/{}", destination.name);
+    let resume = state.upload(&place)?;
+    // That is not worth a write for each short file; but what is left of one that failed takes room
+    // on the server until somebody takes it up.
+    let is_noted = source.stamp.size >= LARGE_MIN || resume.is_some();
+    let begun = Mutex::new(None);
+    let keep = |resume| {
+        if !is_noted {
+            *begun.lock().unwrap_or_else(PoisonError::into_inner) = resume;
+            return Ok(());
+        }
+        let path = place.clone();
+        state.write(&[Edit::Upload { path, resume }]).map_err(TransferError::from)
+    };
+    let sent = upload::send(engine, source, destination, resume, &keep).await;
+    let left = begun.into_inner().unwrap_or_else(PoisonError::into_inner);
+    if left.is_some() {
+        state.write(&[Edit::Upload { path: place, resume: left }])?;
+    }
+    sent
+}
+
+async fn fetch(
+    engine: &Engine,
+    state: &Arc<State>,
+    here: Target,
+    step: &Step,
+) -> Result<Moved, TransferError> {
+    let Step::Download { path, id, version_id, size, checksum, modified, executable, over } = step
+    else {
+        return Ok(Moved::Nothing);
+    };
+    let mut remote = RemoteFile {
+        id: id.clone(),
+        version_id: version_id.clone(),
+        size: *size,
+        checksum: *checksum,
+        modified: *modified,
+        executable: *executable,
+    };
+    if remote.executable.is_none() {
+        remote = remote_file(&engine.client.file(id).await?);
+    }
+    let Target { root, path: target, over: seen } = here;
+    let chunks = state.chunks(path)?.unwrap_or_default();
+    let part = target.with_file_name(scan::part_name(path, &remote.version_id));
+    let wanted = Wanted {
+        path: path.clone(),
+        id: id.clone(),
+        version: None,
+        version_id: Some(remote.version_id.clone()),
+        size: remote.size,
+        checksum: remote.checksum,
+        modified: remote.modified,
+        executable: remote.executable.unwrap_or_default(),
+        sources: vec![Here { disk: target.clone(), chunks }],
+        target,
+        part,
+        over: seen.filter(|seen| *over == Some(seen.stamp)),
+    };
+    let fetched = download::fetch(engine, wanted, Some(finder(state, &root))).await?;
+    Ok(Moved::Down(remote, fetched))
+}
+
+/// Looks chunks up in what was in step before.
+fn finder(state: &Arc<State>, root: &Path) -> Finder {
+    let (state, root) = (Arc::clone(state), root.to_owned());
+    Arc::new(move |hashes: &[Sha256]| {
+        // A hint that cannot be read costs a transfer, no more.
+        let places = state.places(hashes).unwrap_or_default();
+        places.into_iter().map(|place| place.map(|at| (root.join(at.path), at.offset))).collect()
+    })
+}
+
+fn exit_of(error: &TransferError) -> Exit {
+    match error {
+        TransferError::Rejected { exit, .. } => *exit,
+        TransferError::Call(error) => failure::exit_of(error),
+        TransferError::File { .. }
+        | TransferError::ChangedHere(_)
+        | TransferError::ChangedThere(_)
+        | TransferError::NameTaken(_)
+        | TransferError::NotAsAnnounced(_)
+        | TransferError::Unseen(_)
+        | TransferError::NoFolder(_)
+        | TransferError::Ended(_)
+        | TransferError::State(_) => Exit::Failed,
+    }
+}

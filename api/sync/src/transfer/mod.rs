@@ -1,0 +1,7 @@
+//! Uploads and downloads of file content.
+
+pub(crate) mod cutting;
+pub(crate) mod download;
+pub(crate) mod engine;
+pub(crate) mod jobs;
+pub(crate) mod upload;
