@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::Item;
 use crate::{Hash, Time};
 
 /// One content of a file.
@@ -34,4 +35,24 @@ pub struct TrashQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 0, default = 0)]
     pub offset: Option<u32>,
+}
+
+/// An item in the trash.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TrashEntry {
+    #[serde(flatten)]
+    pub item: Item,
+    /// When the item was deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_at: Option<Time>,
+    /// The id of the user who deleted it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted_by: Option<String>,
+}
+
+/// One page of a share's trash, most recently deleted first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TrashList {
+    pub items: Vec<TrashEntry>,
+    pub total: u64,
 }
