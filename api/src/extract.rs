@@ -4,7 +4,7 @@ use api_ops::meta::{Remember, UserCaller};
 use api_ops::{Call, Consistency};
 use api_types::Patch;
 use api_types::v1::error::{ErrorCode, Loc};
-use axum::extract::{FromRequest, FromRequestParts, Query, Request};
+use axum::extract::{FromRequest, FromRequestParts, Request};
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
 use http::request::Parts;
@@ -18,9 +18,9 @@ use crate::repeat::Keyed;
 use crate::state::ApiState;
 
 /// Who asks: a signed-in user, and how the call is to be carried out.
-pub struct Asking(pub Call);
+pub struct Authenticated(pub Call);
 
-impl FromRequestParts<ApiState> for Asking {
+impl FromRequestParts<ApiState> for Authenticated {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, state: &ApiState) -> Result<Self, ApiError> {
@@ -135,10 +135,12 @@ fn idempotency(parts: &Parts, body: &[u8]) -> Result<Option<Remember>, ApiError>
     Ok(Some(Remember::new(key.to_owned(), node_base::sha256(&request))))
 }
 
-/// A JSON body and who sent it. One extractor, because the idempotency key stands for the body too.
-pub struct Asked<T, const MAX: usize = { limits::JSON_MAX }>(pub Call, pub T);
+/// An authenticated call with a JSON body. One extractor: the idempotency key covers the body too.
+pub struct AuthenticatedJson<T, const MAX: usize = { limits::JSON_MAX }>(pub Call, pub T);
 
-impl<T: DeserializeOwned + Send, const MAX: usize> FromRequest<ApiState> for Asked<T, MAX> {
+impl<T: DeserializeOwned + Send, const MAX: usize> FromRequest<ApiState>
+    for AuthenticatedJson<T, MAX>
+{
     type Rejection = ApiError;
 
     async fn from_request(request: Request, state: &ApiState) -> Result<Self, ApiError> {
@@ -153,10 +155,10 @@ impl<T: DeserializeOwned + Send, const MAX: usize> FromRequest<ApiState> for Ask
     }
 }
 
-/// A JSON body whose sender need not say who it is.
-pub struct Told<T>(pub T);
+/// A JSON body that needs no authentication.
+pub struct JsonBody<T>(pub T);
 
-impl<T: DeserializeOwned> FromRequest<ApiState> for Told<T> {
+impl<T: DeserializeOwned> FromRequest<ApiState> for JsonBody<T> {
     type Rejection = ApiError;
 
     async fn from_request(request: Request, _: &ApiState) -> Result<Self, ApiError> {
@@ -252,15 +254,15 @@ fn way_of(path: &serde_path_to_error::Path) -> Vec<Loc> {
     std::iter::once(Loc::Field("body".to_owned())).chain(parts).collect()
 }
 
-/// The query of an address.
-pub struct Asks<T>(pub T);
+/// The query string.
+pub struct Query<T>(pub T);
 
-impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Asks<T> {
+impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
-        match Query::try_from_uri(&parts.uri) {
-            Ok(Query(query)) => Ok(Self(query)),
+        match axum::extract::Query::try_from_uri(&parts.uri) {
+            Ok(axum::extract::Query(query)) => Ok(Self(query)),
             Err(rejection) => {
                 let told = rejection.body_text();
                 let told = told.strip_prefix(QUERY_PREFIX).unwrap_or(&told);

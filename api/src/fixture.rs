@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_ops::meta::command::{ClusterCommand, NewUser, People, Upkeep};
+use api_ops::meta::command::NewUser;
 use api_ops::meta::table::people::{AdminRole, ProvisioningSource};
-use api_ops::meta::{Answer, Command, Scopes, UserCaller};
+use api_ops::meta::{Scopes, UserCaller, command};
 use api_ops::parts::{EngineKind, Raft, RaftSettings, Store, StoreSettings};
 use api_ops::{Lease, Ops, OpsParts};
 use axum::Router;
@@ -256,19 +256,19 @@ async fn operations(world: &World) -> Ops {
 
 /// Makes the cluster's first rows; the lease of the operations is a real one then.
 async fn found(ops: &Ops) -> TenantId {
-    let found = Upkeep::Found {
+    let found = command::upkeep::Found {
         cluster: 7,
         tenant_name: "default".to_owned(),
         tenant_display_name: "Default".to_owned(),
         cursor_key: [7; 32],
     };
-    let tenant = ops.agree_as_node(Command::Upkeep(found)).await.expect("a new cluster");
+    let tenant = ops.propose_as_node(found).await.expect("a new cluster");
     let (address, zone) = ("node1:1".to_owned(), "default".to_owned());
-    let start = Upkeep::StartNode { node: NODE, address, zone };
-    let writer = ops.agree_as_node(Command::Upkeep(start)).await.expect("it is this node");
+    let start = command::upkeep::StartNode { node: NODE, address, zone };
+    let writer = ops.propose_as_node(start).await.expect("it is this node");
     ops.lease.replace(writer);
-    let state = ClusterCommand::StateRelease { release: release() };
-    ops.agree_as_node::<Answer>(Command::Cluster(state)).await.expect("it knows its own level");
+    let state = command::cluster::StateRelease { release: release() };
+    ops.propose_as_node(state).await.expect("it knows its own level");
     tenant
 }
 
@@ -290,8 +290,5 @@ async fn user(
         subject: None,
         password: Some(phc.to_owned()),
     };
-    match ops.agree_as_node(Command::People(People::CreateUser(new))).await {
-        Ok(Answer::User { user, .. }) => user,
-        other => panic!("no user was made: {other:?}"),
-    }
+    ops.propose_as_node(command::people::CreateUser { user: new }).await.expect("a new user")
 }

@@ -7,7 +7,7 @@
 use std::sync::{Arc, OnceLock};
 
 use api_ops::meta::Refusal;
-use api_ops::{Call, Consistency, OpError, Told};
+use api_ops::{Call, Consistency, OpError, StoredResponse};
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
@@ -69,8 +69,11 @@ async fn keep(state: &ApiState, call: &Call, response: Response) -> Response {
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     };
     let etag = parts.headers.get(header::ETAG).and_then(|tag| tag.to_str().ok());
-    let told =
-        Told { status: parts.status.as_u16(), etag: etag.map(str::to_owned), body: body.to_vec() };
+    let told = StoredResponse {
+        status: parts.status.as_u16(),
+        etag: etag.map(str::to_owned),
+        body: body.to_vec(),
+    };
     match state.ops.keep_answer(call, told).await {
         Ok(Some(first)) => again(first),
         Ok(None) => Response::from_parts(parts, Body::from(body)),
@@ -82,7 +85,7 @@ async fn keep(state: &ApiState, call: &Call, response: Response) -> Response {
     }
 }
 
-fn again(told: Told) -> Response {
+fn again(told: StoredResponse) -> Response {
     let is_json = !told.body.is_empty();
     let mut response = Response::new(Body::from(told.body));
     *response.status_mut() = StatusCode::from_u16(told.status).unwrap_or(StatusCode::OK);

@@ -85,7 +85,7 @@ impl Group {
         &self,
         proposal: &Proposal,
     ) -> Result<Outcome, ProposeError> {
-        let (is_keyed, level) = (proposal.remember.is_some(), proposal.command.level());
+        let (is_keyed, level) = (proposal.remember.is_some(), proposal.level());
         let outcome = self.propose(Bytes::from(proposal.encode()), is_keyed, level).await?;
         postcard::from_bytes(&outcome).map_err(|_| ProposeError::uncertain())
     }

@@ -66,7 +66,7 @@ impl Note {
     pub(crate) fn of(tables: &dyn Snapshot) -> Result<Self, TableError> {
         let Some(bytes) = tables.note()? else { return Ok(Self::default()) };
         let shape: NoteShape = postcard::from_bytes(&bytes)
-            .map_err(|source| TableError::Row { table: "notes", source })?;
+            .map_err(|source| TableError::Row { table: "notes", source: source.into() })?;
         Ok(shape.into())
     }
 

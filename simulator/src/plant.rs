@@ -34,6 +34,9 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::UncheckedShard => {
             ("unchecked-shard", "bytes are handed out as they come from the drive")
         }
+        Bug::StaleJobHolder => {
+            ("stale-job-holder", "a job step is accepted from a holder that lost its lease")
+        }
     }
 }
 
@@ -55,7 +58,11 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
             options.faults.crash_ms = Some(5_000);
         }
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
-        Bug::ReadWithoutIndex | Bug::CollectPinned | Bug::CountOnce | Bug::SkipChange => {}
+        Bug::ReadWithoutIndex
+        | Bug::CollectPinned
+        | Bug::CountOnce
+        | Bug::SkipChange
+        | Bug::StaleJobHolder => {}
     }
     Run { bug: Some(bug), ..Run::of(options) }
 }

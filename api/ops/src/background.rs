@@ -5,13 +5,12 @@
 //! says how far it came; it empties its trash; it tells what is lost, see [`lost`](crate::lost);
 //! and it looks now and then for bytes that no record names and none ever will.
 
-use chunkstore::{ChunkKey, ListCursor, Told};
+use chunkstore::{ChunkKey, ListCursor, Told as NodeDrives};
 use node_base::{Duration, Epoch, Timestamp, limits};
 use node_world::{Instant, Task};
-use raft_meta::command::{ClusterCommand, Upkeep};
 use raft_meta::query::chunk::{self, Departing, Standing};
 use raft_meta::table::cluster::{Maps, Nodes, RepairRates};
-use raft_meta::{Answer, Command, Reader, table};
+use raft_meta::{Reader, TypedCommand, command, table};
 use serde::{Deserialize, Serialize};
 
 use crate::call::Ops;
@@ -131,7 +130,7 @@ impl Upkeeper {
 
     async fn round(&mut self) -> Result<(), OpError> {
         self.renew_lease().await?;
-        let rate = self.ops.look(|tables| table::get::<RepairRates>(tables, &())).await?;
+        let rate = self.ops.read_local(|tables| table::get::<RepairRates>(tables, &())).await?;
         self.ops.store.set_repair_rate(rate.map(|rate| rate.bytes_per_second));
         if self.ops.raft.status().leads {
             self.keep_tables().await?;
@@ -152,30 +151,33 @@ impl Upkeeper {
     async fn keep_tables(&mut self) -> Result<(), OpError> {
         let limit = self.settings.rows_per_command;
         if self.expired_at.is_none_or(|at| self.due(at, self.settings.expire_seconds)) {
-            self.repeat(Upkeep::Expire { limit }).await?;
+            self.repeat(command::upkeep::Expire { limit }).await?;
             self.expired_at = Some(self.ops.world.now());
         }
         let pending = self
             .ops
-            .look(|tables| {
+            .read_local(|tables| {
                 let now = raft_meta::query::log_time(tables)?;
                 raft_meta::query::upkeep::work_pending(tables, now)
             })
             .await?;
         if pending.release {
-            self.repeat(Upkeep::Release { limit }).await?;
+            self.repeat(command::upkeep::Release { limit }).await?;
         }
         if pending.condemned.is_some() {
             let before = self.ops.raft.applied();
-            self.repeat(Upkeep::Reap { before, limit }).await?;
+            self.repeat(command::upkeep::Reap { before, limit }).await?;
         }
         Ok(())
     }
 
     /// Proposes a command until it finds nothing more to do, or has done enough for this round.
-    async fn repeat(&self, command: Upkeep) -> Result<(), OpError> {
+    async fn repeat(
+        &self,
+        command: impl TypedCommand<Output = u32> + Clone,
+    ) -> Result<(), OpError> {
         for _ in 0..COMMANDS_PER_ROUND {
-            let worked: u32 = self.ops.agree_as_node(Command::Upkeep(command.clone())).await?;
+            let worked: u32 = self.ops.propose_as_node(command.clone()).await?;
             if worked < self.settings.rows_per_command {
                 break;
             }
@@ -196,7 +198,7 @@ impl Upkeeper {
                 let behind = row.map_or(0, |row| row.deleted_up_to).max(deleted);
                 chunk::reaped(tables, behind, u64::MAX, limit)
             };
-            let reaped = self.ops.look(look).await?;
+            let reaped = self.ops.read_local(look).await?;
             let (Some(first), Some(last)) = (reaped.first(), reaped.last()) else { return Ok(()) };
             // What one command reaped counts as deleted when all of it is: where the page is full,
             // there may be more of the last one behind it.
@@ -209,8 +211,8 @@ impl Upkeeper {
             // By log time, which expiry goes by everywhere.
             let at = reaped.iter().filter_map(|chunk| chunk.at).max().unwrap_or_default();
             self.ops.store.delete(keys, at).await?;
-            let forget = Command::Upkeep(Upkeep::ForgetReaped { up_to });
-            self.ops.agree_as_node::<Answer>(forget).await?;
+            let forget = command::upkeep::ForgetReaped { up_to };
+            self.ops.propose_as_node(forget).await?;
             // The own row may tell so a moment later.
             self.deleted_up_to = up_to;
         }
@@ -219,12 +221,12 @@ impl Upkeeper {
     /// Says by which map the last survey found all shards at home, where older maps wait for that
     /// to be retired.
     async fn settle(&mut self) -> Result<(), OpError> {
-        let maps = self.ops.look(|tables| table::all::<Maps>(tables, &())).await?;
+        let maps = self.ops.read_local(|tables| table::all::<Maps>(tables, &())).await?;
         let waits = maps.len() > 1 && maps.last().is_some_and(|((at,), _)| *at > self.settled.0);
         let settled = if waits { self.ops.store.stats().settled } else { None };
         if let Some(epoch) = settled.filter(|epoch| *epoch > self.settled) {
-            let settle = Command::Cluster(ClusterCommand::Settle { epoch });
-            self.ops.agree_as_node::<Answer>(settle).await?;
+            let settle = command::cluster::Settle { epoch };
+            self.ops.propose_as_node(settle).await?;
             self.settled = epoch;
         }
         Ok(())
@@ -233,8 +235,9 @@ impl Upkeeper {
     /// Removes for good what has been in the drives' trash long enough. The tables are asked once
     /// more: what they know after all comes out of the trash again.
     async fn empty_trash(&self) -> Result<(), OpError> {
-        let now = self.ops.look(raft_meta::query::log_time).await?;
-        let has_room = Told::from(self.ops.store.stats()).has_free(self.settings.free_percent);
+        let now = self.ops.read_local(raft_meta::query::log_time).await?;
+        let has_room =
+            NodeDrives::from(self.ops.store.stats()).has_free(self.settings.free_percent);
         let most = if has_room { u64::MAX } else { SHORT_TRASH_SECONDS };
         let held = i64::try_from(self.settings.trash_seconds.min(most)).unwrap_or(i64::MAX);
         let by = now.millis().saturating_sub(held.saturating_mul(1_000));
@@ -287,7 +290,7 @@ impl Upkeeper {
             return Ok(());
         }
         tracing::info!(chunks = orphaned.len(), "bytes that nothing names go to the trash");
-        let now = self.ops.look(raft_meta::query::log_time).await?;
+        let now = self.ops.read_local(raft_meta::query::log_time).await?;
         self.ops.store.delete_orphaned(orphaned, now).await?;
         Ok(())
     }
@@ -315,8 +318,8 @@ impl Upkeeper {
         }
         let idle = self.retired.iter().position(Retired::idle);
         let close = idle.map(|at| self.retired[at].writer());
-        let renew = Upkeep::RotateLease { node: self.ops.node, close };
-        let writer: u64 = self.ops.agree_as_node(Command::Upkeep(renew)).await?;
+        let renew = command::upkeep::RotateLease { node: self.ops.node, close };
+        let writer: u64 = self.ops.propose_as_node(renew).await?;
         if let Some(at) = idle {
             self.retired.swap_remove(at);
         }

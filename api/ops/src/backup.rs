@@ -9,8 +9,7 @@ use bytes::Bytes;
 use chunkstore::ChunkKey;
 use node_base::{Sha256, TenantId};
 use raft::Moment;
-use raft_meta::Command;
-use raft_meta::command::Upkeep;
+use raft_meta::command;
 use raft_meta::query::chunk;
 
 use crate::call::Ops;
@@ -36,7 +35,7 @@ impl Ops {
     /// # Errors
     /// The refusal where it had ended, or why nothing could be agreed.
     pub async fn hold(&self, hold: Option<u64>, seconds: u32) -> Result<u64, OpError> {
-        self.agree_as_node(Command::Upkeep(Upkeep::Hold { hold, seconds })).await
+        self.propose_as_node(command::upkeep::Hold { hold, seconds }).await
     }
 
     /// A moment of the tables that shows all that was acknowledged before.
@@ -55,7 +54,7 @@ impl Ops {
         let (mut tries, mut lacking) = (TRIES, None);
         loop {
             let began = self.world.now();
-            let found = self.look(move |tables| chunk::present(tables, tenant, hash)).await?;
+            let found = self.read_local(move |tables| chunk::present(tables, tenant, hash)).await?;
             let Some(found) = found else { return Ok(Copied::Gone) };
             let key = ChunkKey { tenant, hash, generation: found.generation };
             tries -= 1;

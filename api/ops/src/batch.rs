@@ -6,15 +6,16 @@ use std::sync::Arc;
 use node_base::{Permission, Sha256, ShareId, UploadId, limits};
 use raft_meta::access::Viewer;
 use raft_meta::chain::Chain;
+use raft_meta::command::output::{BatchOutput, CommitOutput};
 use raft_meta::command::{
-    BatchFile, BatchTarget, Computed, Declared, FileDestination, ItemCommand, NewContent, NewFile,
-    Place, Received, UploadCommand,
+    BatchFile, BatchTarget, Computed, Declared, FileDestination, NewContent, NewFile, ParentRef,
+    Received,
 };
 use raft_meta::outcome::{BatchResult, BatchStatus, Invalid, Noun};
 use raft_meta::query::Denied;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::people::Tenants;
-use raft_meta::{Answer, Command, Reader, Refusal, table};
+use raft_meta::{Reader, Refusal, command, table};
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -91,7 +92,7 @@ impl Ops {
         destination: FileDestination,
         details: FileDetails,
         finished: Finished,
-    ) -> Result<Answer, OpError> {
+    ) -> Result<CommitOutput, OpError> {
         // Who asks again under a key is answered as before, and what came is not needed.
         if let Some(answer) = self.recalled(call).await? {
             return Ok(answer);
@@ -107,13 +108,13 @@ impl Ops {
         destination: FileDestination,
         details: &FileDetails,
         finished: Finished,
-    ) -> Result<Answer, OpError> {
+    ) -> Result<CommitOutput, OpError> {
         // Kept until the commit is answered.
         let ticket = finished.ticket.clone();
         let answer = if finished.chunks.len() <= limits::MANIFEST_PAGE {
             let copies = finished.unnamed.take();
             let file = NewFile { destination, content: content(finished, details) };
-            let answer = self.agree(call, Command::Item(ItemCommand::CommitFile { file })).await;
+            let answer = self.propose(call, command::item::CommitFile { file }).await;
             if matches!(answer, Err(OpError::Refused(_))) {
                 self.drop_refused(call.tenant(), copies).await;
             }
@@ -122,11 +123,7 @@ impl Ops {
             self.commit_long(call, destination, details, &finished).await?
         };
         drop(ticket);
-        if let Answer::Committed { superfluous, .. } | Answer::Conflicted { superfluous, .. } =
-            &answer
-        {
-            self.drop_superfluous(call.tenant(), superfluous);
-        }
+        self.drop_superfluous(call.tenant(), &answer.redundant.0);
         Ok(answer)
     }
 
@@ -135,9 +132,9 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal, or why nothing could be read.
-    pub async fn may_create(&self, call: &Call, place: Place) -> Result<u64, OpError> {
+    pub async fn may_create(&self, call: &Call, place: ParentRef) -> Result<u64, OpError> {
         let (largest, may) = self
-            .ask(call, move |tables, viewer| {
+            .query(call, move |tables, viewer| {
                 let may = match require_create(tables, viewer, place) {
                     Err(Denied::Refused(refusal)) => Err(refusal),
                     may => Ok(may?),
@@ -160,13 +157,13 @@ impl Ops {
     async fn commit_batch(
         &self,
         call: &Call,
-        command: Command,
+        command: command::item::CommitFiles,
         unnamed: &[Arc<Unnamed>],
     ) -> Result<Vec<BatchResult>, OpError> {
         let copies: Vec<_> = unnamed.iter().map(|unnamed| unnamed.take()).collect();
-        let answer = self.agree(call, command).await;
+        let answer = self.propose(call, command).await;
         let is_refused = |at: usize| match &answer {
-            Ok(Answer::CommittedBatch { results, .. }) => {
+            Ok(BatchOutput { results, .. }) => {
                 results.get(at).is_some_and(|row| matches!(row.status, BatchStatus::Rejected(_)))
             }
             Err(OpError::Refused(_)) => true,
@@ -175,14 +172,9 @@ impl Ops {
         let refused = copies.into_iter().enumerate().filter(|(at, _)| is_refused(*at));
         let refused = refused.flat_map(|(_, copies)| copies).collect();
         self.drop_refused(call.tenant(), refused).await;
-        match answer? {
-            Answer::CommittedBatch { results, superfluous } => {
-                self.drop_superfluous(call.tenant(), &superfluous);
-                Ok(results)
-            }
-            Answer::Batch(results) => Ok(results),
-            _ => Err(OpError::Unknown),
-        }
+        let BatchOutput { results, redundant } = answer?;
+        self.drop_superfluous(call.tenant(), &redundant.0);
+        Ok(results)
     }
 
     /// A manifest too long for one commit is staged in a session of its own.
@@ -192,9 +184,9 @@ impl Ops {
         destination: FileDestination,
         details: &FileDetails,
         finished: &Finished,
-    ) -> Result<Answer, OpError> {
+    ) -> Result<CommitOutput, OpError> {
         let staging = Call { remember: None, if_revision: None, ..call.clone() };
-        let create = UploadCommand::Create {
+        let create = command::upload::Create {
             destination,
             size: finished.size,
             chunk_size: None,
@@ -204,16 +196,15 @@ impl Ops {
             client_modified_at: details.client_modified_at,
             executable: details.executable,
         };
-        let session: raft_meta::outcome::UploadAnswer =
-            self.agree(&staging, Command::Upload(create)).await?;
+        let session = self.propose(&staging, create).await?;
         let upload = session.upload;
         // From here on the session may name them.
         finished.unnamed.take();
         let answer = self.fill_and_complete(call, &staging, upload, finished).await;
         if matches!(answer, Err(OpError::Refused(_))) {
             // Nobody knows of the session: it would hold its chunks for a day.
-            let abort = Command::Upload(UploadCommand::Abort { upload });
-            let _ = self.agree::<Answer>(&staging, abort).await;
+            let abort = command::upload::Abort { upload };
+            let _ = self.propose(&staging, abort).await;
         }
         answer
     }
@@ -224,25 +215,23 @@ impl Ops {
         staging: &Call,
         upload: UploadId,
         finished: &Finished,
-    ) -> Result<Answer, OpError> {
+    ) -> Result<CommitOutput, OpError> {
         let mut first = 0;
         for page in finished.chunks.chunks(limits::DECLARED_CHUNKS_MAX / 4) {
             let declared = page.iter().map(|chunk| Declared { hash: chunk.hash, size: chunk.size });
             let chunks = declared.collect();
-            let declare = UploadCommand::Declare { upload, first: Some(first), chunks };
-            self.agree::<Answer>(staging, Command::Upload(declare)).await?;
+            let declare = command::upload::Declare { upload, first: Some(first), chunks };
+            self.propose(staging, declare).await?;
             let indexed = page.iter().zip(first..);
             let chunks = indexed.map(|(chunk, index)| Received { index, chunk: *chunk }).collect();
-            let receive = UploadCommand::Receive { upload, chunks };
-            let answer = self.agree(staging, Command::Upload(receive)).await?;
-            if let Answer::Received { superfluous } = answer {
-                self.drop_superfluous(call.tenant(), &superfluous);
-            }
+            let receive = command::upload::Receive { upload, chunks };
+            let redundant = self.propose(staging, receive).await?;
+            self.drop_superfluous(call.tenant(), &redundant.0);
             first += page.len() as u64;
         }
         let computed = Some(Computed { sha256: finished.sha256, replaced: 0 });
-        let complete = UploadCommand::Complete { upload, computed, declared: None };
-        self.agree(call, Command::Upload(complete)).await
+        let complete = command::upload::Complete { upload, computed, declared: None };
+        self.propose(call, complete).await
     }
 }
 
@@ -285,9 +274,9 @@ impl FileBatch {
     pub async fn commit(mut self, said: Sha256) -> Result<Vec<BatchResult>, OpError> {
         let mut results = Vec::new();
         if !self.files.is_empty() {
-            let place = Place { share: self.share, parent: None };
+            let place = ParentRef { share: self.share, parent: None };
             let files = std::mem::take(&mut self.files);
-            let command = Command::Item(ItemCommand::CommitFiles { place, files });
+            let command = command::item::CommitFiles { place, files };
             let call = self.call.clone().covering(said);
             let (ops, unnamed) = (self.ops.clone(), std::mem::take(&mut self.unnamed));
             let (asked, ticket) = (call.clone(), self.ticket.clone());
@@ -305,7 +294,7 @@ impl FileBatch {
     }
 }
 
-fn require_create(tables: &dyn Reader, viewer: &Viewer, place: Place) -> Result<(), Denied> {
+fn require_create(tables: &dyn Reader, viewer: &Viewer, place: ParentRef) -> Result<(), Denied> {
     let tenant = viewer.tenant();
     let (chain, noun) = match place.parent {
         None => (Chain::root(tables, tenant, place.share)?, Noun::Share),

@@ -1,16 +1,17 @@
-//! A call: who asks, how it is to be remembered, and the two ways to have it done.
+//! A call of one actor, and the two ways to carry it out: proposing a command, or querying.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 use chunkstore::Store;
-use node_base::{NodeId, Sha256, TenantId};
+use node_base::{NodeId, Sha256, TenantId, UserId};
 use node_world::World;
 use raft::{Consistency, ProposeError, Raft, ReadError};
 use raft_meta::access::Viewer;
 use raft_meta::query::{Denied, outcome, people};
 use raft_meta::{
-    Answer, Caller, Command, Proposal, Reader, Refusal, Remember, TableError, UserCaller,
+    Actor, Answer, Command, CommandOutput, Proposal, Reader, Refusal, Remember, TableError,
+    TypedCommand,
 };
 use tokio::sync::{Semaphore, watch};
 
@@ -20,23 +21,23 @@ use crate::follow::Waiting;
 use crate::lease::Lease;
 use crate::passes::Recorded;
 
-/// One request of one caller.
+/// One request of one actor.
 #[derive(Debug, Clone)]
 pub struct Call {
-    pub caller: UserCaller,
-    /// The caller's idempotency key, and what it stands for.
+    pub actor: Actor,
+    /// The idempotency key and the digest of its request. Ignored unless the actor is a user.
     pub remember: Option<Remember>,
     /// `If-Match`: the revisions that the target may have.
     pub if_revision: Option<Vec<u64>>,
     pub consistency: Consistency,
-    pub course: Course,
+    pub state: CallState,
 }
 
-/// What has become of a call, as all its copies see it.
+/// Progress flags that all clones of a call share.
 #[derive(Debug, Clone, Default)]
-pub struct Course(Arc<AtomicU8>);
+pub struct CallState(Arc<AtomicU8>);
 
-impl Course {
+impl CallState {
     /// The tables were asked: the answer may say more than the outcome of its command.
     const ASKED: u8 = 1;
     /// Its command was agreed on, and the outcome is remembered under its key.
@@ -57,27 +58,27 @@ impl Course {
 
 impl Call {
     /// A plain call: linearizable, nothing remembered.
-    pub fn new(caller: UserCaller) -> Self {
+    pub fn new(actor: impl Into<Actor>) -> Self {
         Self {
-            caller,
+            actor: actor.into(),
             remember: None,
             if_revision: None,
             consistency: Consistency::Linearizable,
-            course: Course::default(),
+            state: CallState::default(),
         }
     }
 
     /// Whether what came of it was read from the tables, and under which key it is asked for again.
     /// What its command's outcome alone says needs no keeping: it is said again.
     pub(crate) fn read_under_key(&self) -> Option<&Remember> {
-        let course = &self.course;
-        let read = course.has(Course::ASKED) && !course.has(Course::COVERING);
+        let state = &self.state;
+        let read = state.has(CallState::ASKED) && !state.has(CallState::COVERING);
         self.remember.as_ref().filter(|_| read)
     }
 
     /// Whether the outcome of its command is remembered.
     pub(crate) fn is_remembered(&self) -> bool {
-        self.course.has(Course::REMEMBERED)
+        self.state.has(CallState::REMEMBERED)
     }
 
     /// The same call, whose idempotency key stands for this as well: the digest of what a body said
@@ -86,26 +87,31 @@ impl Call {
     pub fn covering(mut self, said: Sha256) -> Self {
         if let Some(remember) = &mut self.remember {
             remember.request = node_base::sha256(&[remember.request.0, said.0].concat());
-            self.course.note(Course::COVERING);
+            self.state.note(CallState::COVERING);
         }
         self
     }
 
-    pub(crate) fn tenant(&self) -> TenantId {
-        self.caller.tenant
+    pub fn tenant(&self) -> TenantId {
+        self.actor.tenant()
+    }
+
+    /// See [`Actor::user`].
+    pub fn user(&self) -> UserId {
+        self.actor.user()
     }
 }
 
 /// A caller who waits for its answer.
 struct Waits<'a> {
-    course: &'a Course,
+    state: &'a CallState,
     is_answered: bool,
 }
 
 impl Drop for Waits<'_> {
     fn drop(&mut self) {
         if !self.is_answered {
-            self.course.note(Course::LEFT);
+            self.state.note(CallState::LEFT);
         }
     }
 }
@@ -140,53 +146,6 @@ impl std::ops::Deref for Ops {
         &self.0.parts
     }
 }
-
-/// An answer as the kind of thing that the command answers.
-pub trait FromAnswer: Sized {
-    /// Nothing when the answer is of another kind.
-    fn from_answer(answer: Answer) -> Option<Self>;
-}
-
-/// For commands whose only answer is that they are done.
-impl FromAnswer for () {
-    fn from_answer(answer: Answer) -> Option<Self> {
-        matches!(answer, Answer::Done).then_some(())
-    }
-}
-
-impl FromAnswer for Answer {
-    fn from_answer(answer: Answer) -> Option<Self> {
-        Some(answer)
-    }
-}
-
-macro_rules! answers {
-    ($($variant:ident => $kind:ty),* $(,)?) => {$(
-        impl FromAnswer for $kind {
-            fn from_answer(answer: Answer) -> Option<Self> {
-                match answer {
-                    Answer::$variant(value) => Some(value),
-                    _ => None,
-                }
-            }
-        }
-    )*};
-}
-
-answers!(
-    Partner => node_base::PartnerId,
-    Tenant => node_base::TenantId,
-    Group => node_base::GroupId,
-    Share => node_base::ShareId,
-    Entry => node_base::AceId,
-    Item => raft_meta::outcome::ItemView,
-    Upload => raft_meta::outcome::UploadAnswer,
-    Device => node_base::DeviceId,
-    Conflict => node_base::ConflictId,
-    Grant => raft_meta::table::identity::Grant,
-    Lease => u64,
-    Worked => u32,
-);
 
 impl Ops {
     pub fn new(parts: OpsParts) -> Self {
@@ -224,23 +183,38 @@ impl Ops {
         *self.0.stopping.borrow()
     }
 
-    /// Has a caller's command agreed on and applied.
+    /// Commits an actor's command through Raft and returns its output.
     ///
     /// # Errors
-    /// The refusal, or why nothing could be agreed.
-    pub async fn agree<A: FromAnswer>(&self, call: &Call, command: Command) -> Result<A, OpError> {
-        let mut proposal = self.proposal(call, command);
+    /// If apply rejects the command or it cannot be committed.
+    pub async fn propose<C: TypedCommand>(
+        &self,
+        call: &Call,
+        command: C,
+    ) -> Result<C::Output, OpError> {
+        // Boxed and not generic, so that the retry loop is compiled once for all commands.
+        output(
+            Box::pin(self.commit_proposal(call, self.proposal(call, command.into_command())))
+                .await?,
+        )
+    }
+
+    async fn commit_proposal(
+        &self,
+        call: &Call,
+        mut proposal: Proposal,
+    ) -> Result<Answer, OpError> {
         loop {
-            match (self.propose(&proposal).await, &mut proposal.remember) {
+            match (self.submit(&proposal).await, &mut proposal.remember) {
                 // An earlier try was refused; this one is asked after that, and waited for.
                 (Err(OpError::Refused(Refusal::Withdrawn { at })), Some(remember))
-                    if !call.course.has(Course::LEFT) =>
+                    if !call.state.has(CallState::LEFT) =>
                 {
                     remember.after = at;
                 }
                 (answer, remember) => {
                     if answer.is_ok() && remember.is_some() {
-                        call.course.note(Course::REMEMBERED);
+                        call.state.note(CallState::REMEMBERED);
                     }
                     return answer;
                 }
@@ -252,8 +226,8 @@ impl Ops {
         Proposal {
             at: self.world.wall(),
             seed: self.world.id_seed(),
-            caller: Caller::User(call.caller.clone()),
-            remember: call.remember.clone(),
+            caller: call.actor.clone().into(),
+            remember: call.remember.clone().filter(|_| call.actor.as_user().is_some()),
             if_revision: call.if_revision.clone(),
             command,
         }
@@ -266,21 +240,25 @@ impl Ops {
         call: &Call,
         work: impl Future<Output = Result<T, OpError>> + Send + 'static,
     ) -> Result<T, OpError> {
-        let mut caller = Waits { course: &call.course, is_answered: false };
+        let mut caller = Waits { state: &call.state, is_answered: false };
         let answer = self.world.spawn(work).await;
         caller.is_answered = true;
         answer.map_err(|_| OpError::Unknown)?
     }
 
-    /// Has a command of this node itself agreed on and applied. A node that was removed speaks for
-    /// nobody: whoever asked it asks another.
+    /// Commits a command of this node itself. A removed node reports that it is unavailable, so
+    /// that the client retries on another.
     ///
     /// # Errors
-    /// The refusal, or why nothing could be agreed.
-    pub async fn agree_as_node<A: FromAnswer>(&self, command: Command) -> Result<A, OpError> {
+    /// If apply rejects the command or it cannot be committed.
+    pub async fn propose_as_node<C: TypedCommand>(&self, command: C) -> Result<C::Output, OpError> {
+        output(Box::pin(self.commit_as_node(command.into_command())).await?)
+    }
+
+    async fn commit_as_node(&self, command: Command) -> Result<Answer, OpError> {
         let (at, seed) = (self.world.wall(), self.world.id_seed());
         let proposal = Proposal::of_node(self.node, at, seed, command);
-        match self.propose(&proposal).await {
+        match self.submit(&proposal).await {
             Err(OpError::Refused(Refusal::WrongCaller)) => Err(OpError::unavailable()),
             agreed => agreed,
         }
@@ -291,7 +269,7 @@ impl Ops {
     ///
     /// # Errors
     /// The one given, unless the key tells of an answer; or why nothing could be agreed.
-    pub async fn answered_before<A: FromAnswer, E: From<OpError>>(
+    pub async fn answered_before<A: CommandOutput, E: From<OpError>>(
         &self,
         call: &Call,
         refused: E,
@@ -311,7 +289,7 @@ impl Ops {
         let mut proposal = self.proposal(call, Command::Withdraw);
         let Some(remember) = &mut proposal.remember else { return Ok(None) };
         remember.after = u64::MAX;
-        match self.propose(&proposal).await {
+        match self.submit(&proposal).await {
             Ok(answer) => Ok(Some(answer)),
             Err(OpError::Refused(refusal)) if refusal != Refusal::KeyReused => Ok(None),
             Err(error) => Err(error),
@@ -322,39 +300,41 @@ impl Ops {
     ///
     /// # Errors
     /// When the key stands for another request; or why nothing could be read.
-    pub(crate) async fn recalled(&self, call: &Call) -> Result<Option<Answer>, OpError> {
+    pub(crate) async fn recalled<A: CommandOutput>(
+        &self,
+        call: &Call,
+    ) -> Result<Option<A>, OpError> {
         let Some(remember) = call.remember.clone() else { return Ok(None) };
         let recalled = self
-            .ask(call, move |tables, viewer| Ok(outcome::remembered(tables, viewer, &remember)?));
-        Ok(recalled.await?.transpose()?)
+            .query(call, move |tables, viewer| Ok(outcome::remembered(tables, viewer, &remember)?));
+        recalled.await?.transpose()?.map(output).transpose()
     }
 
-    async fn propose<A: FromAnswer>(&self, proposal: &Proposal) -> Result<A, OpError> {
-        let answer = self.raft.propose(proposal).await??;
-        Ok(A::from_answer(answer).expect("apply answers each command with its own kind"))
+    async fn submit(&self, proposal: &Proposal) -> Result<Answer, OpError> {
+        Ok(self.raft.propose(proposal).await??)
     }
 
-    /// Reads for a caller: the tables of one moment, and what the caller is at that moment. What
-    /// its stored role alone lets it read is on record before this answers.
+    /// Runs a query for an actor on one snapshot of the tables. An administrator's override of an
+    /// ACL is in the audit log before this returns.
     ///
     /// # Errors
-    /// The refusal, or why nothing could be read.
-    pub async fn ask<T: Send + 'static>(
+    /// If the actor or the query is rejected, or the tables cannot be read.
+    pub async fn query<T: Send + 'static>(
         &self,
         call: &Call,
         question: impl FnOnce(&dyn Reader, &Viewer) -> Result<T, Denied> + Send + 'static,
     ) -> Result<T, OpError> {
-        call.course.note(Course::ASKED);
-        let caller = call.caller.clone();
+        call.state.note(CallState::ASKED);
+        let actor = call.actor.clone();
         let answer = self
             .raft
             .query(call.consistency, move |tables| {
-                // As these tables say: who let the caller in may not have heard of a suspension.
-                if let Err(refusal) = people::admit(tables, &caller)? {
+                // The token cache may not have seen a suspension that this snapshot holds.
+                let now = raft_meta::query::log_time(tables)?;
+                if let Err(refusal) = people::admit_actor(tables, now, &actor)? {
                     return Ok(Err(refusal));
                 }
-                let now = raft_meta::query::log_time(tables)?;
-                let viewer = Viewer::of(tables, now, &caller)?;
+                let viewer = Viewer::of_actor(tables, now, actor)?;
                 let answer = settle(question(tables, &viewer))?;
                 Ok(answer.map(|answer| (answer, viewer.into_passes())))
             })
@@ -380,32 +360,37 @@ impl Ops {
         &self.0.waiting
     }
 
-    /// Another number once who may speak is not as it was: see [`Raft::admission`].
+    /// Returns a counter that changes whenever a user, tenant, partner or signing key changes.
     pub fn admission(&self) -> u64 {
         self.raft.admission()
     }
 
-    /// Reads the tables as this node has them, for its own purposes.
+    /// Reads this node's replica, which may be stale, without permission checks.
     ///
     /// # Errors
-    /// Why nothing could be read.
-    pub async fn look<T: Send + 'static>(
+    /// If the tables cannot be read.
+    pub async fn read_local<T: Send + 'static>(
         &self,
         question: impl FnOnce(&dyn Reader) -> Result<T, TableError> + Send + 'static,
     ) -> Result<T, OpError> {
         Ok(self.raft.query(Consistency::Stale, question).await?)
     }
 
-    /// Reads the tables as everybody has them, for this node's own purposes.
+    /// Reads a snapshot that includes every acknowledged write, without permission checks.
     ///
     /// # Errors
-    /// Why nothing could be read.
-    pub async fn look_now<T: Send + 'static>(
+    /// If the tables cannot be read.
+    pub async fn read_linearizable<T: Send + 'static>(
         &self,
         question: impl FnOnce(&dyn Reader) -> Result<T, TableError> + Send + 'static,
     ) -> Result<T, OpError> {
         Ok(self.raft.query(Consistency::Linearizable, question).await?)
     }
+}
+
+/// An answer of another kind can only be the stored outcome of another command under the same key.
+fn output<A: CommandOutput>(answer: Answer) -> Result<A, OpError> {
+    A::from_answer(answer).ok_or(OpError::Refused(Refusal::KeyReused))
 }
 
 fn settle<T>(answer: Result<T, Denied>) -> Result<Result<T, Refusal>, TableError> {

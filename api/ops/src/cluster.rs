@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use chunkstore::Told;
 use node_base::{ClusterMap, Duration, NodeId, Profile, Release, Sha256, sha256};
-use raft_meta::command::ClusterCommand;
 use raft_meta::query::chunk::{self, Collecting};
 use raft_meta::query::level;
 use raft_meta::table::cluster::{
     Authorities, Clusters, Maps, Node, Nodes, Releases, RepairRates, Seat,
 };
-use raft_meta::{Answer, Command, Reader, TableError, query, table};
+use raft_meta::{Reader, TableError, command, query, table};
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -52,16 +51,17 @@ impl Ops {
     ) -> Result<String, OpError> {
         let token = format!("join_{}", self.join_secret(call).await?);
         let secret = sha256(token.as_bytes());
-        let add = Command::Cluster(ClusterCommand::AddJoinToken { secret, seconds, uses });
+        let add = command::cluster::AddJoinToken { secret, seconds, uses };
         let mut known_by = String::new();
         if self.world.net().credentials().is_some() {
             let authority = |tables: &dyn Reader| table::get::<Authorities>(tables, &());
-            let authority = self.look_now(authority).await?.ok_or(OpError::unavailable())?;
+            let authority =
+                self.read_linearizable(authority).await?.ok_or(OpError::unavailable())?;
             known_by = format!(".{}", sha256(&authority.certificate));
         }
         match call {
-            Some(call) => self.agree::<()>(call, add).await?,
-            None => self.agree_as_node(add).await?,
+            Some(call) => self.propose(call, add).await?,
+            None => self.propose_as_node(add).await?,
         }
         Ok(token + &known_by)
     }
@@ -69,7 +69,7 @@ impl Ops {
     /// Random; under an idempotency key what nobody but the cluster could make of that key, so that
     /// the token can be told again though it is kept nowhere.
     async fn join_secret(&self, call: Option<&Call>) -> Result<Sha256, OpError> {
-        let keyed = call.and_then(|call| Some((&call.caller, call.remember.as_ref()?)));
+        let keyed = call.and_then(|call| Some((call.actor.as_user()?, call.remember.as_ref()?)));
         let Some((caller, remember)) = keyed else {
             let mut secret = [0; 32];
             self.world.fill_random(&mut secret);
@@ -84,7 +84,7 @@ impl Ops {
     /// # Errors
     /// Why the cluster's tables cannot be looked at.
     pub async fn secret_of(&self, words: &[u8]) -> Result<Sha256, OpError> {
-        let cluster = self.look_now(|tables| table::get::<Clusters>(tables, &())).await?;
+        let cluster = self.read_linearizable(|tables| table::get::<Clusters>(tables, &())).await?;
         let own = cluster.ok_or(OpError::unavailable())?.cursor_key;
         let made = sha256(&[&own, words].concat());
         // Twice, so that who knows one cannot go on from there.
@@ -96,7 +96,7 @@ impl Ops {
     /// # Errors
     /// When the tables of this node cannot be read.
     pub async fn addresses(&self) -> Result<Vec<String>, OpError> {
-        let rows = self.look(|tables| table::all::<Nodes>(tables, &())).await?;
+        let rows = self.read_local(|tables| table::all::<Nodes>(tables, &())).await?;
         let here = rows.into_iter().map(|(_, row)| row);
         let here = here.filter(|row| row.seat != Seat::Removed && !row.is_out);
         Ok(here.map(|row| row.address).filter(|address| !address.is_empty()).collect())
@@ -107,8 +107,8 @@ impl Ops {
     /// # Errors
     /// The refusal when it has to be drained first, or there is no such node.
     pub async fn remove_drained(&self, node: NodeId) -> Result<(), OpError> {
-        let remove = ClusterCommand::RemoveDrained { node };
-        self.agree_as_node::<Answer>(Command::Cluster(remove)).await?;
+        let remove = command::cluster::RemoveDrained { node };
+        self.propose_as_node(remove).await?;
         self.wait_until_unseated(node).await
     }
 
@@ -117,12 +117,12 @@ impl Ops {
     /// # Errors
     /// The refusal when nobody would be left who may vote, or there is no such node.
     pub async fn set_seat(&self, node: NodeId, seat: Seat) -> Result<(), OpError> {
-        let set = ClusterCommand::SetSeat { node, seat };
-        self.agree_as_node::<Answer>(Command::Cluster(set)).await?;
+        let set = command::cluster::SetSeat { node, seat };
+        self.propose_as_node(set).await?;
         match seat {
             Seat::Removed => self.wait_until_unseated(node).await,
             // Who drains it looks next, at this node's tables, how far that is.
-            Seat::Drains => self.look_now(|_| Ok(())).await,
+            Seat::Drains => self.read_linearizable(|_| Ok(())).await,
             Seat::MayVote | Seat::Learns => Ok(()),
         }
     }
@@ -132,8 +132,8 @@ impl Ops {
     /// # Errors
     /// The refusal of a rate that would all but stop it.
     pub async fn set_repair_rate(&self, bytes_per_second: Option<u64>) -> Result<(), OpError> {
-        let set = ClusterCommand::SetRepairRate { bytes_per_second };
-        self.agree_as_node::<Answer>(Command::Cluster(set)).await?;
+        let set = command::cluster::SetRepairRate { bytes_per_second };
+        self.propose_as_node(set).await?;
         Ok(())
     }
 
@@ -211,7 +211,7 @@ impl Ops {
     /// # Errors
     /// When the tables of this node cannot be read.
     pub async fn cluster_status(&self) -> Result<ClusterStatus, OpError> {
-        let rows = self.look(|tables| {
+        let rows = self.read_local(|tables| {
             Ok::<_, TableError>((
                 table::all::<Nodes>(tables, &())?,
                 table::all::<Maps>(tables, &())?,

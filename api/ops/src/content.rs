@@ -60,9 +60,10 @@ impl Ops {
         file: FileId,
         which: Which,
     ) -> Result<OpenContent, OpError> {
-        let numbered =
-            self.ask(call, move |tables, viewer| version::get(tables, viewer, file, which)).await?;
-        let call = Call { consistency: Consistency::Stale, ..Call::new(call.caller.clone()) };
+        let numbered = self
+            .query(call, move |tables, viewer| version::get(tables, viewer, file, which))
+            .await?;
+        let call = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
         Ok(OpenContent { ops: self.clone(), call, file, numbered })
     }
 }
@@ -92,7 +93,7 @@ impl OpenContent {
     /// Why nothing could be read.
     pub async fn chunks(&self, from: u64) -> Result<Option<ChunksPage>, OpError> {
         let content = self.numbered.version.content.clone();
-        let asked = self.ops.ask(&self.call, move |tables, viewer| {
+        let asked = self.ops.query(&self.call, move |tables, viewer| {
             Ok(version::chunks(tables, viewer.tenant(), &content, from)?)
         });
         asked.await
@@ -273,10 +274,12 @@ impl Walk {
         let found = match &self.reader {
             ReadFor::Caller(call) => {
                 let asked =
-                    self.ops.ask(call, move |tables, viewer| Ok(find(tables, viewer.tenant())?));
+                    self.ops.query(call, move |tables, viewer| Ok(find(tables, viewer.tenant())?));
                 asked.await?
             }
-            &ReadFor::Node(tenant) => self.ops.look(move |tables| find(tables, tenant)).await?,
+            &ReadFor::Node(tenant) => {
+                self.ops.read_local(move |tables| find(tables, tenant)).await?
+            }
         };
         let removed = || OpError::Unreadable(Box::new(Removed));
         let (pieces, next) = found.ok_or_else(removed)?;

@@ -84,7 +84,7 @@ impl Ops {
             let applied = self.raft.applied();
             let (since, consistency) = (from.clone(), call.consistency);
             let page = self
-                .ask(&call, move |tables, viewer| {
+                .query(&call, move |tables, viewer| {
                     feed::changes(tables, viewer, stream, since.since(consistency), limit)
                 })
                 .await?;
@@ -114,7 +114,7 @@ impl Ops {
         loop {
             let applied = self.raft.applied();
             let device = device.clone();
-            let asked = self.ask(call, move |tables, viewer| {
+            let asked = self.query(call, move |tables, viewer| {
                 Ok(sync::device(tables, viewer, &device)?.preferences)
             });
             let found = asked.await?;
@@ -158,7 +158,7 @@ impl Ops {
         folder: Option<FolderId>,
     ) -> Result<Walking, OpError> {
         let walk = self
-            .ask(call, move |tables, viewer| Snapshot::begin(tables, viewer, share, folder))
+            .query(call, move |tables, viewer| Snapshot::begin(tables, viewer, share, folder))
             .await?;
         Ok(Walking { ops: self.clone(), call: call.clone(), walk })
     }
@@ -178,7 +178,7 @@ impl Walking {
     /// Why nothing could be read.
     pub async fn next(&mut self) -> Result<Vec<ItemView>, OpError> {
         let mut walk = self.walk.clone();
-        let asked = self.ops.ask(&self.call, move |tables, viewer| {
+        let asked = self.ops.query(&self.call, move |tables, viewer| {
             let page = walk.page(tables, viewer, SNAPSHOT_PAGE)?;
             Ok((walk, page))
         });

@@ -1,7 +1,7 @@
 //! Everything that a caller can ask for, with no HTTP in sight.
 //!
 //! An operation checks what can be checked before bytes move, brings names and bytes together, and
-//! has the outcome agreed. [`Ops::agree`] proposes a command for a caller, [`Ops::ask`] reads for
+//! has the outcome agreed. [`Ops::propose`] commits an actor's command, [`Ops::query`] reads for
 //! one; what needs more than that (uploads, contents, following changes) has a module.
 //!
 //! Never here: axum, http, the public contract's types, JSON. Rules about who may do what belong in
@@ -28,22 +28,23 @@ mod write;
 pub use background::{Background, BackgroundSettings};
 pub use backup::Copied;
 pub use batch::{BATCH_FILE_MAX, BatchItem, FileBatch, FileDetails};
-pub use call::{Call, Course, FromAnswer, Ops, OpsParts};
+pub use call::{Call, CallState, Ops, OpsParts};
 pub use chunkstore::{Scrubbed, Told as NodeDrives};
 pub use cluster::{ClusterStatus, NodeStatus};
 pub use content::{OpenContent, Which};
 pub use error::OpError;
 pub use follow::{From as FollowFrom, Walking};
 pub use lease::Lease;
-pub use repeat::Told;
+pub use repeat::StoredResponse;
 pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 pub use write::{FileWriter, Finished};
 
 /// The agreed rows, commands and questions, for those who may not name the agreement itself.
 pub mod meta {
     pub use raft_meta::{
-        Answer, Caller, Command, Reader, Refusal, Remember, Scope, Scopes, TableError, UserCaller,
-        access, chain, command, media_type, outcome, query, table,
+        Actor, Answer, Caller, Command, CommandOutput, LinkVisitor, Reader, Refusal, Remember,
+        Scope, Scopes, SystemService, TableError, TypedCommand, UserCaller, access, chain, command,
+        media_type, outcome, query, table,
     };
 }
 pub use raft::{Consistency, Moment};

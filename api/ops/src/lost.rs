@@ -15,10 +15,9 @@ use chunkstore::ChunkKey;
 use node_base::limits::{STATED_LOST_MAX, STRIPE_MIN};
 use node_base::{Duration, Sha256, TenantId};
 use node_world::Instant;
-use raft_meta::command::Upkeep;
 use raft_meta::query::chunk::{self, Standing};
 use raft_meta::table::chunk::Chunk;
-use raft_meta::{Answer, Command, Reader};
+use raft_meta::{Reader, command};
 
 use crate::call::Ops;
 use crate::error::OpError;
@@ -72,7 +71,7 @@ async fn search(ops: &Ops, walk: &mut Walk) -> Result<(), OpError> {
     }
     let after = walk.after;
     let look = move |tables: &dyn Reader| chunk::some_sound(tables, after, ROWS, |_| true);
-    let page = ops.look(look).await?;
+    let page = ops.read_local(look).await?;
     let chunks = own(ops, page.chunks);
     let keys: Vec<ChunkKey> = chunks.iter().map(|(key, _)| *key).collect();
     // While somebody does not answer nothing is known.
@@ -100,7 +99,7 @@ async fn look_again(ops: &Ops, walk: &mut Walk) -> Result<(), OpError> {
         return Ok(());
     }
     let after = walk.after;
-    let page = ops.look(move |tables| chunk::lost(tables, after, ROWS)).await?;
+    let page = ops.read_local(move |tables| chunk::lost(tables, after, ROWS)).await?;
     let keys: Vec<ChunkKey> = own(ops, page.chunks).into_iter().map(|(key, _)| key).collect();
     let Some(sound) = ops.store.sound_shards(&keys).await else { return Ok(()) };
     let mut found = Vec::new();
@@ -143,7 +142,7 @@ pub(crate) async fn standings(
         };
         keys.iter().map(standing).collect()
     };
-    ops.look_now(look).await
+    ops.read_linearizable(look).await
 }
 
 /// The chunks that stand so.
@@ -172,8 +171,8 @@ async fn state(ops: &Ops, chunks: &[ChunkKey], are_lost: bool) -> Result<(), OpE
     }
     for (tenant, chunks) in by_tenant {
         for some in chunks.chunks(STATED_LOST_MAX) {
-            let state = Upkeep::StateLost { tenant, chunks: some.to_vec(), are_lost };
-            ops.agree_as_node::<Answer>(Command::Upkeep(state)).await?;
+            let state = command::upkeep::StateLost { tenant, chunks: some.to_vec(), are_lost };
+            ops.propose_as_node(state).await?;
         }
     }
     Ok(())

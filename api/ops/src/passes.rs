@@ -8,8 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use node_base::{TenantId, Timestamp, UserId};
 use raft_meta::access::Pass;
-use raft_meta::command::PermissionCommand;
-use raft_meta::{Command, UserCaller};
+use raft_meta::{UserCaller, command};
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -59,14 +58,15 @@ impl Ops {
     /// The refusal, when it does not any more; or why nothing could be agreed.
     pub(crate) async fn record(&self, call: &Call, passes: Vec<Pass>) -> Result<(), OpError> {
         let now = self.world.wall();
-        let mut passes = self.recorded().new_ones(now, &call.caller, passes);
+        let Some(user) = call.actor.as_user() else { return Ok(()) };
+        let mut passes = self.recorded().new_ones(now, user, passes);
         while !passes.is_empty() {
             let rest = passes.split_off(passes.len().min(TOGETHER));
-            let command = PermissionCommand::NotePasses { passes: passes.clone() };
+            let command = command::permission::NotePasses { passes: passes.clone() };
             // A call of its own: the caller's key and condition are of what it asked for.
-            let noting = Call::new(call.caller.clone());
-            self.agree::<()>(&noting, Command::Permission(command)).await?;
-            self.recorded().add(now, &call.caller, passes);
+            let noting = Call::new(call.actor.clone());
+            self.propose(&noting, command).await?;
+            self.recorded().add(now, user, passes);
             passes = rest;
         }
         Ok(())

@@ -12,10 +12,10 @@
 use chunkstore::ChunkKey;
 use futures_util::StreamExt;
 use node_base::{Duration, Sha256, TenantId};
-use raft_meta::command::{Recoded, Upkeep, Written};
+use raft_meta::command::{Recoded, Written};
 use raft_meta::query::chunk::{self, Coding};
 use raft_meta::table::chunk::Chunk;
-use raft_meta::{Answer, Command, Reader};
+use raft_meta::{Reader, command};
 
 use crate::call::Ops;
 use crate::error::OpError;
@@ -73,7 +73,7 @@ impl Ops {
     /// # Errors
     /// When the tables of this node cannot be read.
     pub async fn coding(&self) -> Result<(Option<Coding>, u64), OpError> {
-        self.look(|tables| {
+        self.read_local(|tables| {
             let Some(coding) = chunk::coding(tables)? else { return Ok((None, 0)) };
             let coded = chunk::coded(tables)?.into_iter();
             let wrong = coded.filter(|(profile, _)| coding.is_wrong(*profile));
@@ -97,7 +97,7 @@ async fn search(ops: &Ops, coding: Coding, free_percent: u64) -> Result<usize, O
         let look = move |tables: &dyn Reader| {
             chunk::some_sound(tables, after, ROWS, |chunk| coding.is_wrong(chunk.profile))
         };
-        let page = ops.look(look).await?;
+        let page = ops.read_local(look).await?;
         let here = page
             .chunks
             .into_iter()
@@ -149,12 +149,9 @@ async fn recode(ops: &Ops, tenant: TenantId, chunks: &[(Sha256, Chunk)]) -> Resu
     let done: Vec<Recoded> = done.into_iter().flatten().collect();
     let count = done.len();
     if let Some(profile) = done.first().map(|chunk| chunk.written.profile) {
-        let command = Upkeep::Recode { tenant, chunks: done };
-        if let Answer::Received { superfluous } =
-            ops.agree_as_node(Command::Upkeep(command)).await?
-        {
-            ops.drop_superfluous(tenant, &superfluous);
-        }
+        let command = command::upkeep::Recode { tenant, chunks: done };
+        let redundant = ops.propose_as_node(command).await?;
+        ops.drop_superfluous(tenant, &redundant.0);
         tracing::debug!(count, %profile, "chunks are coded anew");
     }
     drop(ticket);

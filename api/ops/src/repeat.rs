@@ -5,24 +5,23 @@
 //! has become of things. So that is kept as well, by a second command. Where a node is lost between
 //! the two, nobody was told anything yet, and what is told at the repetition is kept.
 
-use raft_meta::command::Upkeep;
+use raft_meta::command;
 use raft_meta::query::outcome;
 use raft_meta::table::audit::KeptAnswer;
-use raft_meta::{Answer, Command};
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 
 /// What a caller is told, as far as it is to be kept.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct StoredResponse {
     pub status: u16,
     pub etag: Option<String>,
     /// JSON, or nothing.
     pub body: Vec<u8>,
 }
 
-impl From<KeptAnswer> for Told {
+impl From<KeptAnswer> for StoredResponse {
     fn from(kept: KeptAnswer) -> Self {
         Self { status: kept.status, etag: kept.etag, body: kept.body }
     }
@@ -45,26 +44,27 @@ impl Ops {
     ///
     /// # Errors
     /// Why nothing could be agreed.
-    pub async fn keep_answer(&self, call: &Call, told: Told) -> Result<Option<Told>, OpError> {
+    pub async fn keep_answer(
+        &self,
+        call: &Call,
+        told: StoredResponse,
+    ) -> Result<Option<StoredResponse>, OpError> {
         let Some(remember) = call.remember.clone() else { return Ok(None) };
-        let (tenant, user) = (call.caller.tenant, call.caller.user);
-        let Told { status, etag, body } = told;
+        let (tenant, user) = (call.tenant(), call.user());
+        let StoredResponse { status, etag, body } = told;
         let answer = KeptAnswer { request: remember.request, status, etag, body };
-        let keep = Upkeep::KeepAnswer { tenant, user, key: remember.key, answer };
-        match self.agree_as_node(Command::Upkeep(keep)).await? {
-            Answer::Kept(first) => Ok(Some(first.into())),
-            _ => Ok(None),
-        }
+        let keep = command::upkeep::KeepAnswer { tenant, user, key: remember.key, answer };
+        Ok(self.propose_as_node(keep).await?.map(StoredResponse::from))
     }
 
     /// What the caller of the same request was told before, as far as it is kept.
     ///
     /// # Errors
     /// When the key stands for another request; or why nothing could be read.
-    pub async fn kept_answer(&self, call: &Call) -> Result<Option<Told>, OpError> {
+    pub async fn kept_answer(&self, call: &Call) -> Result<Option<StoredResponse>, OpError> {
         let Some(remember) = call.remember.clone() else { return Ok(None) };
         let kept =
-            self.ask(call, move |tables, viewer| Ok(outcome::kept(tables, viewer, &remember)?));
-        Ok(kept.await?.transpose()?.map(Told::from))
+            self.query(call, move |tables, viewer| Ok(outcome::kept(tables, viewer, &remember)?));
+        Ok(kept.await?.transpose()?.map(StoredResponse::from))
     }
 }

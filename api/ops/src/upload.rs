@@ -12,12 +12,13 @@ use node_base::{Generation, Sha256, ShareId, TenantId, UploadId, limits};
 use node_world::{Task, World};
 use raft::Consistency;
 use raft_meta::access::Viewer;
-use raft_meta::command::{Computed, NewChunk, Received, UploadCommand};
+use raft_meta::command::output::{CommitOutput, RedundantCopies};
+use raft_meta::command::{Computed, NewChunk, Received};
 use raft_meta::outcome::{Expired, Invalid, Noun};
 use raft_meta::query::Denied;
 use raft_meta::table::item::{Content, ManifestPages};
 use raft_meta::table::upload::{Cutting, UploadState, Uploads};
-use raft_meta::{Answer, Command, Reader, Refusal, query, table};
+use raft_meta::{Reader, Refusal, command, query, table};
 
 use crate::call::{Call, Ops};
 use crate::content::Pace;
@@ -207,17 +208,17 @@ impl Ops {
         call: &Call,
         upload: UploadId,
         declared: Option<Sha256>,
-    ) -> Result<Answer, OpError> {
+    ) -> Result<CommitOutput, OpError> {
         let computed = self.hash_session(call, upload).await?;
-        let command = UploadCommand::Complete { upload, computed, declared };
-        self.agree(call, Command::Upload(command)).await
+        let command = command::upload::Complete { upload, computed, declared };
+        self.propose(call, command).await
     }
 
     /// The hash of a full session's bytes, where it is cheap to read them back. Of one chunk it is
     /// known already, and of many it is computed in the background.
     async fn hash_session(&self, call: &Call, id: UploadId) -> Result<Option<Computed>, OpError> {
-        let who = (call.tenant(), call.caller.user);
-        let status = self.ask(call, move |tables, viewer| {
+        let who = (call.tenant(), call.user());
+        let status = self.query(call, move |tables, viewer| {
             Ok(query::upload::status(tables, viewer.now(), who, id, 0, 1)?)
         });
         let status = match status.await {
@@ -308,9 +309,9 @@ impl Ops {
             settled.collect::<Result<Vec<_>, Denied>>()
         };
         let here = Call { consistency: Consistency::Stale, ..call.clone() };
-        match self.ask(&here, question.clone()).await {
+        match self.query(&here, question.clone()).await {
             Ok(looked) if looked.iter().all(Result::is_ok) => Ok(looked),
-            Ok(_) | Err(OpError::Refused(_)) => self.ask(call, question).await,
+            Ok(_) | Err(OpError::Refused(_)) => self.query(call, question).await,
             Err(error) => Err(error),
         }
     }
@@ -341,25 +342,25 @@ impl Ops {
     ) -> Result<(), OpError> {
         let call = Call { remember: None, if_revision: None, ..call.clone() };
         loop {
-            let command = UploadCommand::Receive { upload, chunks: chunks.clone() };
-            let gone = match self.agree(&call, Command::Upload(command)).await {
-                Ok(Answer::Received { superfluous }) => {
+            let command = command::upload::Receive { upload, chunks: chunks.clone() };
+            let gone = match self.propose(&call, command).await {
+                Ok(RedundantCopies(superfluous)) => {
                     self.drop_superfluous(call.tenant(), &superfluous);
                     return Ok(());
                 }
-                Ok(_) => return Ok(()),
                 Err(OpError::Refused(Refusal::ChunksGone { hashes })) => hashes,
                 Err(OpError::Refused(Refusal::WriterClosed)) => {
                     return Err(Refusal::Expired(Expired::Upload).into());
                 }
                 Err(error) => return Err(error),
             };
-            let who = (call.tenant(), call.caller.user);
+            let who = (call.tenant(), call.user());
             for hash in BTreeSet::from_iter(gone) {
                 let chunk = bytes.get(&hash).cloned().ok_or(OpError::Unknown)?;
                 let index = chunks.iter().find(|c| c.chunk.hash == hash).map_or(0, |c| c.index);
-                let expected =
-                    self.ask(&call, move |tables, _| expected(tables, who, upload, index)).await?;
+                let expected = self
+                    .query(&call, move |tables, _| expected(tables, who, upload, index))
+                    .await?;
                 let new = expected.new_chunk(&self.world, who.0, chunk, Some(hash))?;
                 let written = self.write_chunks(vec![new]).await.pop();
                 let written = written.unwrap_or(Err(OpError::Unknown))?;

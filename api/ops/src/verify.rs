@@ -4,9 +4,8 @@
 //! their bytes give. It works at most half of the time, so that readers keep their drives.
 
 use node_base::{Duration, FileId, TenantId};
-use raft_meta::command::Upkeep;
+use raft_meta::command;
 use raft_meta::query::upkeep::{self, UnverifiedVersion};
-use raft_meta::{Answer, Command};
 
 use crate::call::Ops;
 use crate::content::Pace;
@@ -34,7 +33,7 @@ type Key = (TenantId, FileId, u32);
 
 /// Verifies some versions behind `after`; answers where to go on.
 async fn round(ops: &Ops, after: Option<Key>) -> Result<Option<Key>, OpError> {
-    let found = ops.look(move |tables| upkeep::unverified(tables, after, TOGETHER)).await?;
+    let found = ops.read_local(move |tables| upkeep::unverified(tables, after, TOGETHER)).await?;
     let mut last = None;
     for row in found {
         last = Some((row.tenant, row.file, row.number));
@@ -57,7 +56,7 @@ async fn verify(ops: &Ops, row: UnverifiedVersion) -> Result<(), OpError> {
         // It is gone: only the note of it is dropped.
         None => (0.into(), node_base::sha256(&[])),
     };
-    let set = Upkeep::SetChecksum { tenant, file, number, version: id, sha256 };
-    ops.agree_as_node::<Answer>(Command::Upkeep(set)).await?;
+    let set = command::upkeep::SetChecksum { tenant, file, number, version: id, sha256 };
+    ops.propose_as_node(set).await?;
     Ok(())
 }

@@ -206,7 +206,7 @@ impl Ops {
             }
             Ok(unnamed)
         };
-        match self.look_now(unnamed).await {
+        match self.read_linearizable(unnamed).await {
             Ok(unnamed) => self.drop_superfluous(tenant, &unnamed),
             Err(error) => tracing::debug!(%error, "refused copies stay for the search for orphans"),
         }

@@ -10,9 +10,8 @@ mod token;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use api_ops::meta::command::People;
 use api_ops::meta::table::identity::SigningKeys;
-use api_ops::meta::{Answer, Command, Refusal, Scopes, UserCaller, query, table};
+use api_ops::meta::{Refusal, Scopes, UserCaller, command, query, table};
 use api_ops::{OpError, Ops};
 use api_types::v1::error::ErrorCode;
 use node_base::limits::CLOCKS_DIFFER_MAX;
@@ -154,7 +153,7 @@ impl Authenticator {
     /// Looks at the token's key and at its user in one moment of the tables.
     async fn standing(&self, believed: &Believed) -> Result<Standing, ApiError> {
         let (kid, caller) = (believed.kid.clone(), believed.caller());
-        let looked = self.ops.look(move |tables| {
+        let looked = self.ops.read_local(move |tables| {
             if let Some(kid) = kid
                 && !table::has::<SigningKeys>(tables, &(kid,))?
             {
@@ -244,7 +243,7 @@ impl Authenticator {
         let issuer = settings.issuer.clone();
         let email = claims.text(&settings.claims.email).unwrap_or_default().to_owned();
         let asked = (issuer.clone(), subject.clone(), email.clone());
-        let known = self.ops.look(move |tables| {
+        let known = self.ops.read_local(move |tables| {
             let (issuer, subject, email) = &asked;
             query::people::user_by_subject(tables, (tenant, issuer, subject), email)
         });
@@ -259,15 +258,14 @@ impl Authenticator {
             return Err(ApiError::new(ErrorCode::PermissionDenied, sentence));
         }
         let name = claims.text(&settings.claims.name).unwrap_or(&email).to_owned();
-        let provision = People::Provision { tenant, issuer, subject, email, name };
-        match self.ops.agree_as_node(Command::People(provision)).await {
-            Ok(Answer::User { user, .. }) => Ok(user),
+        let provision = command::people::Provision { tenant, issuer, subject, email, name };
+        match self.ops.propose_as_node(provision).await {
+            Ok(user) => Ok(user),
             Err(OpError::Refused(refusal)) if refusal != Refusal::Suspended => {
                 let sentence = format!("The token's user cannot be made here: {refusal}.");
                 Err(ApiError::new(ErrorCode::PermissionDenied, sentence))
             }
             Err(error) => Err(error.into()),
-            Ok(_) => Err(ApiError::new(ErrorCode::Unavailable, "The user could not be made.")),
         }
     }
 
@@ -276,7 +274,7 @@ impl Authenticator {
     /// let in again.
     async fn admit_now(&self, caller: UserCaller) -> Result<UserCaller, ApiError> {
         let who = caller.clone();
-        match self.ops.look_now(move |tables| query::people::admit(tables, &who)).await? {
+        match self.ops.read_linearizable(move |tables| query::people::admit(tables, &who)).await? {
             Ok(()) => Ok(caller),
             Err(Refusal::NotFound(_)) => {
                 Err(ApiError::new(ErrorCode::AuthTokenInvalid, "The token's user is gone."))

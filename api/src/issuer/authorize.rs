@@ -14,7 +14,7 @@ use super::form::{
 use super::password::SignInError;
 use super::{CLIENT_ID, OwnIssuer, form, grant};
 use crate::error::ApiError;
-use crate::extract::Asks;
+use crate::extract::Query;
 use crate::page::Escaped;
 use crate::state::ApiState;
 
@@ -168,10 +168,10 @@ fn flawed(issuer: &OwnIssuer, request: &Request, flaw: &Flaw) -> Response {
 pub(super) async fn ask(
     State(state): State<ApiState>,
     headers: HeaderMap,
-    asks: Result<Asks<Request>, ApiError>,
+    asks: Result<Query<Request>, ApiError>,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let Ok(Asks(request)) = asks else {
+    let Ok(Query(request)) = asks else {
         return Ok(wrong(StatusCode::BAD_REQUEST, "The address of this page is not complete."));
     };
     if let Err(flaw) = request.check(issuer) {

@@ -5,8 +5,7 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
 use api_ops::OpError;
-use api_ops::meta::Command;
-use api_ops::meta::command::IdentityCommand;
+use api_ops::meta::command;
 use api_ops::meta::table::identity::GrantKind;
 use api_types::v1::auth::{DeviceAuthorization, DeviceAuthorizationRequest};
 use api_types::v1::error::ErrorCode;
@@ -25,7 +24,7 @@ use super::form::{
 use super::grant::OAuthError;
 use super::{CLIENT_ID, OwnIssuer, form, grant, secret};
 use crate::error::ApiError;
-use crate::extract::Asks;
+use crate::extract::Query;
 use crate::page::{Escaped, page};
 use crate::state::ApiState;
 
@@ -143,10 +142,10 @@ pub(super) struct Answer {
 pub(super) async fn ask(
     State(state): State<ApiState>,
     headers: HeaderMap,
-    asks: Result<Asks<Shown>, ApiError>,
+    asks: Result<Query<Shown>, ApiError>,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let code = asks.map(|Asks(shown)| tidied(&shown.user_code)).unwrap_or_default();
+    let code = asks.map(|Query(shown)| tidied(&shown.user_code)).unwrap_or_default();
     match session_of(&state, &headers).await? {
         Some(user) => confirm_page(&state, issuer, &code, user, "").await,
         None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, "")),
@@ -241,9 +240,11 @@ async fn settle(
     user: (TenantId, UserId),
     allowed: bool,
 ) -> Result<Response, ApiError> {
-    let command =
-        IdentityCommand::AnswerDevice { user_code: code.to_owned(), user: allowed.then_some(user) };
-    match state.ops.agree_as_node::<()>(Command::Identity(command)).await {
+    let command = command::identity::AnswerDevice {
+        user_code: code.to_owned(),
+        user: allowed.then_some(user),
+    };
+    match state.ops.propose_as_node(command).await {
         Ok(()) => {
             let sentence = if allowed {
                 "It is connected. You may close this page."

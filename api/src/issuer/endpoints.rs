@@ -13,7 +13,7 @@ use super::form::{self, FormError, own};
 use super::grant::{DEVICE_GRANT, OAuthError, revoke as revoke_grant};
 use super::{exchange, grant, sign};
 use crate::error::ApiError;
-use crate::extract::Asking;
+use crate::extract::Authenticated;
 use crate::page::page;
 use crate::state::ApiState;
 
@@ -78,18 +78,18 @@ pub(super) async fn token(
 /// `GET` and `POST /oidc/userinfo`.
 pub(super) async fn userinfo(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Response, ApiError> {
     own(&state)?;
-    let who = (call.caller.tenant, call.caller.user);
+    let who = (call.tenant(), call.user());
     let Some(user) = grant::active_user(&state.ops, who).await? else {
         return Err(ApiError::not_found(api_ops::meta::outcome::Noun::User));
     };
     let claims = json!({
-        "sub": call.caller.user.to_string(),
+        "sub": call.user().to_string(),
         "email": user.email,
         "name": user.display_name,
-        "tenant_id": call.caller.tenant.to_string(),
+        "tenant_id": call.tenant().to_string(),
     });
     Ok(Json(claims).into_response())
 }

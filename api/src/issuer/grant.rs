@@ -1,10 +1,9 @@
 //! What is traded for tokens: codes, refresh tokens, device codes (RFC 6749, 7636, 8628).
 
-use api_ops::meta::command::IdentityCommand;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::table::identity::{Grant, GrantKind, Grants};
 use api_ops::meta::table::people::{AdminRole, User, UserStatus, Users};
-use api_ops::meta::{Answer, Command, Refusal, Scopes, UserCaller, query, table};
+use api_ops::meta::{Refusal, Scopes, UserCaller, command, query, table};
 use api_ops::{OpError, Ops};
 use api_types::v1::auth::{TokenRefusal, TokenRequest, Tokens};
 use axum::Json;
@@ -127,12 +126,9 @@ fn hash(secret: &str) -> Sha256 {
 /// Takes a grant; a refresh token stands under `replacement` then.
 async fn take(ops: &Ops, secret: Sha256, replacement: Sha256) -> Result<Grant, OpError> {
     let (client_id, replacement) = (CLIENT_ID.to_owned(), Some(replacement));
-    let command = IdentityCommand::TakeGrant { secret, client_id, replacement };
-    match ops.agree_as_node(Command::Identity(command)).await? {
-        Answer::Grant(grant) => Ok(grant),
-        // It came a second time: what came of it has ended.
-        _ => Err(Refusal::NotFound(Noun::Grant).into()),
-    }
+    let command = command::identity::TakeGrant { secret, client_id, replacement };
+    // No grant means that the secret was used twice, which revoked all that came from it.
+    ops.propose_as_node(command).await?.ok_or_else(|| Refusal::NotFound(Noun::Grant).into())
 }
 
 /// Takes a refresh token. When a leader is lost nobody knows whether it was taken; the very same is
@@ -151,7 +147,7 @@ async fn take_refresh(ops: &Ops, secret: Sha256, replacement: Sha256) -> Result<
 
 /// The grant as it stands, without taking it.
 async fn look_at(ops: &Ops, secret: Sha256) -> Result<Option<Grant>, OpError> {
-    ops.look_now(move |tables| table::get::<Grants>(tables, &(secret,))).await
+    ops.read_linearizable(move |tables| table::get::<Grants>(tables, &(secret,))).await
 }
 
 async fn by_code(
@@ -235,7 +231,7 @@ async fn by_refresh(
 
 /// This node's time, or that of the log where it is ahead: what the tables keep is judged by that.
 pub(super) async fn now(ops: &Ops) -> Result<Timestamp, OpError> {
-    Ok(ops.look(query::log_time).await?.max(ops.world.wall()))
+    Ok(ops.read_local(query::log_time).await?.max(ops.world.wall()))
 }
 
 /// Has a grant kept under the hash of its secret.
@@ -254,8 +250,8 @@ pub(super) async fn keep(
         expires_at: now(ops).await?.after(lifetime),
         user,
     };
-    let command = IdentityCommand::AddGrant { secret, grant };
-    ops.agree_as_node::<()>(Command::Identity(command)).await
+    let command = command::identity::AddGrant { secret, grant };
+    ops.propose_as_node(command).await
 }
 
 /// A code for a browser to carry to the client.
@@ -275,7 +271,7 @@ pub(super) async fn active_user(
     ops: &Ops,
     key: (TenantId, UserId),
 ) -> Result<Option<User>, OpError> {
-    let user = ops.look_now(move |tables| table::get::<Users>(tables, &key)).await?;
+    let user = ops.read_linearizable(move |tables| table::get::<Users>(tables, &key)).await?;
     Ok(user.filter(|user| matches!(user.status, UserStatus::Active | UserStatus::Pending)))
 }
 
@@ -342,7 +338,7 @@ pub(super) async fn revoke(ops: &Ops, secret: &str) -> Result<(), OpError> {
     if look_at(ops, secret).await?.is_none() {
         return Ok(());
     }
-    ops.agree_as_node(Command::Identity(IdentityCommand::RevokeGrant { secret })).await
+    ops.propose_as_node(command::identity::RevokeGrant { secret }).await
 }
 
 /// Whose browser session this secret is.

@@ -3,10 +3,9 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use api_ops::meta::command::IdentityCommand;
 use api_ops::meta::table::identity::Password;
 use api_ops::meta::table::people::{Tenants, UsersByEmail};
-use api_ops::meta::{Command, Reader, Refusal, TableError, query, table};
+use api_ops::meta::{Reader, Refusal, TableError, command, query, table};
 use api_ops::{OpError, Ops};
 use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
@@ -81,8 +80,8 @@ async fn note(
     (tenant, user): (TenantId, UserId),
     succeeded: bool,
 ) -> Result<Option<SignInError>, OpError> {
-    let note = IdentityCommand::NoteAttempt { tenant, user, succeeded };
-    match ops.agree_as_node::<()>(Command::Identity(note)).await {
+    let note = command::identity::NoteAttempt { tenant, user, succeeded };
+    match ops.propose_as_node(note).await {
         Ok(()) => Ok(None),
         Err(OpError::Refused(Refusal::Suspended)) => Ok(Some(SignInError::Suspended)),
         // Too early, which would tell that there is such a user; or there is none any longer.
@@ -114,7 +113,7 @@ impl OwnIssuer {
             return Err(SignInError::Wait { seconds });
         }
         let named = email.clone();
-        let found = ops.look_now(move |tables| candidates(tables, &named)).await?;
+        let found = ops.read_linearizable(move |tables| candidates(tables, &named)).await?;
         if found.is_empty() {
             // Takes as long as a wrong password.
             self.hash(ops, password).await;

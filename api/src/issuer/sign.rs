@@ -1,9 +1,8 @@
 //! Tokens of the built-in issuer, and the keys they are signed by.
 
-use api_ops::meta::command::IdentityCommand;
 use api_ops::meta::table::identity::{SigningAlgorithm, SigningKey};
 use api_ops::meta::table::people::User;
-use api_ops::meta::{Command, UserCaller, query};
+use api_ops::meta::{UserCaller, command, query};
 use api_ops::{OpError, Ops};
 use jsonwebtoken::jwk::{Jwk, JwkSet, KeyAlgorithm, PublicKeyUse};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
@@ -80,7 +79,7 @@ impl OwnIssuer {
         let mut verified = token.verify(&published(ops).await?);
         if matches!(verified, Err(TokenError::Key)) {
             // It may be a key that this node has not heard of yet.
-            let keys = ops.look_now(query::identity::signing_keys).await?;
+            let keys = ops.read_linearizable(query::identity::signing_keys).await?;
             verified = token.verify(&public_halves(keys, ops.world.wall()));
         }
         verified.map_err(crate::auth::refused)
@@ -171,8 +170,8 @@ async fn add_key(ops: &Ops) -> Result<String, OpError> {
         created_at: ops.world.wall(),
         retired_at: None,
     };
-    let command = IdentityCommand::AddSigningKey { kid: kid.clone(), key };
-    ops.agree_as_node::<()>(Command::Identity(command)).await?;
+    let command = command::identity::AddSigningKey { kid: kid.clone(), key };
+    ops.propose_as_node(command).await?;
     Ok(kid)
 }
 
@@ -182,11 +181,11 @@ async fn add_key(ops: &Ops) -> Result<String, OpError> {
 /// # Errors
 /// Why it could not be agreed.
 pub async fn rotate(ops: &Ops, withdraw: bool) -> Result<String, OpError> {
-    let old = ops.look_now(query::identity::signing_keys).await?;
+    let old = ops.read_linearizable(query::identity::signing_keys).await?;
     let new = add_key(ops).await?;
     for (kid, _) in old.into_iter().filter(|(_, key)| withdraw || key.retired_at.is_none()) {
-        let command = Command::Identity(IdentityCommand::RetireSigningKey { kid, withdraw });
-        ops.agree_as_node::<()>(command).await?;
+        let command = command::identity::RetireSigningKey { kid, withdraw };
+        ops.propose_as_node(command).await?;
     }
     Ok(new)
 }
@@ -203,7 +202,7 @@ fn ed25519_der(seed: &[u8; 32]) -> Vec<u8> {
 }
 
 async fn keys(ops: &Ops) -> Result<Vec<(String, SigningKey)>, OpError> {
-    ops.look(query::identity::signing_keys).await
+    ops.read_local(query::identity::signing_keys).await
 }
 
 /// The public halves of all keys that tokens in use may be signed by.

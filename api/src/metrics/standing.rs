@@ -22,7 +22,7 @@ pub(super) struct Standing {
 }
 
 pub(super) async fn nodes(ops: &Ops) -> Result<Standing, OpError> {
-    ops.look(|tables| {
+    ops.read_local(|tables| {
         let rows = table::all::<Nodes>(tables, &())?;
         let maps = table::all::<Maps>(tables, &())?.len() as u64;
         let collecting = chunk::collecting(tables, query::log_time(tables)?)?;

@@ -1,6 +1,6 @@
 //! Changes, as one reader is told of them.
 
-use api_ops::meta::query::feed::Told;
+use api_ops::meta::query::feed::FeedEntry;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::change::ChangeKind;
 use api_ops::meta::table::item::ItemId;
@@ -15,7 +15,7 @@ use super::item::{checksum, item_id, item_type, path};
 const NOBODY: &str = "system";
 
 /// A change in a tenant.
-pub fn change(tenant: TenantId, told: &Told) -> Change {
+pub fn change(tenant: TenantId, told: &FeedEntry) -> Change {
     let (resource_type, resource_id) = match told.target {
         Target::Share(share) => (ResourceType::Share, share.to_string()),
         Target::Item(id) => (item_type(id), item_id(id)),
@@ -54,7 +54,7 @@ const fn change_type(kind: ChangeKind) -> ChangeType {
 }
 
 /// Of files whose reader may know their content.
-fn metadata(told: &Told) -> Option<ChangeMetadata> {
+fn metadata(told: &FeedEntry) -> Option<ChangeMetadata> {
     let Target::Item(ItemId::File(_)) = told.target else { return None };
     told.version.map(|_| ChangeMetadata {
         size: told.size,

@@ -12,7 +12,7 @@ use node_base::{Sha256, TenantId, limits};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ApiError;
-use crate::extract::Told;
+use crate::extract::JsonBody;
 use crate::state::ApiState;
 
 /// Chunks of one question, and bytes of one answer: what is left out can be asked for again.
@@ -49,7 +49,7 @@ pub struct ChunksWanted {
 
 pub(super) async fn hold(
     State(state): State<ApiState>,
-    Told(order): Told<HoldOrder>,
+    JsonBody(order): JsonBody<HoldOrder>,
 ) -> Result<Json<Held>, ApiError> {
     Ok(Json(Held { hold: state.ops.hold(order.hold, order.seconds).await? }))
 }
@@ -71,7 +71,7 @@ pub(super) async fn tables(State(state): State<ApiState>) -> Result<Response, Ap
 /// little-endian, and the chunk; or [`GONE`] or [`LOST`].
 pub(super) async fn chunks(
     State(state): State<ApiState>,
-    Told(wanted): Told<ChunksWanted>,
+    JsonBody(wanted): JsonBody<ChunksWanted>,
 ) -> Result<Response, ApiError> {
     let invalid = |field, message: &str| ApiError::invalid("body", &[field], message);
     let tenant: TenantId =

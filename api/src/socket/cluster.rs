@@ -9,7 +9,7 @@ use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::error::ApiError;
-use crate::extract::Told;
+use crate::extract::JsonBody;
 use crate::present;
 use crate::state::ApiState;
 
@@ -105,7 +105,7 @@ pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
 
 pub(super) async fn join_token(
     State(state): State<ApiState>,
-    Told(wish): Told<TokenWish>,
+    JsonBody(wish): JsonBody<TokenWish>,
 ) -> Result<Json<JoinToken>, ApiError> {
     let (seconds, uses) = (wish.seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
     let token = state.ops.invite(seconds, uses).await?;
@@ -114,7 +114,7 @@ pub(super) async fn join_token(
 
 pub(super) async fn set_seat(
     State(state): State<ApiState>,
-    Told(order): Told<SeatOrder>,
+    JsonBody(order): JsonBody<SeatOrder>,
 ) -> Result<Json<SeatOrder>, ApiError> {
     let node = NodeId(order.node);
     match order.seat {
@@ -126,7 +126,7 @@ pub(super) async fn set_seat(
 
 pub(super) async fn set_repair_rate(
     State(state): State<ApiState>,
-    Told(order): Told<RepairOrder>,
+    JsonBody(order): JsonBody<RepairOrder>,
 ) -> Result<Json<RepairOrder>, ApiError> {
     state.ops.set_repair_rate(order.bytes_per_second).await?;
     Ok(Json(order))

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::people::{self, Made};
 use crate::error::ApiError;
-use crate::extract::{Asks, Told};
+use crate::extract::{JsonBody, Query};
 use crate::issuer::{self, LIFETIME_MAX, OwnIssuer, scopes_of};
 use crate::state::ApiState;
 
@@ -52,7 +52,7 @@ pub(super) fn own(state: &ApiState) -> Result<&OwnIssuer, ApiError> {
 
 pub(super) async fn token(
     State(state): State<ApiState>,
-    Told(order): Told<TokenOrder>,
+    JsonBody(order): JsonBody<TokenOrder>,
 ) -> Result<Json<Token>, ApiError> {
     let issuer = own(&state)?;
     let lifetime = order.ttl_seconds.map_or(LIFETIME, Duration::from_secs);
@@ -97,7 +97,7 @@ pub(super) struct Rotation {
 
 pub(super) async fn rotate(
     State(state): State<ApiState>,
-    Asks(rotation): Asks<Rotation>,
+    Query(rotation): Query<Rotation>,
 ) -> Result<Json<Made>, ApiError> {
     own(&state)?;
     Ok(Json(Made { id: issuer::rotate(&state.ops, rotation.withdraw).await? }))

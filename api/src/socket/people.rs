@@ -3,14 +3,14 @@
 use std::ops::ControlFlow;
 
 use api_ops::OpError;
-use api_ops::meta::command::{IdentityCommand, NewUser, People};
+use api_ops::meta::command::NewUser;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::table::cluster::Clusters;
 use api_ops::meta::table::people::{
     Partners as PartnerRows, ProvisioningSource, Tenants as TenantRows, User, UserStatus,
     Users as UserRows, UsersByEmail,
 };
-use api_ops::meta::{Answer, Command, Reader, Refusal, TableError, table};
+use api_ops::meta::{Reader, Refusal, TableError, command, table};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
 use api_types::v1::users::AdminRole;
 use axum::Json;
@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::order::{TokenOrder, own};
 use crate::error::ApiError;
-use crate::extract::{Asks, Told};
+use crate::extract::{JsonBody, Query};
 use crate::issuer::password::{PasswordError, generate};
 use crate::present;
 use crate::state::ApiState;
@@ -197,13 +197,14 @@ fn user_of(
 }
 
 async fn tenant(state: &ApiState, named: Option<String>) -> Result<TenantId, ApiError> {
-    let found = state.ops.look_now(move |tables| tenant_of(tables, named.as_deref())).await?;
+    let found =
+        state.ops.read_linearizable(move |tables| tenant_of(tables, named.as_deref())).await?;
     found.ok_or_else(|| ApiError::not_found(Noun::Tenant))
 }
 
 async fn find(state: &ApiState, tenant: TenantId, named: &str) -> Result<Option<Found>, OpError> {
     let named = named.to_owned();
-    state.ops.look_now(move |tables| user_of(tables, tenant, &named)).await
+    state.ops.read_linearizable(move |tables| user_of(tables, tenant, &named)).await
 }
 
 async fn find_named(
@@ -258,10 +259,7 @@ async fn create(
         subject: None,
         password,
     };
-    match state.ops.agree_as_node(Command::People(People::CreateUser(new))).await? {
-        Answer::User { user, .. } => Ok(user),
-        _ => Err(OpError::Unknown),
-    }
+    state.ops.propose_as_node(command::people::CreateUser { user: new }).await
 }
 
 /// A password as it is stored, and what was made up where none was given.
@@ -286,7 +284,7 @@ pub(super) struct InTenant {
 
 pub(super) async fn list_users(
     State(state): State<ApiState>,
-    Asks(query): Asks<InTenant>,
+    Query(query): Query<InTenant>,
 ) -> Result<Json<Users>, ApiError> {
     let tenant = tenant(&state, query.tenant).await?;
     let list = move |tables: &dyn Reader| {
@@ -299,12 +297,12 @@ pub(super) async fn list_users(
         })?;
         Ok(users)
     };
-    Ok(Json(Users { users: state.ops.look_now(list).await? }))
+    Ok(Json(Users { users: state.ops.read_linearizable(list).await? }))
 }
 
 pub(super) async fn add_user(
     State(state): State<ApiState>,
-    Told(new): Told<NewPerson>,
+    JsonBody(new): JsonBody<NewPerson>,
 ) -> Result<Json<MadePerson>, ApiError> {
     let tenant = tenant(&state, new.tenant).await?;
     let (phc, password) = chosen(&state, new.password).await?;
@@ -315,27 +313,27 @@ pub(super) async fn add_user(
 
 pub(super) async fn set_password(
     State(state): State<ApiState>,
-    Told(new): Told<NewPassword>,
+    JsonBody(new): JsonBody<NewPassword>,
 ) -> Result<Json<SetPassword>, ApiError> {
     let found = find_named(&state, new.tenant, &new.user).await?;
     let (phc, password) = chosen(&state, new.password).await?;
-    let set = IdentityCommand::SetPassword { tenant: found.tenant, user: found.id, phc };
-    state.ops.agree_as_node::<()>(Command::Identity(set)).await?;
+    let set = command::identity::SetPassword { tenant: found.tenant, user: found.id, phc };
+    state.ops.propose_as_node(set).await?;
     Ok(Json(SetPassword { password }))
 }
 
 pub(super) async fn set_role(
     State(state): State<ApiState>,
-    Told(new): Told<NewRole>,
+    JsonBody(new): JsonBody<NewRole>,
 ) -> Result<Json<Person>, ApiError> {
     let found = find_named(&state, new.tenant, &new.user).await?;
-    let update = People::UpdateUser {
+    let update = command::people::UpdateUser {
         user: found.id,
         display_name: None,
         email: None,
         admin_role: Some(new.admin_role.map(present::people::admin_role_row)),
     };
-    state.ops.agree_as_node::<Answer>(Command::People(update)).await?;
+    state.ops.propose_as_node(update).await?;
     let id = found.id.to_string();
     let again = find(&state, found.tenant, &id).await?;
     Ok(Json(again.ok_or_else(|| ApiError::not_found(Noun::User))?.line()))
@@ -343,24 +341,25 @@ pub(super) async fn set_role(
 
 pub(super) async fn list_tenants(State(state): State<ApiState>) -> Result<Json<Tenants>, ApiError> {
     let list = |tables: &dyn Reader| table::all::<TenantRows>(tables, &());
-    let tenants = state.ops.look_now(list).await?.into_iter().map(|((id,), row)| TenantLine {
-        id: id.to_string(),
-        partner_id: row.partner.to_string(),
-        name: row.name,
-        display_name: row.display_name,
-        status: present::people::standing(row.standing),
-    });
+    let tenants =
+        state.ops.read_linearizable(list).await?.into_iter().map(|((id,), row)| TenantLine {
+            id: id.to_string(),
+            partner_id: row.partner.to_string(),
+            name: row.name,
+            display_name: row.display_name,
+            status: present::people::standing(row.standing),
+        });
     Ok(Json(Tenants { tenants: tenants.collect() }))
 }
 
 pub(super) async fn add_tenant(
     State(state): State<ApiState>,
-    Told(new): Told<NewTenant>,
+    JsonBody(new): JsonBody<NewTenant>,
 ) -> Result<Json<Made>, ApiError> {
     let partner = partner(&state, new.partner).await?;
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let create = People::CreateTenant { partner, name: new.name, display_name };
-    let id: TenantId = state.ops.agree_as_node(Command::People(create)).await?;
+    let create = command::people::CreateTenant { partner, name: new.name, display_name };
+    let id: TenantId = state.ops.propose_as_node(create).await?;
     Ok(Json(Made { id: id.to_string() }))
 }
 
@@ -376,7 +375,7 @@ async fn partner(state: &ApiState, named: Option<String>) -> Result<PartnerId, A
         let found = all.into_iter().find(|((id,), row)| id.to_string() == named || same(&row.name));
         Ok(found.map(|((id,), _)| id))
     };
-    let found = state.ops.look_now(look).await?;
+    let found = state.ops.read_linearizable(look).await?;
     found.ok_or_else(|| ApiError::not_found(Noun::Partner))
 }
 
@@ -384,21 +383,22 @@ pub(super) async fn list_partners(
     State(state): State<ApiState>,
 ) -> Result<Json<Partners>, ApiError> {
     let list = |tables: &dyn Reader| table::all::<PartnerRows>(tables, &());
-    let partners = state.ops.look_now(list).await?.into_iter().map(|((id,), row)| PartnerLine {
-        id: id.to_string(),
-        name: row.name,
-        display_name: row.display_name,
-        status: present::people::standing(row.standing),
-    });
+    let partners =
+        state.ops.read_linearizable(list).await?.into_iter().map(|((id,), row)| PartnerLine {
+            id: id.to_string(),
+            name: row.name,
+            display_name: row.display_name,
+            status: present::people::standing(row.standing),
+        });
     Ok(Json(Partners { partners: partners.collect() }))
 }
 
 pub(super) async fn add_partner(
     State(state): State<ApiState>,
-    Told(new): Told<NewPartner>,
+    JsonBody(new): JsonBody<NewPartner>,
 ) -> Result<Json<Made>, ApiError> {
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let create = People::CreatePartner { name: new.name, display_name };
-    let id: PartnerId = state.ops.agree_as_node(Command::People(create)).await?;
+    let create = command::people::CreatePartner { name: new.name, display_name };
+    let id: PartnerId = state.ops.propose_as_node(create).await?;
     Ok(Json(Made { id: id.to_string() }))
 }

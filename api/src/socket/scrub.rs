@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
-use crate::extract::Told;
+use crate::extract::JsonBody;
 use crate::state::ApiState;
 
 /// A scrub from the first byte on, or more of one that was begun.
@@ -27,7 +27,7 @@ pub struct ScrubStep {
 
 pub(super) async fn scrub(
     State(state): State<ApiState>,
-    Told(order): Told<ScrubOrder>,
+    JsonBody(order): JsonBody<ScrubOrder>,
 ) -> Json<ScrubStep> {
     let scrubbed = state.ops.scrub(order.anew).await;
     let report = scrubbed.report;

@@ -1,8 +1,7 @@
 //! Files through the whole surface: up in every way, down whole and in parts, and what is told of
 //! them.
 
-use api_ops::meta::Command;
-use api_ops::meta::command::Upkeep;
+use api_ops::meta::command;
 use api_types::v1::folders::ROOT;
 use axum::body::Body;
 use bytes::Bytes;
@@ -173,8 +172,8 @@ fn a_client_may_change_its_mind_about_a_piece_as_often_as_it_likes() {
         for seed in 1..=3 {
             desk.chunk(&session, "0", &noise(65_536, seed)).await.expect(200);
             // What the one before it was written under is spent from here on.
-            let reap = Command::Upkeep(Upkeep::Reap { before: u64::MAX, limit: 100 });
-            let _: u32 = desk.fixture.state.ops.agree_as_node(reap).await.expect("nodes may");
+            let reap = command::upkeep::Reap { before: u64::MAX, limit: 100 };
+            let _: u32 = desk.fixture.state.ops.propose_as_node(reap).await.expect("nodes may");
         }
         let made = desk.complete(&session).await.expect(200).json();
         let content = format!("/files/{}/content", text(&made["id"]));
@@ -454,8 +453,8 @@ fn a_move_asked_for_again_under_its_key_is_answered_as_before_whatever_became_of
         let copied = ask("copy", "two").await.expect(201).json();
         let delete = format!("/folders/{target}?permanent=true");
         desk.fixture.call("DELETE", &desk.token, &delete, None).await.expect(204);
-        let purge = Command::Upkeep(Upkeep::Release { limit: 100 });
-        let done: u32 = desk.fixture.state.ops.agree_as_node(purge).await.expect("nodes may");
+        let purge = command::upkeep::Release { limit: 100 };
+        let done: u32 = desk.fixture.state.ops.propose_as_node(purge).await.expect("nodes may");
         assert!(done > 0);
         assert_eq!(ask("move", "one").await.expect(200).json(), made);
         assert_eq!(ask("copy", "two").await.expect(201).json(), copied);

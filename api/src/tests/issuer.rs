@@ -1,9 +1,8 @@
 //! The built-in issuer: browsers, codes, devices, refresh tokens, passwords; the private socket.
 
-use api_ops::meta::command::IdentityCommand;
 use api_ops::meta::table::identity::{SigningAlgorithm, SigningKey};
 use api_ops::meta::table::people::Users;
-use api_ops::meta::{Command, table};
+use api_ops::meta::{command, table};
 use axum::body::Body;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -225,18 +224,19 @@ fn a_refresh_token_that_brought_nothing_is_not_used_up() {
         let tokens = trade(&fixture, &by_code(&code)).await.expect(200).json();
         let refresh = tokens["refresh_token"].as_str().expect("one");
         let renew = [("grant_type", "refresh_token"), ("refresh_token", refresh)];
-        let change = async |command: IdentityCommand| {
-            let agreed = fixture.state.ops.agree_as_node::<()>(Command::Identity(command)).await;
-            agreed.expect("it leads");
-        };
+        let ops = &fixture.state.ops;
         // The youngest key signs, and this one cannot.
         fixture.world.sleep(Duration::from_secs(1)).await;
         let (kid, created_at) = ("broken".to_owned(), fixture.world.wall());
         let (private_der, algorithm) = (vec![1], SigningAlgorithm::EdDsa);
         let key = SigningKey { private_der, algorithm, created_at, retired_at: None };
-        change(IdentityCommand::AddSigningKey { kid: kid.clone(), key }).await;
+        ops.propose_as_node(command::identity::AddSigningKey { kid: kid.clone(), key })
+            .await
+            .expect("it is the leader");
         trade(&fixture, &renew).await.expect(503);
-        change(IdentityCommand::RetireSigningKey { kid, withdraw: true }).await;
+        ops.propose_as_node(command::identity::RetireSigningKey { kid, withdraw: true })
+            .await
+            .expect("it is the leader");
         trade(&fixture, &renew).await.expect(200);
     });
 }
@@ -407,7 +407,10 @@ fn a_guess_of_a_token_is_not_agreed_on() {
             let role = json!({"user": "bob@example.com"});
             tell(&fixture, "/users/role", role).await.expect(200);
             let bob = (fixture.tenant, fixture.bob);
-            let row = fixture.state.ops.look_now(move |tables| table::get::<Users>(tables, &bob));
+            let row = fixture
+                .state
+                .ops
+                .read_linearizable(move |tables| table::get::<Users>(tables, &bob));
             row.await.expect("readable").expect("bob").revision
         };
         let before = place().await;

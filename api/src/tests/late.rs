@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
-use api_ops::meta::Command;
-use api_ops::meta::command::Upkeep;
+use api_ops::meta::{TypedCommand, command};
+
 use bytes::Bytes;
 use node_base::NodeId;
 use serde_json::json;
@@ -16,9 +16,8 @@ const NODE: NodeId = NodeId(1);
 const DAY_MS: i64 = 24 * 3_600 * 1_000;
 
 /// Has the node do some upkeep; answers how many rows it found to do.
-async fn upkeep(desk: &Desk, command: Upkeep) -> u32 {
-    let command = Command::Upkeep(command);
-    desk.fixture.state.ops.agree_as_node(command).await.expect("nodes may")
+async fn upkeep(desk: &Desk, command: impl TypedCommand<Output = u32>) -> u32 {
+    desk.fixture.state.ops.propose_as_node(command).await.expect("nodes may")
 }
 
 /// Every call on the session but giving it up.
@@ -60,18 +59,18 @@ fn a_session_ends_a_day_after_its_last_chunk_and_gives_its_chunks_back() {
         for reply in calls(&desk, &session).await {
             refused(reply, 410, "EXPIRED");
         }
-        assert_eq!(upkeep(&desk, Upkeep::Reap { before: u64::MAX, limit: 10 }).await, 0);
-        assert!(upkeep(&desk, Upkeep::Expire { limit: 10 }).await > 0);
+        assert_eq!(upkeep(&desk, command::upkeep::Reap { before: u64::MAX, limit: 10 }).await, 0);
+        assert!(upkeep(&desk, command::upkeep::Expire { limit: 10 }).await > 0);
         for reply in calls(&desk, &session).await {
             refused(reply, 410, "EXPIRED");
         }
-        while upkeep(&desk, Upkeep::Release { limit: 10 }).await > 0 {}
-        assert_eq!(upkeep(&desk, Upkeep::Reap { before: u64::MAX, limit: 10 }).await, 1);
+        while upkeep(&desk, command::upkeep::Release { limit: 10 }).await > 0 {}
+        assert_eq!(upkeep(&desk, command::upkeep::Reap { before: u64::MAX, limit: 10 }).await, 1);
         let path = format!("/uploads/{session}");
         desk.fixture.call("DELETE", &desk.token, &path, None).await.expect(204);
         // In the end it is as if it had never been.
         sim.set_skew_ms(NODE, 2 * DAY_MS);
-        upkeep(&desk, Upkeep::Expire { limit: 10 }).await;
+        upkeep(&desk, command::upkeep::Expire { limit: 10 }).await;
         desk.token = desk.fixture.token(desk.fixture.ann).await;
         for reply in calls(&desk, &session).await {
             refused(reply, 404, "NOT_FOUND");

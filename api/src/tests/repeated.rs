@@ -1,7 +1,7 @@
 //! The same request again, and another one, under one idempotency key.
 
-use api_ops::meta::command::{ItemCommand, Place};
-use api_ops::meta::{Caller, Command, Refusal, Remember, UserCaller};
+use api_ops::meta::command::ParentRef;
+use api_ops::meta::{Caller, Refusal, Remember, TypedCommand, UserCaller, command};
 use api_ops::parts::{Outcome, Proposal};
 use axum::body::Body;
 use http::header;
@@ -272,7 +272,7 @@ fn a_form_stands_for_its_fields_and_content() {
 /// An earlier try of ann's under a key, whose answer was lost: it was on its way until now.
 async fn late(desk: &Desk, key: &str) -> Outcome {
     let (world, ops) = (&desk.fixture.world, &desk.fixture.state.ops);
-    let place = Place { share: desk.share.parse().expect("an id"), parent: None };
+    let place = ParentRef { share: desk.share.parse().expect("an id"), parent: None };
     let proposal = Proposal {
         at: world.wall(),
         seed: world.id_seed(),
@@ -286,7 +286,7 @@ async fn late(desk: &Desk, key: &str) -> Outcome {
         }),
         remember: Some(Remember::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,
-        command: Command::Item(ItemCommand::CreateFolder { place, name: key.to_owned() }),
+        command: command::item::CreateFolder { place, name: key.to_owned() }.into_command(),
     };
     ops.raft.propose(&proposal).await.expect("it is one node")
 }

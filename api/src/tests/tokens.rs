@@ -22,7 +22,8 @@ fn part(json: &str) -> String {
 impl Forge {
     async fn new(fixture: &Fixture) -> Self {
         fixture.token(fixture.ann).await;
-        let keys = fixture.state.ops.look(query::identity::signing_keys).await.expect("readable");
+        let keys =
+            fixture.state.ops.read_local(query::identity::signing_keys).await.expect("readable");
         let (kid, key) = keys.into_iter().next().expect("the first token made one");
         let now = fixture.world.wall().millis() / 1_000;
         let claims = json!({

@@ -1,11 +1,11 @@
 //! Section 4: partners and tenants.
 
-use api_ops::meta::command::{People, TenantSettingsChange};
+use api_ops::meta::command::TenantSettingsChange;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::{Denied, people};
 use api_ops::meta::table;
 use api_ops::meta::table::people::{AdminRole, Partners, Tenant as TenantRow, Tenants};
-use api_ops::meta::{Command, Reader, Refusal, Scope};
+use api_ops::meta::{Reader, Refusal, Scope, command};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::admin::{PatchTenant, PatchTenantSettings, Tenant};
@@ -20,7 +20,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, not_null, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, path_id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -37,13 +37,13 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     responses((status = 200, description = "A page of partners.", body = PartnerList)))]
 async fn list_partners(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<PartnerList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             people::require_partner_admin(tables, viewer, None)??;
             Ok(people::partners(tables, offset, limit)?)
         })
@@ -59,7 +59,7 @@ async fn partner(
 ) -> Result<Tagged<Json<Partner>>, OpError> {
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             people::require_partner_admin(tables, viewer, Some(id))??;
             let row = people::partner(tables, id)?.ok_or(Refusal::NotFound(Noun::Partner))?;
             let partner = present::people::partner(id, &row);
@@ -73,11 +73,11 @@ async fn partner(
     responses((status = 201, description = "It is made.", body = Partner)))]
 async fn create_partner(
     State(state): State<ApiState>,
-    Asked(call, new): Asked<CreatePartner>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreatePartner>,
 ) -> Result<CreatedAs<Tagged<Json<Partner>>>, ApiError> {
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let command = People::CreatePartner { name: new.name, display_name };
-    let id = state.ops.agree(&call, Command::People(command)).await?;
+    let command = command::people::CreatePartner { name: new.name, display_name };
+    let id = state.ops.propose(&call, command).await?;
     Ok(CreatedAs(partner(&state, &call, id).await?))
 }
 
@@ -87,7 +87,7 @@ async fn create_partner(
 async fn get_partner(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Partner>>, ApiError> {
     Ok(partner(&state, &call, path_id(&id, Noun::Partner)?).await?)
 }
@@ -98,14 +98,14 @@ async fn get_partner(
 async fn update_partner(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, patch): Asked<PatchPartner>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchPartner>,
 ) -> Result<Tagged<Json<Partner>>, ApiError> {
-    let command = People::UpdatePartner {
+    let command = command::people::UpdatePartner {
         partner: path_id(&id, Noun::Partner)?,
         display_name: not_null("display_name", patch.display_name)?,
         standing: not_null("status", patch.status)?.map(present::people::standing_row),
     };
-    let id: PartnerId = state.ops.agree(&call, Command::People(command)).await?;
+    let id: PartnerId = state.ops.propose(&call, command).await?;
     Ok(partner(&state, &call, id).await?)
 }
 
@@ -115,14 +115,14 @@ async fn update_partner(
 async fn list_partner_tenants(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<TenantList>, ApiError> {
     let id: PartnerId = path_id(&id, Noun::Partner)?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             people::require_partner_admin(tables, viewer, Some(id))??;
             people::partner(tables, id)?.ok_or(Refusal::NotFound(Noun::Partner))?;
             Ok(people::tenants(tables, Some(id), offset, limit)?)
@@ -139,12 +139,12 @@ async fn list_partner_tenants(
 async fn create_partner_tenant(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, new): Asked<CreateTenant>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateTenant>,
 ) -> Result<CreatedAs<Tagged<Json<Tenant>>>, ApiError> {
     let partner = path_id(&id, Noun::Partner)?;
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let command = People::CreateTenant { partner, name: new.name, display_name };
-    let id: TenantId = state.ops.agree(&call, Command::People(command)).await?;
+    let command = command::people::CreateTenant { partner, name: new.name, display_name };
+    let id: TenantId = state.ops.propose(&call, command).await?;
     Ok(CreatedAs(tagged(id, row(&state, &call, id).await?)))
 }
 
@@ -163,7 +163,7 @@ fn tagged(id: TenantId, (row, mark): Marked) -> Tagged<Json<Tenant>> {
 
 async fn row(state: &ApiState, call: &Call, id: TenantId) -> Result<Marked, OpError> {
     let question = move |tables: &dyn Reader, _: &_| marked(tables, id);
-    state.ops.ask(call, question).await
+    state.ops.query(call, question).await
 }
 
 /// The caller's tenant.
@@ -171,17 +171,17 @@ async fn row(state: &ApiState, call: &Call, id: TenantId) -> Result<Marked, OpEr
     responses((status = 200, description = "The tenant.", body = Tenant)))]
 async fn get_tenant(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Tenant>>, ApiError> {
-    let id = call.caller.tenant;
+    let id = call.tenant();
     Ok(tagged(id, administered(&state, &call).await?))
 }
 
 async fn administered(state: &ApiState, call: &Call) -> Result<Marked, OpError> {
-    let id = call.caller.tenant;
+    let id = call.tenant();
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             marked(tables, id)
         })
@@ -193,9 +193,9 @@ async fn administered(state: &ApiState, call: &Call) -> Result<Marked, OpError> 
     responses((status = 200, description = "The tenant as it is now.", body = Tenant)))]
 async fn update_tenant(
     State(state): State<ApiState>,
-    Asked(call, patch): Asked<PatchTenant>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchTenant>,
 ) -> Result<Tagged<Json<Tenant>>, ApiError> {
-    let id = call.caller.tenant;
+    let id = call.tenant();
     let (before, _) = administered(&state, &call).await?;
     let name = not_null("name", patch.name)?;
     if name.is_some_and(|name| name != before.name) {
@@ -203,13 +203,13 @@ async fn update_tenant(
     }
     let settings = not_null("settings", patch.settings)?;
     let display_name = patch.display_name.into_option();
-    let command = People::UpdateTenant {
+    let command = command::people::UpdateTenant {
         tenant: id,
         display_name: display_name.map(|name| name.unwrap_or(before.name)),
         standing: None,
         settings: settings.map(change).transpose()?,
     };
-    state.ops.agree::<TenantId>(&call, Command::People(command)).await?;
+    state.ops.propose(&call, command).await?;
     Ok(tagged(id, row(&state, &call, id).await?))
 }
 

@@ -1,13 +1,13 @@
 //! Section 11: what a device changed, judged in order and committed together.
 
-use api_ops::meta::command::{SyncChange, SyncCommand, SyncEdit, SyncParent};
+use api_ops::meta::command;
+use api_ops::meta::command::output::SyncOutput;
+use api_ops::meta::command::{SyncChange, SyncEdit, SyncParent};
 use api_ops::meta::outcome::{SyncResult, SyncStatus};
 use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::table::conflict::Stated;
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::{Answer, Command};
 use api_types::v1::ItemType;
-use api_types::v1::error::ErrorCode;
 use api_types::v1::sync::{Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use axum::Json;
 use axum::extract::State;
@@ -17,7 +17,7 @@ use super::entry::{Batch, Entries};
 use super::place;
 use super::uploads::{entry_error, item_error};
 use crate::error::ApiError;
-use crate::extract::{Asked, client_ref, device, id};
+use crate::extract::{AuthenticatedJson, client_ref, device, id};
 use crate::metrics::Metrics;
 use crate::present;
 use crate::present::conflict::strategy_row;
@@ -33,23 +33,20 @@ use crate::state::ApiState;
 )]
 pub(super) async fn apply(
     State(state): State<ApiState>,
-    Asked(call, body): Asked<Batch, { limits::JSON_LIST_MAX }>,
+    AuthenticatedJson(call, body): AuthenticatedJson<Batch, { limits::JSON_LIST_MAX }>,
 ) -> Result<Json<Applied>, ApiError> {
     let share = id("body", "share_id", &body.share_id)?;
     let device = device("body", &body.device_id)?;
     let (changes, malformed) = sorted(body.changes)?;
     let strategy = body.conflict_resolution.map(strategy_row);
-    let command = SyncCommand::Apply { device, share, strategy, changes };
-    let answer: Answer = state.ops.agree(&call, Command::Sync(command)).await?;
-    let Answer::Sync { results, incarnation, position } = answer else {
-        return Err(ApiError::new(ErrorCode::Internal, "Changes were answered by something else."));
-    };
+    let command = command::sync::Apply { device, share, strategy, changes };
+    let SyncOutput { results, incarnation, position } = state.ops.propose(&call, command).await?;
     let at = (incarnation, position);
-    let cursor = state.ops.ask(&call, move |tables, viewer| {
+    let cursor = state.ops.query(&call, move |tables, viewer| {
         Ok(feed::cursor_at(tables, viewer, Stream::Share(share), at)?)
     });
     let cursor = cursor.await?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let mut judged = results.into_iter().map(|result| shown(&state.metrics, tenant, result));
     let in_order = malformed.into_iter().filter_map(|one| one.or_else(|| judged.next()));
     Ok(Json(Applied { results: in_order.collect(), cursor }))

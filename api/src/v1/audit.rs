@@ -11,7 +11,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::error::ApiError;
-use crate::extract::{Asking, Asks, bounds, id};
+use crate::extract::{Authenticated, Query, bounds, id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -24,8 +24,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     responses((status = 200, description = "A page of events.", body = EventList)))]
 async fn list_audit_events(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<EventsQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<EventsQuery>,
 ) -> Result<Json<EventList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let user = query.user_id.as_deref().map(|user| id("query", "user_id", user)).transpose()?;
@@ -38,10 +38,10 @@ async fn list_audit_events(
         from: query.from.map(Into::into),
         to: query.to.map(Into::into),
     };
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             Ok(audit_log::events(tables, tenant, &filter, offset, limit)?)
         })

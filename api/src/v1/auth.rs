@@ -12,7 +12,7 @@ use utoipa_axum::routes;
 
 use crate::auth::{IssuerError, Outside, issuer_failed};
 use crate::error::ApiError;
-use crate::extract::{Asks, idempotency_key, parse_json, read_body};
+use crate::extract::{Query, idempotency_key, parse_json, read_body};
 use crate::issuer::{self, CLIENT_ID, FormError, OAuthError, exchange};
 use crate::page::{Escaped, page};
 use crate::state::ApiState;
@@ -70,8 +70,8 @@ async fn get_auth_config(State(state): State<ApiState>) -> Result<Json<AuthConfi
 #[utoipa::path(get, path = "/auth/callback", tag = "sign-in", security(()),
     params(CallbackQuery),
     responses((status = 200, description = "A page.", content_type = "text/html", body = String)))]
-async fn get_auth_callback(asks: Result<Asks<CallbackQuery>, ApiError>) -> Response {
-    let query = asks.map(|Asks(query)| query).unwrap_or_default();
+async fn get_auth_callback(asks: Result<Query<CallbackQuery>, ApiError>) -> Response {
+    let query = asks.map(|Query(query)| query).unwrap_or_default();
     let (status, told) = match (&query.code, &query.error) {
         (Some(code), None) => {
             let code = Escaped(code);

@@ -18,7 +18,7 @@ use utoipa_axum::routes;
 use super::place;
 use super::uploads::item_error;
 use crate::error::ApiError;
-use crate::extract::{Asking, Asks, client_ref, id, parse_json};
+use crate::extract::{Authenticated, Query, client_ref, id, parse_json};
 use crate::form::{Form, Part};
 use crate::present;
 use crate::state::ApiState;
@@ -52,8 +52,8 @@ struct BatchForm {
 )]
 async fn create(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<FileBatchQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<FileBatchQuery>,
     mut form: Form,
 ) -> Result<Json<BatchResults>, ApiError> {
     let share = id("query", "share_id", &query.share_id)?;
@@ -77,7 +77,7 @@ async fn create(
         return Err(ApiError::invalid("body", &["content"], message));
     }
     state.metrics.uploaded_bytes.inc_by(bytes);
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let committed = batch.commit(node_base::sha256(&said)).await?;
     let results = committed.into_iter().map(|row| result(&state, tenant, row)).collect();
     Ok(Json(BatchResults { results }))

@@ -3,11 +3,10 @@
 //! What the private socket lets the command line do, by the same operations. A node is not made
 //! from here: it comes by itself, with a token that is.
 
-use api_ops::meta::command::ClusterCommand;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
 use api_ops::meta::table::cluster::{Maps, Seat};
-use api_ops::meta::{Command, Reader, Refusal, table};
+use api_ops::meta::{Reader, Refusal, command, table};
 use api_ops::{Call, ClusterStatus as Told, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::cluster::{
@@ -22,7 +21,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, part};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, part};
 use crate::present::cluster as present;
 use crate::socket::cluster::{SECONDS, USES};
 use crate::state::ApiState;
@@ -41,7 +40,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 
 /// The cluster, for who may see it.
 async fn look(state: &ApiState, call: &Call) -> Result<Told, OpError> {
-    let judged = state.ops.ask(call, |tables, viewer| {
+    let judged = state.ops.query(call, |tables, viewer| {
         people::require_partner_admin(tables, viewer, None)??;
         Ok(())
     });
@@ -85,7 +84,7 @@ fn of_path(error: OpError) -> ApiError {
     responses((status = 200, description = "As it is now.", body = ClusterStatus)))]
 async fn get_status(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<ClusterStatus>, ApiError> {
     let told = look(&state, &call).await?;
     let committed = state.ops.raft.committed_entry().await;
@@ -136,8 +135,8 @@ async fn get_status(
     responses((status = 200, description = "A page of nodes.", body = NodeList)))]
 async fn list_nodes(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<NodeList>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let told = look(&state, &call).await?;
@@ -154,7 +153,7 @@ async fn list_nodes(
     responses((status = 201, description = "What to join with.", body = JoinTicket)))]
 async fn admit_nodes(
     State(state): State<ApiState>,
-    Asked(call, wish): Asked<AdmitNodes>,
+    AuthenticatedJson(call, wish): AuthenticatedJson<AdmitNodes>,
 ) -> Result<CreatedAs<Json<JoinTicket>>, ApiError> {
     let (seconds, uses) = (wish.expires_in_seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
     let token = state.ops.invite_for(&call, seconds, uses).await;
@@ -172,11 +171,11 @@ async fn admit_nodes(
 async fn drain_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<Node>, ApiError> {
     let node = node_id(&id)?;
-    let drain = ClusterCommand::SetSeat { node, seat: Seat::Drains };
-    state.ops.agree::<()>(&call, Command::Cluster(drain)).await.map_err(of_path)?;
+    let drain = command::cluster::SetSeat { node, seat: Seat::Drains };
+    state.ops.propose(&call, drain).await.map_err(of_path)?;
     let told = look(&state, &call).await?;
     let mut nodes = nodes(&state, &told).into_iter();
     let node = nodes.find(|shown| shown.id == node.0);
@@ -193,16 +192,16 @@ async fn drain_node(
 async fn remove_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
-    Asks(query): Asks<RemoveNodeQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<RemoveNodeQuery>,
 ) -> Result<Done, ApiError> {
     let node = node_id(&id)?;
-    let remove = if query.force {
-        ClusterCommand::SetSeat { node, seat: Seat::Removed }
+    let removed = if query.force {
+        state.ops.propose(&call, command::cluster::SetSeat { node, seat: Seat::Removed }).await
     } else {
-        ClusterCommand::RemoveDrained { node }
+        state.ops.propose(&call, command::cluster::RemoveDrained { node }).await
     };
-    state.ops.agree::<()>(&call, Command::Cluster(remove)).await.map_err(of_path)?;
+    removed.map_err(of_path)?;
     state.ops.wait_until_unseated(node).await?;
     Ok(Done)
 }
@@ -214,9 +213,9 @@ async fn remove_node(
     responses((status = 200, description = "As it is now.", body = ClusterLayout)))]
 async fn get_layout(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<ClusterLayout>, ApiError> {
-    let asked = state.ops.ask(&call, |tables: &dyn Reader, viewer| {
+    let asked = state.ops.query(&call, |tables: &dyn Reader, viewer| {
         people::require_partner_admin(tables, viewer, None)??;
         Ok(table::all::<Maps>(tables, &())?)
     });
@@ -231,7 +230,7 @@ async fn get_layout(
     responses((status = 200, description = "As it is now.", body = RepairStatus)))]
 async fn get_repair(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<RepairStatus>, ApiError> {
     Ok(Json(present::repair(&look(&state, &call).await?)))
 }
@@ -245,11 +244,11 @@ async fn get_repair(
     responses((status = 200, description = "As it is now.", body = RepairStatus)))]
 async fn patch_repair(
     State(state): State<ApiState>,
-    Asked(call, wish): Asked<PatchRepair>,
+    AuthenticatedJson(call, wish): AuthenticatedJson<PatchRepair>,
 ) -> Result<Json<RepairStatus>, ApiError> {
     if let Some(bytes_per_second) = wish.bytes_per_second_max.into_option() {
-        let set = Command::Cluster(ClusterCommand::SetRepairRate { bytes_per_second });
-        let agreed = state.ops.agree::<()>(&call, set).await;
+        let set = command::cluster::SetRepairRate { bytes_per_second };
+        let agreed = state.ops.propose(&call, set).await;
         agreed.map_err(|error| of_body(error, ["bytes_per_second", "bytes_per_second_max"]))?;
     }
     Ok(Json(present::repair(&look(&state, &call).await?)))
@@ -260,7 +259,7 @@ async fn patch_repair(
     responses((status = 200, description = "As it is now.", body = ScrubStatus)))]
 async fn get_scrub(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<ScrubStatus>, ApiError> {
     Ok(Json(present::scrub(&look(&state, &call).await?)))
 }
@@ -270,7 +269,7 @@ async fn get_scrub(
     responses((status = 200, description = "As it is now.", body = GarbageStatus)))]
 async fn get_garbage(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<GarbageStatus>, ApiError> {
     Ok(Json(present::garbage(&look(&state, &call).await?)))
 }

@@ -1,7 +1,6 @@
 //! Section 12: conflicts.
 
-use api_ops::meta::Command;
-use api_ops::meta::command::SyncCommand;
+use api_ops::meta::command;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::sync::{self, ConflictFilter};
 use api_ops::meta::table;
@@ -15,7 +14,7 @@ use utoipa_axum::routes;
 
 use crate::answer::Tagged;
 use crate::error::ApiError;
-use crate::extract::{Asking, Asks, bounds, device, id, path_id};
+use crate::extract::{Authenticated, Query, bounds, device, id, path_id};
 use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::ApiState;
@@ -34,8 +33,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 )]
 async fn list(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(asked): Asks<ConflictsQuery>,
+    Authenticated(call): Authenticated,
+    Query(asked): Query<ConflictsQuery>,
 ) -> Result<Json<ConflictList>, ApiError> {
     let share = asked.share_id.as_deref();
     let share = share.map(|share| id("query", "share_id", share)).transpose()?;
@@ -45,13 +44,13 @@ async fn list(
     let include_resolved = asked.include_resolved;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let device = device.as_ref();
             let which = ConflictFilter { device, include_resolved, offset, limit };
             sync::conflicts(tables, viewer, share, &which)
         })
         .await?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let conflicts = page.items.iter().map(|(id, row)| present::conflict(tenant, *id, row));
     Ok(Json(ConflictList { conflicts: conflicts.collect(), total: page.total }))
 }
@@ -64,21 +63,21 @@ async fn list(
 )]
 async fn resolve(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(asked): Asks<ResolveQuery>,
+    Query(asked): Query<ResolveQuery>,
 ) -> Result<Tagged<Json<Conflict>>, ApiError> {
     let conflict = path_id(&text, Noun::Conflict)?;
     let strategy = strategy_row(asked.resolution);
-    let command = Command::Sync(SyncCommand::ResolveConflict { conflict, strategy });
-    let id: ConflictId = state.ops.agree(&call, command).await?;
+    let command = command::sync::ResolveConflict { conflict, strategy };
+    let id: ConflictId = state.ops.propose(&call, command).await?;
     let (row, mark) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let row = sync::conflict(tables, viewer, id)?;
             let mark = table::mark::<Conflicts>(&row)?;
             Ok((row, mark))
         })
         .await?;
-    Ok(Tagged(mark, Json(present::conflict(call.caller.tenant, id, &row))))
+    Ok(Tagged(mark, Json(present::conflict(call.tenant(), id, &row))))
 }

@@ -16,7 +16,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::files::{file_id, which};
 use crate::error::ApiError;
-use crate::extract::{Asking, Asks};
+use crate::extract::{Authenticated, Query};
 use crate::state::ApiState;
 
 /// Fetch a file's content
@@ -39,9 +39,9 @@ use crate::state::ApiState;
 pub(super) async fn get_content(
     State(state): State<ApiState>,
     method: Method,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(query): Asks<VersionQuery>,
+    Query(query): Query<VersionQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let which = which(query.version)?;

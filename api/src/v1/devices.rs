@@ -1,14 +1,13 @@
 //! Section 11: devices, and what each keeps of its shares.
 
 use api_ops::meta::access::Viewer;
-use api_ops::meta::command::SyncCommand;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::Denied;
 use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::query::sync::{self, DeviceView};
 use api_ops::meta::table;
 use api_ops::meta::table::device::{Devices, Preference, Preferences as DevicePreferences};
-use api_ops::meta::{Command, Reader};
+use api_ops::meta::{Reader, command};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::sync::{
@@ -24,7 +23,9 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, device, id, not_null, part, path_id};
+use crate::extract::{
+    Authenticated, AuthenticatedJson, Query, bounds, device, id, not_null, part, path_id,
+};
 use crate::present::filled;
 use crate::state::ApiState;
 
@@ -74,7 +75,7 @@ async fn show(
     call: &Call,
     device: DeviceId,
 ) -> Result<Tagged<Json<Device>>, ApiError> {
-    let shown = state.ops.ask(call, move |tables, viewer| {
+    let shown = state.ops.query(call, move |tables, viewer| {
         let view = sync::device(tables, viewer, &device)?;
         let mark = table::mark::<Devices>(&view.device)?;
         Ok(Tagged(mark, Json(present(tables, viewer, view)?)))
@@ -89,13 +90,13 @@ async fn show(
 )]
 async fn list(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<DeviceList>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let (devices, total) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let (views, total) = part(sync::devices(tables, viewer)?, bounds);
             let devices = views.into_iter().map(|view| present(tables, viewer, view));
             Ok((devices.collect::<Result<Vec<Device>, _>>()?, total))
@@ -112,16 +113,16 @@ async fn list(
 )]
 async fn register(
     State(state): State<ApiState>,
-    Asked(call, body): Asked<RegisterDevice>,
+    AuthenticatedJson(call, body): AuthenticatedJson<RegisterDevice>,
 ) -> Result<CreatedAs<Tagged<Json<Device>>>, ApiError> {
     let device = device("body", &body.device_id)?;
-    let command = SyncCommand::RegisterDevice {
+    let command = command::sync::RegisterDevice {
         device: device.clone(),
         name: body.device_name,
         platform: body.platform.unwrap_or_default(),
         client_version: body.client_version.unwrap_or_default(),
     };
-    state.ops.agree::<DeviceId>(&call, Command::Sync(command)).await?;
+    state.ops.propose(&call, command).await?;
     Ok(CreatedAs(show(&state, &call, device).await?))
 }
 
@@ -134,20 +135,20 @@ async fn register(
 async fn patch(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<PatchDevice>,
+    AuthenticatedJson(call, body): AuthenticatedJson<PatchDevice>,
 ) -> Result<Tagged<Json<Device>>, ApiError> {
     let device = device_id(&text)?;
     let name = not_null("device_name", body.device_name)?;
     let asked = device.clone();
-    let known = state.ops.ask(&call, move |tables, viewer| sync::device(tables, viewer, &asked));
+    let known = state.ops.query(&call, move |tables, viewer| sync::device(tables, viewer, &asked));
     let known = known.await?.device;
-    let command = SyncCommand::RegisterDevice {
+    let command = command::sync::RegisterDevice {
         device: device.clone(),
         name: name.unwrap_or(known.name),
         platform: patched(body.platform, known.platform),
         client_version: patched(body.client_version, known.client_version),
     };
-    state.ops.agree::<DeviceId>(&call, Command::Sync(command)).await?;
+    state.ops.propose(&call, command).await?;
     show(&state, &call, device).await
 }
 
@@ -163,11 +164,11 @@ fn patched(patch: Patch<String>, known: String) -> String {
 )]
 async fn remove(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Done, ApiError> {
-    let command = Command::Sync(SyncCommand::RemoveDevice { device: device_id(&text)? });
-    state.ops.agree::<()>(&call, command).await?;
+    let command = command::sync::RemoveDevice { device: device_id(&text)? };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }
 
@@ -179,9 +180,9 @@ async fn remove(
 )]
 async fn preferences(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(asked): Asks<PreferencesQuery>,
+    Query(asked): Query<PreferencesQuery>,
 ) -> Result<Tagged<Json<Preferences>>, ApiError> {
     let device = device_id(&text)?;
     let share: ShareId = id("query", "share_id", &asked.share_id)?;
@@ -196,7 +197,7 @@ async fn kept(
 ) -> Result<Tagged<Json<Preferences>>, OpError> {
     let (kept, mark) = state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             let view = sync::device(tables, viewer, &device)?;
             feed::require_visible(tables, viewer, share)?;
             let kept = view.preferences.into_iter().find(|(of, _)| *of == share);
@@ -224,7 +225,7 @@ async fn kept(
 async fn prefer(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<Preferences>,
+    AuthenticatedJson(call, body): AuthenticatedJson<Preferences>,
 ) -> Result<Tagged<Json<Preferences>>, ApiError> {
     let device = device_id(&text)?;
     let share = id("body", "share_id", &body.share_id)?;
@@ -238,7 +239,7 @@ async fn prefer(
             return Err(ApiError::invalid("body", &["folders"], message));
         }
     };
-    let command = SyncCommand::SetPreference { device: device.clone(), share, preference };
-    state.ops.agree::<()>(&call, Command::Sync(command)).await?;
+    let command = command::sync::SetPreference { device: device.clone(), share, preference };
+    state.ops.propose(&call, command).await?;
     Ok(kept(&state, &call, device, share).await?)
 }

@@ -1,10 +1,9 @@
 //! Section 8: files.
 
-use api_ops::meta::Command;
-use api_ops::meta::command::{FileDestination, ItemCommand, Place};
+use api_ops::meta::command::{FileDestination, ParentRef};
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::{Refusal, media_type, query};
+use api_ops::meta::{Refusal, command, media_type, query};
 use api_ops::{FileDetails, OpError, OpenContent, Which};
 use api_types::v1::DeleteQuery;
 use api_types::v1::error::ErrorCode;
@@ -25,7 +24,7 @@ use utoipa_axum::routes;
 use super::{content, place};
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, id, not_null, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, id, not_null, path_id};
 use crate::form::Form;
 use crate::present::seen as present;
 use crate::present::seen::Seen;
@@ -58,13 +57,15 @@ fn made(tenant: TenantId, view: &ItemView) -> CreatedAs<Tagged<Json<Seen<File>>>
 )]
 async fn get(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
     let file = ItemId::File(file_id(&text)?);
-    let view =
-        state.ops.ask(&call, move |tables, viewer| query::item::get(tables, viewer, file)).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.caller.tenant, &view))))
+    let view = state
+        .ops
+        .query(&call, move |tables, viewer| query::item::get(tables, viewer, file))
+        .await?;
+    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
 }
 
 /// Upload a file in one request
@@ -77,7 +78,7 @@ async fn get(
 )]
 async fn create(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     mut form: Form,
 ) -> Result<CreatedAs<Tagged<Json<Seen<File>>>>, ApiError> {
     let mut fields = Fields::default();
@@ -111,8 +112,8 @@ async fn create(
         fields.said.extend(finished.sha256.0);
         let call = call.covering(node_base::sha256(&fields.said));
         let answer = state.ops.commit_file(&call, destination, details, finished).await?;
-        let view = place::committed(&state, call.caller.tenant, &answer)?;
-        return Ok(made(call.caller.tenant, view));
+        let view = place::committed(&state, call.tenant(), &answer)?;
+        return Ok(made(call.tenant(), view));
     }
 }
 
@@ -176,7 +177,7 @@ impl Fields {
         &mut self,
         file_name: Option<String>,
         mime_type: Option<String>,
-    ) -> Result<(Place, String, FileDetails), ApiError> {
+    ) -> Result<(ParentRef, String, FileDetails), ApiError> {
         let share = self.share_id.as_deref();
         let share = share.ok_or_else(|| ApiError::invalid("body", &["share_id"], "is missing"))?;
         let share = id("body", "share_id", share)?;
@@ -189,7 +190,7 @@ impl Fields {
             client_modified_at: self.client_modified_at,
             executable: self.executable,
         };
-        Ok((Place { share, parent }, name, details))
+        Ok((ParentRef { share, parent }, name, details))
     }
 }
 
@@ -203,17 +204,17 @@ impl Fields {
 async fn patch(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<PatchFile>,
+    AuthenticatedJson(call, body): AuthenticatedJson<PatchFile>,
 ) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
-    let command = ItemCommand::Update {
+    let command = command::item::Update {
         item: ItemId::File(file_id(&text)?),
         name: not_null("name", body.name)?,
         client_modified_at: body.client_modified_at.into_option().map(|time| time.map(Into::into)),
         executable: not_null("executable", body.executable)?,
         restore: restore(body.is_deleted)?,
     };
-    let view: ItemView = state.ops.agree(&call, Command::Item(command)).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.caller.tenant, &view))))
+    let view: ItemView = state.ops.propose(&call, command).await?;
+    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
 }
 
 /// `is_deleted: false` restores; deleting is another call.
@@ -235,14 +236,16 @@ pub(super) fn restore(is_deleted: Patch<bool>) -> Result<bool, ApiError> {
 )]
 async fn delete(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(how): Asks<DeleteQuery>,
+    Query(how): Query<DeleteQuery>,
 ) -> Result<Done, ApiError> {
     let item = ItemId::File(file_id(&text)?);
-    let command =
-        if how.permanent { ItemCommand::Purge { item } } else { ItemCommand::Delete { item } };
-    state.ops.agree::<api_ops::meta::Answer>(&call, Command::Item(command)).await?;
+    if how.permanent {
+        state.ops.propose(&call, command::item::Purge { item }).await?;
+    } else {
+        state.ops.propose(&call, command::item::Delete { item }).await?;
+    }
     Ok(Done)
 }
 
@@ -256,11 +259,11 @@ async fn delete(
 async fn copy(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<Target>,
+    AuthenticatedJson(call, body): AuthenticatedJson<Target>,
 ) -> Result<CreatedAs<Tagged<Json<Seen<File>>>>, ApiError> {
     let item = ItemId::File(file_id(&text)?);
     let view = place::copy(&state, &call, item, body).await?;
-    Ok(made(call.caller.tenant, &view))
+    Ok(made(call.tenant(), &view))
 }
 
 /// Move a file; it keeps its id
@@ -273,11 +276,11 @@ async fn copy(
 async fn move_to(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<Target>,
+    AuthenticatedJson(call, body): AuthenticatedJson<Target>,
 ) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
     let item = ItemId::File(file_id(&text)?);
     let view = place::move_to(&state, &call, item, body).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.caller.tenant, &view))))
+    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
 }
 
 /// Say what chunks a file is made of
@@ -288,9 +291,9 @@ async fn move_to(
 )]
 async fn manifest(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(query): Asks<VersionQuery>,
+    Query(query): Query<VersionQuery>,
 ) -> Result<Response, ApiError> {
     let open = state.ops.open_content(&call, file_id(&text)?, which(query.version)?).await?;
     let version = &open.numbered.version;

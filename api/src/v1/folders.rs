@@ -1,10 +1,10 @@
 //! Section 7: folders.
 
-use api_ops::meta::command::{ItemCommand, Place};
+use api_ops::meta::command::ParentRef;
 use api_ops::meta::outcome::ItemView;
 use api_ops::meta::query::children::{Listing, Sort as RowSort};
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::{Command, query};
+use api_ops::meta::{command, query};
 use api_types::v1::DeleteQuery;
 use api_types::v1::folders::{
     Children, ChildrenQuery, CreateFolder, Folder, Order, PatchFolder, Sort, Target,
@@ -19,7 +19,7 @@ use super::files::restore;
 use super::place::{self, FolderPath};
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, id, not_null, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, id, not_null, path_id};
 use crate::present::item::{item, path};
 use crate::present::seen as present;
 use crate::present::seen::Seen;
@@ -51,15 +51,15 @@ fn made(tenant: TenantId, view: &ItemView) -> CreatedAs<Tagged<Json<Seen<Folder>
 )]
 async fn get(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Tagged<Json<Seen<Folder>>>, ApiError> {
     let folder = folder_id(&text)?;
     let view = state
         .ops
-        .ask(&call, move |tables, viewer| query::item::get(tables, viewer, folder))
+        .query(&call, move |tables, viewer| query::item::get(tables, viewer, folder))
         .await?;
-    Ok(Tagged(present::revision(&view), Json(present::folder(call.caller.tenant, &view))))
+    Ok(Tagged(present::revision(&view), Json(present::folder(call.tenant(), &view))))
 }
 
 /// List what is in a folder
@@ -73,9 +73,9 @@ async fn get(
 )]
 async fn children(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(query): Asks<ChildrenQuery>,
+    Query(query): Query<ChildrenQuery>,
 ) -> Result<Json<Children>, ApiError> {
     let folder = FolderPath::parse(&text, query.share_id.as_deref())?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::CHILDREN_PAGE_MAX)?;
@@ -95,9 +95,9 @@ async fn children(
     };
     let listing = state
         .ops
-        .ask(&call, move |tables, viewer| query::children::page(tables, viewer, &listing))
+        .query(&call, move |tables, viewer| query::children::page(tables, viewer, &listing))
         .await?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     Ok(Json(Children {
         items: listing.items.iter().filter_map(|view| item(tenant, view)).collect(),
         path: path(&listing.path),
@@ -113,14 +113,14 @@ async fn children(
 )]
 async fn create(
     State(state): State<ApiState>,
-    Asked(call, body): Asked<CreateFolder>,
+    AuthenticatedJson(call, body): AuthenticatedJson<CreateFolder>,
 ) -> Result<CreatedAs<Tagged<Json<Seen<Folder>>>>, ApiError> {
     let share = id("body", "share_id", &body.share_id)?;
     let parent = place::parent("parent_id", body.parent_id.as_deref())?;
-    let place = Place { share, parent };
-    let command = ItemCommand::CreateFolder { place, name: body.name };
-    let view: ItemView = state.ops.agree(&call, Command::Item(command)).await?;
-    Ok(made(call.caller.tenant, &view))
+    let place = ParentRef { share, parent };
+    let command = command::item::CreateFolder { place, name: body.name };
+    let view: ItemView = state.ops.propose(&call, command).await?;
+    Ok(made(call.tenant(), &view))
 }
 
 /// Rename or restore a folder
@@ -133,17 +133,17 @@ async fn create(
 async fn patch(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<PatchFolder>,
+    AuthenticatedJson(call, body): AuthenticatedJson<PatchFolder>,
 ) -> Result<Tagged<Json<Seen<Folder>>>, ApiError> {
-    let command = ItemCommand::Update {
+    let command = command::item::Update {
         item: folder_id(&text)?,
         name: not_null("name", body.name)?,
         client_modified_at: None,
         executable: None,
         restore: restore(body.is_deleted)?,
     };
-    let view: ItemView = state.ops.agree(&call, Command::Item(command)).await?;
-    Ok(Tagged(present::revision(&view), Json(present::folder(call.caller.tenant, &view))))
+    let view: ItemView = state.ops.propose(&call, command).await?;
+    Ok(Tagged(present::revision(&view), Json(present::folder(call.tenant(), &view))))
 }
 
 /// Delete a folder and all that is in it
@@ -154,14 +154,16 @@ async fn patch(
 )]
 async fn delete(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(how): Asks<DeleteQuery>,
+    Query(how): Query<DeleteQuery>,
 ) -> Result<Done, ApiError> {
     let item = folder_id(&text)?;
-    let command =
-        if how.permanent { ItemCommand::Purge { item } } else { ItemCommand::Delete { item } };
-    state.ops.agree::<api_ops::meta::Answer>(&call, Command::Item(command)).await?;
+    if how.permanent {
+        state.ops.propose(&call, command::item::Purge { item }).await?;
+    } else {
+        state.ops.propose(&call, command::item::Delete { item }).await?;
+    }
     Ok(Done)
 }
 
@@ -175,11 +177,11 @@ async fn delete(
 async fn copy(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<Target>,
+    AuthenticatedJson(call, body): AuthenticatedJson<Target>,
 ) -> Result<CreatedAs<Tagged<Json<Seen<Folder>>>>, ApiError> {
     let item = folder_id(&text)?;
     let view = place::copy(&state, &call, item, body).await?;
-    Ok(made(call.caller.tenant, &view))
+    Ok(made(call.tenant(), &view))
 }
 
 /// Move a folder; it and all that is in it keep their ids
@@ -192,9 +194,9 @@ async fn copy(
 async fn move_to(
     State(state): State<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<Target>,
+    AuthenticatedJson(call, body): AuthenticatedJson<Target>,
 ) -> Result<Tagged<Json<Seen<Folder>>>, ApiError> {
     let item = folder_id(&text)?;
     let view = place::move_to(&state, &call, item, body).await?;
-    Ok(Tagged(present::revision(&view), Json(present::folder(call.caller.tenant, &view))))
+    Ok(Tagged(present::revision(&view), Json(present::folder(call.tenant(), &view))))
 }

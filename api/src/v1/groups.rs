@@ -1,11 +1,10 @@
 //! Section 4: groups, and who is in them.
 
-use api_ops::meta::command::People;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
 use api_ops::meta::table;
 use api_ops::meta::table::people::{AdminRole, Groups};
-use api_ops::meta::{Command, Reader, Refusal, Scope, TableError};
+use api_ops::meta::{Reader, Refusal, Scope, TableError, command};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::admin::{
@@ -19,7 +18,9 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, id as body_id, not_null, path_id};
+use crate::extract::{
+    Authenticated, AuthenticatedJson, Query, bounds, id as body_id, not_null, path_id,
+};
 use crate::present;
 use crate::state::ApiState;
 
@@ -40,14 +41,14 @@ fn count(tables: &dyn Reader, tenant: TenantId, group: GroupId) -> Result<u64, T
     responses((status = 200, description = "A page of groups.", body = GroupList)))]
 async fn list_groups(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<GroupList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let (groups, total) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             let page = people::groups(tables, tenant, None, offset, limit)?;
             let mut groups = Vec::with_capacity(page.items.len());
@@ -62,10 +63,10 @@ async fn list_groups(
 }
 
 async fn shown(state: &ApiState, call: &Call, id: GroupId) -> Result<Tagged<Json<Group>>, OpError> {
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             let row = people::group(tables, tenant, id)?.ok_or(Refusal::NotFound(Noun::Group))?;
             let members = count(tables, tenant, id)?;
@@ -80,11 +81,11 @@ async fn shown(state: &ApiState, call: &Call, id: GroupId) -> Result<Tagged<Json
     responses((status = 201, description = "It is made.", body = Group)))]
 async fn create_group(
     State(state): State<ApiState>,
-    Asked(call, new): Asked<CreateGroup>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateGroup>,
 ) -> Result<CreatedAs<Tagged<Json<Group>>>, ApiError> {
     let description = new.description.unwrap_or_default();
-    let command = People::CreateGroup { name: new.name, description };
-    let id = state.ops.agree(&call, Command::People(command)).await?;
+    let command = command::people::CreateGroup { name: new.name, description };
+    let id = state.ops.propose(&call, command).await?;
     Ok(CreatedAs(shown(&state, &call, id).await?))
 }
 
@@ -94,7 +95,7 @@ async fn create_group(
 async fn get_group(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Group>>, ApiError> {
     Ok(shown(&state, &call, path_id(&id, Noun::Group)?).await?)
 }
@@ -105,14 +106,14 @@ async fn get_group(
 async fn update_group(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, patch): Asked<PatchGroup>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchGroup>,
 ) -> Result<Tagged<Json<Group>>, ApiError> {
-    let command = People::UpdateGroup {
+    let command = command::people::UpdateGroup {
         group: path_id(&id, Noun::Group)?,
         name: not_null("name", patch.name)?,
         description: patch.description.into_option().map(Option::unwrap_or_default),
     };
-    let id = state.ops.agree(&call, Command::People(command)).await?;
+    let id = state.ops.propose(&call, command).await?;
     Ok(shown(&state, &call, id).await?)
 }
 
@@ -122,10 +123,10 @@ async fn update_group(
 async fn delete_group(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
-    let command = People::DeleteGroup { group: path_id(&id, Noun::Group)? };
-    state.ops.agree::<()>(&call, Command::People(command)).await?;
+    let command = command::people::DeleteGroup { group: path_id(&id, Noun::Group)? };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }
 
@@ -135,15 +136,15 @@ async fn delete_group(
 async fn list_group_members(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<GroupMemberList>, ApiError> {
     let group: GroupId = path_id(&id, Noun::Group)?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             people::group(tables, tenant, group)?.ok_or(Refusal::NotFound(Noun::Group))?;
             Ok(people::group_members(tables, tenant, group, offset, limit)?)
@@ -160,16 +161,16 @@ async fn list_group_members(
 async fn add_group_member(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, new): Asked<AddGroupMember>,
+    AuthenticatedJson(call, new): AuthenticatedJson<AddGroupMember>,
 ) -> Result<CreatedAs<Json<GroupMember>>, ApiError> {
     let group = path_id(&id, Noun::Group)?;
     let user: UserId = body_id("body", "user_id", &new.user_id)?;
-    let command = People::AddToGroup { group, user };
-    state.ops.agree::<()>(&call, Command::People(command)).await?;
-    let tenant = call.caller.tenant;
+    let command = command::people::AddToGroup { group, user };
+    state.ops.propose(&call, command).await?;
+    let tenant = call.tenant();
     let row = state
         .ops
-        .ask(&call, move |tables, _| {
+        .query(&call, move |tables, _| {
             Ok(people::user(tables, tenant, user)?.ok_or(Refusal::NotFound(Noun::User))?)
         })
         .await?;
@@ -182,11 +183,11 @@ async fn add_group_member(
 async fn remove_group_member(
     State(state): State<ApiState>,
     Path((id, user_id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     let group = path_id(&id, Noun::Group)?;
     let user = path_id(&user_id, Noun::Member)?;
-    let command = People::RemoveFromGroup { group, user };
-    state.ops.agree::<()>(&call, Command::People(command)).await?;
+    let command = command::people::RemoveFromGroup { group, user };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }

@@ -1,11 +1,11 @@
 //! Section 5: invitations to a share.
 
-use api_ops::meta::command::ShareCommand;
+use api_ops::meta::command::output::InvitationRef;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::share;
 use api_ops::meta::table;
 use api_ops::meta::table::share::Invitations;
-use api_ops::meta::{Answer, Command, Refusal};
+use api_ops::meta::{Refusal, TypedCommand, command};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::shares::{CreateInvitation, Invitation, InvitationList};
@@ -17,7 +17,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, path_id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -37,14 +37,14 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 async fn list_invitations(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<InvitationList>, ApiError> {
     let share: ShareId = path_id(&id, Noun::Share)?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let (page, now) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             Ok((share::invitations(tables, viewer, share, offset, limit)??, viewer.now()))
         })
         .await?;
@@ -61,7 +61,7 @@ async fn shown(
 ) -> Result<Tagged<Json<Invitation>>, OpError> {
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             let page = share::invitations(tables, viewer, share, 0, u32::MAX)??;
             let found = page.items.into_iter().find(|(other, _)| *other == id);
             let (_, row) = found.ok_or(Refusal::NotFound(Noun::Invitation))?;
@@ -71,17 +71,13 @@ async fn shown(
         .await
 }
 
-async fn agree(
+async fn send(
     state: &ApiState,
     call: &Call,
-    command: ShareCommand,
+    command: impl TypedCommand<Output = InvitationRef>,
 ) -> Result<Tagged<Json<Invitation>>, ApiError> {
-    match state.ops.agree(call, Command::Share(command)).await? {
-        Answer::Invitation { share, invitation } => {
-            Ok(shown(state, call, share, invitation).await?)
-        }
-        _ => Err(OpError::Unknown.into()),
-    }
+    let InvitationRef { share, invitation } = state.ops.propose(call, command).await?;
+    Ok(shown(state, call, share, invitation).await?)
 }
 
 /// Invites somebody by address.
@@ -91,16 +87,16 @@ async fn agree(
 async fn create_invitation(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, new): Asked<CreateInvitation>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateInvitation>,
 ) -> Result<CreatedAs<Tagged<Json<Invitation>>>, ApiError> {
-    let command = ShareCommand::Invite {
+    let command = command::share::Invite {
         share: path_id(&id, Noun::Share)?,
         email: new.email,
         role: present::share::role_row(new.role),
         message: new.message,
         days: new.expires_in_days.unwrap_or(DAYS),
     };
-    Ok(CreatedAs(agree(&state, &call, command).await?))
+    Ok(CreatedAs(send(&state, &call, command).await?))
 }
 
 /// Sends an invitation again; it is good for as long again.
@@ -109,11 +105,11 @@ async fn create_invitation(
 async fn resend_invitation(
     State(state): State<ApiState>,
     Path((id, invitation_id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Invitation>>, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let invitation = path_id(&invitation_id, Noun::Invitation)?;
-    agree(&state, &call, ShareCommand::ResendInvitation { share, invitation }).await
+    send(&state, &call, command::share::ResendInvitation { share, invitation }).await
 }
 
 /// Takes an invitation back.
@@ -122,11 +118,11 @@ async fn resend_invitation(
 async fn revoke_invitation(
     State(state): State<ApiState>,
     Path((id, invitation_id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let invitation = path_id(&invitation_id, Noun::Invitation)?;
-    let command = ShareCommand::RevokeInvitation { share, invitation };
-    state.ops.agree::<()>(&call, Command::Share(command)).await?;
+    let command = command::share::RevokeInvitation { share, invitation };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }

@@ -1,11 +1,10 @@
 //! Section 3: what a signed-in user sees of itself.
 
-use api_ops::meta::command::{People, ShareCommand};
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::query::{item, people, quota, recent, share};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::quota::QuotaTarget;
-use api_ops::meta::{Command, Refusal, Scope};
+use api_ops::meta::{Refusal, Scope, command};
 use api_types::Time;
 use api_types::v1::shares::RoleName;
 use api_types::v1::users::{
@@ -21,7 +20,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, part, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, part, path_id};
 use crate::present;
 use crate::state::ApiState;
 use crate::v1::permissions::target_of;
@@ -48,12 +47,12 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     responses((status = 200, description = "Who the token speaks of.", body = Me)))]
 async fn get_me(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Me>>, ApiError> {
-    let (tenant, id, scopes) = (call.caller.tenant, call.caller.user, call.caller.scopes);
+    let (tenant, id, scopes) = (call.tenant(), call.user(), call.actor.scopes());
     let (user, home, groups) = state
         .ops
-        .ask(&call, move |tables, _| {
+        .query(&call, move |tables, _| {
             let user = people::user(tables, tenant, id)?.ok_or(Refusal::NotFound(Noun::User))?;
             let home = people::tenant(tables, tenant)?.ok_or(Refusal::NotFound(Noun::Tenant))?;
             Ok((user, home, people::groups_of(tables, tenant, id)?))
@@ -83,12 +82,12 @@ async fn get_me(
     responses((status = 200, description = "A page of shares.", body = MyShares)))]
 async fn list_my_shares(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<MyShares>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let views =
-        state.ops.ask(&call, |tables, viewer| Ok(share::memberships(tables, viewer)?)).await?;
+        state.ops.query(&call, |tables, viewer| Ok(share::memberships(tables, viewer)?)).await?;
     let (views, total) = part(views, bounds);
     Ok(Json(MyShares { shares: views.into_iter().map(my_share).collect(), total }))
 }
@@ -117,13 +116,13 @@ fn item_list(tenant: TenantId, views: &[ItemView], total: u64) -> ItemList {
     responses((status = 200, description = "A page of items.", body = ItemList)))]
 async fn list_my_shared_items(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<ItemList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let (views, total) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let page = share::shared_items(tables, viewer, offset, limit)?;
             let mut views = Vec::with_capacity(page.items.len());
             for id in page.items {
@@ -132,7 +131,7 @@ async fn list_my_shared_items(
             Ok((views, page.total))
         })
         .await?;
-    Ok(Json(item_list(call.caller.tenant, &views, total)))
+    Ok(Json(item_list(call.tenant(), &views, total)))
 }
 
 /// What the caller uses, and may use.
@@ -140,19 +139,19 @@ async fn list_my_shared_items(
     responses((status = 200, description = "Bytes.", body = MyQuota)))]
 async fn get_my_quota(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<MyQuota>, ApiError> {
-    let target = QuotaTarget::User(call.caller.tenant, call.caller.user);
+    let target = QuotaTarget::User(call.tenant(), call.user());
     let (used, limit) = state
         .ops
-        .ask(&call, move |tables, _| {
+        .query(&call, move |tables, _| {
             Ok((quota::counted(tables, target)?.used_bytes, quota::quota(tables, target)?))
         })
         .await?;
     let quota_bytes = limit.filter(|limit| !limit.exempt).map(|limit| limit.limit_bytes);
     let percent = |limit: u64| 100.0 * used as f64 / limit as f64;
     Ok(Json(MyQuota {
-        user_id: call.caller.user.to_string(),
+        user_id: call.user().to_string(),
         used_bytes: used,
         quota_bytes,
         percent_used: quota_bytes.filter(|limit| *limit > 0).map(percent),
@@ -164,11 +163,11 @@ async fn get_my_quota(
     responses((status = 200, description = "For each share, and in all.", body = MyStats)))]
 async fn get_my_stats(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<MyStats>, ApiError> {
     let shares = state
         .ops
-        .ask(&call, |tables, viewer| {
+        .query(&call, |tables, viewer| {
             let mut shares = Vec::new();
             for view in share::memberships(tables, viewer)? {
                 if view.mask.contains(node_base::Permission::Read) {
@@ -207,14 +206,14 @@ async fn get_my_stats(
     responses((status = 200, description = "The latest first, 100 in all.", body = ItemList)))]
 async fn list_my_recent(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<ItemList>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let views =
-        state.ops.ask(&call, |tables, viewer| Ok(recent::list(tables, viewer, RECENT)?)).await?;
+        state.ops.query(&call, |tables, viewer| Ok(recent::list(tables, viewer, RECENT)?)).await?;
     let (views, total) = part(views, bounds);
-    Ok(Json(item_list(call.caller.tenant, &views, total)))
+    Ok(Json(item_list(call.tenant(), &views, total)))
 }
 
 /// The caller's favourites.
@@ -222,14 +221,14 @@ async fn list_my_recent(
     responses((status = 200, description = "The newest first.", body = FavoriteList)))]
 async fn list_my_favorites(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<FavoriteList>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let (favorites, total) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let (found, total) = part(people::favorites(tables, viewer)?, bounds);
             let mut favorites = Vec::with_capacity(found.len());
             for (target, at) in found {
@@ -271,8 +270,8 @@ async fn set_favorite(
     favorite: bool,
 ) -> Result<Done, ApiError> {
     let target = target_of("body", request.resource_type, &request.resource_id)?;
-    let command = People::SetFavorite { target, favorite };
-    state.ops.agree::<()>(call, Command::People(command)).await?;
+    let command = command::people::SetFavorite { target, favorite };
+    state.ops.propose(call, command).await?;
     Ok(Done)
 }
 
@@ -281,7 +280,7 @@ async fn set_favorite(
     responses((status = 204, description = "It is marked.")))]
 async fn add_my_favorite(
     State(state): State<ApiState>,
-    Asked(call, request): Asked<FavoriteRequest>,
+    AuthenticatedJson(call, request): AuthenticatedJson<FavoriteRequest>,
 ) -> Result<Done, ApiError> {
     set_favorite(&state, &call, &request, true).await
 }
@@ -292,7 +291,7 @@ async fn add_my_favorite(
     responses((status = 204, description = "It is not marked.")))]
 async fn remove_my_favorite(
     State(state): State<ApiState>,
-    Asked(call, request): Asked<FavoriteRequest>,
+    AuthenticatedJson(call, request): AuthenticatedJson<FavoriteRequest>,
 ) -> Result<Done, ApiError> {
     set_favorite(&state, &call, &request, false).await
 }
@@ -302,13 +301,13 @@ async fn remove_my_favorite(
     responses((status = 200, description = "A page of invitations.", body = MyInvitations)))]
 async fn list_my_invitations(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<MyInvitations>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let (rows, now) = state
         .ops
-        .ask(&call, |tables, viewer| Ok((share::my_invitations(tables, viewer)?, viewer.now())))
+        .query(&call, |tables, viewer| Ok((share::my_invitations(tables, viewer)?, viewer.now())))
         .await?;
     let (rows, total) = part(rows, bounds);
     let invitations = rows
@@ -335,8 +334,8 @@ async fn answer_invitation(
     accept: bool,
 ) -> Result<Done, ApiError> {
     let invitation: InvitationId = path_id(id, Noun::Invitation)?;
-    let command = ShareCommand::AnswerInvitation { invitation, accept };
-    state.ops.agree::<api_ops::meta::Answer>(call, Command::Share(command)).await?;
+    let command = command::share::AnswerInvitation { invitation, accept };
+    state.ops.propose(call, command).await?;
     Ok(Done)
 }
 
@@ -346,7 +345,7 @@ async fn answer_invitation(
 async fn accept_my_invitation(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     answer_invitation(&state, &call, &id, true).await
 }
@@ -357,7 +356,7 @@ async fn accept_my_invitation(
 async fn decline_my_invitation(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     answer_invitation(&state, &call, &id, false).await
 }

@@ -1,12 +1,12 @@
 //! Section 6: permissions and the lists that give them.
 
-use api_ops::meta::command::{EntryFilter, PermissionCommand};
+use api_ops::meta::command;
+use api_ops::meta::command::EntryFilter;
 use api_ops::meta::query::people;
 use api_ops::meta::query::permission::{self, EntryView};
 use api_ops::meta::table::acl::{Target, Trustee};
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
-use api_ops::meta::{Answer, Command};
 use api_ops::{Call, OpError};
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::{
@@ -21,7 +21,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, id as text_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, id as text_id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -72,7 +72,7 @@ async fn checked(
     let wanted = present::permission::permission_row(check.permission);
     let allowed = state
         .ops
-        .ask(call, move |tables, viewer| Ok(permission::check(tables, viewer, target, wanted)??))
+        .query(call, move |tables, viewer| Ok(permission::check(tables, viewer, target, wanted)??))
         .await?;
     Ok(Json(Checked { allowed }))
 }
@@ -82,8 +82,8 @@ async fn checked(
     responses((status = 200, description = "Yes or no.", body = Checked)))]
 async fn check_permission(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(check): Asks<Check>,
+    Authenticated(call): Authenticated,
+    Query(check): Query<Check>,
 ) -> Result<Json<Checked>, ApiError> {
     checked(&state, &call, "query", &check).await
 }
@@ -93,7 +93,7 @@ async fn check_permission(
     responses((status = 200, description = "Yes or no.", body = Checked)))]
 async fn post_check_permission(
     State(state): State<ApiState>,
-    Asked(call, check): Asked<Check>,
+    AuthenticatedJson(call, check): AuthenticatedJson<Check>,
 ) -> Result<Json<Checked>, ApiError> {
     checked(&state, &call, "body", &check).await
 }
@@ -104,7 +104,7 @@ async fn post_check_permission(
     responses((status = 200, description = "In the order of the questions.", body = CheckResults)))]
 async fn check_permissions(
     State(state): State<ApiState>,
-    Asked(call, batch): Asked<CheckBatch>,
+    AuthenticatedJson(call, batch): AuthenticatedJson<CheckBatch>,
 ) -> Result<Json<CheckResults>, ApiError> {
     if batch.checks.len() > CHECKS_MAX {
         let message = format!("at most {CHECKS_MAX} are taken");
@@ -112,7 +112,7 @@ async fn check_permissions(
     }
     let results = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let mut results = Vec::with_capacity(batch.checks.len());
             for check in batch.checks {
                 let wanted = present::permission::permission_row(check.permission);
@@ -135,8 +135,8 @@ async fn check_permissions(
     responses((status = 200, description = "For each permission, why.", body = Effective)))]
 async fn get_effective_permissions(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<EffectiveQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<EffectiveQuery>,
 ) -> Result<Json<Effective>, ApiError> {
     let target = target_of("query", query.resource_type, &query.resource_id)?;
     let user = query.principal_id.as_deref();
@@ -144,7 +144,7 @@ async fn get_effective_permissions(
         user.map(|user| text_id("query", "principal_id", user)).transpose()?;
     let found = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             Ok(match user.filter(|user| *user != viewer.user()) {
                 Some(user) => permission::effective_of(tables, viewer, target, user)??,
                 None => permission::effective(tables, viewer, target)??,
@@ -160,7 +160,7 @@ async fn get_effective_permissions(
 async fn get_acl(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Json<Acl>, ApiError> {
     Ok(Json(acl(&state, &call, target_in_path(&kind, &id)?).await?))
 }
@@ -168,7 +168,7 @@ async fn get_acl(
 async fn acl(state: &ApiState, call: &Call, target: Target) -> Result<Acl, ApiError> {
     let view = state
         .ops
-        .ask(call, move |tables, viewer| Ok(permission::acl(tables, viewer, target)??))
+        .query(call, move |tables, viewer| Ok(permission::acl(tables, viewer, target)??))
         .await?;
     let (resource_type, resource_id) = present::permission::target(target);
     Ok(Acl {
@@ -236,7 +236,7 @@ fn applies_to(new: &AddAclEntry) -> Result<AppliesTo, ApiError> {
 async fn add_acl_entry(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asked(call, new): Asked<AddAclEntry>,
+    AuthenticatedJson(call, new): AuthenticatedJson<AddAclEntry>,
 ) -> Result<CreatedAs<Json<AclEntry>>, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let permissions = new.permissions.iter().copied().map(present::permission::permission_row);
@@ -244,8 +244,9 @@ async fn add_acl_entry(
     let trustee = trustee(new.principal_type, new.principal_id.as_deref())?;
     let effect = present::permission::effect_row(new.ace_type);
     let applies_to = present::permission::applies_to_row(applies_to(&new)?);
-    let command = PermissionCommand::AddEntry { target, trustee, effect, permissions, applies_to };
-    let id: AceId = state.ops.agree(&call, Command::Permission(command)).await?;
+    let command =
+        command::permission::AddEntry { target, trustee, effect, permissions, applies_to };
+    let id: AceId = state.ops.propose(&call, command).await?;
     // Made of what was asked for: the caller may have cut itself off from the list.
     let name = principal_name(&state, &call, trustee).await?;
     Ok(CreatedAs(Json(entry(EntryView {
@@ -265,10 +266,10 @@ async fn principal_name(
     call: &Call,
     trustee: Trustee,
 ) -> Result<Option<String>, OpError> {
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     state
         .ops
-        .ask(call, move |tables, _| {
+        .query(call, move |tables, _| {
             Ok(match trustee {
                 Trustee::User(user) => {
                     people::user(tables, tenant, user)?.map(|user| user.display_name)
@@ -289,7 +290,7 @@ async fn principal_name(
 async fn remove_acl_entries(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asked(call, which): Asked<RemoveAclEntry>,
+    AuthenticatedJson(call, which): AuthenticatedJson<RemoveAclEntry>,
 ) -> Result<Done, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let which = match (which.id, which.principal_type, which.ace_type) {
@@ -303,8 +304,8 @@ async fn remove_acl_entries(
             return Err(ApiError::invalid("body", &[], message));
         }
     };
-    let command = PermissionCommand::RemoveEntries { target, which };
-    state.ops.agree::<Answer>(&call, Command::Permission(command)).await?;
+    let command = command::permission::RemoveEntries { target, which };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }
 
@@ -315,16 +316,16 @@ async fn remove_acl_entries(
 async fn set_inheritance(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asked(call, set): Asked<SetInheritance>,
+    AuthenticatedJson(call, set): AuthenticatedJson<SetInheritance>,
 ) -> Result<Json<SetInheritance>, ApiError> {
     let target = target_in_path(&kind, &id)?;
-    let command = PermissionCommand::SetInheritance {
+    let command = command::permission::SetInheritance {
         target,
         inherit: set.inherit_from_parent,
         copy_inherited: set.copy_inherited,
         keep_caller: set.keep_caller,
     };
-    state.ops.agree::<Answer>(&call, Command::Permission(command)).await?;
+    state.ops.propose(&call, command).await?;
     // Not the list: the caller may have cut itself off from it.
     Ok(Json(set))
 }
@@ -336,14 +337,14 @@ async fn set_inheritance(
 async fn transfer_ownership(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asked(call, new): Asked<TransferOwnership>,
+    AuthenticatedJson(call, new): AuthenticatedJson<TransferOwnership>,
 ) -> Result<Done, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let new_owner = match new.new_owner_id.parse() {
         Ok(group) => Principal::Group(group),
         Err(_) => Principal::User(text_id("body", "new_owner_id", &new.new_owner_id)?),
     };
-    let command = PermissionCommand::TransferOwnership { target, new_owner };
-    state.ops.agree::<Answer>(&call, Command::Permission(command)).await?;
+    let command = command::permission::TransferOwnership { target, new_owner };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }

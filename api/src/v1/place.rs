@@ -1,10 +1,11 @@
 //! Places that requests name, and what a commit of content left there.
 
 use api_ops::meta::chain::Chain;
-use api_ops::meta::command::{ItemCommand, Place};
+use api_ops::meta::command::ParentRef;
+use api_ops::meta::command::output::{CommitOutput, CommitResult};
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::{ItemId, Items, Parent};
-use api_ops::meta::{Answer, Command, Refusal, table};
+use api_ops::meta::{Refusal, TypedCommand, command, table};
 use api_ops::{Call, Ops};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{ROOT, Target};
@@ -54,11 +55,11 @@ impl FolderPath {
 }
 
 /// Where something is moved or copied to.
-async fn target(ops: &Ops, call: &Call, target: &Target) -> Result<Place, ApiError> {
+async fn target(ops: &Ops, call: &Call, target: &Target) -> Result<ParentRef, ApiError> {
     let share = target.target_share_id.as_deref();
     let share = share.map(|share| id("body", "target_share_id", share)).transpose()?;
     match (parent("target_folder_id", target.target_folder_id.as_deref())?, share) {
-        (None, Some(share)) => Ok(Place { share, parent: None }),
+        (None, Some(share)) => Ok(ParentRef { share, parent: None }),
         (None, None) => {
             let message = "a folder or a share is needed to go to";
             Err(ApiError::invalid("body", &["target_folder_id"], message))
@@ -69,7 +70,7 @@ async fn target(ops: &Ops, call: &Call, target: &Target) -> Result<Place, ApiErr
                 let message = "the folder is in another share";
                 return Err(ApiError::invalid("body", &["target_share_id"], message));
             }
-            Ok(Place { share, parent: Some(folder) })
+            Ok(ParentRef { share, parent: Some(folder) })
         }
     }
 }
@@ -81,7 +82,7 @@ pub(super) async fn copy(
     item: ItemId,
     body: Target,
 ) -> Result<ItemView, ApiError> {
-    bring(state, call, body, |to, name| ItemCommand::Copy { item, to, name }).await
+    bring(state, call, body, |to, name| command::item::Copy { item, to, name }).await
 }
 
 /// Has an item moved; answers it at its new place.
@@ -91,26 +92,26 @@ pub(super) async fn move_to(
     item: ItemId,
     body: Target,
 ) -> Result<ItemView, ApiError> {
-    bring(state, call, body, |to, name| ItemCommand::Move { item, to, name }).await
+    bring(state, call, body, |to, name| command::item::Move { item, to, name }).await
 }
 
-async fn bring(
+async fn bring<C: TypedCommand<Output = ItemView>>(
     state: &ApiState,
     call: &Call,
     body: Target,
-    command: impl FnOnce(Place, Option<String>) -> ItemCommand,
+    command: impl FnOnce(ParentRef, Option<String>) -> C,
 ) -> Result<ItemView, ApiError> {
     match target(&state.ops, call, &body).await {
-        Ok(to) => Ok(state.ops.agree(call, Command::Item(command(to, body.name))).await?),
+        Ok(to) => Ok(state.ops.propose(call, command(to, body.name)).await?),
         Err(refused) => state.ops.answered_before(call, refused).await,
     }
 }
 
 /// The share that a folder is in. Whether the caller may see it is judged with what is done there.
 async fn share_of(ops: &Ops, call: &Call, folder: FolderId) -> Result<ShareId, ApiError> {
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let share = ops
-        .ask(call, move |tables, _| {
+        .query(call, move |tables, _| {
             let row = table::get::<Items>(tables, &(tenant, ItemId::Folder(folder)))?;
             Ok(row.ok_or(Refusal::NotFound(Noun::Folder))?.share)
         })
@@ -120,9 +121,9 @@ async fn share_of(ops: &Ops, call: &Call, folder: FolderId) -> Result<ShareId, A
 
 /// The same, of a folder that the caller has something to say in: where it is, is told of no other.
 async fn seen_in(ops: &Ops, call: &Call, folder: FolderId) -> Result<ShareId, ApiError> {
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let share = ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             let chain = Chain::of(tables, tenant, ItemId::Folder(folder))?;
             let chain = chain.ok_or(Refusal::NotFound(Noun::Folder))?;
             if viewer.mask(tables, &chain)?.is_empty() {
@@ -138,11 +139,11 @@ async fn seen_in(ops: &Ops, call: &Call, folder: FolderId) -> Result<ShareId, Ap
 pub(super) fn committed<'a>(
     state: &ApiState,
     tenant: TenantId,
-    answer: &'a Answer,
+    output: &'a CommitOutput,
 ) -> Result<&'a ItemView, ApiError> {
-    match answer {
-        Answer::Item(view) | Answer::Committed { view, .. } => Ok(view),
-        Answer::Conflicted { conflict, row, .. } => {
+    match &output.result {
+        CommitResult::Committed(view) => Ok(view),
+        CommitResult::Conflicted(conflict, row) => {
             let sentence = "The file was changed since the base version; what was sent is kept.";
             let mut error = ApiError::new(ErrorCode::VersionConflict, sentence);
             state.metrics.conflict(present::conflict::kind(row.kind));
@@ -150,6 +151,5 @@ pub(super) fn committed<'a>(
             error.more.conflict = Some(Box::new(shape));
             Err(error)
         }
-        _ => Err(ApiError::new(ErrorCode::Internal, "The commit was answered by something else.")),
     }
 }

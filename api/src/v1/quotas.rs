@@ -1,7 +1,6 @@
 //! Section 15: quotas and usage.
 
 use api_ops::meta::access::Viewer;
-use api_ops::meta::command::QuotaCommand;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::audit::{self, Counter, Subject};
 use api_ops::meta::query::people::{self, UserFilter};
@@ -9,7 +8,7 @@ use api_ops::meta::query::{Denied, quota, share};
 use api_ops::meta::table;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::table::quota::{LimitType, Quota as Row, QuotaTarget, Quotas};
-use api_ops::meta::{Command, Reader, Refusal, Scope};
+use api_ops::meta::{Reader, Refusal, Scope, command};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::quotas::{
@@ -23,7 +22,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, path_id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -93,7 +92,7 @@ async fn row(
 ) -> Result<Option<Marked>, OpError> {
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             require_sight(tables, viewer, target)?;
             let Some(row) = quota::quota(tables, target)? else { return Ok(None) };
             let mark = table::mark::<Quotas>(&row)?;
@@ -109,7 +108,7 @@ async fn shown(
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
     let row = row(state, call, target).await?;
     let (row, mark) = row.ok_or_else(|| ApiError::not_found(Noun::Quota))?;
-    Ok(Tagged(mark, Json(present::quota::quota(call.caller.tenant, target, &row))))
+    Ok(Tagged(mark, Json(present::quota::quota(call.tenant(), target, &row))))
 }
 
 async fn put(
@@ -132,7 +131,7 @@ async fn put(
     let days = before.as_ref().map_or(7, |before| before.grace_period_days);
     let percent = before.as_ref().map_or(10, |before| before.grace_extra_percent);
     let old_type = before.map_or(LimitType::Hard, |before| before.limit_type);
-    let command = QuotaCommand::Set {
+    let command = command::quota::Set {
         target,
         limit_bytes,
         limit_type: limit_type.unwrap_or(old_type),
@@ -144,7 +143,7 @@ async fn put(
         grace_period_days: put.grace_period_days.unwrap_or(days),
         grace_extra_percent: put.grace_extra_percent.unwrap_or(percent),
     };
-    state.ops.agree::<()>(call, Command::Quota(command)).await?;
+    state.ops.propose(call, command).await?;
     shown(state, call, target).await
 }
 
@@ -153,9 +152,9 @@ async fn put(
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_tenant_quota(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    shown(&state, &call, QuotaTarget::Tenant(call.caller.tenant)).await
+    shown(&state, &call, QuotaTarget::Tenant(call.tenant())).await
 }
 
 /// Sets the limit of the caller's tenant: for its partner.
@@ -163,16 +162,16 @@ async fn get_tenant_quota(
     responses((status = 200, description = "The quota as it is now.", body = Quota)))]
 async fn put_tenant_quota(
     State(state): State<ApiState>,
-    Asked(call, body): Asked<PutQuota>,
+    AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    put(&state, &call, QuotaTarget::Tenant(call.caller.tenant), body).await
+    put(&state, &call, QuotaTarget::Tenant(call.tenant()), body).await
 }
 
 async fn partner(state: &ApiState, call: &Call) -> Result<QuotaTarget, OpError> {
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     state
         .ops
-        .ask(call, move |tables, _| {
+        .query(call, move |tables, _| {
             let row = people::tenant(tables, tenant)?.ok_or(Refusal::NotFound(Noun::Tenant))?;
             Ok(QuotaTarget::Partner(row.partner))
         })
@@ -184,7 +183,7 @@ async fn partner(state: &ApiState, call: &Call) -> Result<QuotaTarget, OpError> 
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_partner_quota(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
     shown(&state, &call, partner(&state, &call).await?).await
 }
@@ -194,7 +193,7 @@ async fn get_partner_quota(
     responses((status = 200, description = "The quota as it is now.", body = Quota)))]
 async fn put_partner_quota(
     State(state): State<ApiState>,
-    Asked(call, body): Asked<PutQuota>,
+    AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
     let target = partner(&state, &call).await?;
     put(&state, &call, target, body).await
@@ -206,9 +205,9 @@ async fn put_partner_quota(
 async fn get_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    shown(&state, &call, target_in_path(call.caller.tenant, &kind, &id)?).await
+    shown(&state, &call, target_in_path(call.tenant(), &kind, &id)?).await
 }
 
 /// Sets a limit.
@@ -218,9 +217,9 @@ async fn get_quota(
 async fn put_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asked(call, body): Asked<PutQuota>,
+    AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let target = target_in_path(call.caller.tenant, &kind, &id)?;
+    let target = target_in_path(call.tenant(), &kind, &id)?;
     put(&state, &call, target, body).await
 }
 
@@ -230,10 +229,10 @@ async fn put_quota(
 async fn remove_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
-    let target = target_in_path(call.caller.tenant, &kind, &id)?;
-    state.ops.agree::<()>(&call, Command::Quota(QuotaCommand::Remove { target })).await?;
+    let target = target_in_path(call.tenant(), &kind, &id)?;
+    state.ops.propose(&call, command::quota::Remove { target }).await?;
     Ok(Done)
 }
 
@@ -244,12 +243,12 @@ async fn remove_quota(
 async fn exempt_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asked(call, body): Asked<ExemptQuota>,
+    AuthenticatedJson(call, body): AuthenticatedJson<ExemptQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let target = target_in_path(call.caller.tenant, &kind, &id)?;
+    let target = target_in_path(call.tenant(), &kind, &id)?;
     let (exempt, reason) = (body.exempt, body.exempt_reason);
-    let command = QuotaCommand::SetExempt { target, exempt, reason };
-    state.ops.agree::<()>(&call, Command::Quota(command)).await?;
+    let command = command::quota::SetExempt { target, exempt, reason };
+    state.ops.propose(&call, command).await?;
     shown(&state, &call, target).await
 }
 
@@ -273,7 +272,7 @@ async fn usage(
 ) -> Result<Json<Usage>, ApiError> {
     let (used, drift, now) = state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             require_sight(tables, viewer, target)?;
             let drift = if query.recalculate {
                 viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
@@ -292,10 +291,10 @@ async fn usage(
     responses((status = 200, description = "What counts.", body = Usage)))]
 async fn get_tenant_usage(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<UsageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<UsageQuery>,
 ) -> Result<Json<Usage>, ApiError> {
-    usage(&state, &call, QuotaTarget::Tenant(call.caller.tenant), query).await
+    usage(&state, &call, QuotaTarget::Tenant(call.tenant()), query).await
 }
 
 /// What each user of the tenant uses.
@@ -303,14 +302,14 @@ async fn get_tenant_usage(
     responses((status = 200, description = "A page of users.", body = UsageList)))]
 async fn list_user_usage(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<UsageList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let (users, total) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             let page = people::users(tables, tenant, &UserFilter::default(), offset, limit)?;
             let ids: Vec<_> = page.items.iter().map(|(id, _)| *id).collect();
@@ -332,9 +331,9 @@ async fn list_user_usage(
 async fn get_usage(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Asking(call): Asking,
-    Asks(query): Asks<UsageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<UsageQuery>,
 ) -> Result<Json<Usage>, ApiError> {
-    let target = target_in_path(call.caller.tenant, &kind, &id)?;
+    let target = target_in_path(call.tenant(), &kind, &id)?;
     usage(&state, &call, target, query).await
 }

@@ -54,7 +54,7 @@ async fn get_health(State(state): State<ApiState>) -> Json<Health> {
         (status = 200, description = "It can.", body = Ready),
         (status = 503, description = "A part cannot, or the node stops.", body = Ready)))]
 async fn get_ready(State(state): State<ApiState>) -> Response {
-    let agrees = state.world.within(CHECK_LIMIT, state.ops.look_now(|_| Ok(()))).await;
+    let agrees = state.world.within(CHECK_LIMIT, state.ops.read_linearizable(|_| Ok(()))).await;
     let signs_in = state.world.within(CHECK_LIMIT, identity(&state)).await;
     let stats = state.ops.store.stats();
     let mut drives = stats.drives.iter();

@@ -1,6 +1,6 @@
 //! Section 5: shares and their members.
 
-use api_ops::meta::command::{ShareCommand, ShareSettingsChange};
+use api_ops::meta::command::ShareSettingsChange;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people::Found;
 use api_ops::meta::query::share::ShareView;
@@ -8,7 +8,7 @@ use api_ops::meta::query::{people, share};
 use api_ops::meta::table;
 use api_ops::meta::table::people::Principal;
 use api_ops::meta::table::share::Members;
-use api_ops::meta::{Answer, Command, Refusal};
+use api_ops::meta::{Refusal, command};
 use api_ops::{Call, OpError};
 use api_types::v1::shares::{
     AddMember, CreateShare, FoundGroup, FoundUser, Member, MemberList, MemberType, PatchMember,
@@ -23,7 +23,9 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, id as body_id, not_null, path_id};
+use crate::extract::{
+    Authenticated, AuthenticatedJson, Query, bounds, id as body_id, not_null, path_id,
+};
 use crate::present;
 use crate::state::ApiState;
 
@@ -50,25 +52,25 @@ fn present_share(tenant: TenantId, view: &ShareView) -> Share {
     responses((status = 200, description = "A page of shares.", body = ShareList)))]
 async fn list_shares(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<SharesQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<SharesQuery>,
 ) -> Result<Json<ShareList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let trashed = query.include_trashed;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             Ok(share::visible(tables, viewer, trashed, offset, limit)?)
         })
         .await?;
-    let shares = page.items.iter().map(|view| present_share(call.caller.tenant, view));
+    let shares = page.items.iter().map(|view| present_share(call.tenant(), view));
     Ok(Json(ShareList { shares: shares.collect(), total: page.total }))
 }
 
 async fn view(state: &ApiState, call: &Call, id: ShareId) -> Result<ShareView, OpError> {
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             Ok(share::share(tables, viewer, id)?.ok_or(Refusal::NotFound(Noun::Share))?)
         })
         .await
@@ -76,7 +78,7 @@ async fn view(state: &ApiState, call: &Call, id: ShareId) -> Result<ShareView, O
 
 async fn shown(state: &ApiState, call: &Call, id: ShareId) -> Result<Tagged<Json<Share>>, OpError> {
     let view = view(state, call, id).await?;
-    Ok(Tagged(view.share.revision, Json(present_share(call.caller.tenant, &view))))
+    Ok(Tagged(view.share.revision, Json(present_share(call.tenant(), &view))))
 }
 
 fn principal(place: &str, field: &str, text: &str) -> Result<Principal, ApiError> {
@@ -103,9 +105,9 @@ fn change(patch: PatchShareSettings) -> Result<ShareSettingsChange, ApiError> {
     responses((status = 201, description = "It is made.", body = Share)))]
 async fn create_share(
     State(state): State<ApiState>,
-    Asked(call, new): Asked<CreateShare>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateShare>,
 ) -> Result<CreatedAs<Tagged<Json<Share>>>, ApiError> {
-    let command = ShareCommand::Create {
+    let command = command::share::Create {
         name: new.name,
         description: new.description.unwrap_or_default(),
         kind: present::share::share_kind_row(new.share_type),
@@ -114,7 +116,7 @@ async fn create_share(
         quota_bytes: new.quota_bytes,
         settings: change(new.settings.unwrap_or_default())?,
     };
-    let id = state.ops.agree(&call, Command::Share(command)).await?;
+    let id = state.ops.propose(&call, command).await?;
     Ok(CreatedAs(shown(&state, &call, id).await?))
 }
 
@@ -124,18 +126,18 @@ async fn create_share(
 async fn get_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Share>>, ApiError> {
     let id = path_id(&id, Noun::Share)?;
     let view = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let view = share::share(tables, viewer, id)?.ok_or(Refusal::NotFound(Noun::Share))?;
             let may = view.mask.contains(Permission::Read) || viewer.administers();
             may.then_some(view).ok_or_else(|| Refusal::PermissionDenied.into())
         })
         .await?;
-    Ok(Tagged(view.share.revision, Json(present_share(call.caller.tenant, &view))))
+    Ok(Tagged(view.share.revision, Json(present_share(call.tenant(), &view))))
 }
 
 /// Changes a share. Its limit is for administrators to set.
@@ -144,10 +146,10 @@ async fn get_share(
 async fn update_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, patch): Asked<PatchShare>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchShare>,
 ) -> Result<Tagged<Json<Share>>, ApiError> {
     let id: ShareId = path_id(&id, Noun::Share)?;
-    let command = ShareCommand::Update {
+    let command = command::share::Update {
         share: id,
         name: not_null("name", patch.name)?,
         description: patch.description.into_option().map(Option::unwrap_or_default),
@@ -155,7 +157,7 @@ async fn update_share(
         settings: not_null("settings", patch.settings)?.map(change).transpose()?,
         quota_bytes: patch.quota_bytes.into_option(),
     };
-    state.ops.agree::<ShareId>(&call, Command::Share(command)).await?;
+    state.ops.propose(&call, command).await?;
     Ok(shown(&state, &call, id).await?)
 }
 
@@ -165,15 +167,15 @@ async fn update_share(
 async fn delete_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
-    Asks(query): Asks<DeleteQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<DeleteQuery>,
 ) -> Result<Done, ApiError> {
     let share = path_id(&id, Noun::Share)?;
-    let command = match query.permanent {
-        true => ShareCommand::Purge { share },
-        false => ShareCommand::Delete { share },
-    };
-    state.ops.agree::<Answer>(&call, Command::Share(command)).await?;
+    if query.permanent {
+        state.ops.propose(&call, command::share::Purge { share }).await?;
+    } else {
+        state.ops.propose(&call, command::share::Delete { share }).await?;
+    }
     Ok(Done)
 }
 
@@ -183,11 +185,11 @@ async fn delete_share(
 async fn restore_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Share>>, ApiError> {
     let share: ShareId = path_id(&id, Noun::Share)?;
-    let restore = Command::Share(ShareCommand::Restore { share });
-    state.ops.agree::<Answer>(&call, restore).await?;
+    let restore = command::share::Restore { share };
+    state.ops.propose(&call, restore).await?;
     Ok(shown(&state, &call, share).await?)
 }
 
@@ -201,14 +203,14 @@ fn present_member(view: share::MemberView) -> Member {
 async fn list_members(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
-    Asks(query): Asks<PageQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
 ) -> Result<Json<MemberList>, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             Ok(share::members(tables, viewer, share, offset, limit)??)
         })
         .await?;
@@ -224,7 +226,7 @@ async fn member(
 ) -> Result<Tagged<Json<Member>>, OpError> {
     let (found, mark) = state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             let all = u32::try_from(limits::SHARE_MEMBERS_MAX).unwrap_or(u32::MAX);
             let page = share::members(tables, viewer, share, 0, all)??;
             let found = page.items.into_iter().find(|member| member.principal == who);
@@ -242,7 +244,7 @@ async fn member(
 async fn add_member(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, new): Asked<AddMember>,
+    AuthenticatedJson(call, new): AuthenticatedJson<AddMember>,
 ) -> Result<CreatedAs<Tagged<Json<Member>>>, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let principal = match new.principal_type {
@@ -251,8 +253,8 @@ async fn add_member(
     };
     let role = present::share::role_row(new.role);
     let expires_at = new.expires_at.map(Into::into);
-    let command = ShareCommand::AddMember { share, principal, role, expires_at };
-    state.ops.agree::<Answer>(&call, Command::Share(command)).await?;
+    let command = command::share::AddMember { share, principal, role, expires_at };
+    state.ops.propose(&call, command).await?;
     Ok(CreatedAs(member(&state, &call, share, principal).await?))
 }
 
@@ -267,17 +269,17 @@ fn member_in_path(text: &str) -> Result<Principal, ApiError> {
 async fn update_member(
     State(state): State<ApiState>,
     Path((id, principal_id)): Path<(String, String)>,
-    Asked(call, patch): Asked<PatchMember>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchMember>,
 ) -> Result<Tagged<Json<Member>>, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let principal = member_in_path(&principal_id)?;
-    let command = ShareCommand::UpdateMember {
+    let command = command::share::UpdateMember {
         share,
         principal,
         role: not_null("role", patch.role)?.map(present::share::role_row),
         expires_at: patch.expires_at.into_option().map(|moment| moment.map(Into::into)),
     };
-    state.ops.agree::<Answer>(&call, Command::Share(command)).await?;
+    state.ops.propose(&call, command).await?;
     Ok(member(&state, &call, share, principal).await?)
 }
 
@@ -287,12 +289,12 @@ async fn update_member(
 async fn remove_member(
     State(state): State<ApiState>,
     Path((id, principal_id)): Path<(String, String)>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let principal = member_in_path(&principal_id)?;
-    let command = ShareCommand::RemoveMember { share, principal };
-    state.ops.agree::<Answer>(&call, Command::Share(command)).await?;
+    let command = command::share::RemoveMember { share, principal };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }
 
@@ -301,15 +303,15 @@ async fn remove_member(
     responses((status = 200, description = "Who was found.", body = Principals)))]
 async fn search_principals(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<PrincipalsQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PrincipalsQuery>,
 ) -> Result<Json<Principals>, ApiError> {
     let (_, limit) = bounds(query.limit.or(Some(FOUND_DEFAULT)), None, FOUND_MAX)?;
     let users = query.principal_type != Some(MemberType::Group);
     let groups = query.principal_type != Some(MemberType::User);
     let found = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             let kinds = (users, groups);
             Ok(people::search_principals(tables, viewer, &query.q, kinds, limit)??)
         })

@@ -1,9 +1,8 @@
 //! Section 11: changes, snapshots, and how far devices have come.
 
-use api_ops::meta::command::SyncCommand;
 use api_ops::meta::query;
 use api_ops::meta::query::feed::{self, Stream};
-use api_ops::meta::{Command, Refusal};
+use api_ops::meta::{Refusal, command};
 use api_ops::{FollowFrom, OpError, Walking};
 use api_types::Time;
 use api_types::v1::folders::ROOT;
@@ -25,7 +24,7 @@ use utoipa_axum::routes;
 use super::content;
 use super::files::{file_id, which};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, device, id, invalid_query};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, device, id, invalid_query};
 use crate::present;
 use crate::state::ApiState;
 
@@ -65,8 +64,8 @@ pub(super) fn of_query(error: OpError) -> ApiError {
 )]
 async fn status(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(asked): Asks<StatusQuery>,
+    Authenticated(call): Authenticated,
+    Query(asked): Query<StatusQuery>,
 ) -> Result<Json<Status>, ApiError> {
     let share = id("query", "share_id", &asked.share_id)?;
     let device = device("query", &asked.device_id)?;
@@ -81,7 +80,7 @@ async fn standing(
 ) -> Result<Status, ApiError> {
     let asked = state
         .ops
-        .ask(call, move |tables, viewer| query::sync::status(tables, viewer, share, &device));
+        .query(call, move |tables, viewer| query::sync::status(tables, viewer, share, &device));
     let told = asked.await?;
     Ok(Status {
         cursor: told.cursor,
@@ -102,8 +101,8 @@ async fn standing(
 )]
 async fn changes(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(asked): Asks<ChangesQuery>,
+    Authenticated(call): Authenticated,
+    Query(asked): Query<ChangesQuery>,
 ) -> Result<Json<Changes>, ApiError> {
     let stream = stream_of(asked.share_id.as_deref())?;
     let limit = asked.limit.unwrap_or(limits::CHANGES_PAGE_DEFAULT);
@@ -125,7 +124,7 @@ async fn changes(
         let lag = state.world.wall().since(oldest.at).as_secs_f64();
         state.metrics.cursor_lag_seconds.set(lag);
     }
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     Ok(Json(Changes {
         changes: page.changes.iter().map(|told| present::change(tenant, told)).collect(),
         cursor: page.cursor,
@@ -147,14 +146,14 @@ async fn changes(
 )]
 async fn snapshot(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(asked): Asks<SnapshotQuery>,
+    Authenticated(call): Authenticated,
+    Query(asked): Query<SnapshotQuery>,
 ) -> Result<Response, ApiError> {
     let share = id("query", "share_id", &asked.share_id)?;
     let folder = asked.folder_id.as_deref().filter(|folder| *folder != ROOT);
     let folder = folder.map(|folder| id("query", "folder_id", folder)).transpose()?;
     let walking = state.ops.snapshot(&call, share, folder).await?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let lines = stream::try_unfold(Some(walking), move |walking| page_of_lines(tenant, walking));
     let ndjson = [(header::CONTENT_TYPE, "application/x-ndjson")];
     Ok((ndjson, Body::from_stream(lines)).into_response())
@@ -192,20 +191,21 @@ fn write_line(lines: &mut Vec<u8>, line: &SnapshotLine) {
 )]
 async fn acknowledge(
     State(state): State<ApiState>,
-    Asked(call, body): Asked<AcknowledgeCursor>,
+    AuthenticatedJson(call, body): AuthenticatedJson<AcknowledgeCursor>,
 ) -> Result<Json<Status>, ApiError> {
     let share = id("body", "share_id", &body.share_id)?;
     let device = device("body", &body.device_id)?;
     let cursor = body.cursor;
     let (incarnation, position) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             feed::require_visible(tables, viewer, share)?;
             feed::read_cursor(tables, viewer, Stream::Share(share), &cursor)
         })
         .await?;
-    let command = SyncCommand::Acknowledge { device: device.clone(), share, incarnation, position };
-    state.ops.agree::<()>(&call, Command::Sync(command)).await?;
+    let command =
+        command::sync::Acknowledge { device: device.clone(), share, incarnation, position };
+    state.ops.propose(&call, command).await?;
     Ok(Json(standing(&state, &call, share, device).await?))
 }
 
@@ -228,9 +228,9 @@ async fn acknowledge(
 async fn download(
     State(state): State<ApiState>,
     method: Method,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(asked): Asks<DownloadQuery>,
+    Query(asked): Query<DownloadQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let open = state.ops.open_content(&call, file_id(&text)?, which(asked.version)?).await?;

@@ -1,10 +1,9 @@
 //! Section 10: the trash.
 
 use api_ops::OpError;
-use api_ops::meta::command::ItemCommand;
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::{ItemId, ItemState, Items};
-use api_ops::meta::{Answer, Command, Refusal, query, table};
+use api_ops::meta::{Refusal, command, query, table};
 use api_types::v1::versions::TrashQuery;
 use api_types::v1::{Item, ItemList};
 use axum::Json;
@@ -15,7 +14,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asking, Asks, bounds, id, path_id};
+use crate::extract::{Authenticated, Query, bounds, id, path_id};
 use crate::present::item::item;
 use crate::present::seen as present;
 use crate::present::seen::Seen;
@@ -50,16 +49,18 @@ const fn noun(item: ItemId) -> Noun {
 )]
 async fn list(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(asked): Asks<TrashQuery>,
+    Authenticated(call): Authenticated,
+    Query(asked): Query<TrashQuery>,
 ) -> Result<Json<ItemList>, ApiError> {
     let share = id("query", "share_id", &asked.share_id)?;
     let (offset, limit) = bounds(asked.limit, asked.offset, limits::PAGE_MAX)?;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| query::trash::list(tables, viewer, share, offset, limit))
+        .query(&call, move |tables, viewer| {
+            query::trash::list(tables, viewer, share, offset, limit)
+        })
         .await?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let items = page.items.iter().filter_map(|view| item(tenant, view)).collect();
     Ok(Json(ItemList { items, total: page.total }))
 }
@@ -74,12 +75,12 @@ async fn list(
 )]
 async fn restore(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path((kind, text)): Path<(String, String)>,
 ) -> Result<Tagged<Json<Seen<Item>>>, ApiError> {
-    let command = Command::Item(ItemCommand::Restore { item: named(&kind, &text)? });
-    let view: ItemView = state.ops.agree(&call, command).await?;
-    Ok(Tagged(present::revision(&view), Json(present::any(call.caller.tenant, &view))))
+    let command = command::item::Restore { item: named(&kind, &text)? };
+    let view: ItemView = state.ops.propose(&call, command).await?;
+    Ok(Tagged(present::revision(&view), Json(present::any(call.tenant(), &view))))
 }
 
 /// Remove something from the trash for good
@@ -90,14 +91,14 @@ async fn restore(
 )]
 async fn delete(
     State(state): State<ApiState>,
-    Asking(mut call): Asking,
+    Authenticated(mut call): Authenticated,
     Path((kind, text)): Path<(String, String)>,
 ) -> Result<Done, ApiError> {
     let item = named(&kind, &text)?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let found = state
         .ops
-        .ask(&call, move |tables, _| {
+        .query(&call, move |tables, _| {
             let row = table::get::<Items>(tables, &(tenant, item))?;
             let row = row.filter(|row| matches!(row.state, ItemState::Trashed(_)));
             Ok(row.map(|row| row.revision))
@@ -112,8 +113,8 @@ async fn delete(
         Some(revision) => drop(call.if_revision.get_or_insert(vec![revision])),
         None => call.if_revision = Some(Vec::new()),
     }
-    let purge = Command::Item(ItemCommand::Purge { item });
-    match state.ops.agree::<Answer>(&call, purge).await {
+    let purge = command::item::Purge { item };
+    match state.ops.propose(&call, purge).await {
         Err(OpError::Refused(Refusal::PreconditionFailed)) if found.is_none() => {
             Err(Refusal::NotFound(noun(item)).into())
         }

@@ -1,12 +1,13 @@
 //! Section 9: upload sessions, and batches of small files.
 
 use api_ops::meta::access::Viewer;
-use api_ops::meta::command::{Declared, FileDestination, Place, UploadCommand};
+use api_ops::meta::command::output::CommitOutput;
+use api_ops::meta::command::{Declared, FileDestination, ParentRef};
 use api_ops::meta::outcome::{Noun, UploadAnswer};
 use api_ops::meta::query;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::upload::UploadState as State;
-use api_ops::meta::{Answer, Command, Reader, Refusal};
+use api_ops::meta::{Reader, Refusal, command};
 use api_ops::{BatchedChunk, Call, ChunkBatch, ChunkOutcome, OpError};
 use api_types::v1::error::{ErrorCode, ItemError};
 use api_types::v1::uploads::{
@@ -28,7 +29,9 @@ use utoipa_axum::routes;
 
 use crate::answer::{Created, Done};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, broken_body, id, parse_json, path_id, read_body};
+use crate::extract::{
+    Authenticated, AuthenticatedJson, broken_body, id, parse_json, path_id, read_body,
+};
 use crate::present::seen as present;
 use crate::state::ApiState;
 
@@ -56,7 +59,7 @@ tag = "uploads", request_body = CreateUpload, responses(
 ))]
 async fn create(
     Shared(state): Shared<ApiState>,
-    Asked(call, body): Asked<CreateUpload, { limits::JSON_LIST_MAX }>,
+    AuthenticatedJson(call, body): AuthenticatedJson<CreateUpload, { limits::JSON_LIST_MAX }>,
 ) -> Result<Created<Upload>, ApiError> {
     let chunk_size = match (&body.chunks, body.chunk_size) {
         (Some(_), None) => None,
@@ -66,7 +69,7 @@ async fn create(
         }
         (None, size) => Some(size.unwrap_or(limits::FIXED_CHUNK_DEFAULT as u32)),
     };
-    let command = UploadCommand::Create {
+    let command = command::upload::Create {
         destination: destination(&body)?,
         size: body.file_size,
         chunk_size,
@@ -76,7 +79,7 @@ async fn create(
         client_modified_at: body.client_modified_at.map(Into::into),
         executable: body.executable.unwrap_or_default(),
     };
-    let made: UploadAnswer = state.ops.agree(&call, Command::Upload(command)).await?;
+    let made: UploadAnswer = state.ops.propose(&call, command).await?;
     Ok(Created(Upload {
         session_id: made.upload.to_string(),
         chunk_size,
@@ -102,7 +105,7 @@ fn destination(body: &CreateUpload) -> Result<FileDestination, ApiError> {
         None => {
             let parent = super::place::parent("folder_id", body.folder_id.as_deref())?;
             let name = body.file_name.clone();
-            Ok(FileDestination::New { place: Place { share, parent }, name })
+            Ok(FileDestination::New { place: ParentRef { share, parent }, name })
         }
     }
 }
@@ -125,12 +128,12 @@ fn upload_id(text: &str) -> Result<UploadId, ApiError> {
 async fn declare(
     Shared(state): Shared<ApiState>,
     Path(text): Path<String>,
-    Asked(call, body): Asked<DeclareChunks, { limits::JSON_LIST_MAX }>,
+    AuthenticatedJson(call, body): AuthenticatedJson<DeclareChunks, { limits::JSON_LIST_MAX }>,
 ) -> Result<Json<DeclaredChunks>, ApiError> {
     let upload = upload_id(&text)?;
     let chunks = declared(&body.chunks);
-    let command = UploadCommand::Declare { upload, first: None, chunks };
-    let told: UploadAnswer = state.ops.agree(&call, Command::Upload(command)).await?;
+    let command = command::upload::Declare { upload, first: None, chunks };
+    let told: UploadAnswer = state.ops.propose(&call, command).await?;
     Ok(Json(DeclaredChunks { total_chunks: told.chunks, missing: told.missing }))
 }
 
@@ -142,7 +145,7 @@ async fn declare(
 )]
 async fn state(
     Shared(state): Shared<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Json<UploadState>, ApiError> {
     let told = told(&state, &call, upload_id(&text)?).await?;
@@ -172,12 +175,12 @@ async fn state(
 )]
 async fn abort(
     Shared(state): Shared<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Done, ApiError> {
     let upload = upload_id(&text)?;
-    let command = Command::Upload(UploadCommand::Abort { upload });
-    state.ops.agree::<()>(&call, command).await?;
+    let command = command::upload::Abort { upload };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }
 
@@ -196,7 +199,7 @@ async fn abort(
 )]
 async fn put_chunk(
     Shared(state): Shared<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path((text, index)): Path<(String, String)>,
     headers: HeaderMap,
     body: Body,
@@ -230,12 +233,12 @@ async fn told(
     call: &Call,
     upload: UploadId,
 ) -> Result<query::upload::Status, OpError> {
-    let who = (call.caller.tenant, call.caller.user);
+    let who = (call.tenant(), call.user());
     let status = move |tables: &dyn Reader, viewer: &Viewer| {
         let status = query::upload::status(tables, viewer.now(), who, upload, 0, MISSING_MAX)?;
         Ok(status.ok_or(Refusal::NotFound(Noun::Upload))?)
     };
-    state.ops.ask(call, status).await
+    state.ops.query(call, status).await
 }
 
 /// Send many chunks in one body
@@ -251,7 +254,7 @@ async fn told(
 )]
 async fn put_batch(
     Shared(state): Shared<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
     body: Body,
 ) -> Result<Json<ChunkResults>, ApiError> {
@@ -387,7 +390,7 @@ pub(super) fn entry_error(error: ApiError) -> ItemError {
 )]
 async fn complete(
     Shared(state): Shared<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
     headers: HeaderMap,
     body: Body,
@@ -403,8 +406,8 @@ async fn complete(
 }
 
 /// What a commit that ends an upload is answered with.
-fn completed(state: &ApiState, call: &Call, answer: &Answer) -> Result<Response, ApiError> {
-    let tenant = call.caller.tenant;
+fn completed(state: &ApiState, call: &Call, answer: &CommitOutput) -> Result<Response, ApiError> {
+    let tenant = call.tenant();
     let view = super::place::committed(state, tenant, answer)?;
     let ItemId::File(file) = view.id else {
         return Err(ApiError::new(ErrorCode::Internal, "An upload made something else."));

@@ -1,12 +1,12 @@
 //! Section 4: the users of a tenant.
 
-use api_ops::meta::command::{NewUser, People, QuotaCommand};
+use api_ops::meta::command::NewUser;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people::{self, UserFilter};
 use api_ops::meta::query::quota;
 use api_ops::meta::table::people::{AdminRole, ProvisioningSource, User as Row, UserStatus};
 use api_ops::meta::table::quota::{LimitType, Quota, QuotaTarget};
-use api_ops::meta::{Answer, Command, Refusal, Remember, Scope};
+use api_ops::meta::{Refusal, Remember, Scope, command};
 use api_ops::{Call, OpError};
 use api_types::v1::admin::{CreateUser, PatchUser, User, UserList, UsersQuery};
 use axum::Json;
@@ -17,7 +17,7 @@ use utoipa_axum::routes;
 
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asked, Asking, Asks, bounds, not_null, path_id};
+use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, path_id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -34,11 +34,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     responses((status = 200, description = "A page of users.", body = UserList)))]
 async fn list_users(
     State(state): State<ApiState>,
-    Asking(call): Asking,
-    Asks(query): Asks<UsersQuery>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<UsersQuery>,
 ) -> Result<Json<UserList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     let filter = UserFilter {
         search: query.search,
         status: query.status.map(present::people::user_status_row),
@@ -46,7 +46,7 @@ async fn list_users(
     };
     let (users, total) = state
         .ops
-        .ask(&call, move |tables, viewer| {
+        .query(&call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             let page = people::users(tables, tenant, &filter, offset, limit)?;
             let mut users = Vec::with_capacity(page.items.len());
@@ -62,10 +62,10 @@ async fn list_users(
 }
 
 async fn row(state: &ApiState, call: &Call, id: UserId) -> Result<(Row, Option<Quota>), OpError> {
-    let tenant = call.caller.tenant;
+    let tenant = call.tenant();
     state
         .ops
-        .ask(call, move |tables, viewer| {
+        .query(call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
             let row = people::user(tables, tenant, id)?;
             let row = row.filter(|row| row.status != UserStatus::Deleted);
@@ -78,7 +78,7 @@ async fn row(state: &ApiState, call: &Call, id: UserId) -> Result<(Row, Option<Q
 async fn shown(state: &ApiState, call: &Call, id: UserId) -> Result<Tagged<Json<User>>, OpError> {
     let (row, limit) = row(state, call, id).await?;
     let limit = limit.map(|limit| limit.limit_bytes);
-    let user = present::people::user(call.caller.tenant, id, &row, limit);
+    let user = present::people::user(call.tenant(), id, &row, limit);
     Ok(Tagged(row.revision, Json(user)))
 }
 
@@ -100,11 +100,13 @@ async fn set_limit(
     before: Option<Quota>,
     limit: Option<u64>,
 ) -> Result<(), OpError> {
-    let target = QuotaTarget::User(call.caller.tenant, user);
-    let command = match (limit, before) {
+    let target = QuotaTarget::User(call.tenant(), user);
+    let set = match (limit, before) {
         (None, None) => return Ok(()),
-        (None, Some(_)) => QuotaCommand::Remove { target },
-        (Some(limit_bytes), before) => QuotaCommand::Set {
+        (None, Some(_)) => {
+            return state.ops.propose(&second(call), command::quota::Remove { target }).await;
+        }
+        (Some(limit_bytes), before) => command::quota::Set {
             target,
             limit_bytes,
             limit_type: before.as_ref().map_or(LimitType::Hard, |before| before.limit_type),
@@ -113,7 +115,7 @@ async fn set_limit(
             grace_extra_percent: before.as_ref().map_or(10, |before| before.grace_extra_percent),
         },
     };
-    state.ops.agree::<()>(&second(call), Command::Quota(command)).await
+    state.ops.propose(&second(call), set).await
 }
 
 /// Makes a user, with a personal share.
@@ -121,23 +123,23 @@ async fn set_limit(
     responses((status = 201, description = "The user is made.", body = User)))]
 async fn create_user(
     State(state): State<ApiState>,
-    Asked(call, new): Asked<CreateUser>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateUser>,
 ) -> Result<CreatedAs<Tagged<Json<User>>>, ApiError> {
     let name = new.name.or_else(|| new.display_name.clone()).unwrap_or_else(|| new.email.clone());
-    let command = People::CreateUser(NewUser {
-        tenant: call.caller.tenant,
-        email: new.email,
-        display_name: new.display_name.unwrap_or_else(|| name.clone()),
-        name,
-        admin_role: new.admin_role.map(present::people::admin_role_row),
-        source: ProvisioningSource::Admin,
-        is_service_account: false,
-        subject: None,
-        password: None,
-    });
-    let Answer::User { user, .. } = state.ops.agree(&call, Command::People(command)).await? else {
-        return Err(OpError::Unknown.into());
+    let command = command::people::CreateUser {
+        user: NewUser {
+            tenant: call.tenant(),
+            email: new.email,
+            display_name: new.display_name.unwrap_or_else(|| name.clone()),
+            name,
+            admin_role: new.admin_role.map(present::people::admin_role_row),
+            source: ProvisioningSource::Admin,
+            is_service_account: false,
+            subject: None,
+            password: None,
+        },
     };
+    let user = state.ops.propose(&call, command).await?;
     set_limit(&state, &call, user, None, new.quota_bytes).await?;
     Ok(CreatedAs(shown(&state, &call, user).await?))
 }
@@ -148,7 +150,7 @@ async fn create_user(
 async fn get_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<User>>, ApiError> {
     Ok(shown(&state, &call, path_id(&id, Noun::User)?).await?)
 }
@@ -159,12 +161,12 @@ async fn get_user(
 async fn update_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asked(call, patch): Asked<PatchUser>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchUser>,
 ) -> Result<Tagged<Json<User>>, ApiError> {
     let user: UserId = path_id(&id, Noun::User)?;
     let (before, limit) = row(&state, &call, user).await?;
     let display_name = patch.display_name.into_option();
-    let command = People::UpdateUser {
+    let command = command::people::UpdateUser {
         user,
         // Without a name of its own it is shown by the one it came with.
         display_name: display_name.map(|name| name.unwrap_or(before.name)),
@@ -174,7 +176,7 @@ async fn update_user(
             .into_option()
             .map(|role| role.map(present::people::admin_role_row)),
     };
-    state.ops.agree::<Answer>(&call, Command::People(command)).await?;
+    state.ops.propose(&call, command).await?;
     if let Some(wanted) = patch.quota_bytes.into_option() {
         set_limit(&state, &call, user, limit, wanted).await?;
     }
@@ -187,10 +189,10 @@ async fn update_user(
 async fn delete_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
-    let command = People::DeleteUser { user: path_id(&id, Noun::User)? };
-    state.ops.agree::<()>(&call, Command::People(command)).await?;
+    let command = command::people::DeleteUser { user: path_id(&id, Noun::User)? };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }
 
@@ -201,8 +203,8 @@ async fn set_suspended(
     suspended: bool,
 ) -> Result<Tagged<Json<User>>, ApiError> {
     let user = path_id(id, Noun::User)?;
-    let command = People::SetSuspended { user, suspended };
-    state.ops.agree::<Answer>(call, Command::People(command)).await?;
+    let command = command::people::SetSuspended { user, suspended };
+    state.ops.propose(call, command).await?;
     Ok(shown(state, call, user).await?)
 }
 
@@ -212,7 +214,7 @@ async fn set_suspended(
 async fn suspend_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<User>>, ApiError> {
     set_suspended(&state, &call, &id, true).await
 }
@@ -223,7 +225,7 @@ async fn suspend_user(
 async fn activate_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<User>>, ApiError> {
     set_suspended(&state, &call, &id, false).await
 }

@@ -1,8 +1,7 @@
 //! Section 10: the versions of a file.
 
-use api_ops::meta::command::ItemCommand;
 use api_ops::meta::outcome::{ItemView, Noun};
-use api_ops::meta::{Answer, Command, query};
+use api_ops::meta::{command, query};
 use api_types::v1::PageQuery;
 use api_types::v1::files::File;
 use api_types::v1::versions::VersionList;
@@ -15,7 +14,7 @@ use utoipa_axum::routes;
 use super::files::file_id;
 use crate::answer::{Done, Tagged};
 use crate::error::ApiError;
-use crate::extract::{Asking, Asks, bounds, path_id};
+use crate::extract::{Authenticated, Query, bounds, path_id};
 use crate::present::seen as present;
 use crate::present::seen::Seen;
 use crate::state::ApiState;
@@ -34,15 +33,17 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 )]
 async fn list(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Asks(page): Asks<PageQuery>,
+    Query(page): Query<PageQuery>,
 ) -> Result<Json<VersionList>, ApiError> {
     let file = file_id(&text)?;
     let (offset, limit) = bounds(page.limit, page.offset, limits::PAGE_MAX)?;
     let page = state
         .ops
-        .ask(&call, move |tables, viewer| query::version::list(tables, viewer, file, offset, limit))
+        .query(&call, move |tables, viewer| {
+            query::version::list(tables, viewer, file, offset, limit)
+        })
         .await?;
     let versions = page.items.iter().map(present::version).collect();
     Ok(Json(VersionList { versions, total: page.total }))
@@ -58,13 +59,13 @@ async fn list(
 )]
 async fn restore(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path((text, number)): Path<(String, String)>,
 ) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
     let (file, number) = (file_id(&text)?, path_id(&number, Noun::Version)?);
-    let command = Command::Item(ItemCommand::RestoreVersion { file, number });
-    let view: ItemView = state.ops.agree(&call, command).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.caller.tenant, &view))))
+    let command = command::item::RestoreVersion { file, number };
+    let view: ItemView = state.ops.propose(&call, command).await?;
+    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
 }
 
 /// Remove a version that is not current, for good
@@ -75,11 +76,11 @@ async fn restore(
 )]
 async fn delete(
     State(state): State<ApiState>,
-    Asking(call): Asking,
+    Authenticated(call): Authenticated,
     Path((text, number)): Path<(String, String)>,
 ) -> Result<Done, ApiError> {
     let (file, number) = (file_id(&text)?, path_id(&number, Noun::Version)?);
-    let command = Command::Item(ItemCommand::DeleteVersion { file, number });
-    state.ops.agree::<Answer>(&call, command).await?;
+    let command = command::item::DeleteVersion { file, number };
+    state.ops.propose(&call, command).await?;
     Ok(Done)
 }

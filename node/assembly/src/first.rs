@@ -17,10 +17,11 @@ use api_ops::Ops;
 use node_base::{Duration, Release, TenantId};
 use node_world::{OpenMode, World};
 use raft::{Consistency, Identity, JoinRequest, Raft, ReadError};
-use raft_meta::command::{NewUser, People, Upkeep};
+use raft_meta::command::people::CreateUser;
+use raft_meta::command::{NewUser, Upkeep};
 use raft_meta::table::cluster::{Cluster, Clusters, Nodes};
 use raft_meta::table::people::{AdminRole, ProvisioningSource, Users};
-use raft_meta::{Answer, Command, table};
+use raft_meta::{Command, table};
 
 use crate::{Addresses, Settings, StartError, propose};
 
@@ -133,7 +134,7 @@ fn say_what_is_awaited(raft: &Raft) {
 
 /// Whether this node is the first that there ever was: it alone makes the first administrator.
 pub(crate) async fn is_first(ops: &Ops) -> Result<bool, StartError> {
-    let first = ops.look(|tables| {
+    let first = ops.read_local(|tables| {
         let mut first = None;
         table::scan::<Nodes>(tables, &(), &mut |(node,), _| {
             first = Some(node);
@@ -151,7 +152,7 @@ pub(crate) async fn administrator(
     tenant: TenantId,
     home: &Path,
 ) -> Result<Option<FirstSignIn>, StartError> {
-    let has_users = ops.look(move |tables| {
+    let has_users = ops.read_local(move |tables| {
         let mut any = false;
         table::scan::<Users>(tables, &(tenant,), &mut |_, _| {
             any = true;
@@ -175,7 +176,7 @@ pub(crate) async fn administrator(
         subject: None,
         password: Some(issuer.hash_chosen(ops, &first.password).await?),
     };
-    ops.agree_as_node::<Answer>(Command::People(People::CreateUser(user))).await?;
+    ops.propose_as_node(CreateUser { user }).await?;
     Ok(Some(first))
 }
 

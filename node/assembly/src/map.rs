@@ -4,9 +4,8 @@
 use api_ops::{OpError, Ops};
 use node_base::{ClusterMap, Duration};
 use node_world::{Peer, Task};
-use raft_meta::command::ClusterCommand;
 use raft_meta::table::cluster::{Maps, Nodes, Seat};
-use raft_meta::{Answer, Command, TableError, table};
+use raft_meta::{TableError, command, table};
 
 /// Between two looks, while commands are applied all the time.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -44,13 +43,13 @@ impl Map {
 /// All nodes' drives make the map: each states its own, where they are not what it said before.
 async fn state_drives(ops: &Ops) -> Result<(), OpError> {
     let (node, drives) = (ops.node, ops.store.drives());
-    let row = ops.look(move |tables| table::get::<Nodes>(tables, &(node.0,))).await?;
+    let row = ops.read_local(move |tables| table::get::<Nodes>(tables, &(node.0,))).await?;
     if row.is_some_and(|row| row.drives == drives && !row.is_out) {
         return Ok(());
     }
     loop {
-        let state = ClusterCommand::StateDrives { drives: drives.clone() };
-        match ops.agree_as_node::<Answer>(Command::Cluster(state)).await {
+        let state = command::cluster::StateDrives { drives: drives.clone() };
+        match ops.propose_as_node(state).await {
             Ok(_) => return Ok(()),
             Err(OpError::Unavailable { .. } | OpError::Unknown) => ops.world.sleep(PAUSE).await,
             Err(error) => return Err(error),
@@ -59,7 +58,7 @@ async fn state_drives(ops: &Ops) -> Result<(), OpError> {
 }
 
 async fn look(ops: &Ops) -> Result<Known, OpError> {
-    ops.look(|tables| {
+    ops.read_local(|tables| {
         let nodes = table::all::<Nodes>(tables, &())?.into_iter().map(|(_, node)| node);
         let here = nodes.filter(|node| node.seat != Seat::Removed);
         let (peers, incarnations): (Vec<Peer>, _) = here

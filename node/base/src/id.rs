@@ -18,9 +18,9 @@ const TEXT_LEN: usize = 26;
 /// Why a text is not an id of the kind that was asked for.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
-    #[error("an id of this kind starts with {expected}_")]
+    #[error("expected an id that starts with {expected}_")]
     Prefix { expected: &'static str },
-    #[error("an id has 26 characters of Crockford's base 32 behind its prefix")]
+    #[error("expected an id with 26 base-32 characters after its prefix")]
     Ulid,
 }
 
@@ -149,6 +149,10 @@ ids! {
     QuotaId = "qta",
     /// An audit event.
     EventId = "evt",
+    /// A replicated background job.
+    JobId = "job",
+    /// An external link.
+    LinkId = "lnk",
 }
 
 /// A device: `dev_` and what the client chose, at most 64 bytes of `[A-Za-z0-9._-]` in all.

@@ -17,10 +17,11 @@ pub const FIRST_LEVEL: u32 = 1;
 
 /// The levels of this version.
 ///
-/// | level | what it brought |
+/// | level | what it adds |
 /// |---|---|
-/// | 1 | everything that the first release has: until then it grows |
-pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 1 };
+/// | 1 | everything in release 0.1.0 |
+/// | 2 | link and system actors, jobs, listing indexes, change feed consumers |
+pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 2 };
 
 const _: () = assert!(LEVELS.oldest <= LEVELS.newest && LEVELS.oldest >= FIRST_LEVEL);
 
@@ -52,13 +53,13 @@ impl Levels {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
 pub enum Misfit {
     #[error(
-        "the cluster is at level {level}, and this version knows no level above {newest}; install \
-         one that knows level {level}"
+        "the data is at feature level {level}, but this version of ScaiDrive supports only up to \
+         level {newest}; install a newer version"
     )]
     TooOld { level: u32, newest: u32 },
     #[error(
-        "the cluster is at level {level}, and this version knows no level below {oldest}; upgrade \
-         all nodes to one that knows both first"
+        "the data is at feature level {level}, but this version of ScaiDrive needs at least level \
+         {oldest}; first upgrade all nodes to a version that supports both"
     )]
     TooNew { level: u32, oldest: u32 },
 }
@@ -83,12 +84,14 @@ mod tests {
         assert_eq!(
             [told(4), told(1)],
             [
-                Err("the cluster is at level 4, and this version knows no level above 3; install \
-                     one that knows level 4"
+                Err("the data is at feature level 4, but this version of ScaiDrive supports only \
+                     up to level 3; install a newer version"
                     .to_owned()),
-                Err("the cluster is at level 1, and this version knows no level below 2; upgrade \
-                     all nodes to one that knows both first"
-                    .to_owned()),
+                Err(
+                    "the data is at feature level 1, but this version of ScaiDrive needs at least \
+                     level 2; first upgrade all nodes to a version that supports both"
+                        .to_owned()
+                ),
             ]
         );
     }

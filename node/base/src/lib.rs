@@ -21,7 +21,8 @@ pub mod time;
 pub use hash::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
 pub use id::{
     AceId, ChangeId, ConflictId, DeviceId, EventId, FileId, FolderId, GroupId, IdError, IdSeed,
-    InvitationId, PartnerId, QuotaId, ShareId, TenantId, UploadId, UserId, VersionId,
+    InvitationId, JobId, LinkId, PartnerId, QuotaId, ShareId, TenantId, UploadId, UserId,
+    VersionId,
 };
 pub use level::{FIRST_LEVEL, LEVELS, Levels, Misfit, Release};
 pub use map::{ClusterMap, Drive, DriveId, Epoch, NodeId, Profile};

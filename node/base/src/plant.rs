@@ -26,10 +26,12 @@ pub enum Bug {
     SkipChange,
     /// A shard's bytes are handed out as they come from the drive.
     UncheckedShard,
+    /// A job step is accepted from a holder whose lease has passed to another node.
+    StaleJobHolder,
 }
 
 impl Bug {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -39,6 +41,7 @@ impl Bug {
         Self::ForgetOutcome,
         Self::SkipChange,
         Self::UncheckedShard,
+        Self::StaleJobHolder,
     ];
 }
 

@@ -1,9 +1,11 @@
 //! Who asks, and what a command travels with.
 
-use node_base::{IdSeed, NodeId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{FIRST_LEVEL, IdSeed, NodeId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use crate::command::Command;
+use crate::actor::{Actor, LinkVisitor, SystemService};
+use crate::command::{CallerKind, Command};
+use crate::format::{Format, FormatError, Initial};
 
 /// A command as it stands in the log: with everything apply needs and may not ask for.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -36,11 +38,52 @@ impl Remember {
     }
 }
 
+/// The proposer of a command as the log stores it: a node, or an [`Actor`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Caller {
     /// A node, for upkeep: every check of permission passes, and only upkeep commands are taken.
     Node(NodeId),
     User(UserCaller),
+    Link(LinkVisitor),
+    System(SystemService),
+}
+
+impl Caller {
+    pub fn kind(&self) -> CallerKind {
+        match self {
+            Self::Node(_) => CallerKind::Node,
+            Self::User(_) => CallerKind::User,
+            Self::Link(_) => CallerKind::Link,
+            Self::System(_) => CallerKind::System,
+        }
+    }
+
+    /// Returns the actor, or `None` for a node.
+    pub fn actor(&self) -> Option<Actor> {
+        match self {
+            Self::Node(_) => None,
+            Self::User(user) => Some(Actor::User(user.clone())),
+            Self::Link(visitor) => Some(Actor::Link(visitor.clone())),
+            Self::System(service) => Some(Actor::System(service.clone())),
+        }
+    }
+
+    fn level(&self) -> u32 {
+        match self {
+            Self::Node(_) | Self::User(_) => FIRST_LEVEL,
+            Self::Link(_) | Self::System(_) => 2,
+        }
+    }
+}
+
+impl From<Actor> for Caller {
+    fn from(actor: Actor) -> Self {
+        match actor {
+            Actor::User(user) => Self::User(user),
+            Actor::Link(visitor) => Self::Link(visitor),
+            Actor::System(service) => Self::System(service),
+        }
+    }
 }
 
 /// A signed-in user. Status, role and groups are looked up when the command is applied.
@@ -85,6 +128,7 @@ impl Scope {
 
 impl Scopes {
     pub const NONE: Self = Self(0);
+    pub const READ_ONLY: Self = Self(0b0_0001);
     pub const ALL: Self = Self(0b1_1111);
     /// What a token without any scope of ours acts with.
     pub const DEFAULT: Self = Self(0b0_0011);
@@ -119,13 +163,8 @@ impl Scopes {
     }
 }
 
-/// Bytes of the log that are not a proposal of a version this node knows.
-#[derive(Debug, thiserror::Error)]
-#[error("a proposal cannot be decoded")]
-pub struct DecodeError(#[source] postcard::Error);
-
-/// The version proposals are written with today.
-const VERSION: u8 = 1;
+/// The versions of a proposal in the log.
+type ProposalFormat = Initial<Proposal>;
 
 impl Proposal {
     /// A command of a node itself.
@@ -134,20 +173,22 @@ impl Proposal {
         Self { at, seed, caller, remember: None, if_revision: None, command }
     }
 
-    /// The bytes that stand in the log: a version and postcard.
-    pub fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![VERSION]).expect("a proposal is plain data in memory")
+    /// Returns the feature level that a node needs to decode and apply the proposal.
+    pub fn level(&self) -> u32 {
+        self.command.spec().level.max(self.caller.level())
     }
 
-    /// The proposal that these bytes are.
+    /// Returns the bytes that the log stores.
+    pub fn encode(&self) -> Vec<u8> {
+        ProposalFormat::encode(self).expect("a proposal is plain data in memory").bytes
+    }
+
+    /// Decodes a proposal of this or an earlier release.
     ///
     /// # Errors
-    /// When they are of another version, or broken.
-    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        match bytes.split_first() {
-            Some((&VERSION, rest)) => postcard::from_bytes(rest).map_err(DecodeError),
-            _ => Err(DecodeError(postcard::Error::DeserializeBadEncoding)),
-        }
+    /// If the bytes are corrupt or have an unknown version.
+    pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
+        ProposalFormat::decode(bytes)
     }
 }
 
@@ -161,14 +202,14 @@ mod tests {
     use proptest::sample::Index;
 
     use super::{Caller, Proposal, Remember};
-    use crate::command::{Command, Declared, ItemCommand, Place, Upkeep, UploadCommand};
+    use crate::command::{Command, Declared, ItemCommand, ParentRef, Upkeep, UploadCommand};
     use crate::fixture::Fixture;
 
     /// Encoded proposals with texts, lists and numbers in them.
     static ALL: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
         let fixture = Fixture::new();
         let (tenant, hash) = (fixture.tenant, Sha256([7; 32]));
-        let place = Place { share: fixture.share, parent: None };
+        let place = ParentRef { share: fixture.share, parent: None };
         let commands = [
             Command::Item(ItemCommand::CreateFolder { place, name: "a folder".to_owned() }),
             Command::Upload(UploadCommand::Declare {

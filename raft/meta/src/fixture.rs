@@ -3,13 +3,19 @@
 //! Ann owns the project share `Work`, Bob is a contributor of it, Cleo is not a member, and Root is
 //! the tenant's administrator. Everything goes through the real [`apply`].
 
-use node_base::{Duration, IdSeed, NodeId, PartnerId, Role, ShareId, TenantId, Timestamp, UserId};
+use node_base::{
+    Duration, IdSeed, LEVELS, NodeId, PartnerId, PermissionSet, Role, ShareId, TenantId, Timestamp,
+    UserId,
+};
 
 use crate::access::Viewer;
+use crate::actor::{Actor, LinkVisitor};
 use crate::apply::apply;
 use crate::caller::{Caller, Proposal, Scopes, UserCaller};
 use crate::command::{Command, NewUser, People, ShareCommand, ShareSettingsChange, Upkeep};
 use crate::outcome::{Answer, Outcome};
+use crate::table::acl::Target;
+use crate::table::cluster::AgreedLevels;
 use crate::table::item::ItemId;
 use crate::table::people::{AdminRole, Principal, ProvisioningSource, Tenants};
 use crate::table::share::ShareKind;
@@ -36,7 +42,16 @@ pub(crate) struct Fixture {
 }
 
 impl Fixture {
+    /// A cluster at the newest feature level.
     pub(crate) fn new() -> Self {
+        let mut fixture = Self::at_first_level();
+        let raised = table::put::<AgreedLevels>(&mut fixture.tables, &(), &LEVELS.newest);
+        raised.expect("memory never fails");
+        fixture
+    }
+
+    /// A cluster whose nodes still run the first release.
+    pub(crate) fn at_first_level() -> Self {
         let nobody = UserId::from(0);
         let mut fixture = Self {
             tables: MemoryTables::default(),
@@ -87,7 +102,7 @@ impl Fixture {
             subject: None,
             password: None,
         };
-        match self.run_node(Command::People(People::CreateUser(new))) {
+        match self.run_node(Command::People(People::CreateUser { user: new })) {
             Ok(Answer::User { user, .. }) => user,
             other => panic!("a user, not {other:?}"),
         }
@@ -129,6 +144,13 @@ impl Fixture {
         }
     }
 
+    /// A visitor of a link that this user created.
+    pub(crate) fn visitor(&self, creator: UserId, root: Target, mask: PermissionSet) -> Actor {
+        let (tenant, link) = (self.tenant, 9.into());
+        let (ip, user_agent) = (Some("192.0.2.1".to_owned()), None);
+        Actor::Link(LinkVisitor { tenant, link, creator, root, mask, ip, user_agent })
+    }
+
     pub(crate) fn viewer(&self, user: UserId) -> Viewer {
         Viewer::of(&self.tables, self.now, &self.caller(user)).expect("memory never fails")
     }
@@ -165,7 +187,7 @@ impl Fixture {
     }
 
     /// What the user may do with the item, or with the root of Ann's share.
-    pub(crate) fn mask(&self, user: UserId, item: Option<ItemId>) -> node_base::PermissionSet {
+    pub(crate) fn mask(&self, user: UserId, item: Option<ItemId>) -> PermissionSet {
         let chain = match item {
             Some(item) => crate::chain::Chain::of(&self.tables, self.tenant, item),
             None => crate::chain::Chain::root(&self.tables, self.tenant, self.share),

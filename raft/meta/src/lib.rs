@@ -8,12 +8,14 @@
 //! inside the commands.
 
 pub mod access;
+pub mod actor;
 pub mod apply;
 pub mod caller;
 pub mod chain;
 pub mod command;
 #[cfg(test)]
 mod fixture;
+pub mod format;
 pub mod outcome;
 mod overlay;
 pub mod query;
@@ -22,9 +24,10 @@ pub mod restore;
 pub mod table;
 pub mod tables;
 
+pub use actor::{Actor, LinkVisitor, SystemService};
 pub use apply::{apply, media_type};
 pub use caller::{Caller, Proposal, Remember, Scope, Scopes, UserCaller};
-pub use command::Command;
+pub use command::{Command, CommandOutput, TypedCommand};
 pub use outcome::{Answer, Outcome, Refusal};
 pub use overlay::{Overlay, scan_changed, scan_over};
 pub use tables::{Changes, MemoryTables, Reader, TableError, Writer};

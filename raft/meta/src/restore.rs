@@ -195,7 +195,7 @@ mod tests {
     use super::{Founding, Needed, needed, refound, stored};
     use crate::caller::Caller;
     use crate::command::{
-        Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, Place, Upkeep,
+        Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef, Upkeep,
         Written,
     };
     use crate::fixture::Fixture;
@@ -211,7 +211,7 @@ mod tests {
         let profile = Profile { data: 2, parity: 1 };
         let written = Some(Written { generation, stored_size: 15, profile });
         let chunk = NewChunk { hash: sha256(name.as_bytes()), size: 10, written };
-        let place = Place { share: fixture.share, parent: None };
+        let place = ParentRef { share: fixture.share, parent: None };
         let destination = FileDestination::New { place, name: name.to_owned() };
         let content = NewContent {
             size: 10,

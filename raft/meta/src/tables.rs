@@ -9,14 +9,16 @@ use std::ops::ControlFlow;
 
 use node_base::Misfit;
 
+use crate::format::FormatError;
+
 /// The engine failed. What it says is for the log; nobody decides by it.
 #[derive(Debug, thiserror::Error)]
 pub enum TableError {
-    #[error("the tables cannot be read or written")]
+    #[error("cannot read or write the metadata store")]
     Engine(#[source] Box<dyn std::error::Error + Send + Sync>),
-    #[error("a row of table {table} cannot be decoded")]
-    Row { table: &'static str, source: postcard::Error },
-    #[error("the tables contradict themselves: {0}")]
+    #[error("cannot decode a row of table {table}")]
+    Row { table: &'static str, source: FormatError },
+    #[error("the metadata is inconsistent: {0}")]
     Invariant(&'static str),
     /// Nothing failed: another version can go on.
     #[error(transparent)]

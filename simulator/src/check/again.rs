@@ -93,7 +93,8 @@ impl Lost<'_> {
             Ok(false)
         };
         let Some(node) = client.cluster.nodes().first().copied() else { return false };
-        let asked = client.cluster.inspect(node, |ops| async move { ops.look_now(look).await });
+        let asked =
+            client.cluster.inspect(node, |ops| async move { ops.read_linearizable(look).await });
         matches!(Box::pin(asked).await, Some(Ok(true)))
     }
 

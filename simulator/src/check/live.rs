@@ -93,7 +93,7 @@ async fn look_at_level(cluster: &Cluster) -> Option<Violation> {
     if known.len() < nodes.len() || !cluster.leaving().is_empty() {
         return None;
     }
-    let asked = |ops: Ops| async move { ops.look(level::agreed).await };
+    let asked = |ops: Ops| async move { ops.read_local(level::agreed).await };
     let agreed = Box::pin(cluster.inspect(*nodes.first()?, asked)).await?.ok()?;
     cluster.note(format_args!("level {agreed}"));
     judge_level(agreed, &known)
@@ -123,7 +123,7 @@ pub(super) async fn expired(
             let left = items.filter(|(_, row)| shares.contains(&row.share) && is_trashed(row));
             Ok((open, left.count()))
         };
-        let asked = |ops: Ops| async move { ops.look_now(open).await };
+        let asked = |ops: Ops| async move { ops.read_linearizable(open).await };
         let found = Box::pin(cluster.inspect(*cluster.nodes().first()?, asked)).await;
         if matches!(found, Some(Ok((0, 0)))) {
             return None;
@@ -252,7 +252,7 @@ pub(super) async fn stand(cluster: &Cluster, node: NodeId, with_tables: bool) ->
     if with_tables {
         let before = ops.raft.applied();
         // In a task of the node's, which may crash meanwhile.
-        let asked = cluster.inspect(node, |ops| async move { ops.look(digest).await });
+        let asked = cluster.inspect(node, |ops| async move { ops.read_local(digest).await });
         let digest = Box::pin(asked).await?.ok()?;
         // What was applied is told a moment after it can be read.
         cluster.sleep(TOLD_WITHIN).await;
@@ -323,7 +323,7 @@ async fn on_node(ops: Ops, tenant: TenantId) -> Result<Bytes, String> {
         }
     }
     let keys: Vec<ChunkKey> = listed.iter().map(|item| item.key).collect();
-    let told = ops.look(move |tables| standings(tables, tenant, &keys)).await;
+    let told = ops.read_local(move |tables| standings(tables, tenant, &keys)).await;
     let (standings, recorded) = told.map_err(|error| error.to_string())?;
     let node = ops.node;
     let lying = listed.iter().zip(standings).map(|(item, standing)| Lying {
@@ -352,7 +352,8 @@ fn standings(
 
 /// All that are recorded, as a node has them that has heard of everything.
 async fn agreed_records(cluster: &Cluster, tenant: TenantId) -> Option<Vec<Recorded>> {
-    let asked = move |ops: Ops| async move { ops.look_now(move |it| records(it, tenant)).await };
+    let asked =
+        move |ops: Ops| async move { ops.read_linearizable(move |it| records(it, tenant)).await };
     Box::pin(cluster.inspect(*cluster.nodes().first()?, asked)).await?.ok()
 }
 

@@ -190,7 +190,7 @@ async fn facts_of(cluster: &Cluster, tenant: node_base::TenantId) -> Option<Fact
     for node in cluster.nodes() {
         // In a task of the node's, which may crash meanwhile.
         let asked = cluster.inspect(node, move |ops| async move {
-            ops.look_now(move |tables| Facts::of(tables, tenant)).await
+            ops.read_linearizable(move |tables| Facts::of(tables, tenant)).await
         });
         if let Some(Ok(facts)) = Box::pin(asked).await {
             return Some(facts);

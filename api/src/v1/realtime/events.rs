@@ -17,7 +17,7 @@ use node_world::Instant;
 use super::super::sync::{of_query, stream_of};
 use super::{CHECKED_EVERY, PAGE, Signed, closing};
 use crate::error::ApiError;
-use crate::extract::Asks;
+use crate::extract::Query;
 use crate::present;
 use crate::state::ApiState;
 
@@ -57,7 +57,7 @@ struct Listener {
 pub(super) async fn events(
     State(state): State<ApiState>,
     signed: Signed,
-    Asks(asked): Asks<EventsQuery>,
+    Query(asked): Query<EventsQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let stream = stream_of(asked.share_id.as_deref())?;
@@ -116,7 +116,7 @@ impl Listener {
         let page = state.ops.changes(&signed.call, self.stream, from, PAGE, KEEP_ALIVE).await;
         match page {
             Ok(page) => {
-                let tenant = signed.call.caller.tenant;
+                let tenant = signed.call.tenant();
                 let mut lines = Vec::new();
                 let count = page.changes.len();
                 for (number, told) in page.changes.iter().enumerate() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use api_ops::meta::Reader;
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::ItemView;
-use api_ops::meta::query::feed::{self, Told};
+use api_ops::meta::query::feed::{self, FeedEntry};
 use api_ops::meta::query::{self, Denied};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::change::ChangeKind;
@@ -111,10 +111,14 @@ impl Side {
     }
 
     /// Changes as frames.
-    pub(super) async fn frames(&self, who: &Who, changes: &[Told]) -> Result<Vec<String>, OpError> {
+    pub(super) async fn frames(
+        &self,
+        who: &Who,
+        changes: &[FeedEntry],
+    ) -> Result<Vec<String>, OpError> {
         match self {
             Self::Device(_) => {
-                let tenant = who.call.caller.tenant;
+                let tenant = who.call.tenant();
                 let frames = changes.iter().map(|told| {
                     let share_id = told.share.to_string();
                     let data = Box::new(present::change(tenant, told));
@@ -149,11 +153,11 @@ async fn subscribe(who: &Who, shares: &mut BTreeSet<ShareId>, share_id: String) 
     let ops = &who.state.ops;
     let visible =
         move |tables: &dyn Reader, viewer: &Viewer| feed::require_visible(tables, viewer, share);
-    let mut asked = ops.ask(&who.call, visible).await;
+    let mut asked = ops.query(&who.call, visible).await;
     if matches!(asked, Err(OpError::Refused(_))) {
         // Another node may have made it a moment ago, and this one not have heard of it yet.
         let call = Call { consistency: Consistency::Linearizable, ..who.call.clone() };
-        asked = ops.ask(&call, visible).await;
+        asked = ops.query(&call, visible).await;
     }
     if let Err(error) = asked {
         return refused(&ApiError::from(error).body("", None).sentence());
@@ -171,7 +175,7 @@ async fn item_events(
     let views: Vec<Option<ItemView>> = who
         .state
         .ops
-        .ask(&who.call, move |tables, viewer| {
+        .query(&who.call, move |tables, viewer| {
             let view = |id| match query::item::get(tables, viewer, id) {
                 Ok(view) => Ok(Some(view)),
                 Err(Denied::Refused(_)) => Ok(None),
@@ -180,7 +184,7 @@ async fn item_events(
             ids.into_iter().map(view).collect()
         })
         .await?;
-    let tenant = who.call.caller.tenant;
+    let tenant = who.call.tenant();
     let events = changes.into_iter().zip(views).map(|((id, share, kind), view)| {
         let event = ItemEvent {
             share_id: share.to_string(),

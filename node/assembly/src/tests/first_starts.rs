@@ -93,7 +93,7 @@ fn a_node_that_ends_at_any_moment_of_its_joining_joins_once_with_the_same_token(
 
         let (world, node) = cluster.node(2);
         let ops = node.ops().clone();
-        let nodes = async move { ops.look(|tables| table::all::<Nodes>(tables, &())).await };
+        let nodes = async move { ops.read_local(|tables| table::all::<Nodes>(tables, &())).await };
         let nodes = on(world, nodes).await.expect("tables");
         let drives: Vec<usize> = nodes.iter().map(|(_, node)| node.drives.len()).collect();
         assert_eq!(drives, [1, 1]);

@@ -7,6 +7,7 @@ use node_base::{FolderId, Permission, PermissionSet, ShareId, limits};
 
 use super::decide::{Decision, Level, decide, decide_membership};
 use super::{Footing, Verdict, Viewer};
+use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::table;
 use crate::table::acl::{self, Entry, Target};
@@ -74,6 +75,8 @@ struct Handed {
     footing: Arc<Footing>,
     /// To an item that is another's, and to one that is the viewer's.
     decisions: [Decision; 2],
+    /// False for a link visitor while the walk is still above the linked item.
+    in_reach: bool,
 }
 
 impl Handed {
@@ -85,7 +88,7 @@ impl Handed {
             let level = Level::Above { is_owner };
             decide(&entries, lists.viewer, &footing, level).then(membership)
         });
-        Ok(Self { footing, decisions })
+        Ok(Self { footing, decisions, in_reach: lists.viewer.reaches(Target::Share(share_id)) })
     }
 
     fn through(&self, lists: &Lists<'_>, id: ItemId, item: &Item) -> Result<Self, TableError> {
@@ -95,7 +98,15 @@ impl Handed {
             let own = decide(&entries, lists.viewer, &self.footing, level);
             if inherits { own.then(self.decisions[usize::from(is_owner)]) } else { own }
         });
-        Ok(Self { footing: Arc::clone(&self.footing), decisions })
+        Ok(Self {
+            footing: Arc::clone(&self.footing),
+            decisions,
+            in_reach: self.reaches(lists, id),
+        })
+    }
+
+    fn reaches(&self, lists: &Lists<'_>, child: ItemId) -> bool {
+        self.in_reach || lists.viewer.reaches(Target::Item(child))
     }
 
     fn verdict(&self, lists: &Lists<'_>, id: ItemId, item: &Item) -> Result<Verdict, TableError> {
@@ -104,19 +115,29 @@ impl Handed {
         let own = decide(&entries, lists.viewer, &self.footing, Level::Own);
         let handed = self.decisions[usize::from(is_owner)];
         let decision = if inherits { own.then(handed) } else { own };
-        Ok(finish(lists.viewer, &self.footing, decision, is_owner))
+        Ok(finish(lists.viewer, &self.footing, decision, is_owner, self.reaches(lists, id)))
     }
 }
 
 /// Adds what stands outside the lists.
-fn finish(viewer: &Viewer, footing: &Footing, decision: Decision, is_owner: bool) -> Verdict {
+fn finish(
+    viewer: &Viewer,
+    footing: &Footing,
+    decision: Decision,
+    is_owner: bool,
+    in_reach: bool,
+) -> Verdict {
     let manages = footing.manages || (is_owner && footing.is_member());
     let beside = if manages { Permission::ManagePermissions.into() } else { PermissionSet::NONE };
-    Verdict {
-        listed: decision.allowed | beside,
-        passes_all: viewer.passes_all(),
-        cap: viewer.cap(),
-    }
+    let allowed = decision.allowed | beside;
+    let listed = match viewer.actor() {
+        Actor::User(_) => allowed,
+        Actor::Link(_) if in_reach && allowed.contains(Permission::Share) => allowed,
+        Actor::Link(_) => PermissionSet::NONE,
+        // Listed, so that a service's reads are not audited as an administrator's override.
+        Actor::System(_) => PermissionSet::READ,
+    };
+    Verdict { listed, passes_all: viewer.passes_all(), cap: viewer.cap() }
 }
 
 /// The verdict on the item at the bottom of a chain, or on the share's root.
@@ -125,7 +146,13 @@ pub(super) fn verdict(lists: &Lists<'_>, chain: &Chain) -> Result<Verdict, Table
         let footing = Footing::of(lists, chain.share_id, &chain.share)?;
         let own = decide(&lists.of_share(chain.share_id)?, lists.viewer, &footing, Level::Own);
         let decision = own.then(decide_membership(&footing));
-        return Ok(finish(lists.viewer, &footing, decision, false));
+        return Ok(finish(
+            lists.viewer,
+            &footing,
+            decision,
+            false,
+            lists.viewer.reaches(chain.target()),
+        ));
     };
     handed_down(lists, chain, above)?.verdict(lists, *id, item)
 }
@@ -181,7 +208,8 @@ impl<'v> FolderFilter<'v> {
     pub fn hands(&self) -> [PermissionSet; 2] {
         [false, true].map(|is_owner| {
             let decision = self.handed.decisions[usize::from(is_owner)];
-            finish(self.viewer, &self.handed.footing, decision, is_owner).mask()
+            finish(self.viewer, &self.handed.footing, decision, is_owner, self.handed.in_reach)
+                .mask()
         })
     }
 
@@ -212,6 +240,11 @@ impl<'v> FolderFilter<'v> {
         }
         if self.viewer.passes_all() {
             return Ok(true);
+        }
+        if self.viewer.link().is_some() {
+            let item = table::get::<Items>(tables, &(self.viewer.tenant(), child.item))?;
+            let Some(item) = item else { return Ok(false) };
+            return Ok(self.mask(tables, child.item, &item)?.contains(Permission::Read));
         }
         let lists = Lists::now(tables, self.viewer);
         let own = if child.own_permissions {

@@ -22,6 +22,7 @@ mod tests;
 
 use node_base::{GroupId, Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
 
+use crate::actor::{Actor, LinkVisitor};
 use crate::caller::{Scope, Scopes, UserCaller};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
@@ -47,7 +48,7 @@ use pass::Passes;
 /// A caller with everything the evaluator needs to know of it, looked up once.
 #[derive(Debug, Clone)]
 pub struct Viewer {
-    pub caller: UserCaller,
+    actor: Actor,
     /// In the order of their ids.
     groups: Vec<GroupId>,
     admin_role: Option<AdminRole>,
@@ -62,13 +63,21 @@ impl Viewer {
         now: Timestamp,
         caller: &UserCaller,
     ) -> Result<Self, TableError> {
-        let key = (caller.tenant, caller.user);
+        Self::of_actor(tables, now, Actor::User(caller.clone()))
+    }
+
+    /// The same for any actor. Only a signed-in user has an administrator's role.
+    pub fn of_actor(tables: &dyn Reader, now: Timestamp, actor: Actor) -> Result<Self, TableError> {
+        let key = (actor.tenant(), actor.user());
         let groups = table::all::<UserGroups>(tables, &key)?;
-        let user = table::get::<Users>(tables, &key)?;
+        let admin_role = match actor {
+            Actor::User(_) => table::get::<Users>(tables, &key)?.and_then(|user| user.admin_role),
+            Actor::Link(_) | Actor::System(_) => None,
+        };
         Ok(Self {
-            caller: caller.clone(),
+            actor,
             groups: groups.into_iter().map(|((_, _, group), ())| group).collect(),
-            admin_role: user.and_then(|user| user.admin_role),
+            admin_role,
             now,
             passes: Passes::default(),
         })
@@ -86,12 +95,32 @@ impl Viewer {
         Self::of(tables, now, &UserCaller { tenant, user, scopes, service_account, ip, user_agent })
     }
 
+    pub fn actor(&self) -> &Actor {
+        &self.actor
+    }
+
+    fn link(&self) -> Option<&LinkVisitor> {
+        match &self.actor {
+            Actor::Link(visitor) => Some(visitor),
+            Actor::User(_) | Actor::System(_) => None,
+        }
+    }
+
+    /// Returns whether the viewer's reach starts at this target. Only a link's reach is limited.
+    fn reaches(&self, target: Target) -> bool {
+        self.link().is_none_or(|visitor| visitor.root == target)
+    }
+
+    fn is_system(&self) -> bool {
+        matches!(self.actor, Actor::System(_))
+    }
+
     pub fn tenant(&self) -> TenantId {
-        self.caller.tenant
+        self.actor.tenant()
     }
 
     pub fn user(&self) -> UserId {
-        self.caller.user
+        self.actor.user()
     }
 
     /// Log time, by which memberships expire for this viewer.
@@ -103,9 +132,10 @@ impl Viewer {
         self.admin_role
     }
 
-    /// Whether the stored role passes every check of the lists in the tenant.
+    /// Whether the viewer bypasses all ACLs in the tenant: by stored role, or as a system service.
     pub fn passes_all(&self) -> bool {
-        matches!(self.admin_role, Some(AdminRole::TenantAdmin | AdminRole::SuperAdmin))
+        self.is_system()
+            || matches!(self.admin_role, Some(AdminRole::TenantAdmin | AdminRole::SuperAdmin))
     }
 
     /// Whether the viewer may make administrative calls for the tenant: by stored role and scope.
@@ -118,7 +148,7 @@ impl Viewer {
     /// # Errors
     /// What the viewer lacks.
     pub fn require_role(&self, scope: Scope, least: AdminRole) -> Result<(), Refusal> {
-        if !self.caller.scopes.contains(scope) {
+        if !self.actor.scopes().contains(scope) {
             return Err(Refusal::ScopeMissing(scope));
         }
         match self.admin_role {
@@ -140,9 +170,12 @@ impl Viewer {
         }
     }
 
-    /// What the token leaves of any mask.
+    /// What the token or the link leaves of any mask.
     fn cap(&self) -> PermissionSet {
-        let scopes = self.caller.scopes;
+        if let Some(visitor) = self.link() {
+            return visitor.mask;
+        }
+        let scopes = self.actor.scopes();
         if scopes.contains(Scope::FilesWrite) {
             PermissionSet::ALL
         } else if scopes.contains(Scope::FilesRead) {

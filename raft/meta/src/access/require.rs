@@ -2,7 +2,7 @@
 
 use node_base::{PartnerId, Permission};
 
-use super::{Extent, Verdict, Viewer};
+use super::{Extent, Verdict};
 use crate::apply::audit::{self, Draft};
 use crate::apply::{Step, Stop};
 use crate::caller::Scope;
@@ -42,7 +42,7 @@ pub(crate) fn require(
     chain: &Chain,
     permission: Permission,
 ) -> Result<(), Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let verdict = viewer.verdict(step.reader(), chain)?;
     require_verdict(step, verdict, chain, permission)
 }
@@ -60,6 +60,7 @@ pub(crate) fn require_verdict(
     if !verdict.mask().contains(permission) {
         return Err(match (verdict.uncapped().contains(permission), permission) {
             (false, _) => Refusal::PermissionDenied,
+            (true, _) if step.user().is_err() => Refusal::PermissionDenied,
             (true, Permission::Read) => Refusal::ScopeMissing(Scope::FilesRead),
             (true, _) => Refusal::ScopeMissing(Scope::FilesWrite),
         }
@@ -78,7 +79,7 @@ pub(crate) fn require_below(
     chain: &Chain,
     permission: Permission,
 ) -> Result<(), Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     if !viewer.passes_all() || !viewer.cap().contains(permission) {
         return Err(Refusal::PermissionDenied.into());
     }
@@ -102,11 +103,11 @@ fn record_pass(
         resource: Some(id_text(chain.target())),
         payload: vec![("permission", permission.name().to_owned()), ("extent", extent.to_owned())],
     };
-    audit::record(step, step.user()?.tenant, draft)
+    audit::record(step, step.who()?.0, draft)
 }
 
 fn require_role(step: &Step<'_>, scope: Scope, least: AdminRole) -> Result<(), Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     Ok(viewer.require_role(scope, least)?)
 }
 
@@ -120,7 +121,7 @@ pub(crate) fn require_partner_admin(
     step: &Step<'_>,
     partner: Option<PartnerId>,
 ) -> Result<(), Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     Ok(query::people::require_partner_admin(step.reader(), &viewer, partner)??)
 }
 

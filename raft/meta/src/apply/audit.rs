@@ -5,7 +5,7 @@ use node_base::TenantId;
 use super::{Step, Stop};
 use crate::caller::Caller;
 use crate::query::audit_log;
-use crate::table::audit::{Category, Chains, Event, Events, Severity};
+use crate::table::audit::{Category, Chains, Event, EventActor, Events, Severity};
 use crate::table::{self};
 
 /// An event to be recorded; time, caller and chain are added.
@@ -43,9 +43,11 @@ impl Draft {
 
 /// Appends an event to the chain of the tenant it happened in.
 pub(crate) fn record(step: &mut Step<'_>, tenant: TenantId, draft: Draft) -> Result<(), Stop> {
-    let caller = match step.caller {
-        Caller::User(caller) => Some(caller),
-        Caller::Node(_) => None,
+    let (actor, ip, user_agent) = match step.caller {
+        Caller::Node(_) => (EventActor::Node, &None, &None),
+        Caller::User(user) => (EventActor::User, &user.ip, &user.user_agent),
+        Caller::Link(visitor) => (EventActor::Link(visitor.link), &visitor.ip, &visitor.user_agent),
+        Caller::System(service) => (EventActor::System(service.name.clone()), &None, &None),
     };
     let mut chain = table::get::<Chains>(step.reader(), &(tenant,))?.unwrap_or_default();
     let payload = draft.payload.into_iter().map(|(name, value)| (name.to_owned(), value));
@@ -55,13 +57,14 @@ pub(crate) fn record(step: &mut Step<'_>, tenant: TenantId, draft: Draft) -> Res
         category: draft.category,
         severity: draft.severity,
         action: draft.action.to_owned(),
-        user: caller.map(|caller| caller.user),
-        service_account: caller.and_then(|caller| caller.service_account.clone()),
+        user: step.who().ok().map(|(_, user)| user),
+        service_account: step.user().ok().and_then(|user| user.service_account.clone()),
         resource: draft.resource,
-        ip: caller.and_then(|caller| caller.ip.clone()),
-        user_agent: caller.and_then(|caller| caller.user_agent.clone()),
+        ip: ip.clone(),
+        user_agent: user_agent.clone(),
         payload: payload.collect(),
         chain: [0; 32],
+        actor,
     };
     event.chain = audit_log::link(chain.head, &event);
     chain.count += 1;
@@ -69,4 +72,81 @@ pub(crate) fn record(step: &mut Step<'_>, tenant: TenantId, draft: Draft) -> Res
     table::put::<Events>(step.tables, &(tenant, chain.count), &event)?;
     table::put::<Chains>(step.tables, &(tenant,), &chain)?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::{IdSeed, NodeId, PermissionSet};
+
+    use super::{Draft, Step, record};
+    use crate::actor::SystemService;
+    use crate::caller::Caller;
+    use crate::fixture::Fixture;
+    use crate::query::audit_log::{self, Verified};
+    use crate::table::acl::Target;
+    use crate::table::audit::{Category, EventActor, Events};
+    use crate::table::{self, Table};
+
+    /// Records an event for each kind of caller. Returns whether all were stored.
+    fn record_for_each_caller(fixture: &mut Fixture) -> bool {
+        let tenant = fixture.tenant;
+        let callers = [
+            Caller::Node(NodeId(1)),
+            Caller::User(fixture.caller(fixture.bob)),
+            fixture.visitor(fixture.ann, Target::Share(fixture.share), PermissionSet::READ).into(),
+            Caller::System(SystemService { tenant, name: "search".to_owned() }),
+        ];
+        callers.iter().all(|caller| {
+            let mut step = Step {
+                tables: &mut fixture.tables,
+                index: fixture.index,
+                now: fixture.now,
+                caller,
+                if_revision: None,
+                device: None,
+                seed: IdSeed::new(fixture.now, 1),
+                ids_given: 0,
+            };
+            let draft = Draft::info(Category::FileAccess, "file.read", "fil", Vec::new());
+            record(&mut step, tenant, draft).is_ok()
+        })
+    }
+
+    #[test]
+    fn the_chain_spans_both_row_versions_and_covers_the_actor() {
+        let mut fixture = Fixture::new();
+        assert!(record_for_each_caller(&mut fixture));
+        let mut events = table::all::<Events>(&fixture.tables, &()).unwrap();
+        let count = events.len() as u64;
+        let recorded = events.split_off(events.len() - 4);
+        let actors: Vec<_> =
+            recorded.iter().map(|(_, row)| (row.actor.clone(), row.user)).collect();
+        let expected = [
+            (EventActor::Node, None),
+            (EventActor::User, Some(fixture.bob)),
+            (EventActor::Link(9.into()), Some(fixture.ann)),
+            (EventActor::System("search".to_owned()), None),
+        ];
+        assert_eq!(actors, expected);
+        let rows = fixture.tables.rows().filter(|(key, _)| key[0] == Events::KIND);
+        let versions: Vec<u8> = rows.map(|(_, value)| value[0]).collect();
+        assert!(versions.ends_with(&[1, 1, 2, 2]), "{versions:?}");
+
+        let tenant = fixture.tenant;
+        let verify = |tables: &crate::MemoryTables| {
+            audit_log::verify(tables, tenant, 0, [0; 32], 100).unwrap()
+        };
+        assert_eq!(verify(&fixture.tables), Verified::Whole { events: count });
+        for (key, mut event) in recorded {
+            let mut tables = fixture.tables.clone();
+            event.actor = EventActor::Link(10.into());
+            table::put::<Events>(&mut tables, &key, &event).unwrap();
+            assert_eq!(verify(&tables), Verified::Broken { number: key.1 });
+        }
+    }
+
+    #[test]
+    fn a_version_2_row_is_not_written_at_level_1() {
+        assert!(!record_for_each_caller(&mut Fixture::at_first_level()));
+    }
 }

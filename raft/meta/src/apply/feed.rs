@@ -45,7 +45,8 @@ pub(crate) fn append(
     };
     let by = match step.caller {
         Caller::User(user) => Some(user.user),
-        Caller::Node(_) => None,
+        Caller::Link(visitor) => Some(visitor.creator),
+        Caller::Node(_) | Caller::System(_) => None,
     };
     let change = Change {
         id: step.new_id(),
@@ -112,7 +113,7 @@ fn turns(change: &Change) -> Option<Aspect> {
     match (change.kind, &change.before) {
         (ChangeKind::Permissions, Some(before)) => Some(before.aspect()),
         (ChangeKind::Permissions, None) => Some(Aspect::List),
-        (ChangeKind::Moved | ChangeKind::Restored, _) => Some(Aspect::Place),
+        (ChangeKind::Moved | ChangeKind::Restored, _) => Some(Aspect::ParentRef),
         (
             ChangeKind::Created | ChangeKind::Updated | ChangeKind::Renamed | ChangeKind::Deleted,
             _,

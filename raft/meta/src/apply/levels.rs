@@ -25,7 +25,7 @@ pub(super) fn require(step: &Step<'_>, needed: u32) -> Result<(), Stop> {
     if needed <= FIRST_LEVEL {
         return Ok(());
     }
-    let agreed = level::agreed(step.reader())?;
+    let agreed = step.level()?;
     if needed > agreed { Err(Refusal::LevelTooLow { needed, agreed }.into()) } else { Ok(()) }
 }
 

@@ -25,10 +25,12 @@ pub(crate) mod upload;
 
 use node_base::{DeviceId, IdSeed, TenantId, Timestamp, UserId};
 
+use crate::access::Viewer;
 use crate::caller::{Caller, Proposal, UserCaller};
 use crate::command::Command;
 use crate::outcome::{Answer, Outcome, Refusal};
 use crate::overlay::Overlay;
+use crate::query;
 use crate::table::cluster::Clusters;
 use crate::table::{self};
 use crate::tables::{Reader, TableError, Writer};
@@ -75,17 +77,33 @@ impl Step<'_> {
         self.seed.nth(self.ids_given - 1)
     }
 
-    /// The user who asks; nodes are refused.
+    /// Returns the signed-in user. Rejects every other kind of caller.
     pub(crate) fn user(&self) -> Result<&UserCaller, Refusal> {
         match self.caller {
             Caller::User(user) => Ok(user),
-            Caller::Node(_) => Err(Refusal::WrongCaller),
+            Caller::Node(_) | Caller::Link(_) | Caller::System(_) => Err(Refusal::WrongCaller),
         }
     }
 
-    /// The tenant and user who ask; nodes are refused.
+    /// Returns the tenant and the user that changes are attributed to: for a link visitor, the
+    /// link's creator. Rejects nodes and system services.
     pub(crate) fn who(&self) -> Result<(TenantId, UserId), Refusal> {
-        self.user().map(|user| (user.tenant, user.user))
+        match self.caller {
+            Caller::User(user) => Ok((user.tenant, user.user)),
+            Caller::Link(visitor) => Ok((visitor.tenant, visitor.creator)),
+            Caller::Node(_) | Caller::System(_) => Err(Refusal::WrongCaller),
+        }
+    }
+
+    /// Returns the permission evaluator for the caller. Rejects nodes.
+    pub(crate) fn viewer(&self) -> Result<Viewer, Stop> {
+        let actor = self.caller.actor().ok_or(Refusal::WrongCaller)?;
+        Ok(Viewer::of_actor(self.reader(), self.now, actor)?)
+    }
+
+    /// Returns the cluster's feature level. A rule that differs between releases must check it.
+    pub(crate) fn level(&self) -> Result<u32, TableError> {
+        query::level::agreed(self.reader())
     }
 
     pub(crate) fn reader(&self) -> &dyn Reader {
@@ -142,14 +160,33 @@ pub fn apply(
     if let Some(remembered) = outcomes::recall(&step, proposal)? {
         return Ok(remembered);
     }
-    let outcome = step.attempt(|step| run(step, &proposal.command))?;
+    let outcome = step.attempt(|step| {
+        admit(step, &proposal.command)?;
+        levels::require(step, proposal.level())?;
+        run(step, &proposal.command)
+    })?;
+    debug_assert!(
+        outcome.clone().map_or(true, proposal.command.spec().is_output),
+        "{outcome:?} is not the declared output of {:?}",
+        proposal.command,
+    );
     outcomes::remember(&mut step, proposal, &outcome)?;
     Ok(outcome)
 }
 
+/// Checks that the command is declared for this kind of caller, and that the caller is active.
+fn admit(step: &Step<'_>, command: &Command) -> Result<(), Stop> {
+    if !command.spec().callers.contains(&step.caller.kind()) {
+        return Err(Refusal::WrongCaller.into());
+    }
+    match (step.caller, step.caller.actor()) {
+        (_, Some(actor)) => Ok(query::people::admit_actor(step.reader(), step.now, &actor)??),
+        (Caller::Node(node), None) if !nodes::is_removed(step.reader(), *node)? => Ok(()),
+        (_, None) => Err(Refusal::WrongCaller.into()),
+    }
+}
+
 fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
-    people::admit(step, command)?;
-    levels::require(step, command.level())?;
     match command {
         Command::People(command) => people::run(step, command),
         Command::Share(command) => share::run(step, command),

@@ -14,7 +14,7 @@ use super::audit::{self, Draft};
 use super::{Step, Stop, cluster, levels};
 use crate::access;
 use crate::caller::Caller;
-use crate::command::ClusterCommand;
+use crate::command::{CallerKind, ClusterCommand};
 use crate::outcome::{Answer, Invalid, JoinRefusal, Noun, Refusal};
 use crate::table::audit::{Category, Severity};
 use crate::table::cluster::{
@@ -41,7 +41,7 @@ const TOKEN_SECONDS_MAX: u32 = 30 * 24 * 3_600;
 const REPAIR_RATE_MIN: u64 = 1_000_000;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answer, Stop> {
-    if command.is_for_operators() {
+    if command.spec().callers.contains(&CallerKind::User) {
         return operate(step, command);
     }
     let Caller::Node(speaker) = *step.caller else { return Err(Refusal::WrongCaller.into()) };
@@ -74,6 +74,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answe
 fn operate(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answer, Stop> {
     let tenant = match step.caller {
         Caller::User(caller) => Some(caller.tenant),
+        Caller::Link(_) | Caller::System(_) => return Err(Refusal::WrongCaller.into()),
         Caller::Node(_) => {
             let cluster = table::get::<Clusters>(step.reader(), &())?;
             cluster.and_then(|cluster| cluster.first_tenant)

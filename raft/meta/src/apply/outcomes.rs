@@ -10,13 +10,14 @@ use node_base::{Sha256, TenantId, Timestamp, UserId, limits};
 
 use super::Step;
 use crate::caller::{Caller, Proposal, Remember};
+use crate::format::{Format, Initial};
 use crate::outcome::{Answer, Invalid, Outcome, Refusal};
 use crate::table::audit::{Answers, KeptAnswer, Outcomes, OutcomesByAge, Remembered};
 use crate::table::{self, Table};
 use crate::tables::{Reader, TableError};
 
-/// The version outcomes are encoded with today.
-const VERSION: u8 = 1;
+/// The versions of a stored outcome.
+type OutcomeFormat = Initial<Outcome>;
 
 /// Whose key it is, and the key.
 type Key = (TenantId, UserId, String);
@@ -78,7 +79,7 @@ pub(crate) fn remember(
         table::delete::<Answers>(step.tables, &key)?;
     }
     let (at, body) = (step.now, remember.request);
-    let encoded = postcard::to_extend(outcome, vec![VERSION]);
+    let encoded = OutcomeFormat::encode(outcome).map(|encoded| encoded.bytes);
     let outcome = encoded.map_err(|source| TableError::Row { table: Outcomes::NAME, source })?;
     table::put::<OutcomesByAge>(step.tables, &by_age(at), &())?;
     table::put::<Outcomes>(step.tables, &key, &Remembered { body, at, outcome })
@@ -143,11 +144,7 @@ fn check_key(key: &str) -> Result<(), Invalid> {
 }
 
 fn decode(bytes: &[u8]) -> Result<Outcome, TableError> {
-    let wrong = |source| TableError::Row { table: Outcomes::NAME, source };
-    match bytes.split_first() {
-        Some((&VERSION, rest)) => postcard::from_bytes(rest).map_err(wrong),
-        _ => Err(wrong(postcard::Error::DeserializeBadEncoding)),
-    }
+    OutcomeFormat::decode(bytes).map_err(|source| TableError::Row { table: Outcomes::NAME, source })
 }
 
 #[cfg(test)]

@@ -1,60 +1,54 @@
-//! What is said of nodes and drives.
+//! Commands for cluster membership and the drive layout.
 
 use node_base::{Drive, Epoch, NodeId, Release, Sha256};
-use serde::{Deserialize, Serialize};
 
+use super::commands;
+use crate::outcome::JoinRefusal;
 use crate::table::cluster::Seat;
 
-/// Who is of the cluster, and on which drives its bytes are. Nodes alone say so, but for what
-/// [`is_for_operators`](Self::is_for_operators).
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum ClusterCommand {
-    /// Lets so many nodes join for so long, where they know the secret that has this hash.
-    AddJoinToken { secret: Sha256, seconds: u32, uses: u32 },
-    /// What [`Enter`](Self::Enter) was before nodes said what runs on them. It stands in old logs.
-    Join { nonce: u128, secret: Sha256, wish: Option<NodeId>, address: String, zone: String },
-    /// Promotes, demotes or removes a node.
-    SetSeat { node: NodeId, seat: Seat },
-    /// A node has been down for too long to count on its drives, or is back.
-    SetOut { node: NodeId, is_out: bool },
-    /// These are all drives of the node that says so.
-    StateDrives { drives: Vec<Drive> },
-    /// The drives of the node that says so have nothing left that only maps before this epoch lead
-    /// to. A map that nobody needs is retired.
-    Settle { epoch: Epoch },
-    /// Makes this the authority that certifies nodes, where there is none.
-    SetAuthority { certificate: Vec<u8>, key: Vec<u8> },
-    /// Removes a node, unless a map that is not yet retired leads to its drives.
-    RemoveDrained { node: NodeId },
-    /// Lets repair be this fast on each node; as fast as it can, where nothing is said.
-    SetRepairRate { bytes_per_second: Option<u64> },
-    /// A node asks to join, through one that is of the cluster. Repeated with the same nonce, the
-    /// answer is the same. It gets the number it wishes for, where nobody ever had it; the next
-    /// one without a wish.
-    Enter {
-        nonce: u128,
-        secret: Sha256,
-        wish: Option<NodeId>,
-        address: String,
-        zone: String,
-        release: Release,
-    },
-    /// This runs on the node that says so.
-    StateRelease { release: Release },
-    /// Nothing is agreed on by a node any more that was removed: what runs on it holds no level
-    /// back.
-    ForgetRelease { node: NodeId },
-}
-
-impl ClusterCommand {
-    /// Whether somebody who looks after the cluster says it, and no node by itself.
-    pub fn is_for_operators(&self) -> bool {
-        matches!(
-            self,
-            Self::AddJoinToken { .. }
-                | Self::SetSeat { .. }
-                | Self::RemoveDrained { .. }
-                | Self::SetRepairRate { .. }
-        )
+commands! {
+    pub enum ClusterCommand in Command::Cluster {
+        /// Lets so many nodes join for so long, where they know the secret that has this hash.
+        AddJoinToken { secret: Sha256, seconds: u32, uses: u32 } -> (), level 1, by User | Node;
+        /// What [`Enter`] was before nodes said what runs on them. It stands in old
+        /// logs.
+        Join {
+            nonce: u128,
+            secret: Sha256,
+            wish: Option<NodeId>,
+            address: String,
+            zone: String,
+        } -> Result<NodeId, JoinRefusal>, level 1, by Node;
+        /// Promotes, demotes or removes a node.
+        SetSeat { node: NodeId, seat: Seat } -> (), level 1, by User | Node;
+        /// A node has been down for too long to count on its drives, or is back.
+        SetOut { node: NodeId, is_out: bool } -> (), level 1, by Node;
+        /// These are all drives of the node that says so.
+        StateDrives { drives: Vec<Drive> } -> (), level 1, by Node;
+        /// The drives of the node that says so have nothing left that only maps before this epoch
+        /// lead to. A map that nobody needs is retired.
+        Settle { epoch: Epoch } -> (), level 1, by Node;
+        /// Makes this the authority that certifies nodes, where there is none.
+        SetAuthority { certificate: Vec<u8>, key: Vec<u8> } -> (), level 1, by Node;
+        /// Removes a node, unless a map that is not yet retired leads to its drives.
+        RemoveDrained { node: NodeId } -> (), level 1, by User | Node;
+        /// Lets repair be this fast on each node; as fast as it can, where nothing is said.
+        SetRepairRate { bytes_per_second: Option<u64> } -> (), level 1, by User | Node;
+        /// A node asks to join, through one that is of the cluster. Repeated with the same nonce,
+        /// the answer is the same. It gets the number it wishes for, where nobody ever had it; the
+        /// next one without a wish.
+        Enter {
+            nonce: u128,
+            secret: Sha256,
+            wish: Option<NodeId>,
+            address: String,
+            zone: String,
+            release: Release,
+        } -> Result<NodeId, JoinRefusal>, level 1, by Node;
+        /// This runs on the node that says so.
+        StateRelease { release: Release } -> (), level 1, by Node;
+        /// Nothing is agreed on by a node any more that was removed: what runs on it holds no level
+        /// back.
+        ForgetRelease { node: NodeId } -> (), level 1, by Node;
     }
 }

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use node_base::{TenantId, Timestamp, UserId};
 
 use super::page::{Page, Pager};
+use crate::format::{Format, Upgraded};
 use crate::table::audit::{Category, Chains, Event, Events, Severity};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
@@ -140,11 +141,15 @@ pub fn verify(
 /// The link that binds an event, which has none yet, to all that came before it.
 ///
 /// ```text
-/// BLAKE3( the link before, 32 bytes │ postcard of the event with a link of zeros )
+/// BLAKE3( the link before, 32 bytes │ the stored event with a link of zeros )
 /// ```
+///
+/// The stored form is the oldest version that holds the event, so later fields do not change the
+/// hash of earlier events. Version 1 is hashed without its version byte.
 pub(crate) fn link(before: [u8; 32], event: &Event) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&before);
-    hasher.update(&postcard::to_stdvec(event).expect("an event is plain data in memory"));
+    let stored = Upgraded::encode(event).expect("an event is plain data in memory").bytes;
+    hasher.update(stored.strip_prefix(&[1]).unwrap_or(&stored));
     *hasher.finalize().as_bytes()
 }

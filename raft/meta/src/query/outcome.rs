@@ -13,7 +13,9 @@ pub fn remembered(
     viewer: &Viewer,
     remember: &Remember,
 ) -> Result<Option<Outcome>, TableError> {
-    let key = (viewer.tenant(), viewer.user(), remember.key.clone());
+    // Keys belong to users: a link visitor must not see the outcomes of the link's creator.
+    let Some(user) = viewer.actor().as_user() else { return Ok(None) };
+    let key = (user.tenant, user.user, remember.key.clone());
     let remembered = outcomes::remembered(tables, viewer.now(), &key, remember.request)?;
     Ok(remembered.filter(|outcome| !matches!(outcome, Err(Refusal::Withdrawn { .. }))))
 }

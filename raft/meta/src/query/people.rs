@@ -8,7 +8,8 @@ use std::ops::ControlFlow;
 use node_base::{GroupId, PartnerId, Permission, TenantId, Timestamp, UserId};
 
 use super::page::{Page, Pager, Reply};
-use crate::access::Viewer;
+use crate::access::{self, Viewer};
+use crate::actor::Actor;
 use crate::apply::people::field::folded;
 use crate::caller::{Scope, UserCaller};
 use crate::chain::Chain;
@@ -24,7 +25,31 @@ use crate::tables::{Reader, TableError};
 
 /// Whether a signed-in user may speak at all, now: its own status, its tenant's, its partner's.
 pub fn admit(tables: &dyn Reader, caller: &UserCaller) -> Reply<()> {
-    let Some(user) = table::get::<Users>(tables, &(caller.tenant, caller.user))? else {
+    admit_user(tables, caller.tenant, caller.user)
+}
+
+/// Checks that an actor may act at `now`. A link works while its creator is active and may share
+/// the linked item.
+pub fn admit_actor(tables: &dyn Reader, now: Timestamp, actor: &Actor) -> Reply<()> {
+    match actor {
+        Actor::User(user) => admit(tables, user),
+        Actor::System(_) => Ok(Ok(())),
+        Actor::Link(visitor) => {
+            if admit_user(tables, visitor.tenant, visitor.creator)?.is_err() {
+                return Ok(Err(Refusal::PermissionDenied));
+            }
+            let Some(root) = Chain::of_target(tables, visitor.tenant, visitor.root)? else {
+                return Ok(Err(Refusal::NotFound(access::noun(visitor.root))));
+            };
+            let viewer = Viewer::of_actor(tables, now, actor.clone())?;
+            let is_shared = viewer.verdict(tables, &root)?.listed.contains(Permission::Share);
+            Ok(if is_shared { Ok(()) } else { Err(Refusal::PermissionDenied) })
+        }
+    }
+}
+
+fn admit_user(tables: &dyn Reader, tenant: TenantId, user: UserId) -> Reply<()> {
+    let Some(user) = table::get::<Users>(tables, &(tenant, user))? else {
         return Ok(Err(Refusal::NotFound(Noun::User)));
     };
     match user.status {
@@ -34,7 +59,7 @@ pub fn admit(tables: &dyn Reader, caller: &UserCaller) -> Reply<()> {
         }
         UserStatus::Deleted => return Ok(Err(Refusal::NotFound(Noun::User))),
     }
-    let Some(tenant) = table::get::<Tenants>(tables, &(caller.tenant,))? else {
+    let Some(tenant) = table::get::<Tenants>(tables, &(tenant,))? else {
         return Ok(Err(Refusal::NotFound(Noun::Tenant)));
     };
     let partner = table::get::<Partners>(tables, &(tenant.partner,))?;

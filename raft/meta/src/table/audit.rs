@@ -1,13 +1,14 @@
 //! Audit events, chained by hash per tenant; and outcomes remembered for callers who ask again.
 
-use node_base::{EventId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{EventId, LinkId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::tables;
+use crate::format::{Initial, Upgrade, Upgraded};
 
 tables! {
     /// By the tenant's own count of events.
-    Events(110, "events"): (TenantId, u64) => Event;
+    Events(110, "events"): (TenantId, u64) => Event, in Upgraded<Event>;
     Chains(111, "chains"): (TenantId,) => Chain;
     Outcomes(112, "outcomes"): (TenantId, UserId, String) => Remembered;
     /// When outcomes may be forgotten.
@@ -54,6 +55,85 @@ pub struct Event {
     pub payload: Vec<(String, String)>,
     /// BLAKE3 of the event before and of this one without this field.
     pub chain: [u8; 32],
+    pub actor: EventActor,
+}
+
+/// The kind of party that caused an event.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EventActor {
+    /// A node: maintenance, the built-in issuer, or an operator's command.
+    Node,
+    /// The event's user.
+    User,
+    /// A visitor of this link. The event's user is the link's creator.
+    Link(LinkId),
+    /// The system service of this name.
+    System(String),
+}
+
+/// Version 1 of [`Event`]. Frozen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventV1 {
+    id: EventId,
+    at: Timestamp,
+    category: Category,
+    severity: Severity,
+    action: String,
+    user: Option<UserId>,
+    service_account: Option<String>,
+    resource: Option<String>,
+    ip: Option<String>,
+    user_agent: Option<String>,
+    payload: Vec<(String, String)>,
+    chain: [u8; 32],
+}
+
+impl EventActor {
+    /// Returns the actor that version 1 implies.
+    fn implied(user: Option<UserId>) -> Self {
+        if user.is_some() { Self::User } else { Self::Node }
+    }
+}
+
+impl Upgrade for Event {
+    type Previous = Initial<EventV1>;
+    const LEVEL: u32 = 2;
+
+    fn upgrade(old: EventV1) -> Self {
+        Self {
+            id: old.id,
+            at: old.at,
+            category: old.category,
+            severity: old.severity,
+            action: old.action,
+            user: old.user,
+            service_account: old.service_account,
+            resource: old.resource,
+            ip: old.ip,
+            user_agent: old.user_agent,
+            payload: old.payload,
+            chain: old.chain,
+            actor: EventActor::implied(old.user),
+        }
+    }
+
+    fn downgrade(&self) -> Option<EventV1> {
+        let new = (self.actor == EventActor::implied(self.user)).then(|| self.clone())?;
+        Some(EventV1 {
+            id: new.id,
+            at: new.at,
+            category: new.category,
+            severity: new.severity,
+            action: new.action,
+            user: new.user,
+            service_account: new.service_account,
+            resource: new.resource,
+            ip: new.ip,
+            user_agent: new.user_agent,
+            payload: new.payload,
+            chain: new.chain,
+        })
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -41,7 +41,7 @@ pub struct Turned {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Aspect {
     List,
-    Place,
+    ParentRef,
     Members,
     People,
 }
@@ -50,7 +50,7 @@ impl Turned {
     pub fn note(&mut self, aspect: Aspect, number: u64) {
         *match aspect {
             Aspect::List => &mut self.list,
-            Aspect::Place => &mut self.place,
+            Aspect::ParentRef => &mut self.place,
             Aspect::Members => &mut self.members,
             Aspect::People => &mut self.people,
         } = number;
@@ -66,7 +66,7 @@ impl Turned {
     pub fn last_beside(mut self, aspect: Aspect) -> u64 {
         match aspect {
             Aspect::List => self.list = 0,
-            Aspect::Place => self.place = 0,
+            Aspect::ParentRef => self.place = 0,
             Aspect::Members | Aspect::People => {}
         }
         self.last()

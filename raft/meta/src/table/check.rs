@@ -1,4 +1,4 @@
-//! Whether rows are what they are said to be: each of every table, one by one.
+//! The list of all tables, and the check that a stored row decodes.
 
 use super::{
     Table, acl, audit, change, chunk, cluster, conflict, decode, device, identity, item, people,
@@ -6,107 +6,70 @@ use super::{
 };
 use crate::tables::TableError;
 
-/// Makes the match over all tables: the compiler knows when a number is given twice.
-macro_rules! tables_by_kind {
-    ($($table:path,)*) => {
-        /// Decodes a row, and answers the name of its table.
-        ///
-        /// # Errors
-        /// When it cannot be decoded, or is of no table there is.
-        pub fn check(key: &[u8], value: &[u8]) -> Result<&'static str, TableError> {
-            match key.first().copied() {
-                $(Some(<$table as Table>::KIND) => {
-                    decode::<$table>(key, value)?;
-                    Ok(<$table as Table>::NAME)
-                })*
-                _ => Err(TableError::Invariant("a row is of no table there is")),
-            }
+/// The tables of every module.
+const MODULES: &[&[TableInfo]] = &[
+    acl::TABLES,
+    audit::TABLES,
+    change::TABLES,
+    chunk::TABLES,
+    cluster::TABLES,
+    conflict::TABLES,
+    device::TABLES,
+    identity::TABLES,
+    item::TABLES,
+    people::TABLES,
+    quota::TABLES,
+    share::TABLES,
+    upload::TABLES,
+];
+
+/// The tables by kind. A kind that is used twice fails the build.
+static BY_KIND: [Option<TableInfo>; 256] = {
+    let mut by_kind = [None; 256];
+    let mut module = 0;
+    while module < MODULES.len() {
+        let mut at = 0;
+        while at < MODULES[module].len() {
+            let table = MODULES[module][at];
+            assert!(by_kind[table.kind as usize].is_none(), "two tables have the same kind");
+            by_kind[table.kind as usize] = Some(table);
+            at += 1;
         }
-    };
+        module += 1;
+    }
+    by_kind
+};
+
+/// A table's definition without its types.
+#[derive(Debug, Clone, Copy)]
+pub struct TableInfo {
+    pub kind: u8,
+    pub name: &'static str,
+    decode: fn(&[u8], &[u8]) -> Result<(), TableError>,
 }
 
-tables_by_kind!(
-    people::Partners,
-    people::Tenants,
-    people::Users,
-    people::UsersByEmail,
-    people::UsersBySubject,
-    people::Groups,
-    people::GroupsByName,
-    people::GroupMembers,
-    people::UserGroups,
-    people::Favorites,
-    people::FavoredBy,
-    people::LeftUsers,
-    share::Shares,
-    share::Members,
-    share::PrincipalShares,
-    share::Invitations,
-    share::InvitationsByEmail,
-    share::PurgedShares,
-    item::Items,
-    item::Children,
-    item::Versions,
-    item::Trash,
-    item::Purges,
-    item::Manifests,
-    item::ManifestPages,
-    item::TrashedChildren,
-    item::Extents,
-    item::TrashByAge,
-    acl::Lists,
-    acl::Listed,
-    acl::Named,
-    item::VersionsByAge,
-    item::Sweeps,
-    item::Unverified,
-    change::Changes,
-    change::TenantChanges,
-    change::ShareFeeds,
-    change::TenantFeeds,
-    change::Turns,
-    change::Arrivals,
-    upload::Uploads,
-    upload::Wants,
-    upload::Writers,
-    upload::UploadsDue,
-    upload::Dropped,
-    upload::OpenUploads,
-    chunk::Chunks,
-    chunk::ShareChunks,
-    chunk::Condemned,
-    chunk::Reaped,
-    chunk::Spent,
-    chunk::Coded,
-    chunk::Holds,
-    chunk::Lost,
-    quota::Quotas,
-    quota::Usages,
-    device::Devices,
-    device::DeviceCursors,
-    device::Preferences,
-    device::ShareDevices,
-    conflict::Conflicts,
-    conflict::ShareConflicts,
-    conflict::ItemConflicts,
-    audit::Events,
-    audit::Chains,
-    audit::Outcomes,
-    audit::OutcomesByAge,
-    audit::Answers,
-    identity::Passwords,
-    identity::SigningKeys,
-    identity::Grants,
-    identity::GrantsByAge,
-    cluster::Clusters,
-    cluster::Maps,
-    cluster::Nodes,
-    cluster::JoinTokens,
-    cluster::Authorities,
-    cluster::RepairRates,
-    cluster::AgreedLevels,
-    cluster::Releases,
-);
+impl TableInfo {
+    pub(super) const fn of<T: Table>() -> Self {
+        let decode = |key: &[u8], value: &[u8]| decode::<T>(key, value).map(drop);
+        Self { kind: T::KIND, name: T::NAME, decode }
+    }
+}
+
+/// Returns all tables, ordered by kind.
+pub fn definitions() -> impl Iterator<Item = &'static TableInfo> {
+    BY_KIND.iter().flatten()
+}
+
+/// Decodes a row and returns the name of its table.
+///
+/// # Errors
+/// If the row does not decode or belongs to no known table.
+pub fn check(key: &[u8], value: &[u8]) -> Result<&'static str, TableError> {
+    let table = key.first().and_then(|kind| BY_KIND[usize::from(*kind)].as_ref());
+    let table = table.ok_or(TableError::Invariant("a row belongs to no known table"))?;
+    (table.decode)(key, value)?;
+    Ok(table.name)
+}
 
 #[cfg(test)]
 mod tests {

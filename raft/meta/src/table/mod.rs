@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! key    kind (1) │ parts of the key, each of fixed width, or text ended by a NUL
-//! value  version (1) │ postcard of the row
+//! value  the row, in its table's [`Format`]
 //! ```
 //!
 //! Parts are big-endian, so that rows lie in the order a person would list them, and a prefix of
@@ -29,12 +29,13 @@ mod key;
 
 use std::ops::ControlFlow;
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use node_base::FIRST_LEVEL;
 
-pub use check::check;
+pub use check::{TableInfo, check, definitions};
 pub use key::{Key, KeyReader, Part};
 
+use crate::format::{Encoded, Format};
+use crate::query::level;
 use crate::tables::{Reader, TableError, Writer};
 
 /// One kind of row.
@@ -44,11 +45,10 @@ pub trait Table {
     /// Its name in messages and in `scaidrived check`.
     const NAME: &'static str;
     type Key: Key;
-    type Row: Serialize + DeserializeOwned;
+    type Row;
+    /// The versions of its rows.
+    type Format: Format<Value = Self::Row>;
 }
-
-/// The version every row is written with today.
-const VERSION: u8 = 1;
 
 fn key_bytes<T: Table>(parts: &impl Key) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(64);
@@ -70,17 +70,20 @@ fn successor(prefix: &[u8]) -> Vec<u8> {
 }
 
 fn decode_row<T: Table>(value: &[u8]) -> Result<T::Row, TableError> {
-    let wrong = |source| TableError::Row { table: T::NAME, source };
-    match value.split_first() {
-        Some((&VERSION, row)) => postcard::from_bytes(row).map_err(wrong),
-        _ => Err(wrong(postcard::Error::DeserializeBadEncoding)),
-    }
+    T::Format::decode(value).map_err(|source| TableError::Row { table: T::NAME, source })
+}
+
+fn encode_row<T: Table>(row: &T::Row) -> Result<Encoded, TableError> {
+    T::Format::encode(row).map_err(|source| TableError::Row { table: T::NAME, source })
 }
 
 fn decode_key<T: Table>(key: &[u8]) -> Result<T::Key, TableError> {
     let mut reader = KeyReader::new(key.get(1..).unwrap_or_default());
     let parts = T::Key::read(&mut reader).filter(|_| reader.is_done());
-    parts.ok_or(TableError::Row { table: T::NAME, source: postcard::Error::DeserializeBadEncoding })
+    parts.ok_or_else(|| {
+        let source = postcard::Error::DeserializeBadEncoding.into();
+        TableError::Row { table: T::NAME, source }
+    })
 }
 
 /// The row under `key`.
@@ -99,18 +102,20 @@ pub fn put<T: Table>(
     key: &T::Key,
     row: &T::Row,
 ) -> Result<(), TableError> {
-    let wrong = |source| TableError::Row { table: T::NAME, source };
-    let mut value = Vec::with_capacity(128);
-    value.push(VERSION);
-    let value = postcard::to_extend(row, value).map_err(wrong)?;
-    tables.put(&key_bytes::<T>(key), &value)
+    let encoded = encode_row::<T>(row)?;
+    // Older nodes could not read the row, so a missing level check in apply must not go unnoticed.
+    if encoded.level > FIRST_LEVEL && encoded.level > level::agreed(tables)? {
+        return Err(TableError::Invariant("a row needs a feature level above the cluster's"));
+    }
+    tables.put(&key_bytes::<T>(key), &encoded.bytes)
 }
 
 /// What tells this content of a row from any other, for rows that do not count their changes: the
 /// revision in a tag, and what `If-Match` is compared with.
 pub fn mark<T: Table>(row: &T::Row) -> Result<u64, TableError> {
-    let wrong = |source| TableError::Row { table: T::NAME, source };
-    let value = postcard::to_extend(row, vec![T::KIND]).map_err(wrong)?;
+    // The kind replaces the version byte, as in the ETags that clients already hold.
+    let mut value = encode_row::<T>(row)?.bytes;
+    value[0] = T::KIND;
     let digest = node_base::sha256(&value).0;
     let first = digest.first_chunk().expect("a digest has 32 bytes");
     Ok(u64::from_be_bytes(*first))
@@ -212,19 +217,33 @@ pub(crate) fn some<T: Table>(
     Ok(keys)
 }
 
-/// Declares tables: `Name(kind, "name"): Key => Row`.
+/// Declares a module's tables: `Name(kind, "name"): Key => Row;`. A row type that has more than
+/// one version names its format: `Key => Row, in Upgraded<Row>;`.
+///
+/// Also defines the module's `TABLES`, which is reported as dead code until `check.rs` lists it.
 macro_rules! tables {
-    ($($(#[$doc:meta])* $table:ident($kind:literal, $name:literal): $key:ty => $row:ty;)*) => {$(
-        $(#[$doc])*
-        #[derive(Debug)]
-        pub struct $table;
+    (@format $row:ty) => { $crate::format::Initial<$row> };
+    (@format $row:ty, $format:ty) => { $format };
+    ($(
+        $(#[$doc:meta])*
+        $table:ident($kind:literal, $name:literal): $key:ty => $row:ty $(, in $format:ty)?;
+    )*) => {
+        $(
+            $(#[$doc])*
+            #[derive(Debug)]
+            pub struct $table;
 
-        impl $crate::table::Table for $table {
-            const KIND: u8 = $kind;
-            const NAME: &'static str = $name;
-            type Key = $key;
-            type Row = $row;
-        }
-    )*};
+            impl $crate::table::Table for $table {
+                const KIND: u8 = $kind;
+                const NAME: &'static str = $name;
+                type Key = $key;
+                type Row = $row;
+                type Format = $crate::table::tables!(@format $row $(, $format)?);
+            }
+        )*
+
+        pub(super) const TABLES: &[$crate::table::TableInfo] =
+            &[$($crate::table::TableInfo::of::<$table>()),*];
+    };
 }
 pub(crate) use tables;

@@ -1,5 +1,6 @@
 //! The evaluator against the text of the rules, read naively; and the cases people ask about.
 
+mod actors;
 mod sketch;
 
 use node_base::{AceId, Permission, PermissionSet, Role};

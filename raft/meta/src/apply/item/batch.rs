@@ -5,17 +5,16 @@ use node_base::{Permission, limits};
 use super::commit::{self, Committed, Prepared, landed, prepare};
 use super::create;
 use super::place::{holder, live, name as named, parent_of, require_free, taken, target};
-use crate::access::Viewer;
 use crate::apply::{Step, Stop, content};
 use crate::chain::Chain;
-use crate::command::{BatchFile, BatchTarget, FileDestination, Place};
+use crate::command::{BatchFile, BatchTarget, FileDestination, ParentRef};
 use crate::outcome::{Answer, BatchResult, BatchStatus, Invalid, Refusal};
 use crate::table::item::ItemId;
 use crate::tables::TableError;
 
 pub(super) fn files(
     step: &mut Step<'_>,
-    place: Place,
+    place: ParentRef,
     files: &[BatchFile],
 ) -> Result<Answer, Stop> {
     let max = limits::BATCH_ITEMS_MAX as u64;
@@ -39,7 +38,7 @@ pub(super) fn files(
 
 fn one(
     step: &mut Step<'_>,
-    place: Place,
+    place: ParentRef,
     file: &BatchFile,
 ) -> Result<(BatchStatus, content::Superfluous), Stop> {
     let (tenant, _) = step.who()?;
@@ -51,7 +50,7 @@ fn one(
             Ok((status(commit::commit(step, &destination, prepared)?), spare))
         }
         BatchTarget::Path { folder, path } => {
-            let place = Place { parent: folder.or(place.parent), ..place };
+            let place = ParentRef { parent: folder.or(place.parent), ..place };
             let (above, last) =
                 path.rsplit_once('/').map_or((None, path.as_str()), |(a, l)| (Some(a), l));
             let folder = match above {
@@ -73,7 +72,7 @@ fn status(committed: Committed) -> BatchStatus {
 }
 
 /// The folder at the end of a path of names, made as far as it is not there.
-fn folders(step: &mut Step<'_>, place: Place, path: &str) -> Result<Chain, Stop> {
+fn folders(step: &mut Step<'_>, place: ParentRef, path: &str) -> Result<Chain, Stop> {
     let (tenant, _) = step.who()?;
     let mut at = root(step, place)?;
     let start = at.items.len();
@@ -104,12 +103,12 @@ fn folders(step: &mut Step<'_>, place: Place, path: &str) -> Result<Chain, Stop>
 /// The folder that a path has led to, if the caller may put things there. Of one that it may not
 /// see it is told no more than if that were not there; `start` is how deep the path began.
 fn end(step: &mut Step<'_>, at: &Chain, start: usize) -> Result<Chain, Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let mut seen = at.clone();
     while seen.items.len() > start && viewer.mask(step.reader(), &seen)?.is_empty() {
         seen = seen.parent();
     }
-    let found = target(step, Place { share: at.share_id, parent: parent_of(&seen) })?;
+    let found = target(step, ParentRef { share: at.share_id, parent: parent_of(&seen) })?;
     if seen.items.len() < at.items.len() {
         // Who may make folders above learns that the name is taken, as everywhere.
         return Err(Refusal::NameConflict { item: None }.into());
@@ -119,7 +118,7 @@ fn end(step: &mut Step<'_>, at: &Chain, start: usize) -> Result<Chain, Stop> {
 
 /// Where a path begins. Folders on the way need no permission of their own: what is put at its end
 /// does.
-fn root(step: &Step<'_>, place: Place) -> Result<Chain, Stop> {
+fn root(step: &Step<'_>, place: ParentRef) -> Result<Chain, Stop> {
     use crate::outcome::Noun;
     let (tenant, _) = step.who()?;
     match place.parent {
@@ -147,7 +146,7 @@ fn put(
     let name = named(text, folder)?;
     let other = holder(step.reader(), tenant, folder, &name, None)?;
     if let Some(ItemId::File(file)) = other {
-        let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+        let viewer = step.viewer()?;
         let chain = Chain::of(step.reader(), tenant, ItemId::File(file))?;
         let chain = chain.ok_or(TableError::Invariant("a listed file is not there"))?;
         let mask = viewer.mask(step.reader(), &chain)?;

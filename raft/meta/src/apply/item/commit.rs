@@ -12,7 +12,6 @@ use super::place::{
     save, target, touch,
 };
 use super::version;
-use crate::access::Viewer;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, feed, media_type};
 use crate::chain::Chain;
@@ -155,7 +154,7 @@ pub(super) fn prepare(
 
 /// What the file is now, for an answer.
 pub(crate) fn landed(step: &Step<'_>, id: FileId, created: bool) -> Result<Landed, Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let chain = Chain::of(step.reader(), viewer.tenant(), ItemId::File(id))?;
     let chain = chain.ok_or(TableError::Invariant("a committed file is not there"))?;
     let file = file_of(&chain)?;
@@ -361,7 +360,7 @@ pub(crate) fn holds_already(
     prepared: &Prepared,
 ) -> Result<bool, Stop> {
     let (tenant, _) = step.who()?;
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     if !viewer.mask(step.reader(), chain)?.contains(Permission::Read) {
         return Ok(false);
     }

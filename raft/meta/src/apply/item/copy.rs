@@ -14,7 +14,7 @@ use super::subtree::{require_below, too_many};
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, feed};
 use crate::chain::Chain;
-use crate::command::Place;
+use crate::command::ParentRef;
 use crate::outcome::{ItemView, Refusal};
 use crate::query::children;
 use crate::table;
@@ -29,7 +29,7 @@ const CHUNKS_MAX: usize = 100_000;
 pub(crate) fn item(
     step: &mut Step<'_>,
     id: ItemId,
-    to: Place,
+    to: ParentRef,
     text: Option<&str>,
 ) -> Result<ItemView, Stop> {
     let chain = live(step, id, Permission::Read)?;

@@ -8,12 +8,12 @@ use super::place::{
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, feed};
 use crate::chain::Chain;
-use crate::command::Place;
+use crate::command::ParentRef;
 use crate::outcome::ItemView;
 use crate::table::change::ChangeKind;
 use crate::table::item::{Body, Item, ItemId};
 
-pub(crate) fn folder(step: &mut Step<'_>, place: Place, text: &str) -> Result<ItemView, Stop> {
+pub(crate) fn folder(step: &mut Step<'_>, place: ParentRef, text: &str) -> Result<ItemView, Stop> {
     let mut chain = target(step, place)?;
     let name = name(text, &chain)?;
     let made = make(step, &chain, name)?;

@@ -16,7 +16,6 @@ pub(crate) mod trash;
 pub(crate) mod version;
 
 use super::{Step, Stop};
-use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::command::ItemCommand;
 use crate::outcome::{Answer, ItemView, Refusal};
@@ -78,6 +77,6 @@ pub(crate) fn view(step: &Step<'_>, id: ItemId) -> Result<ItemView, Stop> {
 
 /// The item at the bottom of a chain, as the caller may see it.
 fn bottom_view(step: &Step<'_>, chain: &Chain) -> Result<ItemView, Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     Ok(query::item::view(step.reader(), &viewer, chain)?)
 }

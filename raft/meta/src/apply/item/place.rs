@@ -15,7 +15,7 @@ use crate::access;
 use crate::apply::audit::{self, Draft};
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
-use crate::command::Place;
+use crate::command::ParentRef;
 use crate::outcome::{Invalid, Noun, Refusal};
 use crate::query::children;
 use crate::table::acl::Target;
@@ -68,7 +68,7 @@ pub(crate) fn live(
 }
 
 /// The folder, or the share's root, that something is put into: CREATE on it.
-pub(crate) fn target(step: &mut Step<'_>, place: Place) -> Result<Chain, Stop> {
+pub(crate) fn target(step: &mut Step<'_>, place: ParentRef) -> Result<Chain, Stop> {
     let (tenant, _) = step.who()?;
     let chain = match place.parent {
         None => Chain::root(step.reader(), tenant, place.share)?,
@@ -140,7 +140,7 @@ pub(crate) fn require_free(
 
 /// The refusal that says a name is taken by this item.
 pub(crate) fn taken(step: &Step<'_>, by: ItemId) -> Result<Refusal, Stop> {
-    let viewer = access::Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let chain = Chain::of(step.reader(), viewer.tenant(), by)?;
     let shown = match chain {
         Some(chain) => viewer.mask(step.reader(), &chain)?.contains(Permission::Read),

@@ -16,7 +16,7 @@ use crate::access;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, feed, permission};
 use crate::chain::Chain;
-use crate::command::Place;
+use crate::command::ParentRef;
 use crate::outcome::{ItemView, Refusal};
 use crate::query::children;
 use crate::table;
@@ -34,7 +34,7 @@ const CHUNKS_MAX: usize = 100_000;
 pub(crate) fn item(
     step: &mut Step<'_>,
     id: ItemId,
-    to: Place,
+    to: ParentRef,
     text: Option<&str>,
 ) -> Result<ItemView, Stop> {
     let chain = live(step, id, Permission::Delete)?;

@@ -26,7 +26,7 @@ pub(super) fn require_below(
     permission: Permission,
 ) -> Result<(), Stop> {
     let (id, _) = bottom(chain)?;
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let tables = step.reader();
     let is_empty = match id {
         ItemId::File(_) => true,

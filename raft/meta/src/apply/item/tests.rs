@@ -3,8 +3,8 @@
 use node_base::{Duration, FileId, FolderId, NamePolicy, Permission, PermissionSet, Role};
 
 use crate::command::{
-    BatchFile, BatchTarget, Command, FileDestination, ItemCommand, NewChunk, NewContent, People,
-    PermissionCommand, Place, ShareCommand, ShareSettingsChange, TenantSettingsChange, Upkeep,
+    BatchFile, BatchTarget, Command, FileDestination, ItemCommand, NewChunk, NewContent, ParentRef,
+    People, PermissionCommand, ShareCommand, ShareSettingsChange, TenantSettingsChange, Upkeep,
 };
 use crate::outcome::{Answer, BatchStatus, Invalid, Outcome, Refusal};
 use crate::query::feed::tests::Tree;
@@ -239,7 +239,7 @@ fn what_may_not_be_deleted_does_not_leave_its_share() {
     let share = tree.fixture.project(ann, "Other");
     tree.fixture.join(share, bob, Role::Contributor);
     let (item, name) = (ItemId::Folder(folder), None);
-    let away = ItemCommand::Move { item, to: Place { share, parent: None }, name };
+    let away = ItemCommand::Move { item, to: ParentRef { share, parent: None }, name };
     assert_eq!(tree.run(bob, away.clone()), Err(Refusal::PermissionDenied));
     let beside = tree.folder(None, "beside");
     let to = tree.place(Some(beside));
@@ -271,7 +271,7 @@ fn a_folder_with_copied_rights_keeps_them_in_another_share() {
     assert!(before.iter().all(|mask| mask.contains(Permission::Read)), "{before:?}");
     let share = tree.fixture.project(ann, "Other");
     let item = ItemId::Folder(top);
-    let away = ItemCommand::Move { item, to: Place { share, parent: None }, name: None };
+    let away = ItemCommand::Move { item, to: ParentRef { share, parent: None }, name: None };
     tree.run(ann, away).expect("ann may");
     tree.check();
     assert_eq!(masks(&tree), before);
@@ -305,7 +305,7 @@ fn a_folder_moves_to_another_share_with_all_that_is_counted() {
     let trashed = tree.file(Some(inner), "b", 3);
     act(&mut tree, ItemCommand::Delete { item: ItemId::File(trashed) }).expect("deleted");
     let share = tree.fixture.project(ann, "Other");
-    let to = Place { share, parent: None };
+    let to = ParentRef { share, parent: None };
     let item = ItemId::Folder(folder);
     act(&mut tree, ItemCommand::Move { item, to, name: None }).expect("moved");
     assert_eq!(usage(&tree), Usage::default());

@@ -1,11 +1,12 @@
-use node_base::{Epoch, Levels, Misfit, NodeId, Release, sha256};
+use node_base::{Levels, Misfit, NodeId, PermissionSet, Release, sha256};
 
 use crate::apply::nodes::tests::join;
 use crate::caller::Caller;
-use crate::command::{ClusterCommand, Command, Upkeep};
+use crate::command::{ClusterCommand, Command, ItemCommand, ParentRef, Upkeep};
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, JoinRefusal, Outcome, Refusal};
 use crate::query::level;
+use crate::table::acl::Target;
 use crate::table::cluster::Seat;
 
 fn say(fixture: &mut Fixture, node: u64, command: ClusterCommand) -> Outcome {
@@ -27,7 +28,7 @@ fn agreed(fixture: &Fixture) -> u32 {
 
 /// A cluster of nodes that have said nothing yet.
 fn cluster(nodes: u64) -> Fixture {
-    let mut fixture = Fixture::new();
+    let mut fixture = Fixture::at_first_level();
     let (address, zone) = ("a:1".to_owned(), "z".to_owned());
     let start = Upkeep::StartNode { node: NodeId(1), address, zone };
     fixture.run_node(Command::Upkeep(start)).expect("the first node");
@@ -35,9 +36,12 @@ fn cluster(nodes: u64) -> Fixture {
     fixture
 }
 
-/// A command that all nodes know from level 2 on.
+/// Proposes something that needs level 2: a link visitor creates a folder.
 fn try_next(fixture: &mut Fixture) -> Outcome {
-    say(fixture, 1, ClusterCommand::Settle { epoch: Epoch(u64::MAX) })
+    let visitor = fixture.visitor(fixture.ann, Target::Share(fixture.share), PermissionSet::ALL);
+    let place = ParentRef { share: fixture.share, parent: None };
+    let create = ItemCommand::CreateFolder { place, name: "new".to_owned() };
+    fixture.run_as(visitor.into(), Command::Item(create)).map(|_| Answer::Done)
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Partners, tenants, users, groups; and who may speak at all.
+//! Partners, tenants, users, groups.
 //!
 //! Administrative commands need the scope of the token and the role in the tables: a token alone
 //! makes nobody an administrator.
@@ -10,11 +10,9 @@ pub(crate) mod tenant;
 mod tests;
 pub(crate) mod user;
 
-use super::{Step, Stop, nodes};
-use crate::caller::Caller;
-use crate::command::{Command, People};
+use super::{Step, Stop};
+use crate::command::People;
 use crate::outcome::Answer;
-use crate::query;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop> {
     match command {
@@ -31,7 +29,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop>
             let display_name = display_name.as_deref();
             tenant::update_tenant(step, *tenant, display_name, *standing, settings.as_ref())
         }
-        People::CreateUser(new) => user::create(step, new),
+        People::CreateUser { user: new } => user::create(step, new),
         People::Provision { tenant, issuer, subject, email, name } => {
             let seen = user::Seen { issuer, subject, email, name };
             user::provision(step, *tenant, &seen)
@@ -49,62 +47,5 @@ pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop>
         People::AddToGroup { group, user } => group::add(step, *group, *user),
         People::RemoveFromGroup { group, user } => group::remove(step, *group, *user),
         People::SetFavorite { target, favorite } => user::set_favorite(step, *target, *favorite),
-    }
-}
-
-/// Whether the caller may speak at all: its status, and whether the command is for its kind.
-pub(crate) fn admit(step: &Step<'_>, command: &Command) -> Result<(), Stop> {
-    match step.caller {
-        Caller::Node(node)
-            if is_for_nodes(command) && !nodes::is_removed(step.reader(), *node)? =>
-        {
-            Ok(())
-        }
-        Caller::User(caller) if is_for_users(command) => {
-            Ok(query::people::admit(step.reader(), caller)??)
-        }
-        Caller::Node(_) | Caller::User(_) => Err(crate::Refusal::WrongCaller.into()),
-    }
-}
-
-/// What comes from a node itself: upkeep, the built-in issuer, and the private socket's people.
-fn is_for_nodes(command: &Command) -> bool {
-    match command {
-        Command::Upkeep(_) | Command::Identity(_) | Command::Cluster(_) => true,
-        Command::People(people) => match people {
-            People::CreatePartner { .. }
-            | People::UpdatePartner { .. }
-            | People::CreateTenant { .. }
-            | People::UpdateTenant { .. }
-            | People::CreateUser(_)
-            | People::Provision { .. }
-            | People::UpdateUser { .. }
-            | People::SetSuspended { .. }
-            | People::DeleteUser { .. } => true,
-            People::CreateGroup { .. }
-            | People::UpdateGroup { .. }
-            | People::DeleteGroup { .. }
-            | People::AddToGroup { .. }
-            | People::RemoveFromGroup { .. }
-            | People::SetFavorite { .. } => false,
-        },
-        Command::Share(_)
-        | Command::Permission(_)
-        | Command::Item(_)
-        | Command::Upload(_)
-        | Command::Sync(_)
-        | Command::Quota(_)
-        | Command::Withdraw => false,
-    }
-}
-
-/// Everything but upkeep and what only nodes and the issuer's side may say.
-fn is_for_users(command: &Command) -> bool {
-    match command {
-        Command::Upkeep(_) | Command::Identity(_) | Command::People(People::Provision { .. }) => {
-            false
-        }
-        Command::Cluster(command) => command.is_for_operators(),
-        _ => true,
     }
 }

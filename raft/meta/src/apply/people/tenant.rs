@@ -195,7 +195,7 @@ fn record(
 ) -> Result<(), Stop> {
     match step.caller {
         Caller::User(caller) => record_in(step, caller.tenant, action, resource, payload),
-        Caller::Node(_) => Ok(()),
+        Caller::Node(_) | Caller::Link(_) | Caller::System(_) => Ok(()),
     }
 }
 

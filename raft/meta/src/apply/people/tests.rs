@@ -24,17 +24,19 @@ fn run_node(fixture: &mut Fixture, command: People) -> Outcome {
 }
 
 fn new_user(fixture: &Fixture, email: &str, admin_role: Option<AdminRole>) -> People {
-    People::CreateUser(NewUser {
-        tenant: fixture.tenant,
-        email: email.to_owned(),
-        name: "New".to_owned(),
-        display_name: "New".to_owned(),
-        admin_role,
-        source: ProvisioningSource::Admin,
-        is_service_account: false,
-        subject: None,
-        password: None,
-    })
+    People::CreateUser {
+        user: NewUser {
+            tenant: fixture.tenant,
+            email: email.to_owned(),
+            name: "New".to_owned(),
+            display_name: "New".to_owned(),
+            admin_role,
+            source: ProvisioningSource::Admin,
+            is_service_account: false,
+            subject: None,
+            password: None,
+        },
+    }
 }
 
 fn provision(fixture: &mut Fixture, subject: &str, email: &str) -> Outcome {

@@ -3,7 +3,7 @@
 use node_base::{ShareId, TenantId, UserId, limits};
 
 use super::field;
-use crate::access::{self, Viewer};
+use crate::access;
 use crate::apply::audit::{self, Draft};
 use crate::apply::{Step, Stop, identity, share};
 use crate::caller::Caller;
@@ -308,7 +308,7 @@ fn require_other(step: &Step<'_>, user: UserId) -> Result<(), Refusal> {
         Caller::User(caller) if caller.user == user => {
             Err(field::rule("user_id", "is your own: another administrator must do this"))
         }
-        Caller::User(_) | Caller::Node(_) => Ok(()),
+        Caller::User(_) | Caller::Node(_) | Caller::Link(_) | Caller::System(_) => Ok(()),
     }
 }
 
@@ -353,7 +353,7 @@ pub(super) fn set_favorite(
     }
     let chain = Chain::of_target(step.reader(), tenant, target)?;
     let chain = chain.ok_or(Refusal::NotFound(access::noun(target)))?;
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let verdict = viewer.verdict(step.reader(), &chain)?;
     access::require_verdict(step, verdict, &chain, node_base::Permission::Read)?;
     let favorites = table::all::<Favorites>(step.reader(), &(tenant, user))?;

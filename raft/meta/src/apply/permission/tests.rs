@@ -4,7 +4,7 @@ use node_base::{AceId, Permission, PermissionSet, Role, ShareId, UserId};
 
 use crate::access::{Extent, Pass, Viewer};
 use crate::command::{
-    Command, EntryFilter, ItemCommand, People, PermissionCommand, Place, ShareCommand,
+    Command, EntryFilter, ItemCommand, ParentRef, People, PermissionCommand, ShareCommand,
 };
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, Noun, Outcome, Refusal};
@@ -26,7 +26,7 @@ fn folder(fixture: &mut Fixture, user: UserId, parent: Option<ItemId>, name: &st
         Some(ItemId::Folder(folder)) => Some(folder),
         _ => None,
     };
-    let place = Place { share: fixture.share, parent };
+    let place = ParentRef { share: fixture.share, parent };
     let create = ItemCommand::CreateFolder { place, name: name.to_owned() };
     match fixture.run(user, Command::Item(create)) {
         Ok(Answer::Item(view)) => view.id,

@@ -7,8 +7,8 @@ use node_base::{
 };
 
 use crate::command::{
-    Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, People,
-    PermissionCommand, Place, QuotaCommand, Written,
+    Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef, People,
+    PermissionCommand, QuotaCommand, Written,
 };
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, Filled, Noun, Outcome, QuotaLevel, Refusal};
@@ -66,7 +66,7 @@ impl Story {
     }
 
     fn put(&mut self, name: &str, size: u32) -> Outcome {
-        let place = Place { share: self.fixture.share, parent: None };
+        let place = ParentRef { share: self.fixture.share, parent: None };
         self.commit(FileDestination::New { place, name: name.to_owned() }, size)
     }
 
@@ -279,7 +279,7 @@ fn limits_are_set_by_who_administers_the_level() {
 fn trash_is_shown_apart_and_counts_until_it_is_gone() {
     let mut story = Story::new();
     let (ann, share) = (story.fixture.ann, story.fixture.share);
-    let place = |parent: Option<FolderId>| Place { share, parent };
+    let place = |parent: Option<FolderId>| ParentRef { share, parent };
     let create = ItemCommand::CreateFolder { place: place(None), name: "folder".to_owned() };
     let Ok(Answer::Item(view)) = story.fixture.run(ann, Command::Item(create)) else {
         panic!("ann may")

@@ -11,7 +11,7 @@ use node_base::{Permission, ShareId, TenantId};
 use super::audit::{self, Draft};
 use super::feed;
 use super::{Step, Stop};
-use crate::access::{self, Viewer, id_text};
+use crate::access::{self, id_text};
 use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::command::ShareCommand;
@@ -108,7 +108,7 @@ pub(crate) fn require_owner(
     chain: &Chain,
     owner: Principal,
 ) -> Result<(), Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let verdict = viewer.verdict(step.reader(), chain)?;
     if viewer.passes_all() && viewer.administers() {
         if !viewer.is(owner) {
@@ -128,7 +128,7 @@ pub(crate) fn require_owner(
     if !viewer.is(owner) {
         return Err(Refusal::OwnerOnly.into());
     }
-    if !viewer.caller.scopes.contains(Scope::FilesWrite) {
+    if !viewer.actor().scopes().contains(Scope::FilesWrite) {
         return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
     }
     Ok(())

@@ -4,7 +4,7 @@ use node_base::{Duration, Role, ShareId, UserId};
 
 use crate::caller::{Caller, Scope, Scopes, UserCaller};
 use crate::command::{
-    Command, ItemCommand, People, PermissionCommand, Place, ShareCommand, ShareSettingsChange,
+    Command, ItemCommand, ParentRef, People, PermissionCommand, ShareCommand, ShareSettingsChange,
     TenantSettingsChange, Upkeep,
 };
 use crate::fixture::Fixture;
@@ -305,7 +305,7 @@ fn what_is_shared_below_a_closed_root_is_found() {
     let mut parent = None;
     for name in ["a", "b", "c"] {
         let create =
-            ItemCommand::CreateFolder { place: Place { share, parent }, name: name.into() };
+            ItemCommand::CreateFolder { place: ParentRef { share, parent }, name: name.into() };
         let Ok(Answer::Item(view)) = fixture.run(ann, Command::Item(create)) else {
             panic!("a folder")
         };

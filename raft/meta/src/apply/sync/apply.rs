@@ -8,12 +8,11 @@ use node_base::{
 
 use super::conflict::{self, Clash, Wish};
 use super::device;
-use crate::access::Viewer;
 use crate::apply::item::place::{holder, live, name as named, noun, permitted, target};
 use crate::apply::item::{self, Update, change, commit, relocate, trash};
 use crate::apply::{Step, Stop, upload};
 use crate::chain::Chain;
-use crate::command::{Place, SyncChange, SyncEdit, SyncParent};
+use crate::command::{ParentRef, SyncChange, SyncEdit, SyncParent};
 use crate::outcome::{Answer, Invalid, ItemView, Refusal, SyncResult, SyncStatus};
 use crate::table;
 use crate::table::change::ShareFeeds;
@@ -101,7 +100,7 @@ fn one(step: &mut Step<'_>, batch: &Batch, edit: &SyncEdit) -> Result<SyncStatus
     }
 }
 
-fn place(batch: &Batch, parent: &SyncParent) -> Result<Place, Refusal> {
+fn place(batch: &Batch, parent: &SyncParent) -> Result<ParentRef, Refusal> {
     let parent: Parent = match parent {
         SyncParent::Folder(parent) => *parent,
         SyncParent::Ref(text) => {
@@ -110,7 +109,7 @@ fn place(batch: &Batch, parent: &SyncParent) -> Result<Place, Refusal> {
             Some(made.ok_or_else(|| Refusal::invalid("parent_ref", rule()))?)
         }
     };
-    Ok(Place { share: batch.share, parent })
+    Ok(ParentRef { share: batch.share, parent })
 }
 
 /// Refused when the item is not in the share that the batch is about.
@@ -127,7 +126,7 @@ fn within(step: &Step<'_>, batch: &Batch, item: ItemId) -> Result<(), Stop> {
 fn create_folder(
     step: &mut Step<'_>,
     batch: &Batch,
-    place: Place,
+    place: ParentRef,
     text: &str,
 ) -> Result<SyncStatus, Stop> {
     let (tenant, _) = step.who()?;
@@ -152,7 +151,7 @@ fn is_seen(step: &Step<'_>, id: ItemId) -> Result<bool, Stop> {
 fn create_file(
     step: &mut Step<'_>,
     batch: &Batch,
-    place: Place,
+    place: ParentRef,
     text: &str,
     id: UploadId,
 ) -> Result<SyncStatus, Stop> {
@@ -181,7 +180,7 @@ fn create_file(
 
 /// Whether the caller may know that a file has this very content, and has it.
 fn is_same(step: &Step<'_>, file: FileId, prepared: &commit::Prepared) -> Result<bool, Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let chain = Chain::of(step.reader(), viewer.tenant(), ItemId::File(file))?;
     let chain = chain.ok_or(TableError::Invariant("a listed file is not there"))?;
     let mask = viewer.mask(step.reader(), &chain)?;
@@ -218,7 +217,7 @@ fn update_file(
 
 /// The content of a session, with what the change says of the file over what the session says.
 fn take(step: &mut Step<'_>, batch: &Batch, id: UploadId) -> Result<commit::Prepared, Stop> {
-    let prepared = upload::take(step, id, upload::Told::default(), batch.share)?;
+    let prepared = upload::take(step, id, upload::ChecksumClaims::default(), batch.share)?;
     let stated = batch.stated;
     Ok(commit::Prepared {
         client_modified_at: stated.client_modified_at.or(prepared.client_modified_at),
@@ -283,12 +282,12 @@ fn rename(
         Some(status) => Ok(status),
         None => {
             let parent = chain.item().and_then(|item| item.parent);
-            let place = Place { share: batch.share, parent };
+            let place = ParentRef { share: batch.share, parent };
             // Of one that only changes its case the name alone does not tell that it is there.
             let key = |name: &Name| name.key(item::place::policy(&chain));
             let is_itself = chain.item().is_some_and(|item| key(&item.name) == key(&name));
             let kind = if is_itself { ConflictKind::Move } else { ConflictKind::Name };
-            conflict::meet(step, batch, Clash::of(kind, item), Wish::Place { place, name })
+            conflict::meet(step, batch, Clash::of(kind, item), Wish::ParentRef { place, name })
         }
     }
 }
@@ -297,7 +296,7 @@ fn relocate(
     step: &mut Step<'_>,
     batch: &Batch,
     item: ItemId,
-    place: Place,
+    place: ParentRef,
     text: Option<&str>,
 ) -> Result<SyncStatus, Stop> {
     within(step, batch, item)?;
@@ -315,7 +314,7 @@ fn relocate(
         Some(status) => Ok(status),
         None => {
             let clash = Clash::of(ConflictKind::Move, item);
-            conflict::meet(step, batch, clash, Wish::Place { place, name })
+            conflict::meet(step, batch, clash, Wish::ParentRef { place, name })
         }
     }
 }
@@ -344,7 +343,7 @@ fn delete(
     let (tenant, _) = step.who()?;
     let chain = Chain::of(step.reader(), tenant, item)?;
     let chain = chain.filter(|chain| chain.share_id == batch.share);
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     // What the caller may not see is, to it, as gone as what is.
     let seen = match chain {
         Some(chain) if !viewer.mask(step.reader(), &chain)?.is_empty() => Some(chain),

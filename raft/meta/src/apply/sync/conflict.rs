@@ -9,7 +9,7 @@ use node_base::{
 };
 
 use super::apply::Batch;
-use crate::access::{self, Viewer};
+use crate::access;
 use crate::apply::item::commit::{
     self, Prepared, bytes, create, file_item, file_of, insert_below, new_version, supersede,
 };
@@ -20,7 +20,7 @@ use crate::apply::permission::{self, Like};
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content};
 use crate::chain::Chain;
-use crate::command::Place;
+use crate::command::ParentRef;
 use crate::outcome::{Answer, Invalid, ItemView, Noun, Refusal, SyncStatus};
 use crate::query::sync::left_behind;
 use crate::table;
@@ -55,12 +55,12 @@ impl Clash {
 pub(super) enum Wish {
     /// A folder under a name that is taken.
     Folder {
-        place: Place,
+        place: ParentRef,
         name: Name,
     },
     /// A file under a name that is taken.
     File {
-        place: Place,
+        place: ParentRef,
         name: Name,
         prepared: Prepared,
     },
@@ -69,8 +69,8 @@ pub(super) enum Wish {
         prepared: Prepared,
     },
     /// Another place or name for the item, where the name is taken.
-    Place {
-        place: Place,
+    ParentRef {
+        place: ParentRef,
         name: Name,
     },
     Deletion,
@@ -88,7 +88,7 @@ pub(super) fn meet(
     let (tenant, user) = step.who()?;
     let chain = Chain::of(step.reader(), tenant, clash.item)?;
     let chain = chain.ok_or(Refusal::NotFound(noun(clash.item)))?;
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let is_hidden = viewer.mask(step.reader(), &chain)?.is_empty();
     let (name, prepared, place) = match wish {
         Wish::Folder { place, name } if is_hidden => {
@@ -102,7 +102,7 @@ pub(super) fn meet(
         }
         Wish::File { place, name, prepared } => (Some(name), Some(prepared), Some(place)),
         Wish::Content { prepared } => (None, Some(prepared), None),
-        Wish::Place { place, name } => (Some(name), None, Some(place)),
+        Wish::ParentRef { place, name } => (Some(name), None, Some(place)),
         Wish::Deletion | Wish::Statement => (None, None, None),
     };
     let (id, row) = commit::conflict(step, &chain, clash.kind, clash.base, prepared)?;
@@ -123,7 +123,7 @@ pub(super) fn meet(
 fn beside_hidden(
     step: &mut Step<'_>,
     batch: &Batch,
-    (place, wanted): (Place, Name),
+    (place, wanted): (ParentRef, Name),
     prepared: Option<Prepared>,
 ) -> Result<SyncStatus, Stop> {
     if matches!(batch.strategy, ConflictStrategy::Manual | ConflictStrategy::ServerWins) {
@@ -154,7 +154,7 @@ fn folder(
     batch: &Batch,
     clash: &Clash,
     chain: &Chain,
-    (place, name): (Place, Name),
+    (place, name): (ParentRef, Name),
 ) -> Result<SyncStatus, Stop> {
     let (tenant, user) = step.who()?;
     let (id, row) = commit::conflict(step, chain, clash.kind, None, None)?;
@@ -180,7 +180,7 @@ fn folder(
 fn folder_beside(
     step: &mut Step<'_>,
     row: &Conflict,
-    place: Place,
+    place: ParentRef,
     name: &Name,
 ) -> Result<ItemView, Stop> {
     let above = target(step, place)?;
@@ -201,7 +201,7 @@ pub(super) fn resolve(
     let chain = match Chain::of(step.reader(), tenant, row.item)? {
         Some(chain) => Some(chain),
         None => {
-            let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+            let viewer = step.viewer()?;
             left_behind(step.reader(), &viewer, &row)?
         }
     };
@@ -238,7 +238,7 @@ fn decide(
     row: &mut Conflict,
     strategy: ConflictStrategy,
     chain: &Chain,
-    place: Option<Place>,
+    place: Option<ParentRef>,
 ) -> Result<Option<ItemView>, Stop> {
     let strategy = match strategy {
         ConflictStrategy::LastWriterWins => last_writer(step, row, chain),
@@ -256,7 +256,7 @@ fn decide(
         }
         (ConflictKind::Name | ConflictKind::Move, Some(name)) if client_wins => {
             let parent = chain.item().and_then(|item| item.parent);
-            let here = Place { share: chain.share_id, parent };
+            let here = ParentRef { share: chain.share_id, parent };
             // Who wanted another name for an item did not want the one it had: this was the wish
             // for a new folder, left open, and the item is what has the name.
             let key = |name: &Name| name.key(policy(chain));
@@ -283,7 +283,7 @@ fn decide(
 fn rename_beside(
     step: &mut Step<'_>,
     row: &Conflict,
-    place: Place,
+    place: ParentRef,
     name: &Name,
 ) -> Result<ItemView, Stop> {
     let (tenant, _) = step.who()?;
@@ -304,7 +304,7 @@ fn decide_content(
     row: &mut Conflict,
     strategy: ConflictStrategy,
     chain: &Chain,
-    place: Option<Place>,
+    place: Option<ParentRef>,
 ) -> Result<Option<ItemView>, Stop> {
     let (tenant, user) = step.who()?;
     let server_wins = strategy == ConflictStrategy::ServerWins;
@@ -336,11 +336,11 @@ fn decide_content(
 }
 
 /// The nearest folder above the item that is not in the trash, or the root.
-fn nearest(chain: &Chain) -> Place {
+fn nearest(chain: &Chain) -> ParentRef {
     let is_trashed = |(_, item): &(_, Item)| matches!(item.state, ItemState::Trashed(_));
     let above = chain.items.iter().rposition(is_trashed).map_or(1, |at| at + 1);
     let parent = chain.items.get(above).and_then(|(id, _)| folder_of(*id));
-    Place { share: chain.share_id, parent }
+    ParentRef { share: chain.share_id, parent }
 }
 
 /// The item where it can be written to: taken out of the trash, when it was itself put there.
@@ -360,7 +360,7 @@ fn keep_both(
     step: &mut Step<'_>,
     row: &mut Conflict,
     chain: &Chain,
-    place: Place,
+    place: ParentRef,
 ) -> Result<ItemView, Stop> {
     let folder = target(step, place)?;
     let known = chain.item().map_or(&row.item_name, |item| &item.name);

@@ -2,7 +2,7 @@
 
 use node_base::{DeviceId, ShareId, TenantId, UserId};
 
-use crate::access::{self, Viewer};
+use crate::access;
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
 use crate::outcome::{Answer, Expired, Invalid, Noun, Refusal};
@@ -161,7 +161,7 @@ pub(super) fn note_seen(step: &mut Step<'_>, device: &DeviceId) -> Result<Device
 
 /// A share that the caller sees something of.
 pub(super) fn visible(step: &Step<'_>, share: ShareId) -> Result<Chain, Stop> {
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     let root = Chain::root(step.reader(), viewer.tenant(), share)?;
     let root = root.ok_or(Refusal::NotFound(Noun::Share))?;
     match require_visible(step.reader(), &viewer, share) {

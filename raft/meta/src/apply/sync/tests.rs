@@ -3,7 +3,7 @@
 use node_base::{DeviceId, FileId, Role, Sha256, Timestamp, UploadId, UserId, VersionId};
 
 use crate::command::{
-    Command, Declared, FileDestination, ItemCommand, PermissionCommand, Place, Received,
+    Command, Declared, FileDestination, ItemCommand, ParentRef, PermissionCommand, Received,
     ShareCommand, SyncChange, SyncCommand, SyncEdit, SyncParent, Upkeep, UploadCommand,
 };
 use crate::outcome::{Answer, Noun, Refusal, SyncStatus};
@@ -332,7 +332,7 @@ fn an_edit_goes_with_its_file_to_another_share() {
     let (ann, bob, from) = (late.tree.fixture.ann, late.tree.fixture.bob, late.tree.fixture.share);
     let share = late.tree.fixture.project(ann, "Other");
     late.tree.fixture.join(share, bob, Role::Contributor);
-    let (item, to) = (ItemId::File(late.file), Place { share, parent: None });
+    let (item, to) = (ItemId::File(late.file), ParentRef { share, parent: None });
     late.tree.run(ann, ItemCommand::Move { item, to, name: None }).expect("moved");
     late.tree.check();
     for command in [ShareCommand::Delete { share: from }, ShareCommand::Purge { share: from }] {

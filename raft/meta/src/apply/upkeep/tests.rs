@@ -7,8 +7,8 @@ use node_base::{
 
 use crate::caller::{Caller, Remember};
 use crate::command::{
-    Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, People,
-    PermissionCommand, Place, Recoded, ShareCommand, SyncCommand, Upkeep, UploadCommand, Written,
+    Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef, People,
+    PermissionCommand, Recoded, ShareCommand, SyncCommand, Upkeep, UploadCommand, Written,
 };
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, Outcome, Refusal};
@@ -60,7 +60,7 @@ impl Story {
     }
 
     fn commit_chunks(&mut self, name: &str, chunks: Vec<NewChunk>) -> Result<FileId, Refusal> {
-        let place = Place { share: self.fixture.share, parent: None };
+        let place = ParentRef { share: self.fixture.share, parent: None };
         let destination = FileDestination::New { place, name: name.to_owned() };
         let content = NewContent {
             size: chunks.len() as u64 * 10,
@@ -389,7 +389,7 @@ fn outcomes_and_grants_are_forgotten_when_their_time_is_over() {
     let mut story = Story::new();
     let (tenant, ann) = (story.fixture.tenant, story.fixture.ann);
     let caller = Caller::User(story.fixture.caller(ann));
-    let place = Place { share: story.fixture.share, parent: None };
+    let place = ParentRef { share: story.fixture.share, parent: None };
     let create = ItemCommand::CreateFolder { place, name: "folder".to_owned() };
     let mut proposal = story.fixture.proposal(caller, Command::Item(create));
     proposal.remember = Some(Remember::new("k".to_owned(), sha256(b"r")));
@@ -433,11 +433,11 @@ fn a_purged_share_goes_with_all_that_is_in_it_and_said_of_it() {
     let (tenant, share, ann) = (story.fixture.tenant, story.fixture.share, story.fixture.ann);
     let trashed = story.commit("trashed", &[1, 2]);
     story.commit("live", &[2, 3]);
-    let place = Place { share, parent: None };
+    let place = ParentRef { share, parent: None };
     let folder = Command::Item(ItemCommand::CreateFolder { place, name: "f".to_owned() });
     let Ok(Answer::Item(view)) = story.fixture.run(ann, folder) else { panic!("ann may") };
     let ItemId::Folder(folder) = view.id else { panic!("a folder") };
-    let place = Place { share, parent: Some(folder) };
+    let place = ParentRef { share, parent: Some(folder) };
     let below = Command::Item(ItemCommand::CreateFolder { place, name: "g".to_owned() });
     story.fixture.run(ann, below).expect("ann may");
     let delete = ItemCommand::Delete { item: ItemId::File(trashed) };
@@ -484,7 +484,7 @@ fn a_purged_share_goes_with_all_that_is_in_it_and_said_of_it() {
 #[test]
 fn a_purged_folder_is_nobodys_favorite_and_names_nobody() {
     let mut story = Story::new();
-    let (ann, place) = (story.fixture.ann, Place { share: story.fixture.share, parent: None });
+    let (ann, place) = (story.fixture.ann, ParentRef { share: story.fixture.share, parent: None });
     let folder = Command::Item(ItemCommand::CreateFolder { place, name: "f".to_owned() });
     let Ok(Answer::Item(view)) = story.fixture.run(ann, folder) else { panic!("ann may") };
     story.dwell_on(view.id);
@@ -503,7 +503,7 @@ fn a_purged_folder_is_nobodys_favorite_and_names_nobody() {
 fn what_is_said_of_shares_goes_with_its_device_and_its_user() {
     let mut story = Story::new();
     let (ann, bob, root) = (story.fixture.ann, story.fixture.bob, story.fixture.root);
-    let place = Place { share: story.fixture.share, parent: None };
+    let place = ParentRef { share: story.fixture.share, parent: None };
     let folder = Command::Item(ItemCommand::CreateFolder { place, name: "f".to_owned() });
     let Ok(Answer::Item(view)) = story.fixture.run(ann, folder) else { panic!("ann may") };
     story.dwell_on(view.id);
@@ -528,8 +528,8 @@ fn a_deleted_user_leaves_no_device_and_is_named_nowhere() {
     let mut story = Story::new();
     let (ann, bob, cleo, root) =
         (story.fixture.ann, story.fixture.bob, story.fixture.cleo, story.fixture.root);
-    let place = Place { share: story.fixture.share, parent: None };
-    let gone = Place { share: story.fixture.project(ann, "Gone"), parent: None };
+    let place = ParentRef { share: story.fixture.share, parent: None };
+    let gone = ParentRef { share: story.fixture.project(ann, "Gone"), parent: None };
     let [kept, trashed, purged, away] = [place, place, place, gone].map(|place| {
         let name = story.fixture.index.to_string();
         let make = Command::Item(ItemCommand::CreateFolder { place, name });

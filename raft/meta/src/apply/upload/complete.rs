@@ -5,12 +5,11 @@ use node_base::{
 };
 
 use super::{close, open_session, session};
-use crate::access::Viewer;
 use crate::apply::content::{self, count_in_share, discount_in_share};
 use crate::apply::item::{self, Committed, Prepared};
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
-use crate::command::{Computed, FileDestination, Place};
+use crate::command::{Computed, FileDestination, ParentRef};
 use crate::outcome::{Answer, Noun, Refusal};
 use crate::query;
 use crate::table;
@@ -26,14 +25,14 @@ const MISSING_SHOWN: usize = 1_000;
 
 /// What is said of the whole file's hash at completion.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Told {
+pub(crate) struct ChecksumClaims {
     /// From the bytes themselves.
     pub(crate) computed: Option<Computed>,
     /// By the client.
     pub(crate) declared: Option<Sha256>,
 }
 
-pub(super) fn run(step: &mut Step<'_>, id: UploadId, told: Told) -> Result<Answer, Stop> {
+pub(super) fn run(step: &mut Step<'_>, id: UploadId, told: ChecksumClaims) -> Result<Answer, Stop> {
     let (tenant, upload) = session(step, id)?;
     match upload.state {
         UploadState::Completed { file, version, number } => {
@@ -73,7 +72,7 @@ fn destination(
                 Some(folder) => share_of(ItemId::Folder(*folder), Noun::Folder)?,
                 None => upload.share,
             };
-            let place = Place { share, parent: *parent };
+            let place = ParentRef { share, parent: *parent };
             (FileDestination::New { place, name: name.as_str().to_owned() }, share)
         }
         Destination::Replace { file, base } => {
@@ -93,7 +92,7 @@ fn again(
 ) -> Result<Answer, Stop> {
     let chain = Chain::of(step.reader(), tenant, ItemId::File(file))?;
     let chain = chain.ok_or(Refusal::NotFound(Noun::File))?;
-    let viewer = Viewer::of(step.reader(), step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     if viewer.mask(step.reader(), &chain)?.is_empty() {
         return Err(Refusal::NotFound(Noun::File).into());
     }
@@ -131,7 +130,7 @@ fn again_conflicted(
 pub(crate) fn take(
     step: &mut Step<'_>,
     id: UploadId,
-    told: Told,
+    told: ChecksumClaims,
     share: ShareId,
 ) -> Result<Prepared, Stop> {
     let (tenant, upload) = open_session(step, id)?;
@@ -170,7 +169,7 @@ pub(crate) fn finish(step: &mut Step<'_>, id: UploadId, state: UploadState) -> R
 }
 
 /// What is known of the file's own hash: a file of one chunk has it for free.
-fn checksum(upload: &Upload, told: Told, content: &Content) -> Result<Checksum, Refusal> {
+fn checksum(upload: &Upload, told: ChecksumClaims, content: &Content) -> Result<Checksum, Refusal> {
     let own = match content {
         Content::Inline(chunks) => match chunks.as_slice() {
             [] => Some(sha256(&[])),

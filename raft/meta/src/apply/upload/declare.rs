@@ -6,7 +6,6 @@ use node_base::{Sha256, TenantId, UploadId, limits};
 
 use super::pages::Pages;
 use super::{create, open_session};
-use crate::access::Viewer;
 use crate::apply::{Step, Stop, content};
 use crate::command::Declared;
 use crate::outcome::{Answer, Invalid, Refusal};
@@ -114,7 +113,7 @@ fn two_sizes() -> Refusal {
 /// these are the first pieces: everybody waits while this reads them.
 fn told(step: &Step<'_>, upload: &Upload) -> Result<Option<BTreeSet<Sha256>>, Stop> {
     let tables = step.reader();
-    let viewer = Viewer::of(tables, step.now, step.user()?)?;
+    let viewer = step.viewer()?;
     if chunk::may_be_told(tables, &viewer, upload.share)? {
         return Ok(None);
     }

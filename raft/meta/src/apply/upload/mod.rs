@@ -15,7 +15,7 @@ mod receive;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use complete::{Told, finish, take};
+pub(crate) use complete::{ChecksumClaims, finish, take};
 
 use node_base::{TenantId, UploadId};
 
@@ -54,9 +54,11 @@ pub(crate) fn run(step: &mut Step<'_>, command: &UploadCommand) -> Result<Answer
             declare::run(step, *upload, *first, chunks)
         }
         UploadCommand::Receive { upload, chunks } => receive::run(step, *upload, chunks),
-        UploadCommand::Complete { upload, computed, declared } => {
-            complete::run(step, *upload, Told { computed: *computed, declared: *declared })
-        }
+        UploadCommand::Complete { upload, computed, declared } => complete::run(
+            step,
+            *upload,
+            ChecksumClaims { computed: *computed, declared: *declared },
+        ),
         UploadCommand::Abort { upload } => abort(step, *upload),
     }
 }

@@ -24,7 +24,7 @@ use crate::tables::{Reader, TableError};
 
 use cursor::Position;
 pub(crate) use sight::{Eyes, Sight};
-pub use tell::Told;
+pub use tell::FeedEntry;
 
 /// Rows that one question looks at, whether the reader may be told of them or not.
 const ROWS_MAX: u64 = 20_000;
@@ -50,7 +50,7 @@ pub enum Since<'a> {
 /// A stretch of a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChangesPage {
-    pub changes: Vec<Told>,
+    pub changes: Vec<FeedEntry>,
     /// Continues behind this stretch.
     pub cursor: String,
     pub incarnation: u64,
@@ -87,7 +87,7 @@ pub fn changes(
         let Some((share, number)) = place(tables, viewer, stream, position)? else { continue };
         let row = table::get::<Changes>(tables, &(viewer.tenant(), share, number))?;
         let Some(change) = row else { continue };
-        let together = |told: &Told| told.at == change.at;
+        let together = |told: &FeedEntry| told.at == change.at;
         if plant::on(Bug::SkipChange) && changes.last().is_some_and(together) {
             continue;
         }

@@ -33,7 +33,7 @@ use crate::tables::TableError;
 
 /// A change as one reader is told of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct FeedEntry {
     pub share: ShareId,
     /// Its number in the share's log.
     pub number: u64,
@@ -79,7 +79,7 @@ enum How {
     Anew,
 }
 
-pub(super) fn tell(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<Told>, TableError> {
+pub(super) fn tell(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<FeedEntry>, TableError> {
     let how = match row.change.target {
         Target::Share(_) => root(eyes, row)?,
         Target::Item(id) => item(eyes, row, id)?,
@@ -281,7 +281,7 @@ fn moved(
     };
     let was = eyes.item_in(id, item, *old_parent)?;
     // Its own list may be younger than the row: then it does not tell who saw it where it was.
-    let turned = has_turned_beside(eyes, row, Aspect::Place)?;
+    let turned = has_turned_beside(eyes, row, Aspect::ParentRef)?;
     let ItemId::Folder(folder) = id else {
         let is_listed = item.has_own_entries || !item.inherits;
         return Ok(match (was.sight, now.sight) {
@@ -424,9 +424,9 @@ fn at_its_end(
     Ok(view)
 }
 
-fn masked(row: Row<'_>, target: Target, kind: ChangeKind, subtree: bool) -> Told {
+fn masked(row: Row<'_>, target: Target, kind: ChangeKind, subtree: bool) -> FeedEntry {
     let change = row.change;
-    Told {
+    FeedEntry {
         share: row.share,
         number: row.number,
         id: change.id,
@@ -456,7 +456,7 @@ fn plainly(
     kind: ChangeKind,
     subtree: bool,
     is_as_now: bool,
-) -> Result<Told, TableError> {
+) -> Result<FeedEntry, TableError> {
     let change = row.change;
     let mut told = masked(row, change.target, kind, subtree);
     told.device.clone_from(&change.device);
@@ -499,7 +499,7 @@ fn plainly(
 
 /// What a change of rights brings into sight is what is there now, and so is what has come back
 /// with a folder: the row knows nothing of it.
-fn as_it_is(eyes: &Eyes<'_>, id: ItemId, told: &mut Told) -> Result<(), TableError> {
+fn as_it_is(eyes: &Eyes<'_>, id: ItemId, told: &mut FeedEntry) -> Result<(), TableError> {
     let item = table::get::<Items>(eyes.tables, &(eyes.viewer.tenant(), id))?;
     let Some(item) = item else { return Ok(()) };
     told.parent = item.parent;
@@ -518,7 +518,7 @@ fn where_it_is(
     eyes: &mut Eyes<'_>,
     row: Row<'_>,
     id: ItemId,
-    told: &mut Told,
+    told: &mut FeedEntry,
 ) -> Result<(), TableError> {
     if !has_moved_since(eyes, row)? {
         return Ok(());

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use node_base::{FileId, Generation, NodeId, Profile, Sha256, UploadId, sha256};
 
 use crate::command::{
-    Command, Declared, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, Place,
+    Command, Declared, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef,
     Received, Upkeep, UploadCommand, Written,
 };
 use crate::fixture::Fixture;
@@ -115,7 +115,7 @@ impl Drives {
         match file {
             Some(file) => FileDestination::Replace { file, base: None },
             None => {
-                let place = Place { share: self.fixture.share, parent: None };
+                let place = ParentRef { share: self.fixture.share, parent: None };
                 FileDestination::New { place, name: name.to_owned() }
             }
         }

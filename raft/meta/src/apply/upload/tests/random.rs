@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, Strategy, any, prop_oneof, proptest};
 
 use super::drives::{Drives, declared, hash, length};
-use crate::command::{Command, ItemCommand, NewChunk, Place, Received, Upkeep, UploadCommand};
+use crate::command::{Command, ItemCommand, NewChunk, ParentRef, Received, Upkeep, UploadCommand};
 use crate::outcome::{Answer, Outcome, Refusal};
 use crate::query;
 use crate::table;
@@ -209,7 +209,7 @@ impl World {
             Act::Copy { file } => {
                 let name = self.name();
                 if let Some(item) = self.item(*file) {
-                    let to = Place { share: self.drives.fixture.share, parent: None };
+                    let to = ParentRef { share: self.drives.fixture.share, parent: None };
                     self.item_command(ItemCommand::Copy { item, to, name: Some(name) });
                 }
             }

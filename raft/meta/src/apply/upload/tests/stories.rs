@@ -4,8 +4,8 @@ use node_base::{Duration, Permission, Sha256, sha256};
 
 use super::drives::{Drives, declared, hash, length, opened, size};
 use crate::command::{
-    Command, Computed, Declared, FileDestination, ItemCommand, PermissionCommand, Place, Received,
-    ShareCommand, ShareSettingsChange, Upkeep, UploadCommand,
+    Command, Computed, Declared, FileDestination, ItemCommand, ParentRef, PermissionCommand,
+    Received, ShareCommand, ShareSettingsChange, Upkeep, UploadCommand,
 };
 use crate::outcome::{Answer, Expired, Filled, Noun, Outcome, Refusal};
 use crate::query;
@@ -301,7 +301,7 @@ fn sessions_are_their_owners_alone_and_end() {
 #[test]
 fn a_chunk_that_came_and_is_wanted_again_goes_with_its_session() {
     let mut drives = Drives::new();
-    let place = Place { share: drives.fixture.share, parent: None };
+    let place = ParentRef { share: drives.fixture.share, parent: None };
     let folder = ItemCommand::CreateFolder { place, name: "closed".to_owned() };
     let Ok(Answer::Item(folder)) = drives.item(folder) else { panic!("a folder") };
     let bob = drives.fixture.bob;
@@ -508,7 +508,7 @@ fn a_copy_of_a_long_file_holds_its_chunks_when_the_file_goes() {
     }
     drives.complete(session.upload).expect("it is whole");
     let item = ItemId::File(drives.files()[0]);
-    let to = Place { share: drives.fixture.share, parent: None };
+    let to = ParentRef { share: drives.fixture.share, parent: None };
     let copy = ItemCommand::Copy { item, to, name: Some("copy".to_owned()) };
     drives.item(copy).expect("ann may");
     drives.check();
@@ -556,13 +556,13 @@ fn a_file_ends_in_the_share_that_its_folder_was_moved_to() {
         let mut drives = Drives::new();
         let (ann, share) = (drives.fixture.ann, drives.fixture.share);
         let create = ItemCommand::CreateFolder {
-            place: Place { share, parent: None },
+            place: ParentRef { share, parent: None },
             name: "folder".to_owned(),
         };
         let Ok(Answer::Item(view)) = drives.item(create) else { panic!("ann may") };
         let ItemId::Folder(folder) = view.id else { panic!("a folder") };
         let chunks: Vec<u8> = (0..many).map(|n| [1, 2, 3][n % 3]).collect();
-        let place = Place { share, parent: Some(folder) };
+        let place = ParentRef { share, parent: Some(folder) };
         let to = FileDestination::New { place, name: "a".to_owned() };
         let session = opened(drives.create(to, length(&chunks), None, &chunks));
         for (index, n) in [(0, 1), (1, 2), (2, 3)] {
@@ -579,7 +579,7 @@ fn a_file_ends_in_the_share_that_its_folder_was_moved_to() {
             settings: ShareSettingsChange::default(),
         };
         let Ok(Answer::Share(other)) = drives.run(Command::Share(other)) else { panic!("ann may") };
-        let to = Place { share: other, parent: None };
+        let to = ParentRef { share: other, parent: None };
         let item = ItemId::Folder(folder);
         drives.item(ItemCommand::Move { item, to, name: None }).expect("ann may");
         assert_eq!(file(drives.complete(session.upload)).size, length(&chunks));

@@ -7,12 +7,12 @@ use node_base::{FileId, Generation, Permission, Profile, Sha256, ShareId, UserId
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::command::{
-    Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, Place, Written,
+    Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef, Written,
 };
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, ItemView, Outcome, Refusal};
 use crate::query::Denied;
-use crate::query::feed::{ChangesPage, Since, Stream, Told, changes};
+use crate::query::feed::{ChangesPage, FeedEntry, Since, Stream, changes};
 use crate::query::snapshot::Snapshot;
 use crate::table;
 use crate::table::acl::Target;
@@ -54,8 +54,8 @@ impl Tree {
         }
     }
 
-    pub(crate) fn place(&self, parent: Parent) -> Place {
-        Place { share: self.fixture.share, parent }
+    pub(crate) fn place(&self, parent: Parent) -> ParentRef {
+        ParentRef { share: self.fixture.share, parent }
     }
 
     pub(crate) fn run(&mut self, user: UserId, command: ItemCommand) -> Outcome {
@@ -186,7 +186,7 @@ impl Follower {
         while self.follow(tree, 3) {}
     }
 
-    fn take(&mut self, tree: &Tree, told: &Told) {
+    fn take(&mut self, tree: &Tree, told: &FeedEntry) {
         let Target::Item(id) = told.target else {
             if told.subtree || told.kind == ChangeKind::Deleted {
                 self.look_again(tree);
@@ -204,7 +204,7 @@ impl Follower {
         }
     }
 
-    fn put(&mut self, tree: &Tree, id: ItemId, told: &Told) {
+    fn put(&mut self, tree: &Tree, id: ItemId, told: &FeedEntry) {
         let is_known = self.known.contains_key(&id);
         let name = told.name.as_ref().expect("what is told plainly has a name");
         let name = name.as_str().to_owned();

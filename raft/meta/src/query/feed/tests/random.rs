@@ -6,7 +6,7 @@ use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof, proptes
 
 use super::follower::{Follower, Tree};
 use crate::command::{
-    Command, EntryFilter, FileDestination, ItemCommand, PermissionCommand, Place, ShareCommand,
+    Command, EntryFilter, FileDestination, ItemCommand, ParentRef, PermissionCommand, ShareCommand,
     Upkeep,
 };
 use crate::table;
@@ -72,7 +72,7 @@ struct Choice {
     items: Vec<ItemId>,
     folders: Vec<Parent>,
     /// The roots of all shares, and their folders.
-    places: Vec<Place>,
+    places: Vec<ParentRef>,
 }
 
 impl Choice {
@@ -80,10 +80,10 @@ impl Choice {
         let rows = tree.items();
         let shares = table::all::<Shares>(&tree.fixture.tables, &(tree.fixture.tenant,));
         let shares = shares.expect("memory never fails").into_iter();
-        let mut places: Vec<Place> =
-            shares.map(|((_, share), _)| Place { share, parent: None }).collect();
+        let mut places: Vec<ParentRef> =
+            shares.map(|((_, share), _)| ParentRef { share, parent: None }).collect();
         places.extend(rows.iter().filter_map(|(id, item)| match id {
-            ItemId::Folder(folder) => Some(Place { share: item.share, parent: Some(*folder) }),
+            ItemId::Folder(folder) => Some(ParentRef { share: item.share, parent: Some(*folder) }),
             ItemId::File(_) => None,
         }));
         let items: Vec<ItemId> = rows.into_iter().map(|(id, _)| id).collect();
@@ -99,9 +99,9 @@ impl Choice {
         self.items.get(usize::from(n) % self.items.len().max(1)).copied()
     }
 
-    fn place(&self, tree: &Tree, n: u8) -> Place {
+    fn place(&self, tree: &Tree, n: u8) -> ParentRef {
         let parent = self.folders[usize::from(n) % self.folders.len()];
-        Place { share: tree.fixture.share, parent }
+        ParentRef { share: tree.fixture.share, parent }
     }
 }
 

@@ -4,7 +4,7 @@ use expect_test::{Expect, expect};
 use node_base::{Duration, PermissionSet, limits};
 
 use super::follower::{Follower, Tree};
-use crate::command::{Command, ItemCommand, PermissionCommand, Place, ShareCommand, Upkeep};
+use crate::command::{Command, ItemCommand, ParentRef, PermissionCommand, ShareCommand, Upkeep};
 use crate::outcome::{Answer, Expired, ItemView, Refusal};
 use crate::query::Denied;
 use crate::query::feed::{Since, Stream, changes, cursor_at, newest};
@@ -168,7 +168,7 @@ fn a_move_to_another_share_is_deleted_there_and_created_here() {
     };
     let before = all(&tree, Since::Now).cursor;
     let share = tree.fixture.project(ann, "Other");
-    let to = Place { share, parent: None };
+    let to = ParentRef { share, parent: None };
     tree.run(ann, ItemCommand::Move { item: ItemId::Folder(folder), to, name: None })
         .expect("moved");
     let page = all(&tree, Since::Cursor(&before));
@@ -193,7 +193,7 @@ fn a_file_that_came_back_in_a_folder_is_followed_though_the_folder_went_on() {
     let file = tree.file(None, "a.txt", 1);
     let other = tree.fixture.project(ann, "Other");
     let folder = |tree: &mut Tree, parent: Parent, name: &str| {
-        let place = Place { share: other, parent };
+        let place = ParentRef { share: other, parent };
         match tree.run(ann, ItemCommand::CreateFolder { place, name: name.to_owned() }) {
             Ok(Answer::Item(ItemView { id: ItemId::Folder(id), .. })) => id,
             other => panic!("no folder: {other:?}"),
@@ -202,9 +202,9 @@ fn a_file_that_came_back_in_a_folder_is_followed_though_the_folder_went_on() {
     let outer = folder(&mut tree, None, "outer");
     let inner = folder(&mut tree, Some(outer), "inner");
     let moves = [
-        (ItemId::File(file), Place { share: other, parent: Some(inner) }),
-        (ItemId::Folder(outer), Place { share, parent: None }),
-        (ItemId::Folder(inner), Place { share, parent: None }),
+        (ItemId::File(file), ParentRef { share: other, parent: Some(inner) }),
+        (ItemId::Folder(outer), ParentRef { share, parent: None }),
+        (ItemId::Folder(inner), ParentRef { share, parent: None }),
     ];
     for (item, to) in moves {
         tree.run(ann, ItemCommand::Move { item, to, name: None }).expect("moved");

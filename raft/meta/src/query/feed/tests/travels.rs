@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, Strategy, any, prop_oneof, proptest};
 
 use super::follower::{Follower, Tree};
-use crate::command::{Command, FileDestination, ItemCommand, PermissionCommand, Place};
+use crate::command::{Command, FileDestination, ItemCommand, ParentRef, PermissionCommand};
 use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
 use crate::table::item::ItemId;
 
@@ -85,12 +85,12 @@ fn check(acts: &[Act]) {
         let moved = |thing: usize, to| ItemCommand::Move { item: things[thing], to, name: None };
         let _ = match *act {
             Act::ToRoot { thing, share } => {
-                tree.run(ann, moved(thing, Place { share: shares[share], parent: None }))
+                tree.run(ann, moved(thing, ParentRef { share: shares[share], parent: None }))
             }
             Act::Into { thing, folder } => {
                 let found = tree.items().into_iter().find(|(id, _)| *id == things[folder]);
                 let Some((ItemId::Folder(folder), item)) = found else { panic!("no folder") };
-                tree.run(ann, moved(thing, Place { share: item.share, parent: Some(folder) }))
+                tree.run(ann, moved(thing, ParentRef { share: item.share, parent: Some(folder) }))
             }
             Act::Replace(thing) => {
                 let ItemId::File(file) = things[thing] else { panic!("no file") };

@@ -1,0 +1,32 @@
+//! Commands of the built-in token issuer.
+
+use node_base::{Sha256, TenantId, UserId};
+
+use super::commands;
+use crate::table::identity::{Grant, SigningKey};
+
+commands! {
+    /// What the built-in issuer keeps.
+    pub enum IdentityCommand in Command::Identity {
+        SetPassword { tenant: TenantId, user: UserId, phc: String } -> (), level 1, by Node;
+        /// A wrong or right attempt to sign in.
+        NoteAttempt { tenant: TenantId, user: UserId, succeeded: bool } -> (), level 1, by Node;
+        AddSigningKey { kid: String, key: SigningKey } -> (), level 1, by Node;
+        /// Withdrawn, it is gone, and with it all that it signed.
+        RetireSigningKey { kid: String, withdraw: bool } -> (), level 1, by Node;
+        AddGrant { secret: Sha256, grant: Grant } -> (), level 1, by Node;
+        /// A person agreed to, or declined, the device that shows this user code.
+        AnswerDevice {
+            user_code: String,
+            user: Option<(TenantId, UserId)>,
+        } -> (), level 1, by Node;
+        /// Trades a code, a refresh token or an agreed device code in; it is used up then. A
+        /// refresh token is replaced by `replacement`.
+        TakeGrant {
+            secret: Sha256,
+            client_id: String,
+            replacement: Option<Sha256>,
+        } -> Option<Grant>, level 1, by Node;
+        RevokeGrant { secret: Sha256 } -> (), level 1, by Node;
+    }
+}

@@ -1,0 +1,76 @@
+//! Commands for partners, tenants, users and groups.
+
+use node_base::{GroupId, PartnerId, TenantId, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::{TenantSettingsChange, commands};
+use crate::table::acl::Target;
+use crate::table::people::{AdminRole, ProvisioningSource, Standing};
+
+commands! {
+    /// Partners, tenants, users, groups.
+    pub enum People in Command::People {
+        CreatePartner { name: String, display_name: String } -> PartnerId, level 1, by User | Node;
+        UpdatePartner {
+            partner: PartnerId,
+            display_name: Option<String>,
+            standing: Option<Standing>,
+        } -> PartnerId, level 1, by User | Node;
+        CreateTenant {
+            partner: PartnerId,
+            name: String,
+            display_name: String,
+        } -> TenantId, level 1, by User | Node;
+        UpdateTenant {
+            tenant: TenantId,
+            display_name: Option<String>,
+            standing: Option<Standing>,
+            settings: Option<TenantSettingsChange>,
+        } -> TenantId, level 1, by User | Node;
+        CreateUser { user: NewUser } -> UserId, level 1, by User | Node;
+        /// First sight of a subject in a token: makes the user and the personal share, or answers
+        /// the user that is there and notes the sign-in. The address must be verified: it is
+        /// believed.
+        Provision {
+            tenant: TenantId,
+            issuer: String,
+            subject: String,
+            email: String,
+            name: String,
+        } -> UserId, level 1, by Node;
+        UpdateUser {
+            user: UserId,
+            display_name: Option<String>,
+            email: Option<String>,
+            /// `Some(None)` takes the role away. `SuperAdmin` is taken from a node alone.
+            admin_role: Option<Option<AdminRole>>,
+        } -> UserId, level 1, by User | Node;
+        SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node;
+        DeleteUser { user: UserId } -> (), level 1, by User | Node;
+        CreateGroup { name: String, description: String } -> GroupId, level 1, by User;
+        UpdateGroup {
+            group: GroupId,
+            name: Option<String>,
+            description: Option<String>,
+        } -> GroupId, level 1, by User;
+        DeleteGroup { group: GroupId } -> (), level 1, by User;
+        AddToGroup { group: GroupId, user: UserId } -> (), level 1, by User;
+        RemoveFromGroup { group: GroupId, user: UserId } -> (), level 1, by User;
+        SetFavorite { target: Target, favorite: bool } -> (), level 1, by User;
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct NewUser {
+    pub tenant: TenantId,
+    pub email: String,
+    pub name: String,
+    pub display_name: String,
+    pub admin_role: Option<AdminRole>,
+    pub source: ProvisioningSource,
+    pub is_service_account: bool,
+    /// The issuer and subject by which tokens will name the user, when that is known already.
+    pub subject: Option<(String, String)>,
+    /// An argon2id hash in PHC format, for the built-in issuer.
+    pub password: Option<String>,
+}

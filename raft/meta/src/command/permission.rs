@@ -1,0 +1,38 @@
+//! Commands for access control lists and ownership.
+
+use node_base::{AceId, PermissionSet};
+use serde::{Deserialize, Serialize};
+
+use super::commands;
+use crate::access::Pass;
+use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
+use crate::table::people::Principal;
+
+commands! {
+    pub enum PermissionCommand in Command::Permission {
+        AddEntry {
+            target: Target,
+            trustee: Trustee,
+            effect: Effect,
+            permissions: PermissionSet,
+            applies_to: AppliesTo,
+        } -> AceId, level 1, by User;
+        RemoveEntries { target: Target, which: EntryFilter } -> (), level 1, by User;
+        SetInheritance {
+            target: Target,
+            inherit: bool,
+            copy_inherited: bool,
+            keep_caller: bool,
+        } -> (), level 1, by User;
+        /// Of an item to a user, or of a share to a user or group.
+        TransferOwnership { target: Target, new_owner: Principal } -> (), level 1, by User;
+        /// Things were read that only the caller's stored role lets pass: it is recorded.
+        NotePasses { passes: Vec<Pass> } -> (), level 1, by User;
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EntryFilter {
+    Id(AceId),
+    Of(Trustee, Effect),
+}

@@ -1,0 +1,23 @@
+//! Commands for storage quotas.
+
+use super::commands;
+use crate::table::quota::{LimitType, QuotaTarget};
+
+commands! {
+    pub enum QuotaCommand in Command::Quota {
+        Set {
+            target: QuotaTarget,
+            limit_bytes: u64,
+            limit_type: LimitType,
+            warning_thresholds: [u8; 3],
+            grace_period_days: u32,
+            grace_extra_percent: u32,
+        } -> (), level 1, by User;
+        Remove { target: QuotaTarget } -> (), level 1, by User;
+        SetExempt {
+            target: QuotaTarget,
+            exempt: bool,
+            reason: Option<String>,
+        } -> (), level 1, by User;
+    }
+}
