@@ -6,7 +6,7 @@
 # Then `scaidrive login http://127.0.0.1:8000`; nodes 2 and 3 answer at 8010 and 8020. node1 founds
 # the cluster, `token` puts a join token for two nodes and an hour into a volume that nothing else
 # sees, and node2 and node3 join with it. Who has data already does none of this. Backups go to
-# /mnt/backup, which is one volume for all: deploy/runbooks/restore.md.
+# /mnt/backup, which is one volume for all: deploy/manual/admin/backup.md.
 name: scaidrive
 
 x-node: &node

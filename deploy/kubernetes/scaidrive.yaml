@@ -1,5 +1,5 @@
-# A cluster of three nodes. The image is built by deploy/container/Dockerfile; deploy/manual/
-# kubernetes.md tells how to start, grow and upgrade it.
+# A cluster of three nodes. The image is built by deploy/container/Dockerfile.
+# deploy/manual/admin/kubernetes.md explains how to start, grow and upgrade it.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -18,7 +18,7 @@ groups:
         annotations:
           summary: "{{ $value }} nodes are counted out"
           description: What they held is made anew. Bring them back, or remove them.
-          runbook: deploy/runbooks/lost-node.md#a-node-that-is-gone-for-good
+          runbook: deploy/runbooks/lost-node.md#replace-a-dead-node
       - alert: ScaiDriveNodeRefused
         expr: >-
           increase(
@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses another node: {{ $labels.reason }}"
           description: A clock is wrong, a node was removed and still runs, or founded its own cluster.
-          runbook: deploy/runbooks/lost-node.md#a-node-that-the-others-refuse
+          runbook: deploy/runbooks/lost-node.md#node-rejected
       - alert: ScaiDriveNodeLags
         expr: scalar(max(scaidrive_raft_commit_index)) - scaidrive_raft_apply_index > 5000
         for: 10m
@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} entries behind"
           description: It answers late. Its drive or its network is too slow, or it catches up.
-          runbook: deploy/runbooks/lost-node.md#a-node-that-lags
+          runbook: deploy/runbooks/lost-node.md#node-lags
       - alert: ScaiDriveVersionsDiffer
         expr: count(count by (version) (scaidrive_node_info)) > 1
         for: 1d
@@ -75,7 +75,7 @@ groups:
         annotations:
           summary: Another node is elected again and again
           description: The network between the nodes or a drive is too slow.
-          runbook: deploy/runbooks/lost-quorum.md#elections-again-and-again
+          runbook: deploy/runbooks/lost-quorum.md#frequent-elections
       - alert: ScaiDriveRequestsFail
         expr: >-
           sum(rate(scaidrive_requests_total{status=~"5..",status!="507",path!~".*/(health|ready)"}[5m]))
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: "The log of {{ $labels.instance }} has {{ $value | humanize1024 }}B"
           description: It is purged by size; that it is not is a sign of a drive that fails.
-          runbook: deploy/runbooks/full-disk.md#the-log-grows
+          runbook: deploy/runbooks/full-disk.md#raft-log-grows
       - alert: ScaiDriveDriveFails
         expr: scaidrive_drives{state=~"suspect|silent"} > 0
         for: 10m
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: "{{ $value }} drives of {{ $labels.instance }} are {{ $labels.state }}"
           description: A drive fails or does not answer.
-          runbook: deploy/runbooks/lost-node.md#a-lost-drive
+          runbook: deploy/runbooks/lost-node.md#drive-failure
       - alert: ScaiDriveDriveMissing
         expr: >-
           sum by (instance) (scaidrive_drives)
@@ -140,7 +140,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has fewer drives than it had lately"
           description: One was left out at the last start, as the log says, or taken away.
-          runbook: deploy/runbooks/lost-node.md#a-lost-drive
+          runbook: deploy/runbooks/lost-node.md#drive-failure
       - alert: ScaiDriveShardsRotten
         expr: scaidrive_shards_rotten > 0
         for: 1h
@@ -148,7 +148,7 @@ groups:
         annotations:
           summary: "{{ $value }} shards of {{ $labels.instance }} are unreadable and not yet mended"
           description: They are mended from other nodes, if enough of those answer.
-          runbook: deploy/runbooks/lost-node.md#a-lost-drive
+          runbook: deploy/runbooks/lost-node.md#drive-failure
 
   - name: scaidrive-redundancy
     rules:
@@ -168,7 +168,7 @@ groups:
         annotations:
           summary: "{{ $value }} shards are to be made anew, and none are"
           description: Too few nodes answer, or they have no room.
-          runbook: deploy/runbooks/lost-node.md#repair-does-not-go-on
+          runbook: deploy/runbooks/lost-node.md#repair-stalls
       - alert: ScaiDriveLayoutMoves
         expr: max(scaidrive_cluster_maps) > 1
         for: 2d
@@ -176,7 +176,7 @@ groups:
         annotations:
           summary: Shards have been moving home for two days
           description: A drain or a join has not come to its end.
-          runbook: deploy/runbooks/lost-node.md#repair-does-not-go-on
+          runbook: deploy/runbooks/lost-node.md#repair-stalls
       - alert: ScaiDriveScrubLate
         expr: scaidrive_drive_scrub_seconds > 30 * 86400
         for: 1h
@@ -184,4 +184,4 @@ groups:
         annotations:
           summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} was not read for a month"
           description: Every byte is read within a fortnight; this drive is too slow for it.
-          runbook: deploy/runbooks/lost-node.md#a-lost-drive
+          runbook: deploy/runbooks/lost-node.md#drive-failure

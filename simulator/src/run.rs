@@ -247,7 +247,7 @@ fn unexcused(cluster: &Cluster) -> Vec<Violation> {
 fn stuck(what: &str, within: Duration) -> Violation {
     Violation {
         promise: "everything that waits ends once all is healed",
-        promised_in: "ARCHITECTURE.md, 10 The simulator",
+        promised_in: "ARCHITECTURE.md, Simulation",
         what: format!("{what}, {} s after", within.as_secs()),
         touching: vec!["phase".to_owned(), "failed".to_owned()],
     }

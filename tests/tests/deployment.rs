@@ -17,7 +17,7 @@ const MISTAKES: [[&str; 4]; 10] = [
     ["monitoring/alerts.yaml", "scaidrive_chunks_lost", "scaidrive_chunks_gone", "no node tells"],
     ["monitoring/alerts.yaml", "state=\"out\"", "stat=\"out\"", "has no {'stat'}"],
     ["monitoring/alerts.yaml", "runbooks/upgrade.md", "runbooks/up.md", "the runbook"],
-    ["monitoring/alerts.yaml", "#elections-again-and-again", "#elections", "has no #elections"],
+    ["monitoring/alerts.yaml", "#frequent-elections", "#elections", "has no #elections"],
     ["monitoring/alerts.yaml", "[30m])) > 10", "[30m]) > 10", "is no PromQL"],
     ["monitoring/dashboard.json", "scaidrive_raft_log_bytes", "scaidrive_log", "no node tells"],
     ["kubernetes/scaidrive.yaml", "maxUnavailable: 1", "maxUnavailable: [1]", "maxUnavailable"],

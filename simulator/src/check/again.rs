@@ -15,7 +15,7 @@ use crate::history::{Answer, Ask, History, Operation, Told, Way};
 use crate::workload::ground::Kind;
 
 const PROMISE: &str = "P1 kept";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P1";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P1";
 /// Lost versions that are brought again.
 const BROUGHT_MAX: usize = 2;
 /// Nodes find out what is lost, and agree on it, within this long.

@@ -12,7 +12,7 @@ use crate::client::content::Content;
 use crate::history::{Answer, Ask, History, Operation, Told};
 
 const PROMISE: &str = "P3 both survive";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P3";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P3";
 
 pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
     let mut violations = Vec::new();

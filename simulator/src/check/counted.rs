@@ -6,7 +6,7 @@ use crate::history::History;
 use crate::workload::ground::Kind;
 
 const PROMISE: &str = "P4 counted";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P4";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P4";
 
 pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
     let drift = facts.drift.iter().map(|drift| {

@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::history::{Answer, Ask, History, Operation, Told};
 
 const PROMISE: &str = "P1 kept";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P1";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P1";
 
 /// What came when a version was read; the answer where it did not.
 pub(super) type Contents = BTreeMap<VersionId, Result<Sha256, Answer>>;

@@ -11,7 +11,7 @@ use raft_meta::query::chunk::Standing;
 use super::Violation;
 
 const PROMISE: &str = "P5 nothing left over";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P5";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P5";
 /// Of each kind, so many are told of.
 const SHOWN: usize = 5;
 
@@ -58,7 +58,7 @@ pub(crate) struct Excuses {
 
 /// Chunks that lack redundancy at a moment at which all nodes say that all are whole.
 pub(crate) fn belied(bytes: &Bytes) -> Option<Violation> {
-    let promised_in = "deploy/runbooks/lost-node.md, before you take a drive or a node away";
+    let promised_in = "deploy/runbooks/lost-node.md, planned maintenance";
     let found = report("all is said to be whole, and chunks lack redundancy", &lacking(bytes))?;
     Some(Violation { promise: "status tells what is", promised_in, ..found })
 }

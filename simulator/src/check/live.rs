@@ -23,7 +23,7 @@ use crate::history::{Answer, Ask, History, Operation};
 use crate::options::Options;
 
 const PROMISE: &str = "liveness";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 10";
+const PROMISED_IN: &str = "ARCHITECTURE.md, Simulation";
 /// All nodes have the same tables after this long.
 const AGREED_WITHIN: Duration = Duration::from_secs(120);
 /// Drives hold what they should, and no more, after this long.

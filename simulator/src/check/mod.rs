@@ -1,6 +1,6 @@
 //! What must hold: one file for each promise.
 //!
-//! Where: P1 to P8 are promised in ARCHITECTURE.md, section 9, and liveness in section 10; those of
+//! Where: P1 to P8 are promised in ARCHITECTURE.md, as is liveness; those of
 //! Raft in Ongaro and Ousterhout's figure 3.
 //!
 //! | promise | how it is checked |

@@ -10,7 +10,7 @@ use crate::history::setting::Setting;
 use crate::history::{History, NEVER};
 
 const PROMISE: &str = "P8 in order";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P8";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P8";
 
 pub(super) fn check(history: &History) -> Vec<Violation> {
     let mut registers: BTreeMap<&str, Vec<&Setting>> = BTreeMap::new();

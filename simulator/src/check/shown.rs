@@ -12,7 +12,7 @@ use crate::history::{Answer, Ask, History, Operation, Told};
 use crate::workload::ground::{Kind, Right, Site};
 
 const PROMISE: &str = "P7 not shown";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P7";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P7";
 
 pub(super) fn check(history: &History) -> Vec<Violation> {
     let guarded = history.sites.iter().filter(|site| site.kind == Kind::Guarded);

@@ -12,7 +12,7 @@ use crate::workload::ground::Kind;
 use crate::workload::replica::{Replica, Tree, snapshot};
 
 const PROMISE: &str = "P2 told";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P2";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P2";
 /// Differences that are told of.
 const SHOWN: usize = 8;
 

@@ -17,7 +17,7 @@ use crate::history::{Answer, Ask, History, Operation};
 use crate::workload::ground::{Kind, Site};
 
 const PROMISE: &str = "P6 whole or not at all";
-const PROMISED_IN: &str = "ARCHITECTURE.md, section 9, P6";
+const PROMISED_IN: &str = "ARCHITECTURE.md, P6";
 /// Operations that are asked for once more: all whose answers were lost first, and some more.
 const AGAIN_MAX: usize = 60;
 

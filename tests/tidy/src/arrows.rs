@@ -8,7 +8,7 @@ use crate::metadata::{self, Kind, Member};
 use crate::tree::{self, TextFile};
 
 const BORN: &str = "package (folder)";
-const UNBORN: &str = "package (folder), not yet born";
+const UNBORN: &str = "planned package (folder)";
 /// What the tests of every package may use besides what the package may.
 const FOR_ALL_TESTS: &str = "simulator-world";
 /// Packages whose names are not their folders.
@@ -45,7 +45,7 @@ fn check(document: &TextFile, members: &[Member]) -> Vec<Finding> {
             findings.push(Finding::new(
                 &arrow.place,
                 format!("`{}` is no member of the workspace", arrow.name),
-                "move its row to the table of packages not yet born",
+                "move its row to the table of planned packages",
             ));
         }
     }
