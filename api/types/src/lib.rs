@@ -1,9 +1,8 @@
-//! The public contract, by version: the shapes of requests, answers and errors.
+//! The public API contract, by version: the types of requests, responses and errors.
 //!
-//! Servers and clients speak through these types and nothing else. Ids are text here; whoever
-//! needs an id of the cluster's own kind parses it. Field names are fixed for ever; an answer may
-//! gain optional fields, so readers pass over the ones they do not know, while a value outside a
-//! closed list is refused.
+//! Servers and clients communicate only through these types. Ids are strings here; code that needs
+//! a typed id parses it. Field names never change. A response may gain optional fields, so readers
+//! ignore unknown fields, but they reject an unknown value of an enum.
 //!
 //! Never here: axum, anything of the server, a rule about files.
 

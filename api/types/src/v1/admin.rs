@@ -1,4 +1,4 @@
-//! Section 4: a tenant, its users and groups.
+//! Tenant administration: the tenant, its users and its groups.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -6,7 +6,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::users::AdminRole;
 use crate::{Patch, Time};
 
-/// How far presence of a chunk may be told.
+/// The scope within which an upload may skip chunks that the server already stores.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DedupScope {
@@ -14,7 +14,7 @@ pub enum DedupScope {
     Tenant,
 }
 
-/// Whether a tenant is served.
+/// Whether a tenant or partner is active. Users of a suspended one cannot sign in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TenantStatus {
@@ -22,16 +22,21 @@ pub enum TenantStatus {
     Suspended,
 }
 
-/// What a tenant has set.
+/// The settings of a tenant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TenantSettings {
+    /// Maximum size of one file.
     #[schema(default = 5368709120u64)]
     pub max_file_size_bytes: u64,
+    /// Quota of a new share that does not specify one. Null means no limit.
     pub default_share_quota_bytes: Option<u64>,
+    /// Days until trashed items are permanently deleted.
     #[schema(default = 30)]
     pub trash_retention_days: u32,
+    /// Days that an old version is kept after it was replaced.
     #[schema(default = 365)]
     pub version_retention_days: u32,
+    /// Maximum number of versions kept per file. Null means no limit.
     pub max_versions: Option<u32>,
     pub vectorization_enabled: bool,
     pub dedup_scope: DedupScope,
@@ -50,7 +55,7 @@ pub struct Tenant {
     pub settings: TenantSettings,
 }
 
-/// A change of what a tenant has set.
+/// Changes to the settings of a tenant. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchTenantSettings {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -79,7 +84,7 @@ pub struct PatchTenantSettings {
     pub external_sharing: Patch<bool>,
 }
 
-/// A change of a tenant.
+/// Changes to a tenant. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchTenant {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -93,7 +98,7 @@ pub struct PatchTenant {
     pub settings: Patch<PatchTenantSettings>,
 }
 
-/// Whether a user may come in.
+/// The status of a user account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum UserStatus {
@@ -104,13 +109,13 @@ pub enum UserStatus {
     Deleted,
 }
 
-/// Who made a user.
+/// How a user account was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProvisioningSource {
-    /// An administrator.
+    /// Created by an administrator.
     Manual,
-    /// The first sight of a token's subject.
+    /// Created automatically at the first sign-in through an identity provider.
     Jit,
     Scim,
     Webhook,
@@ -134,11 +139,11 @@ pub struct User {
     pub last_login_at: Option<Time>,
 }
 
-/// Which users are listed.
+/// Filters and paging for the list of users.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct UsersQuery {
-    /// A part of a name or an address.
+    /// Part of a name or e-mail address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -154,14 +159,14 @@ pub struct UsersQuery {
     pub offset: Option<u32>,
 }
 
-/// Users of a tenant.
+/// One page of a tenant's users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UserList {
     pub users: Vec<User>,
     pub total: u64,
 }
 
-/// A new user.
+/// A request to create a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateUser {
     pub email: String,
@@ -171,12 +176,12 @@ pub struct CreateUser {
     pub display_name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quota_bytes: Option<u64>,
-    /// `tenant_admin` or nothing.
+    /// `tenant_admin`, or omitted for a regular user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin_role: Option<AdminRole>,
 }
 
-/// A change of a user.
+/// Changes to a user. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchUser {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -188,7 +193,7 @@ pub struct PatchUser {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = Option<u64>)]
     pub quota_bytes: Patch<u64>,
-    /// `tenant_admin`, or null for nothing.
+    /// `tenant_admin`, or null to remove the role.
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = Option<AdminRole>)]
     pub admin_role: Patch<AdminRole>,
@@ -205,14 +210,14 @@ pub struct Group {
     pub created_at: Time,
 }
 
-/// Groups of a tenant.
+/// One page of a tenant's groups.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GroupList {
     pub groups: Vec<Group>,
     pub total: u64,
 }
 
-/// A new group.
+/// A request to create a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateGroup {
     pub name: String,
@@ -220,7 +225,7 @@ pub struct CreateGroup {
     pub description: Option<String>,
 }
 
-/// A change of a group.
+/// Changes to a group. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchGroup {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -231,7 +236,7 @@ pub struct PatchGroup {
     pub description: Patch<String>,
 }
 
-/// A user in a group.
+/// A member of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GroupMember {
     pub user_id: String,
@@ -239,14 +244,14 @@ pub struct GroupMember {
     pub display_name: Option<String>,
 }
 
-/// The users in a group.
+/// One page of a group's members.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GroupMemberList {
     pub members: Vec<GroupMember>,
     pub total: u64,
 }
 
-/// A user that joins a group.
+/// A request to add a user to a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AddGroupMember {
     pub user_id: String,

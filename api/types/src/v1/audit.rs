@@ -1,4 +1,4 @@
-//! Section 19: audit events.
+//! Audit log events.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::Time;
 
-/// What an event is about.
+/// The category of an audit event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Category {
@@ -21,7 +21,7 @@ pub enum Category {
     Compliance,
 }
 
-/// Whether somebody should look.
+/// The severity of an audit event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Severity {
@@ -30,7 +30,7 @@ pub enum Severity {
     Critical,
 }
 
-/// An event.
+/// An audit event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Event {
     pub event_id: String,
@@ -38,7 +38,7 @@ pub struct Event {
     pub tenant_id: String,
     pub category: Category,
     pub severity: Severity,
-    /// Such as `share.member_added`.
+    /// The action, such as `share.member_added`.
     pub action: String,
     pub user_id: Option<String>,
     pub service_account: Option<String>,
@@ -46,13 +46,13 @@ pub struct Event {
     pub ip: Option<String>,
     pub user_agent: Option<String>,
     pub payload: BTreeMap<String, String>,
-    /// The tenant's own count of events, without gaps.
+    /// Sequence number within the tenant, without gaps.
     pub number: u64,
-    /// Hexadecimal: it binds this event to all before it.
+    /// Hexadecimal hash that chains this event to all earlier ones.
     pub chain: String,
 }
 
-/// Which events are asked for. What is absent does not matter.
+/// Filters and paging for the audit log. An omitted filter matches every event.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct EventsQuery {
@@ -62,17 +62,18 @@ pub struct EventsQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(inline)]
     pub severity: Option<Severity>,
-    /// The action, or its part before the dot.
+    /// A full action (`share.member_added`) or its prefix (`share`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub action: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource_id: Option<String>,
+    /// Start of the time range, inclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<String>, format = DateTime)]
     pub from: Option<Time>,
-    /// Not including this moment.
+    /// End of the time range, exclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<String>, format = DateTime)]
     pub to: Option<Time>,
@@ -84,7 +85,7 @@ pub struct EventsQuery {
     pub offset: Option<u32>,
 }
 
-/// Events, newest first.
+/// One page of audit events, newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EventList {
     pub events: Vec<Event>,

@@ -1,25 +1,25 @@
-//! Section 3: sign-in. The flows are OAuth 2.0's; names of fields are those of its RFCs.
+//! Sign-in with OAuth 2.0. Field names follow its RFCs.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// What a client needs to sign its user in, knowing only the server's address.
+/// The OAuth endpoints and client id that a client needs to sign a user in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuthConfig {
     pub authorize_url: String,
     pub token_url: String,
     pub client_id: String,
-    /// Where the issuer sends the browser of a desktop client; the port may differ (RFC 8252, 7.3).
+    /// Redirect URI for a desktop client. The client may choose another port (RFC 8252, 7.3).
     pub desktop_callback_url: String,
-    /// Where a device code is asked for (RFC 8628), if the issuer knows them.
+    /// Device authorization endpoint (RFC 8628), if the identity provider has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub device_authorization_url: Option<String>,
-    /// Scopes to ask for.
+    /// The scopes to request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scope: Option<String>,
 }
 
-/// Where the issuer sends the browser back to.
+/// The parameters of the identity provider's redirect after sign-in.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct CallbackQuery {
@@ -54,7 +54,7 @@ pub struct TokenRequest {
     pub scope: Option<String>,
 }
 
-/// Tokens (RFC 6749, 5.1).
+/// A successful token response (RFC 6749, 5.1).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Tokens {
     pub access_token: String,
@@ -69,7 +69,7 @@ pub struct Tokens {
     pub id_token: Option<String>,
 }
 
-/// Why there are no tokens (RFC 6749, 5.2).
+/// A token error response (RFC 6749, 5.2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TokenRefusal {
     pub error: String,
@@ -85,7 +85,7 @@ pub struct DeviceAuthorizationRequest {
     pub scope: Option<String>,
 }
 
-/// A device code, and what its user does with it (RFC 8628, 3.2).
+/// A device authorization response (RFC 8628, 3.2).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeviceAuthorization {
     pub device_code: String,
@@ -94,7 +94,7 @@ pub struct DeviceAuthorization {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification_uri_complete: Option<String>,
     pub expires_in: u64,
-    /// Seconds between two questions; absent: 5.
+    /// Seconds to wait between polls of the token endpoint. Default: 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<u64>,
 }

@@ -1,4 +1,4 @@
-//! Section 20: the cluster, for who looks after it.
+//! Cluster administration: nodes, drive layouts, repair, scrubbing and garbage collection.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,20 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::Patch;
 
-/// What part a node may take.
+/// The role that an operator assigned to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeSeat {
+    /// Eligible to vote in Raft elections.
     MayVote,
-    /// It follows and serves, and never votes.
+    /// A learner: it replicates metadata and serves requests, but never votes.
     Learns,
-    /// What its drives hold moves to others: it is about to be removed.
+    /// Draining: its shards are moving to other nodes before it is removed.
     Drains,
     Removed,
 }
 
-/// What a node is in the agreement just now.
+/// The current Raft role of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeRole {
@@ -29,39 +30,40 @@ pub enum NodeRole {
     Removed,
 }
 
-/// Whether a node answers.
+/// Whether a node is reachable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeState {
     Up,
     Down,
-    /// It was silent for so long that its drives are not counted on any more.
+    /// Unreachable for so long that its shards are rebuilt on other nodes.
     Out,
 }
 
 /// A node of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Node {
-    /// Its number, which is never given twice.
+    /// The node id. Ids are never reused.
     pub id: u64,
-    /// Where other nodes reach it.
+    /// The address at which other nodes connect to it.
     pub address: String,
     pub zone: String,
     pub seat: NodeSeat,
     pub role: NodeRole,
     pub state: NodeState,
-    /// What runs there, and the newest feature level that it knows, as it said at its last start.
+    /// The software version that the node reported at its last start.
     pub version: Option<String>,
+    /// The highest feature level that the node supports.
     pub level: Option<u32>,
-    /// Entries that it has not applied yet; null while it does not answer.
+    /// Raft log entries that it has not applied yet. Null while it is unreachable.
     pub lag_entries: Option<u64>,
-    /// Whether it may hold what others lack: it is not to be removed while that is so.
+    /// Whether it may hold data that other nodes lack. Do not remove it while this is true.
     pub is_needed: bool,
-    /// Null while it does not answer.
+    /// Drive statistics. Null while it is unreachable.
     pub drives: Option<NodeDrives>,
 }
 
-/// A node's drives in sum, as the node says it.
+/// Totals over the drives of one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeDrives {
     pub drives: u64,
@@ -71,14 +73,15 @@ pub struct NodeDrives {
     pub shards: u64,
     pub live_bytes: u64,
     pub pack_bytes: u64,
+    /// Shards that are corrupt or unreadable.
     pub rotten_shards: u64,
     pub shards_to_repair: u64,
     pub misplaced_shards: u64,
-    /// Whether something happened that its last survey may not have seen: more shards may be
-    /// missing than it says.
+    /// Whether a repair scan is pending. If so, more shards may be missing than reported.
     pub is_survey_wanted: bool,
-    /// Chunks that it is to mend, by how many shards they lack: one, two, three, and more.
+    /// Chunks that this node must repair, by number of missing shards: one, two, three, and more.
     pub lacking_chunks: Vec<u64>,
+    /// Shards rebuilt since the node started.
     pub mended_shards: u64,
     pub lost_chunks: u64,
     pub scrubbed_bytes: u64,
@@ -86,49 +89,52 @@ pub struct NodeDrives {
     pub settled_epoch: Option<u64>,
 }
 
-/// Nodes, in the order of their numbers.
+/// The nodes of the cluster, ordered by id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeList {
     pub nodes: Vec<Node>,
     pub total: u64,
 }
 
-/// How a cluster is, in one word.
+/// The overall health of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ClusterHealth {
-    /// All nodes answer, and have seen that nothing is to be made anew.
+    /// All nodes are reachable and no shards need rebuilding.
     Healthy,
-    /// It serves, with less to spare than it should have.
+    /// The cluster serves requests with reduced redundancy.
     Degraded,
-    /// Nobody leads: nothing can be changed.
+    /// The cluster has no leader and cannot accept writes.
     Unavailable,
 }
 
-/// The cluster, as the node that is asked sees it.
+/// The status of the cluster, as seen by the responding node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterStatus {
     pub status: ClusterHealth,
-    /// Of the node that answers.
+    /// The id of the responding node.
     pub node_id: u64,
     pub version: String,
-    /// The feature level that all nodes know. It rises when the last of them is upgraded.
+    /// The feature level that all nodes support. It rises when the last node is upgraded.
     pub level: u32,
     pub leader_id: Option<u64>,
     pub term: u64,
     pub commit_index: Option<u64>,
     pub apply_index: Option<u64>,
     pub log_bytes: u64,
-    /// Nodes that are of the cluster, and those of them that answer, and that vote.
+    /// Number of nodes in the cluster.
     pub nodes: u64,
+    /// Number of reachable nodes.
     pub nodes_up: u64,
+    /// Number of voting nodes.
     pub voters: u64,
-    /// The newest layout, and how many are in force: more than one while shards move.
+    /// The epoch of the newest drive layout.
     pub epoch: u64,
+    /// Number of active layouts. More than one means that the cluster is rebalancing.
     pub layouts: u64,
-    /// How new chunks are coded, such as `2+1`.
+    /// The erasure coding profile for new chunks, such as `2+1`.
     pub profile: Option<String>,
-    /// Of the drives of all nodes that answer.
+    /// Total drive capacity of all reachable nodes.
     pub total_bytes: u64,
     pub free_bytes: u64,
     pub live_bytes: u64,
@@ -136,172 +142,176 @@ pub struct ClusterStatus {
     pub lost_chunks: u64,
 }
 
-/// A drive, in a layout.
+/// A drive in a layout.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LayoutDrive {
     pub id: String,
     pub node_id: u64,
     pub zone: String,
-    /// Its share of the data, in GiB of capacity; zero takes no new data.
+    /// Placement weight, in GiB of capacity. A drive with weight zero receives no new data.
     pub weight: u32,
 }
 
-/// The drives that hold data, from some time on.
+/// One version of the drive layout, which determines where shards are placed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Layout {
     pub epoch: u64,
-    /// How chunks are coded that are new by this layout.
+    /// The erasure coding profile for chunks written under this layout.
     pub profile: String,
     pub drives: Vec<LayoutDrive>,
 }
 
-/// The layouts in force. Shards are looked for by all of them, and move to where the newest says.
+/// The active drive layouts. Reads consult all of them; rebalancing moves shards to the newest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterLayout {
-    /// Of the newest.
+    /// The epoch of the newest layout.
     pub epoch: u64,
-    /// The newest first.
+    /// Newest first.
     pub layouts: Vec<Layout>,
 }
 
-/// What a join token is to be good for. Nodes come by themselves: `scaidrived join` with the token,
-/// on the machine that is to be a node.
+/// A request for a join token. To add a node, run `scaidrived join` with the token on the new
+/// machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AdmitNodes {
-    /// How long it is good for; an hour.
+    /// Lifetime of the token. Default: one hour.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 2_592_000, default = 3600)]
     pub expires_in_seconds: Option<u32>,
-    /// How many nodes may join with it; one.
+    /// Number of nodes that may join with the token. Default: one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1000, default = 1)]
     pub uses: Option<u32>,
 }
 
-/// What a node joins with.
+/// A join token and the addresses to use it with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JoinTicket {
-    /// A secret: whoever has it can become a node.
+    /// A secret: anyone who has it can add a node to the cluster.
     pub token: String,
     pub expires_in_seconds: u32,
     pub uses: u32,
-    /// Where nodes of the cluster listen for it; any of them will do.
+    /// Cluster addresses of existing nodes. A new node can join through any of them.
     pub via: Vec<String>,
 }
 
-/// How a node is removed.
+/// Options for removing a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct RemoveNodeQuery {
-    /// Even while it may hold what others lack: for a node that never comes back.
+    /// Remove the node even if it may hold data that other nodes lack. This can lose data.
     #[serde(default)]
     pub force: bool,
 }
 
-/// What one node does about shards that are missing, rotten or astray.
+/// Repair and rebalancing statistics of one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeRepair {
     pub node_id: u64,
-    /// By its last survey: those it has to make anew, and its own that lie elsewhere.
+    /// Shards to rebuild, according to the last repair scan.
     pub shards_to_repair: u64,
+    /// Shards to move to another drive, according to the last repair scan.
     pub misplaced_shards: u64,
-    /// Whether something happened that this survey may not have seen.
+    /// Whether a repair scan is pending. If so, these counts may be too low.
     pub is_survey_wanted: bool,
-    /// Shards made anew since it started.
+    /// Shards rebuilt since the node started.
     pub mended_shards: u64,
-    /// Found without enough sound shards, and neither whole nor deleted since.
+    /// Chunks with too few intact shards to be read or rebuilt.
     pub lost_chunks: u64,
-    /// Coded with another profile since it started.
+    /// Chunks re-encoded with another profile since the node started.
     pub recoded_chunks: u64,
-    /// The newest layout by which it found everything whole and at home.
+    /// The newest layout under which a scan found no missing or misplaced shard.
     pub settled_epoch: Option<u64>,
 }
 
-/// Redundancy, and what is being done about it: sums over the nodes that answer, and each of them.
+/// Redundancy and repair progress: totals over the reachable nodes, and figures per node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RepairStatus {
     pub shards_to_repair: u64,
     pub misplaced_shards: u64,
-    /// Chunks by how many shards they lack: one, two, three, and more.
+    /// Chunks by number of missing shards: one, two, three, and more.
     pub lacking_chunks: Vec<u64>,
     pub mended_shards: u64,
     pub lost_chunks: u64,
-    /// Chunks by how they are coded, and those that are to be coded as new ones are.
+    /// Number of chunks per erasure coding profile.
     pub chunks: BTreeMap<String, u64>,
+    /// Chunks waiting to be re-encoded with the current profile.
     pub chunks_to_recode: u64,
     pub recoded_chunks: u64,
-    /// Bytes a second that repair may go through on each node; null where it is not held up.
+    /// Repair rate limit per node. Null means no limit.
     pub bytes_per_second_max: Option<u64>,
     pub nodes: Vec<NodeRepair>,
-    /// Nodes that do not answer: what they would say is not in the sums.
+    /// Unreachable nodes, which are not included in the totals.
     pub silent_node_ids: Vec<u64>,
 }
 
-/// How fast repair may be.
+/// A change to the repair rate limit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PatchRepair {
-    /// Bytes a second that it may go through on each node, from 1,000,000 on; null for as many as
-    /// it can.
+    /// Repair rate limit per node, at least 1,000,000. Null removes the limit.
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = Option<u64>)]
     pub bytes_per_second_max: Patch<u64>,
 }
 
-/// How far a node has come with reading all it holds.
+/// Scrub progress of one node. A scrub reads every shard and verifies its checksum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeScrub {
     pub node_id: u64,
-    /// Of the round under way, and all there is to read.
+    /// Bytes read in the current scrub cycle.
     pub scrubbed_bytes: u64,
+    /// Total bytes to read in one cycle.
     pub pack_bytes: u64,
-    /// How long the oldest round under way has been going on.
+    /// Age of the oldest running scrub cycle.
     pub scrub_seconds: u64,
-    /// Rounds that all its drives have been through.
+    /// Cycles completed on all of the node's drives.
     pub scrub_cycles: u64,
-    /// Found unreadable, and not mended yet.
+    /// Corrupt or unreadable shards that have not been rebuilt yet.
     pub rotten_shards: u64,
 }
 
-/// Scrubbing: sums over the nodes that answer, and each of them.
+/// Scrub progress: totals over the reachable nodes, and figures per node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ScrubStatus {
     pub scrubbed_bytes: u64,
     pub pack_bytes: u64,
-    /// Of the node that has been through the fewest.
+    /// The lowest number of completed cycles among the nodes.
     pub scrub_cycles: u64,
     pub rotten_shards: u64,
     pub nodes: Vec<NodeScrub>,
+    /// Unreachable nodes, which are not included in the totals.
     pub silent_node_ids: Vec<u64>,
 }
 
-/// What a node has yet to give back.
+/// Space that one node has yet to reclaim.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeGarbage {
     pub node_id: u64,
-    /// Deleted, and kept in the trash for a day.
+    /// Deleted shards, which stay in the drives' trash for a day by default.
     pub trashed_shards: u64,
-    /// In packs, and of no live shard.
+    /// Bytes in pack files that belong to no live shard.
     pub garbage_bytes: u64,
-    /// Given back by compaction since it started.
+    /// Bytes reclaimed by compaction since the node started.
     pub compacted_bytes: u64,
 }
 
-/// Collecting what nobody needs: what is agreed, sums over the nodes that answer, and each of them.
+/// Garbage collection status: cluster-wide counts, totals over the reachable nodes, and figures per
+/// node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GarbageStatus {
-    /// Chunks without a reference, which are looked at once more before they go; counted up to
-    /// 100,000.
+    /// Unreferenced chunks that are checked once more before deletion. Counted up to 100,000.
     pub condemned_chunks: u64,
-    /// Chunks that are gone from the tables, and not yet from the drives of all nodes; counted up
+    /// Chunks removed from the metadata whose shards are not yet deleted on all nodes. Counted up
     /// to 100,000.
     pub reaped_chunks: u64,
-    /// Backups under way, which hold what they name.
+    /// Running backups. Each keeps its chunks from being collected.
     pub holds: u64,
     pub trashed_shards: u64,
     pub garbage_bytes: u64,
     pub compacted_bytes: u64,
     pub nodes: Vec<NodeGarbage>,
+    /// Unreachable nodes, which are not included in the totals.
     pub silent_node_ids: Vec<u64>,
 }

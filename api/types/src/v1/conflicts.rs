@@ -1,4 +1,4 @@
-//! Section 12: conflicts.
+//! Sync conflicts.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -6,7 +6,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::ItemType;
 use crate::Time;
 
-/// What two sides did that does not go together.
+/// The kind of conflict between a client's change and the server's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ConflictType {
@@ -17,7 +17,7 @@ pub enum ConflictType {
     Move,
 }
 
-/// Whether a conflict waits for someone.
+/// Whether a conflict still needs to be resolved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ConflictStatus {
@@ -25,7 +25,7 @@ pub enum ConflictStatus {
     Resolved,
 }
 
-/// How a conflict is settled.
+/// A conflict resolution strategy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Strategy {
@@ -36,7 +36,7 @@ pub enum Strategy {
     Manual,
 }
 
-/// A conflict.
+/// A sync conflict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Conflict {
     pub id: String,
@@ -48,7 +48,7 @@ pub struct Conflict {
     pub resource_id: String,
     pub conflict_type: ConflictType,
     pub base_version_id: Option<String>,
-    /// The version that holds what the client sent, where it is kept as one.
+    /// The id of the version that holds the client's content, if it was kept as a version.
     pub client_version: Option<String>,
     pub server_version_id: Option<String>,
     pub status: ConflictStatus,
@@ -58,7 +58,7 @@ pub struct Conflict {
     pub resolved_at: Option<Time>,
 }
 
-/// Which conflicts are listed.
+/// Filters and paging for the list of conflicts.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ConflictsQuery {
@@ -76,14 +76,14 @@ pub struct ConflictsQuery {
     pub offset: Option<u32>,
 }
 
-/// Conflicts, newest first.
+/// One page of conflicts, newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ConflictList {
     pub conflicts: Vec<Conflict>,
     pub total: u64,
 }
 
-/// How a conflict is to be settled.
+/// The strategy with which to resolve a conflict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ResolveQuery {

@@ -1,32 +1,32 @@
-//! Section 2: errors. The list of codes is closed, and each answers three questions: which status,
-//! may the client try again, did anything happen.
+//! Error responses. The list of codes is closed. Each code determines the HTTP status, whether the
+//! client may retry, and whether the request may have taken effect.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::conflicts::Conflict;
 
-/// Whether the same request may be sent again.
+/// Whether the same request may be retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Retry {
-    /// It will be refused again until something else changes.
+    /// A retry fails in the same way until something else changes.
     No,
-    /// After a while, at once by another node, or as `Retry-After` says.
+    /// Retry after a delay, as given by `Retry-After`, or on another node.
     Later,
-    /// Only under an idempotency key, or where doing it twice is harmless.
+    /// Retry only with an idempotency key, or if repeating the request is harmless.
     IfIdempotent,
 }
 
-/// What the request did.
+/// Whether a failed request took effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Happened {
-    /// Nothing.
+    /// It had no effect.
     No,
-    /// All of it or nothing; asking again under the same idempotency key tells which.
+    /// It took effect completely or not at all. Retry with the same idempotency key to find out.
     Perhaps,
 }
 
-/// Why a request was refused.
+/// A machine-readable error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum ErrorCode {
@@ -60,7 +60,7 @@ pub enum ErrorCode {
     ChecksumMismatch,
     RateLimited,
     HeadersTooLarge,
-    /// A bug: no input may cause it.
+    /// A bug in the server. No input should cause it.
     Internal,
     UpstreamFailed,
     Unavailable,
@@ -70,7 +70,7 @@ pub enum ErrorCode {
 }
 
 impl ErrorCode {
-    /// All of them, by status.
+    /// All codes, ordered by HTTP status.
     pub const ALL: [Self; 36] = [
         Self::BadRequest,
         Self::AuthTokenInvalid,
@@ -147,7 +147,7 @@ impl ErrorCode {
         }
     }
 
-    /// Whether the same request may be sent again.
+    /// Whether the same request may be retried.
     pub const fn retry(self) -> Retry {
         match self {
             Self::RateLimited => Retry::Later,
@@ -188,8 +188,7 @@ impl ErrorCode {
         }
     }
 
-    /// What the request did. Only where the answer came from above the agreement may it have been
-    /// done after all.
+    /// Whether the request may have taken effect despite the error.
     pub const fn happened(self) -> Happened {
         match self.retry() {
             Retry::No | Retry::Later => Happened::No,
@@ -198,7 +197,7 @@ impl ErrorCode {
     }
 }
 
-/// One part of the way to a field: a name, or a place in a list.
+/// One segment of the path to a field: a field name or an array index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(untagged)]
 pub enum Loc {
@@ -206,17 +205,18 @@ pub enum Loc {
     Index(u64),
 }
 
-/// What is wrong with one field.
+/// A validation error in one field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FieldError {
-    /// `body`, `query`, `path` or `header`, then the way to the field.
+    /// `body`, `query`, `path` or `header`, followed by the path to the field.
     pub loc: Vec<Loc>,
     pub msg: String,
     #[serde(rename = "type")]
     pub kind: String,
 }
 
-/// What was wrong: a sentence, or for 422 a list of fields.
+/// A message for people or, for status 422, a list of field errors. The wording may change; branch
+/// on `error.code`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(untagged)]
 pub enum Detail {
@@ -224,7 +224,7 @@ pub enum Detail {
     Fields(Vec<FieldError>),
 }
 
-/// The level whose quota or budget would be passed.
+/// The level at which a quota or budget would be exceeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Level {
@@ -235,39 +235,40 @@ pub enum Level {
     Partner,
 }
 
-/// The code, and what some codes add to it.
+/// The error code, and the details that some codes carry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ErrorInfo {
     pub code: ErrorCode,
     pub request_id: String,
-    /// `VERSION_CONFLICT`: the conflict that was raised.
+    /// For `VERSION_CONFLICT`: the conflict that was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conflict: Option<Box<Conflict>>,
-    /// An upload that lacks chunks: their indexes.
+    /// For an incomplete upload: the indexes of the missing chunks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing: Option<Vec<u64>>,
-    /// `CURSOR_EXPIRED`: whether the history itself is another one, as after a restore from backup.
-    /// Then a client merges, and never takes an absence for a deletion; absent: it is not known.
+    /// For `CURSOR_EXPIRED`: whether the change history was replaced, as after a restore from
+    /// backup. If true, a client must merge and must not treat a missing item as deleted. Omitted
+    /// if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub history_replaced: Option<bool>,
-    /// `QUOTA_EXCEEDED`, `BUDGET_EXCEEDED`: who has used it up.
+    /// For `QUOTA_EXCEEDED` and `BUDGET_EXCEEDED`: the level whose limit was reached.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<Level>,
-    /// `RATE_LIMITED`: what is counted.
+    /// For `RATE_LIMITED`: what the limit counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dimension: Option<String>,
-    /// `RATE_LIMITED`: units in a window.
+    /// For `RATE_LIMITED`: the number allowed per window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window_seconds: Option<u64>,
-    /// Seconds to wait, as the header of that name.
+    /// Seconds to wait before retrying. Same value as the `Retry-After` header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after: Option<u64>,
 }
 
 impl ErrorInfo {
-    /// A code that adds nothing.
+    /// Creates the information for a code without details.
     pub fn new(code: ErrorCode, request_id: String) -> Self {
         Self {
             code,
@@ -284,7 +285,7 @@ impl ErrorInfo {
     }
 }
 
-/// The body of every refusal.
+/// The body of every error response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ErrorBody {
     pub detail: Detail,
@@ -292,7 +293,7 @@ pub struct ErrorBody {
 }
 
 impl ErrorBody {
-    /// What was wrong, as one sentence.
+    /// Returns the error message as one line.
     pub fn sentence(&self) -> String {
         match &self.detail {
             Detail::Sentence(sentence) => sentence.clone(),
@@ -319,7 +320,7 @@ impl FieldError {
     }
 }
 
-/// Why one entry of a batch was refused, while others were not.
+/// The error of one entry in a batch. Other entries may have succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ItemError {
     pub code: ErrorCode,

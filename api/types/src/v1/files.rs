@@ -1,19 +1,19 @@
-//! Section 8: files.
+//! Files.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{Hash, Patch, Time};
 
-/// How far a file's checksum can be trusted.
+/// Whether the server has verified a file's checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChecksumStatus {
-    /// Taken from the client or not yet computed; checked in the background.
+    /// Declared by the client or not computed yet. Verification runs in the background.
     Pending,
-    /// Computed here from the bytes.
+    /// Computed by the server from the content.
     Verified,
-    /// The bytes are not what the client declared.
+    /// The content does not match the checksum that the client declared.
     Mismatch,
 }
 
@@ -23,17 +23,19 @@ pub struct File {
     pub id: String,
     pub tenant_id: String,
     pub share_id: String,
-    /// Null in the share's root.
+    /// The parent folder. Null for a file in the root of the share.
     pub folder_id: Option<String>,
     pub name: String,
-    /// From the share's root, with a leading slash.
+    /// Path from the root of the share, with a leading slash.
     pub path: String,
+    /// The media type declared at upload. If that was omitted or `application/octet-stream`, the
+    /// type is derived from the file name.
     pub mime_type: String,
     pub size: u64,
-    /// Null until it is known.
+    /// SHA-256 of the content. Null until it is known.
     pub checksum_sha256: Option<Hash>,
     pub checksum_status: ChecksumStatus,
-    /// From 1, by one with each change of content.
+    /// Version number. Starts at 1 and increases with each change of content.
     pub version: u32,
     pub version_id: String,
     pub owner_id: String,
@@ -41,15 +43,16 @@ pub struct File {
     pub created_at: Time,
     pub modified_by: String,
     pub modified_at: Time,
-    /// The file's own time on the client that sent it.
+    /// Modification time of the file on the client that uploaded it.
     pub client_modified_at: Option<Time>,
-    /// The Unix bit.
+    /// The Unix executable bit.
     pub executable: bool,
+    /// Whether the file, or a folder above it, is in the trash.
     pub is_deleted: bool,
     pub vectorized_at: Option<Time>,
 }
 
-/// Which version of a file is meant; absent: the current one.
+/// Selects a version of a file. Default: the current version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct VersionQuery {
@@ -58,22 +61,22 @@ pub struct VersionQuery {
     pub version: Option<u32>,
 }
 
-/// The form of POST `/files`, described: it is read part by part as it comes.
+/// The multipart form of POST `/files`. The server streams it, so `file` must be the last part.
 #[derive(Debug, Clone, PartialEq, Eq, ToSchema)]
 pub struct CreateFile {
     pub share_id: String,
-    /// Absent or `root`: the share's root.
+    /// The parent folder. Omit it or use `root` for the root of the share.
     pub folder_id: Option<String>,
-    /// Absent: the file part's own name.
+    /// The file name. Default: the file name of the `file` part.
     pub name: Option<String>,
     pub client_modified_at: Option<Time>,
     pub executable: Option<bool>,
-    /// The content; the last part.
+    /// The content. Must be the last part.
     #[schema(value_type = String, format = Binary)]
     pub file: Vec<u8>,
 }
 
-/// A change of a file's metadata.
+/// Changes to a file's metadata. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchFile {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -82,17 +85,17 @@ pub struct PatchFile {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = Option<Time>)]
     pub client_modified_at: Patch<Time>,
-    /// The Unix bit.
+    /// The Unix executable bit.
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = bool, required = false)]
     pub executable: Patch<bool>,
-    /// `false` restores from the trash.
+    /// Set to `false` to restore the file from the trash.
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = bool, required = false)]
     pub is_deleted: Patch<bool>,
 }
 
-/// One piece of a file.
+/// One chunk of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ManifestChunk {
     pub sha256: Hash,
@@ -100,14 +103,14 @@ pub struct ManifestChunk {
     pub size: u32,
 }
 
-/// What a file is made of.
+/// The list of chunks that make up a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Manifest {
     pub size: u64,
     pub checksum_sha256: Option<Hash>,
-    /// In order, without gaps.
+    /// The chunks in file order, without gaps.
     pub chunks: Vec<ManifestChunk>,
-    /// The version these are the chunks of.
+    /// The version that this manifest describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version_id: Option<String>,
 }

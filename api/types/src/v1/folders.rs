@@ -1,4 +1,4 @@
-//! Section 7: folders.
+//! Folders.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -6,7 +6,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::Item;
 use crate::{Patch, Time};
 
-/// Stands for the root of a share, where an id of a folder is asked for.
+/// The folder id that stands for the root of a share.
 pub const ROOT: &str = "root";
 
 /// A folder.
@@ -15,19 +15,20 @@ pub struct Folder {
     pub id: String,
     pub tenant_id: String,
     pub share_id: String,
-    /// Null in the share's root.
+    /// The parent folder. Null for a folder in the root of the share.
     pub parent_id: Option<String>,
     pub name: String,
-    /// From the share's root, with a leading slash.
+    /// Path from the root of the share, with a leading slash.
     pub path: String,
     pub owner_id: String,
     pub created_by: String,
     pub created_at: Time,
     pub modified_at: Time,
+    /// Whether the folder, or a folder above it, is in the trash.
     pub is_deleted: bool,
 }
 
-/// What a list of children is sorted by.
+/// The sort key of a folder listing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Sort {
@@ -37,7 +38,7 @@ pub enum Sort {
     Size,
 }
 
-/// Which way a list is sorted.
+/// The sort direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Order {
@@ -46,11 +47,11 @@ pub enum Order {
     Desc,
 }
 
-/// Which children are listed, and how.
+/// Filters, order and paging for a folder listing.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ChildrenQuery {
-    /// Needed for `root`.
+    /// Required when the folder id is `root`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
     #[serde(default)]
@@ -69,16 +70,16 @@ pub struct ChildrenQuery {
     pub order: Order,
 }
 
-/// One page of what is in a folder.
+/// One page of a folder's contents.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Children {
     pub items: Vec<Item>,
-    /// The folder's own path.
+    /// The path of the listed folder.
     pub path: String,
     pub total: u64,
 }
 
-/// Where a folder is looked for: `share_id` is needed for `root`.
+/// Identifies the share. `share_id` is required when the folder id is `root`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct FolderQuery {
@@ -86,36 +87,36 @@ pub struct FolderQuery {
     pub share_id: Option<String>,
 }
 
-/// A new folder.
+/// A request to create a folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateFolder {
     pub name: String,
     pub share_id: String,
-    /// Absent, null or `root`: the share's root.
+    /// The parent folder. Omit it, or use null or `root`, for the root of the share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent_id: Option<String>,
 }
 
-/// A change of a folder.
+/// Changes to a folder. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchFolder {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = String, required = false)]
     pub name: Patch<String>,
-    /// `false` restores from the trash.
+    /// Set to `false` to restore the folder from the trash.
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = bool, required = false)]
     pub is_deleted: Patch<bool>,
 }
 
-/// Where a file or folder goes: into a folder, or into the root of a share.
+/// The destination of a copy or move: a folder, or the root of a share.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Target {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_folder_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_share_id: Option<String>,
-    /// Its name there; absent: the one it has.
+    /// The name at the destination. Default: the current name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! Version 1: one module for each section of the contract.
+//! Version 1 of the API, with one module per topic.
 
 pub mod admin;
 pub mod audit;
@@ -24,41 +24,41 @@ pub mod versions;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// How fresh an answer must be.
+/// The consistency of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Consistency {
-    /// Sees every write that was acknowledged before the read began.
+    /// The read sees every write that was acknowledged before it began.
     #[default]
     Linearizable,
-    /// What this node knows, asking nobody.
+    /// The read uses the node's local replica, which may lag.
     Stale,
 }
 
-/// Bounds of a list.
+/// Paging parameters of a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct PageQuery {
-    /// How many at most.
+    /// Maximum number of entries to return.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 1, maximum = 100, default = 50)]
     pub limit: Option<u32>,
-    /// How many to pass over.
+    /// Number of entries to skip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 0, default = 0)]
     pub offset: Option<u32>,
 }
 
-/// How something is deleted.
+/// Options for deleting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct DeleteQuery {
-    /// For good, past the trash.
+    /// Delete permanently instead of moving to the trash.
     #[serde(default)]
     pub permanent: bool,
 }
 
-/// A kind of thing that has an id, a name and a place in a share.
+/// The type of an item in a share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ItemType {
@@ -66,7 +66,7 @@ pub enum ItemType {
     Folder,
 }
 
-/// A kind of thing that permissions and changes are about.
+/// The type of a resource that has permissions and appears in the change feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ResourceType {
@@ -75,7 +75,7 @@ pub enum ResourceType {
     Share,
 }
 
-/// A file or a folder, told apart by `type`.
+/// A file or a folder, distinguished by `type`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 #[allow(clippy::large_enum_variant, reason = "most items are files")]
@@ -100,7 +100,7 @@ impl Item {
     }
 }
 
-/// Items of a list that has no order of its own.
+/// One page of files and folders.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ItemList {
     pub items: Vec<Item>,

@@ -1,4 +1,4 @@
-//! Section 4: partners, and the tenants they look after.
+//! Partners and the tenants that they manage.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 use super::admin::{Tenant, TenantStatus};
 use crate::{Patch, Time};
 
-/// A partner.
+/// A partner: an organization that manages tenants.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Partner {
     pub id: String,
@@ -16,14 +16,14 @@ pub struct Partner {
     pub created_at: Time,
 }
 
-/// Partners.
+/// One page of partners.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PartnerList {
     pub partners: Vec<Partner>,
     pub total: u64,
 }
 
-/// A new partner.
+/// A request to create a partner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreatePartner {
     pub name: String,
@@ -31,7 +31,7 @@ pub struct CreatePartner {
     pub display_name: Option<String>,
 }
 
-/// A change of a partner.
+/// Changes to a partner. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchPartner {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -42,7 +42,7 @@ pub struct PatchPartner {
     pub status: Patch<TenantStatus>,
 }
 
-/// A new tenant.
+/// A request to create a tenant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateTenant {
     pub name: String,
@@ -50,7 +50,7 @@ pub struct CreateTenant {
     pub display_name: Option<String>,
 }
 
-/// The tenants of a partner.
+/// One page of a partner's tenants.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TenantList {
     pub tenants: Vec<Tenant>,

@@ -1,11 +1,11 @@
-//! Section 6: permissions.
+//! Permissions and access control lists (ACLs).
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::ResourceType;
 
-/// One thing that may be allowed or denied.
+/// A permission that an ACL entry can allow or deny.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum PermissionName {
@@ -17,7 +17,7 @@ pub enum PermissionName {
     ManagePermissions,
 }
 
-/// One question.
+/// A permission to check on one resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct Check {
@@ -28,20 +28,20 @@ pub struct Check {
     pub permission: PermissionName,
 }
 
-/// The answer to one question.
+/// The result of a permission check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Checked {
     pub allowed: bool,
 }
 
-/// Many questions.
+/// Several permission checks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CheckBatch {
     #[schema(max_items = 100)]
     pub checks: Vec<Check>,
 }
 
-/// A question with its answer.
+/// A permission check and its result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CheckResult {
     pub resource_type: ResourceType,
@@ -50,25 +50,25 @@ pub struct CheckResult {
     pub allowed: bool,
 }
 
-/// Answers, in the order of the questions.
+/// The results of several checks, in request order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CheckResults {
     pub results: Vec<CheckResult>,
 }
 
-/// Whose permissions on what.
+/// Selects the resource and user for which to compute effective permissions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct EffectiveQuery {
     #[param(inline)]
     pub resource_type: ResourceType,
     pub resource_id: String,
-    /// Absent: the caller's.
+    /// The user to evaluate. Default: the caller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub principal_id: Option<String>,
 }
 
-/// A kind of principal that an entry may name.
+/// The type of principal that an ACL entry names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum PrincipalType {
@@ -78,7 +78,7 @@ pub enum PrincipalType {
     CreatorOwner,
 }
 
-/// Whether an entry gives or takes.
+/// Whether an ACL entry allows or denies its permissions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AceType {
@@ -86,7 +86,7 @@ pub enum AceType {
     Deny,
 }
 
-/// How far down an entry reaches.
+/// Whether an ACL entry applies to the resource, its descendants, or both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AppliesTo {
@@ -95,39 +95,39 @@ pub enum AppliesTo {
     ChildrenOnly,
 }
 
-/// What decided one permission.
+/// The reason why a permission is allowed or denied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Reason {
-    /// The entry named beside it.
+    /// An ACL entry or share membership decided it.
     Entry,
-    /// No entry names it, so it is denied.
+    /// No entry mentions the permission, so it is denied.
     NoEntry,
-    /// The caller administers the tenant.
+    /// The user is a tenant administrator.
     Administrator,
-    /// The caller owns the item or the share, or is an administrator of the share.
+    /// The user owns the item or the share, or is an administrator of the share.
     Owner,
-    /// The token's scopes leave it out.
+    /// The token's scopes exclude the permission.
     Scope,
 }
 
-/// Why one permission is as it is.
+/// The explanation of one effective permission.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Explained {
     pub permission: PermissionName,
     pub allowed: bool,
     pub reason: Reason,
-    /// The entry that decided.
+    /// The ACL entry that decided it.
     pub ace_id: Option<String>,
     pub ace_type: Option<AceType>,
     pub principal_type: Option<PrincipalType>,
     pub principal_id: Option<String>,
-    /// The item that has the entry.
+    /// The type of the resource that holds the entry.
     pub resource_type: Option<ResourceType>,
     pub resource_id: Option<String>,
 }
 
-/// What a principal may do with an item.
+/// The effective permissions of a user on a resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[allow(clippy::struct_excessive_bools, reason = "the contract has a field for each permission")]
 pub struct Effective {
@@ -137,31 +137,31 @@ pub struct Effective {
     pub can_create: bool,
     pub can_share: bool,
     pub can_manage_permissions: bool,
-    /// READ 1, WRITE 2, DELETE 4, CREATE 8, SHARE 16, MANAGE_PERMISSIONS 32.
+    /// Bit mask: READ 1, WRITE 2, DELETE 4, CREATE 8, SHARE 16, MANAGE_PERMISSIONS 32.
     pub mask: u8,
     pub permissions: Vec<PermissionName>,
     pub explain: Vec<Explained>,
 }
 
-/// An entry of an item's list.
+/// An entry of an access control list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AclEntry {
     pub id: String,
     pub principal_type: PrincipalType,
-    /// Null for everyone and the owner-to-be.
+    /// Null for `everyone` and `creator_owner`.
     pub principal_id: Option<String>,
     pub principal_name: Option<String>,
     pub permissions: Vec<PermissionName>,
     pub ace_type: AceType,
     pub applies_to: AppliesTo,
     pub inherit_to_children: bool,
-    /// 0 for an entry made here, n for one copied from n levels up.
+    /// 0 for an entry created on this resource; n for an entry copied from n levels up.
     pub layer: u32,
-    /// The item above that has it; null for an own one.
+    /// The ancestor from which the entry is inherited. Null for the resource's own entries.
     pub inherited_from: Option<String>,
 }
 
-/// An item's list.
+/// The access control list of a resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Acl {
     pub resource_type: ResourceType,
@@ -170,7 +170,7 @@ pub struct Acl {
     pub entries: Vec<AclEntry>,
 }
 
-/// A new entry.
+/// A request to add an ACL entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AddAclEntry {
     pub principal_type: PrincipalType,
@@ -181,12 +181,12 @@ pub struct AddAclEntry {
     pub ace_type: AceType,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applies_to: Option<AppliesTo>,
-    /// Short for `applies_to`: `this_and_children` or `this_only`.
+    /// Shorthand for `applies_to`: true means `this_and_children`, false means `this_only`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inherit_to_children: Option<bool>,
 }
 
-/// Which entries go: the one of this id, or all that match.
+/// Selects the ACL entries to remove: one by `id`, or all that match the other fields.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct RemoveAclEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -199,10 +199,11 @@ pub struct RemoveAclEntry {
     pub ace_type: Option<AceType>,
 }
 
-/// Whether an item takes what its parent has.
+/// A request to turn permission inheritance on or off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SetInheritance {
     pub inherit_from_parent: bool,
+    /// When turning inheritance off, copy the inherited entries to the item.
     #[serde(default)]
     pub copy_inherited: bool,
     #[serde(default = "yes")]
@@ -214,7 +215,7 @@ fn yes() -> bool {
     true
 }
 
-/// Who owns an item from now on.
+/// A request to transfer ownership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TransferOwnership {
     pub new_owner_id: String,

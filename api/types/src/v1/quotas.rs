@@ -1,11 +1,11 @@
-//! Section 15: quotas and usage.
+//! Quotas and storage usage.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::{Patch, Time};
 
-/// What a quota is on.
+/// The type of entity that a quota limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum QuotaTarget {
@@ -16,7 +16,7 @@ pub enum QuotaTarget {
     Share,
 }
 
-/// Whether a limit may be passed for a while.
+/// Whether a limit is strict (`hard`) or may be exceeded during a grace period (`soft`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LimitType {
@@ -24,17 +24,17 @@ pub enum LimitType {
     Soft,
 }
 
-/// A quota.
+/// A storage quota.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Quota {
     pub id: String,
     pub tenant_id: String,
     pub target_type: QuotaTarget,
     pub target_id: String,
-    /// Null: no limit.
+    /// Null means no limit.
     pub limit_bytes: Option<u64>,
     pub limit_type: LimitType,
-    /// Percent.
+    /// First warning threshold, in percent of the limit.
     #[schema(default = 70)]
     pub warning_threshold_1: u8,
     #[schema(default = 85)]
@@ -50,7 +50,7 @@ pub struct Quota {
     pub exempt_reason: Option<String>,
 }
 
-/// The body of PUT: what is absent keeps its value, or takes the default on a new quota.
+/// A request to set a quota. An omitted field keeps its value, or takes its default in a new quota.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PutQuota {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -73,7 +73,7 @@ pub struct PutQuota {
     pub grace_extra_percent: Option<u32>,
 }
 
-/// Whether a quota is left out of account.
+/// A request to exempt a target from its quota, or to end the exemption.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ExemptQuota {
     pub exempt: bool,
@@ -81,35 +81,35 @@ pub struct ExemptQuota {
     pub exempt_reason: Option<String>,
 }
 
-/// How usage is asked for.
+/// Options for reading usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct UsageQuery {
-    /// Count again, and report any drift.
+    /// Recount the usage and report the difference from the stored value.
     #[serde(default)]
     pub recalculate: bool,
 }
 
-/// What is used.
+/// Storage usage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Usage {
     pub target_type: QuotaTarget,
     pub target_id: String,
-    /// Counts against quotas.
+    /// Bytes that count against quotas, including old versions and the trash.
     pub used_bytes: u64,
-    /// What is on drives, after deduplication.
+    /// Bytes stored after deduplication.
     pub physical_bytes: u64,
     pub file_count: u64,
     pub folder_count: u64,
     pub version_bytes: u64,
     pub trash_bytes: u64,
     pub calculated_at: Time,
-    /// With `recalculate`: how far the stored count was off.
+    /// With `recalculate`: the difference between the stored and the recounted value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift_bytes: Option<i64>,
 }
 
-/// What each user uses.
+/// One page of storage usage per user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UsageList {
     pub users: Vec<Usage>,

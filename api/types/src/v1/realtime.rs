@@ -1,4 +1,5 @@
-//! Section 13: frames of the web sockets. They are hints: the change log is the truth.
+//! WebSocket frames and server-sent events. They are notifications only; the change feed is
+//! authoritative.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -6,10 +7,10 @@ use utoipa::{IntoParams, ToSchema};
 use super::sync::Change;
 use super::{Item, ItemType};
 
-/// The code that a socket is closed with when the token is bad.
+/// The WebSocket close code for an invalid or expired token.
 pub const CLOSE_BAD_TOKEN: u16 = 4401;
 
-/// A token in the address, for callers that cannot set a header.
+/// An access token in the URL, for clients that cannot set a header.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct SocketQuery {
@@ -17,19 +18,19 @@ pub struct SocketQuery {
     pub token: Option<String>,
 }
 
-/// Of what events are told.
+/// Parameters of the event stream.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct EventsQuery {
-    /// Absent: all the caller's shares.
+    /// The share to follow. Default: all of the caller's shares.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
-    /// For callers that cannot set a header.
+    /// An access token, for clients that cannot set a header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
 }
 
-/// What a device says on `/sync/ws/{device_id}`.
+/// A frame that a device sends on `/sync/ws/{device_id}`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum DeviceFrame {
@@ -37,19 +38,19 @@ pub enum DeviceFrame {
     Ping,
 }
 
-/// What a device is told that answers it.
+/// The server's reply to a device's frame.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum DeviceAnswer {
     Subscribed,
     Pong,
-    /// A frame that was not understood.
+    /// The frame was invalid.
     Error {
         detail: String,
     },
 }
 
-/// What a device is told.
+/// A notification sent to a device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "event_type", rename_all = "snake_case")]
 pub enum DeviceEvent {
@@ -60,14 +61,14 @@ pub enum DeviceEvent {
     SyncPreferenceUpdated {
         share_id: String,
     },
-    /// List once and go on from there.
+    /// The device must fetch a new snapshot and continue from its cursor.
     ForceSync {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         share_id: Option<String>,
     },
 }
 
-/// What a viewer says on `/realtime/ws`.
+/// A frame that a client sends on `/realtime/ws`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "action", rename_all = "snake_case")]
 pub enum ViewerFrame {
@@ -76,17 +77,17 @@ pub enum ViewerFrame {
     Ping,
 }
 
-/// Something that happened to an item.
+/// A change to a file or folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ItemEvent {
     pub share_id: String,
     pub resource_type: ItemType,
     pub resource_id: String,
-    /// As it is now; null when it is gone.
+    /// The current state of the item. Null if it no longer exists or cannot be read.
     pub item: Option<Item>,
 }
 
-/// What a viewer is told.
+/// A frame that the server sends on `/realtime/ws`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum ViewerEvent {
@@ -104,7 +105,7 @@ pub enum ViewerEvent {
     FolderUpdated(ItemEvent),
     FolderDeleted(ItemEvent),
     Pong,
-    /// A frame that was not understood or not allowed.
+    /// The frame was invalid or not permitted.
     Error {
         detail: String,
     },

@@ -1,23 +1,23 @@
-//! Section 20: service endpoints.
+//! Health, readiness and service configuration.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Whether the process serves.
+/// The liveness of the process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum HealthStatus {
     Healthy,
 }
 
-/// The answer of `/health`.
+/// The response of `/health`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Health {
     pub status: HealthStatus,
     pub version: String,
 }
 
-/// Whether the node can do its work.
+/// Whether the node is ready to serve requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ReadyStatus {
@@ -25,17 +25,17 @@ pub enum ReadyStatus {
     Unready,
 }
 
-/// One part of the node.
+/// The result of one readiness check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CheckStatus {
     Ok,
     Failed,
-    /// This node does without that part.
+    /// The component is not enabled on this node.
     Off,
 }
 
-/// The parts of the node that were asked.
+/// The readiness checks, by component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReadyChecks {
     pub raft: CheckStatus,
@@ -44,14 +44,14 @@ pub struct ReadyChecks {
     pub search: CheckStatus,
 }
 
-/// The answer of `/ready`; 503 when a check failed.
+/// The response of `/ready`. The status is 503 if a check failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Ready {
     pub status: ReadyStatus,
     pub checks: ReadyChecks,
 }
 
-/// What this installation offers.
+/// The optional features that this installation offers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[allow(clippy::struct_excessive_bools, reason = "the contract has a field for each feature")]
 pub struct Features {
@@ -61,14 +61,14 @@ pub struct Features {
     pub sharepoint_connector: bool,
 }
 
-/// What this installation takes.
+/// The size limits of this installation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServiceLimits {
     pub max_file_size_bytes: u64,
     pub max_upload_chunk_size_bytes: u64,
 }
 
-/// The answer of `/config`.
+/// The response of `/config`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServiceConfig {
     pub version: String,

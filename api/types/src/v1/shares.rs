@@ -1,4 +1,4 @@
-//! Section 5: shares, members, invitations.
+//! Shares, members and invitations.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -6,7 +6,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::conflicts::Strategy;
 use crate::{Patch, Time};
 
-/// What a share is for.
+/// The type of a share. Only administrators can create `central` shares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ShareType {
@@ -15,29 +15,30 @@ pub enum ShareType {
     Project,
 }
 
-/// What a share asks of the names in it.
+/// The rules for file and folder names in a share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NamePolicyName {
-    /// What Windows, macOS and Linux can all hold; case makes no difference.
+    /// Only names that are valid on Windows, macOS and Linux. Case-insensitive.
     #[default]
     Portable,
-    /// Kept byte for byte; case makes a difference.
+    /// Names are stored byte for byte. Case-sensitive.
     Any,
 }
 
-/// What a share has set.
+/// The settings of a share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ShareSettings {
     pub name_policy: NamePolicyName,
     pub conflict_resolution: Strategy,
-    /// Null: as the tenant says; a share can only be tighter.
+    /// Null means the tenant's setting. A share can lower the tenant's retention limits but not
+    /// raise them.
     pub trash_retention_days: Option<u32>,
     pub version_retention_days: Option<u32>,
     pub max_versions: Option<u32>,
 }
 
-/// Settings of a new share, or a change of them.
+/// Settings for a new share, or changes to them. Omitted fields keep their value or default.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchShareSettings {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -57,7 +58,7 @@ pub struct PatchShareSettings {
     pub max_versions: Patch<u32>,
 }
 
-/// A share.
+/// A share: a tree of folders and files with its own members.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Share {
     pub id: String,
@@ -65,18 +66,20 @@ pub struct Share {
     pub name: String,
     pub description: Option<String>,
     pub share_type: ShareType,
-    /// A user or a group.
+    /// The id of the owning user or group.
     pub owner_id: String,
+    /// Whether every user of the tenant can read the share.
     pub is_public: bool,
     pub is_deleted: bool,
     pub quota_bytes: Option<u64>,
+    /// Bytes used, including old versions and the trash.
     pub used_bytes: u64,
     pub settings: ShareSettings,
     pub created_at: Time,
     pub modified_at: Time,
 }
 
-/// Which shares are listed.
+/// Filters and paging for the list of shares.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct SharesQuery {
@@ -90,19 +93,19 @@ pub struct SharesQuery {
     pub offset: Option<u32>,
 }
 
-/// Shares that the caller sees.
+/// One page of the shares that the caller can see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ShareList {
     pub shares: Vec<Share>,
     pub total: u64,
 }
 
-/// A new share.
+/// A request to create a share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateShare {
     pub name: String,
     pub share_type: ShareType,
-    /// A user or a group.
+    /// The id of the owning user or group.
     pub owner_id: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
@@ -114,7 +117,7 @@ pub struct CreateShare {
     pub settings: Option<PatchShareSettings>,
 }
 
-/// A change of a share.
+/// Changes to a share. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchShare {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -129,13 +132,13 @@ pub struct PatchShare {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = bool, required = false)]
     pub is_public: Patch<bool>,
-    /// By administrators.
+    /// Only administrators can change the quota.
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = Option<u64>)]
     pub quota_bytes: Patch<u64>,
 }
 
-/// A kind of principal that a share may have as a member.
+/// The type of principal that can be a member of a share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberType {
@@ -143,7 +146,7 @@ pub enum MemberType {
     Group,
 }
 
-/// What a member is.
+/// The role of a share member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RoleName {
@@ -160,28 +163,30 @@ pub struct Member {
     pub principal_id: String,
     pub principal_name: Option<String>,
     pub role: RoleName,
+    /// When the membership ends. Null means never.
     pub expires_at: Option<Time>,
     pub created_at: Time,
 }
 
-/// The members of a share.
+/// One page of a share's members.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MemberList {
     pub members: Vec<Member>,
     pub total: u64,
 }
 
-/// A new member.
+/// A request to add a member to a share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AddMember {
     pub principal_type: MemberType,
     pub principal_id: String,
     pub role: RoleName,
+    /// When the membership ends. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Time>,
 }
 
-/// A change of a member.
+/// Changes to a membership. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchMember {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -192,7 +197,7 @@ pub struct PatchMember {
     pub expires_at: Patch<Time>,
 }
 
-/// What became of an invitation.
+/// The status of an invitation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum InvitationStatus {
@@ -203,7 +208,7 @@ pub enum InvitationStatus {
     Revoked,
 }
 
-/// An invitation to a share, by address.
+/// An invitation to a share, addressed to an e-mail address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Invitation {
     pub id: String,
@@ -217,14 +222,14 @@ pub struct Invitation {
     pub expires_at: Option<Time>,
 }
 
-/// Invitations to a share.
+/// One page of a share's invitations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct InvitationList {
     pub invitations: Vec<Invitation>,
     pub total: u64,
 }
 
-/// A new invitation.
+/// A request to invite someone to a share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateInvitation {
     pub email: String,
@@ -236,11 +241,11 @@ pub struct CreateInvitation {
     pub expires_in_days: Option<u32>,
 }
 
-/// Whom a share may be opened to.
+/// A search for users and groups to add to a share.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct PrincipalsQuery {
-    /// A part of a name or an address.
+    /// Part of a name or e-mail address.
     pub q: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(inline)]
@@ -250,7 +255,7 @@ pub struct PrincipalsQuery {
     pub limit: Option<u32>,
 }
 
-/// A user that was found.
+/// A user that matches a search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FoundUser {
     pub id: String,
@@ -258,14 +263,14 @@ pub struct FoundUser {
     pub display_name: Option<String>,
 }
 
-/// A group that was found.
+/// A group that matches a search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FoundGroup {
     pub id: String,
     pub name: String,
 }
 
-/// Users and groups that were found.
+/// The users and groups that match a search.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Principals {
     pub users: Vec<FoundUser>,

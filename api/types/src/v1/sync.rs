@@ -1,4 +1,4 @@
-//! Section 11: devices, cursors, changes.
+//! Sync: devices, cursors and the change feed.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -8,10 +8,10 @@ use super::error::ItemError;
 use super::{Item, ItemType, ResourceType};
 use crate::{Hash, Patch, Time};
 
-/// A new device, or one that shows itself again.
+/// A request to register a device, or to update an existing registration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RegisterDevice {
-    /// `dev_` and what the client chose, or the part behind the prefix alone.
+    /// An id chosen by the client, with or without the prefix `dev_`.
     pub device_id: String,
     pub device_name: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -20,17 +20,17 @@ pub struct RegisterDevice {
     pub client_version: Option<String>,
 }
 
-/// Where a device stands in one share.
+/// The position of a device in one share's change feed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeviceCursor {
     pub share_id: String,
     pub cursor: String,
-    /// Changes it has not acknowledged.
+    /// Number of changes that the device has not acknowledged.
     pub lag: u64,
     pub acknowledged_at: Option<Time>,
 }
 
-/// A device.
+/// A registered sync device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Device {
     pub device_id: String,
@@ -42,14 +42,14 @@ pub struct Device {
     pub cursors: Vec<DeviceCursor>,
 }
 
-/// The caller's devices.
+/// One page of the caller's devices.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeviceList {
     pub devices: Vec<Device>,
     pub total: u64,
 }
 
-/// A change of a device.
+/// Changes to a device. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct PatchDevice {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
@@ -63,7 +63,7 @@ pub struct PatchDevice {
     pub client_version: Patch<String>,
 }
 
-/// How much of a share a device keeps.
+/// Whether a device syncs a whole share or selected folders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum PreferenceMode {
@@ -71,24 +71,24 @@ pub enum PreferenceMode {
     Selected,
 }
 
-/// Selective sync of one share on one device.
+/// The selective sync settings of one share on one device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Preferences {
     pub share_id: String,
     pub mode: PreferenceMode,
-    /// Ids of the folders that are kept, with `selected`.
+    /// The ids of the folders to sync when `mode` is `selected`.
     #[serde(default)]
     pub folders: Vec<String>,
 }
 
-/// Of which share preferences are asked.
+/// Selects the share whose sync settings are returned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct PreferencesQuery {
     pub share_id: String,
 }
 
-/// Of which share and device the status is asked.
+/// Selects the share and device whose sync status is returned.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct StatusQuery {
@@ -96,7 +96,7 @@ pub struct StatusQuery {
     pub device_id: String,
 }
 
-/// Where a device stands in a share.
+/// The sync status of a device in a share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Status {
     pub cursor: String,
@@ -106,26 +106,27 @@ pub struct Status {
     pub has_conflicts: bool,
 }
 
-/// Which changes are asked for.
+/// Parameters for reading the change feed.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ChangesQuery {
-    /// Absent: from the beginning. `latest`: from now.
+    /// The cursor from the previous response. Omit it to start at the beginning, or use `latest` to
+    /// start now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<String>,
-    /// Absent: all the caller's shares in one stream.
+    /// The share to follow. Default: all of the caller's shares in one feed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 1, maximum = 5000, default = 1000)]
     pub limit: Option<u32>,
-    /// Seconds to wait for a change when there is none.
+    /// Seconds to wait for a change if there is none yet (long polling).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 0, maximum = 60, default = 0)]
     pub wait: Option<u32>,
 }
 
-/// What happened to something.
+/// The type of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeType {
@@ -138,21 +139,22 @@ pub enum ChangeType {
     Permissions,
 }
 
-/// A file's content at a change.
+/// A file's content metadata at the time of a change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChangeMetadata {
     pub size: Option<u64>,
     pub mime_type: Option<String>,
     pub checksum_sha256: Option<Hash>,
-    /// The file's own time on the client that sent it.
+    /// Modification time of the file on the client that uploaded it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_modified_at: Option<Time>,
-    /// The Unix bit.
+    /// The Unix executable bit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub executable: Option<bool>,
 }
 
-/// A row of the change log: one operation, whatever lies below.
+/// An entry of the change feed. An operation on a folder is one entry, however much the folder
+/// contains.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     pub id: String,
@@ -167,27 +169,27 @@ pub struct Change {
     pub changed_at: Time,
     pub old_path: Option<String>,
     pub new_path: Option<String>,
-    /// Null in the share's root.
+    /// The parent folder. Null for an item in the root of the share.
     pub parent_id: Option<String>,
     pub name: Option<String>,
     pub version_id: Option<String>,
-    /// Of files.
+    /// Content metadata. Only for files.
     pub metadata: Option<ChangeMetadata>,
-    /// The folder comes with content: ask for its snapshot.
+    /// If true, the contents of the folder or share changed too: fetch its snapshot.
     pub subtree: bool,
 }
 
-/// Changes, and where to go on.
+/// One page of the change feed, and the cursor for the next request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Changes {
     pub changes: Vec<Change>,
     pub cursor: String,
     pub has_more: bool,
-    /// Null for all the caller's shares.
+    /// Null for the feed of all the caller's shares.
     pub share_id: Option<String>,
 }
 
-/// Of which share, or subtree, a snapshot is asked for.
+/// Selects the share, or the folder in it, for a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct SnapshotQuery {
@@ -199,11 +201,11 @@ pub struct SnapshotQuery {
 /// The last line of a snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SnapshotEnd {
-    /// Continues the snapshot.
+    /// The change feed cursor from which to continue after the snapshot.
     pub cursor: String,
 }
 
-/// A line of a snapshot: items with parents first, then the cursor.
+/// A line of a snapshot. Items come first, parents before their children; the cursor comes last.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(untagged)]
 #[allow(clippy::large_enum_variant, reason = "all lines but one are items")]
@@ -212,7 +214,7 @@ pub enum SnapshotLine {
     End(SnapshotEnd),
 }
 
-/// A device's acknowledgement.
+/// A request to record how far a device has synced.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AcknowledgeCursor {
     pub share_id: String,
@@ -220,7 +222,7 @@ pub struct AcknowledgeCursor {
     pub cursor: String,
 }
 
-/// What a change of POST `/sync/apply` does.
+/// The type of a change sent to POST `/sync/apply`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ApplyType {
@@ -232,52 +234,53 @@ pub enum ApplyType {
     Restored,
 }
 
-/// One change of POST `/sync/apply`.
+/// One change sent to POST `/sync/apply`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ApplyChange {
-    /// What the client calls it in the answer.
+    /// A label chosen by the client. It is repeated in the result.
     pub client_ref: String,
     pub resource_type: ItemType,
-    /// Of everything but `created`.
+    /// The item to change. Required except for `created`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource_id: Option<String>,
     pub change_type: ApplyType,
-    /// Where it goes; `root`: the share's root.
+    /// The destination folder, or `root` for the root of the share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent_id: Option<String>,
-    /// Instead of `parent_id`: the `client_ref` of an earlier entry.
+    /// Alternative to `parent_id`: the `client_ref` of an earlier change in this batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent_ref: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base_version_id: Option<String>,
-    /// The session with the content; it is completed here. A change `updated` without one changes
-    /// only what follows.
+    /// The upload session that holds the content. This request completes it. Without a session,
+    /// `updated` changes only `client_modified_at` and `executable`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload_session_id: Option<String>,
-    /// When the client's own file changed: kept of what is created or updated, and compared where
-    /// the last writer wins. Absent: what the session says.
+    /// Modification time of the file on the client. It is stored for `created` and `updated`, and
+    /// compared by `LAST_WRITER_WINS`. Default: the value in the upload session.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_modified_at: Option<Time>,
-    /// Kept of what is created or updated. Absent: what the session says.
+    /// The Unix executable bit, stored for `created` and `updated`. Default: the value in the
+    /// upload session.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub executable: Option<bool>,
 }
 
-/// Changes that a device made.
+/// A batch of changes made on a device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Apply {
     pub device_id: String,
     pub share_id: String,
-    /// Absent: as the share says.
+    /// Default: the share's setting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conflict_resolution: Option<Strategy>,
     #[schema(max_items = 1000)]
     pub changes: Vec<ApplyChange>,
 }
 
-/// What became of one change.
+/// The outcome of one change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ApplyStatus {
@@ -286,12 +289,12 @@ pub enum ApplyStatus {
     Rejected,
 }
 
-/// One change of a batch.
+/// The result of one change in a batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ApplyResult {
     pub client_ref: String,
     pub status: ApplyStatus,
-    /// As it is now, where the caller may know.
+    /// The current state of the item, if the caller can read it.
     pub resource: Option<Item>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conflict: Option<Conflict>,
@@ -299,14 +302,14 @@ pub struct ApplyResult {
     pub error: Option<ItemError>,
 }
 
-/// The changes of a batch, in its order.
+/// The results of a batch of changes, in request order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Applied {
     pub results: Vec<ApplyResult>,
     pub cursor: String,
 }
 
-/// What part of a file is downloaded, both ends included.
+/// The version and byte range to download. Both ends of the range are inclusive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct DownloadQuery {

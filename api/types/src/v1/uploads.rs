@@ -1,4 +1,4 @@
-//! Section 9: uploads, delta, and batches of small files.
+//! Uploads: sessions, delta uploads, and batches of small files.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -8,7 +8,7 @@ use super::error::ItemError;
 use super::files::File;
 use crate::{Hash, Time};
 
-/// A chunk that a client declares.
+/// A chunk that the client declares before uploading it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeclaredChunk {
     pub sha256: Hash,
@@ -16,32 +16,36 @@ pub struct DeclaredChunk {
     pub size: u32,
 }
 
-/// A new upload session: with `chunk_size`, cut in fixed pieces; with `chunks`, as declared.
+/// A request to start an upload session. Use `chunk_size` for fixed-size chunks, or `chunks` to
+/// declare content-defined chunks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreateUpload {
     pub share_id: String,
-    /// Ignored with `replace_file_id`.
+    /// The name of the new file. Ignored with `replace_file_id`.
     pub file_name: String,
     pub file_size: u64,
-    /// Absent or `root`: the share's root.
+    /// The parent folder. Omit it or use `root` for the root of the share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder_id: Option<String>,
-    /// A power of two.
+    /// The size of each chunk except the last. Must be a power of two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 65536, maximum = 8388608, default = 4194304)]
     pub chunk_size: Option<u32>,
-    /// Up to 10,000 here, in the order of the file; more by POST `/uploads/{id}/chunks`.
+    /// The first chunks, in file order. Declare more than 10,000 with POST `/uploads/{id}/chunks`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_items = 10000)]
     pub chunks: Option<Vec<DeclaredChunk>>,
+    /// The media type. Default: that of the replaced file, or derived from the file name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mime_type: Option<String>,
-    /// The whole file's.
+    /// SHA-256 of the entire file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checksum_sha256: Option<Hash>,
+    /// Upload a new version of this file, which must be in the share `share_id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replace_file_id: Option<String>,
-    /// The version that the content was made from.
+    /// The version that the client edited. If it is no longer current, completion reports a
+    /// conflict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base_version_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,55 +54,55 @@ pub struct CreateUpload {
     pub executable: Option<bool>,
 }
 
-/// Where an upload session stands.
+/// The status of an upload session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum UploadStatus {
-    /// It takes chunks.
+    /// The session accepts chunks.
     Open,
-    /// It became a version.
+    /// The content was committed as a file version.
     Completed,
 }
 
-/// A session that was opened.
+/// A new upload session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Upload {
     pub session_id: String,
-    /// Null for chunks as declared.
+    /// Null if the chunks were declared.
     pub chunk_size: Option<u32>,
     pub total_chunks: u64,
-    /// Indexes of the chunks to send.
+    /// Indexes of the chunks to upload.
     pub missing: Vec<u64>,
     pub expires_at: Time,
     pub status: UploadStatus,
 }
 
-/// More chunks of a session, behind the ones declared before.
+/// More chunks for an upload session, following those already declared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeclareChunks {
     #[schema(max_items = 10000)]
     pub chunks: Vec<DeclaredChunk>,
 }
 
-/// What a session knows after more chunks were declared.
+/// The state of an upload session after more chunks were declared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeclaredChunks {
     pub total_chunks: u64,
-    /// Of the chunks just declared, the indexes of those to send.
+    /// Indexes of the newly declared chunks that must be uploaded.
     pub missing: Vec<u64>,
 }
 
-/// A chunk that arrived.
+/// A chunk that the server received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReceivedChunk {
     pub index: u64,
     pub sha256: Hash,
     pub size: u32,
-    /// It was there already, as far as the caller may know.
+    /// Whether the server already had this chunk within the tenant's deduplication scope.
     pub deduplicated: bool,
 }
 
-/// What became of one chunk of a batch.
+/// The outcome for one chunk of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChunkStatus {
@@ -107,7 +111,7 @@ pub enum ChunkStatus {
     Rejected,
 }
 
-/// One chunk of a batch.
+/// The result for one chunk of a batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChunkResult {
     pub index: u64,
@@ -116,21 +120,20 @@ pub struct ChunkResult {
     pub error: Option<ItemError>,
 }
 
-/// The chunks of a batch, in its order.
+/// The results of a batch of chunks, in request order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChunkResults {
     pub results: Vec<ChunkResult>,
 }
 
-/// The head of each chunk in the body of POST `/uploads/{id}/chunks/batch`:
+/// The header of each chunk in the body of POST `/uploads/{id}/chunks/batch`:
 ///
 /// ```text
 /// 0        4         8
 /// | index  | length  | length bytes |  repeated
 /// ```
 ///
-/// Both numbers are little-endian and unsigned: a reader on any machine takes them without turning
-/// them round, and knows the length before the bytes.
+/// Both numbers are unsigned and little-endian.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchFrame {
     pub index: u32,
@@ -138,7 +141,7 @@ pub struct BatchFrame {
 }
 
 impl BatchFrame {
-    /// The length of a head.
+    /// The length of a header in bytes.
     pub const LEN: usize = 8;
 
     pub fn to_bytes(self) -> [u8; Self::LEN] {
@@ -154,28 +157,29 @@ impl BatchFrame {
     }
 }
 
-/// Where a session stands.
+/// The progress of an upload session.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UploadState {
     pub status: UploadStatus,
-    /// How many chunks the file has, as far as they are declared.
+    /// Number of chunks declared so far.
     pub total_chunks: u64,
-    /// How many of them need not be sent any more.
+    /// Number of chunks that the server has.
     pub received: u64,
-    /// Indexes of the chunks to send: of one that the file has in several places, the first.
+    /// Indexes of the chunks to upload. A chunk that occurs several times is listed once, by its
+    /// first index.
     pub missing: Vec<u64>,
     pub expires_at: Time,
 }
 
-/// The body of POST `/uploads/{id}/complete`; it may be left out.
+/// The optional body of POST `/uploads/{id}/complete`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct CompleteUpload {
-    /// The whole file's, where it was not known when the session was opened.
+    /// SHA-256 of the entire file, if it was not known when the session started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checksum_sha256: Option<Hash>,
 }
 
-/// The file that an upload became.
+/// The file that an upload created or updated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CompletedUpload {
     pub file_id: String,
@@ -183,19 +187,19 @@ pub struct CompletedUpload {
     pub file: File,
 }
 
-/// Into which share a batch of files goes.
+/// Selects the share that receives a batch of files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct FileBatchQuery {
     pub share_id: String,
 }
 
-/// One file of a batch. Its content is a part of the form, in the order of the items.
+/// One file of a batch. The contents follow as parts of the form, in the order of the items.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BatchItem {
-    /// What the client calls it in the answer.
+    /// A label chosen by the client. It is repeated in the result.
     pub client_ref: String,
-    /// From `folder_id` or the share's root; folders that are missing are made.
+    /// Path relative to `folder_id` or the root of the share. Missing folders are created.
     pub path: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder_id: Option<String>,
@@ -209,7 +213,7 @@ pub struct BatchItem {
     pub executable: Option<bool>,
 }
 
-/// What became of one file of a batch.
+/// The outcome for one file of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BatchStatus {
@@ -219,7 +223,7 @@ pub enum BatchStatus {
     Rejected,
 }
 
-/// One file of a batch.
+/// The result for one file of a batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BatchResult {
     pub client_ref: String,
@@ -232,7 +236,7 @@ pub struct BatchResult {
     pub error: Option<ItemError>,
 }
 
-/// The files of a batch, in its order.
+/// The results of a batch of files, in request order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BatchResults {
     pub results: Vec<BatchResult>,

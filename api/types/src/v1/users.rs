@@ -1,4 +1,4 @@
-//! Section 3: what a signed-in user sees of itself.
+//! The signed-in user's profile, shares, usage, favorites and invitations.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -7,7 +7,7 @@ use super::shares::{InvitationStatus, RoleName, ShareType};
 use super::{Item, ResourceType};
 use crate::Time;
 
-/// A stored role of administration.
+/// An administrative role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AdminRole {
@@ -16,14 +16,14 @@ pub enum AdminRole {
     SuperAdmin,
 }
 
-/// A group that the caller is in.
+/// A group that the caller belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MyGroup {
     pub id: String,
     pub name: String,
 }
 
-/// The caller.
+/// The profile of the signed-in user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Me {
     pub id: String,
@@ -33,7 +33,7 @@ pub struct Me {
     pub tenant_id: String,
     pub partner_id: String,
     pub groups: Vec<MyGroup>,
-    /// Of this token.
+    /// The scopes of the access token used for this request.
     pub scopes: Vec<String>,
     pub is_admin: bool,
     pub admin_role: Option<AdminRole>,
@@ -46,35 +46,36 @@ pub struct MyShare {
     pub name: String,
     #[serde(rename = "type")]
     pub share_type: ShareType,
-    /// The strongest of those held directly and by groups.
+    /// The highest role that the caller has, directly or through a group.
     pub role: RoleName,
     pub owner_id: String,
     pub quota_bytes: Option<u64>,
     pub used_bytes: u64,
     pub created_at: Time,
-    /// The share's own list denies the caller its root; items in it may be open all the same.
+    /// Whether the share's ACL denies the caller access to its root. Items in it may still be
+    /// readable.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_access: bool,
 }
 
-/// The caller's shares.
+/// One page of the caller's shares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MyShares {
     pub shares: Vec<MyShare>,
     pub total: u64,
 }
 
-/// What the caller uses.
+/// The caller's storage usage and quota.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct MyQuota {
     pub user_id: String,
     pub used_bytes: u64,
-    /// Null: no limit.
+    /// Null means no limit.
     pub quota_bytes: Option<u64>,
     pub percent_used: Option<f64>,
 }
 
-/// What one share holds.
+/// Storage statistics of one share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ShareStats {
     pub share_id: String,
@@ -86,7 +87,7 @@ pub struct ShareStats {
     pub version_bytes: u64,
 }
 
-/// What the caller's shares hold.
+/// Storage statistics of the caller's shares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MyStats {
     pub shares: Vec<ShareStats>,
@@ -97,33 +98,33 @@ pub struct MyStats {
     pub total_version_bytes: u64,
 }
 
-/// Something marked to be found again.
+/// A resource to add to or remove from the caller's favorites.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FavoriteRequest {
     pub resource_type: ResourceType,
     pub resource_id: String,
 }
 
-/// A favourite, with the item where it is one.
+/// A favorite file, folder or share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Favorite {
     pub resource_type: ResourceType,
     pub resource_id: String,
     pub name: String,
     pub share_id: String,
-    /// Null for a share.
+    /// The file or folder. Null for a share.
     pub item: Option<Item>,
     pub created_at: Time,
 }
 
-/// The caller's favourites, newest first.
+/// One page of the caller's favorites, newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FavoriteList {
     pub favorites: Vec<Favorite>,
     pub total: u64,
 }
 
-/// An invitation to the caller's address.
+/// An invitation sent to the caller's e-mail address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MyInvitation {
     pub id: String,
@@ -137,7 +138,7 @@ pub struct MyInvitation {
     pub expires_at: Option<Time>,
 }
 
-/// Invitations to the caller's address.
+/// One page of the invitations sent to the caller's e-mail address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MyInvitations {
     pub invitations: Vec<MyInvitation>,

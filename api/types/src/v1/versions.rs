@@ -1,4 +1,4 @@
-//! Section 10: versions and trash.
+//! File versions and the trash.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -6,7 +6,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::Item;
 use crate::{Hash, Time};
 
-/// One content of a file.
+/// One version of a file's content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Version {
     pub id: String,
@@ -17,14 +17,14 @@ pub struct Version {
     pub created_at: Time,
 }
 
-/// A file's versions, newest first.
+/// One page of a file's versions, newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct VersionList {
     pub versions: Vec<Version>,
     pub total: u64,
 }
 
-/// Which trash is listed.
+/// Selects the share whose trash is listed, with paging.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct TrashQuery {
