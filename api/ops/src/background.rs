@@ -9,6 +9,7 @@ use chunkstore::{ChunkKey, ListCursor, Told as NodeDrives};
 use node_base::{Duration, Epoch, Timestamp, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, Departing, Standing};
+use raft_meta::query::upkeep::is_membership_due;
 use raft_meta::table::cluster::{Maps, Nodes, RepairRates};
 use raft_meta::{Reader, TypedCommand, command, table};
 use serde::{Deserialize, Serialize};
@@ -150,7 +151,10 @@ impl Upkeeper {
 
     async fn keep_tables(&mut self) -> Result<(), OpError> {
         let limit = self.settings.rows_per_command;
-        if self.expired_at.is_none_or(|at| self.due(at, self.settings.expire_seconds)) {
+        let now = self.ops.world.wall();
+        if self.expired_at.is_none_or(|at| self.due(at, self.settings.expire_seconds))
+            || self.ops.read_local(move |tables| is_membership_due(tables, now)).await?
+        {
             self.repeat(command::upkeep::Expire { limit }).await?;
             self.expired_at = Some(self.ops.world.now());
         }

@@ -325,12 +325,13 @@ impl Ops {
         question: impl FnOnce(&dyn Reader, &Viewer) -> Result<T, Denied> + Send + 'static,
     ) -> Result<T, OpError> {
         call.state.note(CallState::ASKED);
-        let actor = call.actor.clone();
+        let (actor, world) = (call.actor.clone(), self.world.clone());
         let answer = self
             .raft
             .query(call.consistency, move |tables| {
+                // Log time stands still without writes, but access has to expire on time.
+                let now = raft_meta::query::log_time(tables)?.max(world.wall());
                 // The token cache may not have seen a suspension that this snapshot holds.
-                let now = raft_meta::query::log_time(tables)?;
                 if let Err(refusal) = people::admit_actor(tables, now, &actor)? {
                     return Ok(Err(refusal));
                 }

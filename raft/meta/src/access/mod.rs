@@ -57,7 +57,7 @@ pub struct Viewer {
 }
 
 impl Viewer {
-    /// Looks the caller up: its groups and its stored role. Expiry is judged by `now`, log time.
+    /// Looks the caller up: its groups and its stored role. Expiry is judged by `now`.
     pub fn of(
         tables: &dyn Reader,
         now: Timestamp,
@@ -123,7 +123,7 @@ impl Viewer {
         self.actor.user()
     }
 
-    /// Log time, by which memberships expire for this viewer.
+    /// The time by which expiry is judged: log time in apply; in a read, the node's clock if later.
     pub fn now(&self) -> Timestamp {
         self.now
     }

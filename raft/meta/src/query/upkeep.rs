@@ -10,7 +10,7 @@ use crate::table::chunk::{Condemned, Holds, Reaped, Spent};
 use crate::table::identity::GrantsByAge;
 use crate::table::item::{Purges, Unverified, Version, Versions};
 use crate::table::people::LeftUsers;
-use crate::table::share::PurgedShares;
+use crate::table::share::{MemberExpiries, PurgedShares};
 use crate::table::upload::{Dropped, UploadsDue, Writers};
 use crate::table::{self, Table};
 use crate::tables::{Reader, TableError};
@@ -51,6 +51,11 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
             .filter(|condemned| *condemned < held),
         reaped: first_key::<Reaped>(tables)?.map(|key| key.0),
     })
+}
+
+/// Returns whether a membership has expired by `now` and is not yet in the change feed.
+pub fn is_membership_due(tables: &dyn Reader, now: Timestamp) -> Result<bool, TableError> {
+    Ok(first_key::<MemberExpiries>(tables)?.is_some_and(|(end, ..)| end <= now))
 }
 
 /// A version whose checksum is still to be computed or compared.

@@ -18,6 +18,17 @@ tables! {
     /// Shares that are being removed for good, a bounded number of rows a command. Who sets
     /// [`Share::purging`] writes a row here; upkeep does the rest.
     PurgedShares(25, "purged_shares"): (TenantId, ShareId) => ();
+    /// Memberships by expiry time, until the expiry is in the change feed (feature level 2).
+    MemberExpiries(26, "member_expiries"): (Timestamp, TenantId, ShareId, Principal) => Role;
+    ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill;
+}
+
+/// Progress of adding the memberships written at feature level 1 to [`MemberExpiries`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ExpiryBackfill {
+    /// The key of the next membership to index.
+    Next((TenantId, ShareId, Principal)),
+    Done,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use node_base::{Role, ShareId, TenantId, Timestamp, limits};
 
-use super::{invitation, load, manageable, record};
+use super::{expiry, invitation, load, manageable, record};
 use crate::access;
 use crate::apply::people::field;
 use crate::apply::{Step, Stop, permission};
@@ -21,6 +21,7 @@ pub(crate) fn put_member(
     principal: Principal,
     member: &Member,
 ) -> Result<(), TableError> {
+    expiry::reindex(step, (tenant, share, principal), Some(member))?;
     table::put::<Members>(step.tables, &(tenant, share, principal), member)?;
     table::put::<PrincipalShares>(step.tables, &(tenant, principal, share), &())
 }
@@ -32,6 +33,7 @@ pub(crate) fn drop_member_row(
     share: ShareId,
     principal: Principal,
 ) -> Result<(), TableError> {
+    expiry::reindex(step, (tenant, share, principal), None)?;
     table::delete::<Members>(step.tables, &(tenant, share, principal))?;
     table::delete::<PrincipalShares>(step.tables, &(tenant, principal, share))
 }
@@ -64,14 +66,16 @@ pub(super) fn live_role(
 
 pub(super) fn check_role(role: Role) -> Result<(), Refusal> {
     match role {
-        Role::Owner => Err(field::rule("role", "cannot be owner: transfer the ownership")),
+        Role::Owner => {
+            Err(field::rule("role", "cannot be owner; transfer the ownership of the share instead"))
+        }
         Role::Reader | Role::Contributor | Role::Admin => Ok(()),
     }
 }
 
 fn check_end(step: &Step<'_>, expires_at: Option<Timestamp>) -> Result<(), Refusal> {
     match expires_at {
-        Some(end) if end <= step.now => Err(field::rule("expires_at", "is in the past")),
+        Some(end) if end <= step.now => Err(field::rule("expires_at", "must be in the future")),
         _ => Ok(()),
     }
 }
@@ -128,7 +132,8 @@ fn load_member(
     match member {
         None => Err(Refusal::NotFound(Noun::Member).into()),
         Some(member) if member.role == Role::Owner => {
-            let sentence = "is the owner: transfer the ownership";
+            let sentence =
+                "the owner's membership cannot be changed or removed; transfer the ownership first";
             Err(field::rule("principal_id", sentence).into())
         }
         Some(member) => {
@@ -185,7 +190,7 @@ pub(super) fn remove(
 }
 
 /// The change row: what it reveals to or hides from whom is found out for each reader.
-fn tell(
+pub(super) fn tell(
     step: &mut Step<'_>,
     tenant: TenantId,
     chain: &Chain,
@@ -197,7 +202,7 @@ fn tell(
     permission::tell(step, tenant, chain, before)
 }
 
-fn note(
+pub(super) fn note(
     step: &mut Step<'_>,
     tenant: TenantId,
     share: ShareId,

@@ -1,5 +1,6 @@
 //! Shares: made, changed, given up, restored; their members; invitations to them.
 
+mod expiry;
 mod invitation;
 mod life;
 mod member;
@@ -21,6 +22,7 @@ use crate::table::audit::Category;
 use crate::table::change::ChangeKind;
 use crate::table::people::Principal;
 
+pub(crate) use expiry::expire as expire_memberships;
 pub(crate) use invitation::expire as expire_invitations;
 pub(crate) use life::make_personal;
 pub(crate) use member::{drop_member, drop_member_row, put_member};

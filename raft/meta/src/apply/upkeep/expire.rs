@@ -22,6 +22,7 @@ pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     worked += item::version::prune_expired(step, limit)?;
     worked += feed::trim(step, limit)?;
     worked += share::expire_invitations(step, limit)?;
+    worked += share::expire_memberships(step, limit)?;
     Ok(worked)
 }
 

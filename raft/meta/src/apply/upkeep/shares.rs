@@ -10,9 +10,7 @@ use crate::table::change::{ChangeKind, Changes, ShareFeeds, Turns};
 use crate::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use crate::table::item::Purges;
 use crate::table::quota::QuotaTarget;
-use crate::table::share::{
-    Invitations, InvitationsByEmail, Members, PrincipalShares, PurgedShares, Shares,
-};
+use crate::table::share::{Invitations, InvitationsByEmail, Members, PurgedShares, Shares};
 use crate::table::{self, Key, Table};
 use crate::tables::{Reader, TableError};
 
@@ -90,8 +88,7 @@ fn conflicts(step: &mut Step<'_>, key: (TenantId, ShareId), limit: u32) -> Resul
 fn members(step: &mut Step<'_>, key: (TenantId, ShareId), limit: u32) -> Result<u32, TableError> {
     let keys = table::some::<Members>(step.reader(), &key, limit as usize)?;
     for (tenant, share, principal) in &keys {
-        table::delete::<PrincipalShares>(step.tables, &(*tenant, *principal, *share))?;
-        table::delete::<Members>(step.tables, &(*tenant, *share, *principal))?;
+        share::drop_member_row(step, *tenant, *share, *principal)?;
     }
     Ok(count(keys.len()))
 }
