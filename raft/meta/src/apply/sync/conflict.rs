@@ -27,12 +27,12 @@ use crate::table;
 use crate::table::change::ChangeKind;
 use crate::table::conflict::{Conflict, ConflictKind, Conflicts, Resolved};
 use crate::table::device::Devices;
-use crate::table::item::{Item, ItemId, ItemState, Version};
+use crate::table::item::{Item, ItemId, ItemState, Version, Versions};
 use crate::table::people::Users;
 use crate::table::share::ConflictStrategy;
 use crate::tables::TableError;
 
-/// A client's clock that is further ahead than this is taken to be at log time.
+/// A client's timestamp that is further ahead than this counts as the time of its arrival.
 const AHEAD_MAX: Duration = Duration::from_secs(5 * 60);
 /// Bytes of a device's name in the name of a file.
 const DEVICE_SHOWN: usize = 64;
@@ -219,7 +219,9 @@ pub(super) fn resolve(
         Some(resolved) if resolved.strategy == strategy => return Ok(Answer::Conflict(id)),
         Some(_) => return Err(Refusal::AlreadyExists.into()),
         None if strategy == ConflictStrategy::Manual => {
-            let rule = Invalid::Rule("a strategy that decides is needed".to_owned());
+            let rule = Invalid::Rule(
+                "must be SERVER_WINS, CLIENT_WINS, LAST_WRITER_WINS or KEEP_BOTH".to_owned(),
+            );
             return Err(Refusal::invalid("resolution", rule).into());
         }
         None => {}
@@ -241,7 +243,7 @@ fn decide(
     place: Option<ParentRef>,
 ) -> Result<Option<ItemView>, Stop> {
     let strategy = match strategy {
-        ConflictStrategy::LastWriterWins => last_writer(step, row, chain),
+        ConflictStrategy::LastWriterWins => last_writer(step, row, chain)?,
         strategy => strategy,
     };
     if row.content.is_some() {
@@ -404,19 +406,41 @@ fn take_content(step: &mut Step<'_>, row: &mut Conflict, chain: &Chain) -> Resul
     Ok(Version { id: version.id, ..new_version(step, user, prepared) })
 }
 
-/// Who wrote later by the clients' own clocks; equal or missing times are the client's.
-fn last_writer(step: &Step<'_>, row: &Conflict, chain: &Chain) -> ConflictStrategy {
-    let capped = |at: Timestamp| if at > step.now.after(AHEAD_MAX) { step.now } else { at };
+/// Picks the side with the later client timestamp. The client wins if they are equal or missing.
+fn last_writer(step: &Step<'_>, row: &Conflict, chain: &Chain) -> Result<ConflictStrategy, Stop> {
+    let cap = |at: Timestamp, arrived: Timestamp| {
+        if at > arrived.after(AHEAD_MAX) { arrived } else { at }
+    };
+    // Level 1 capped both to the present, so a timestamp in the future won every later conflict.
+    let (client_arrived, server_arrived) = match step.level()? {
+        ..2 => (step.now, step.now),
+        _ => (row.created_at, version_created_at(step, row.item, chain)?.unwrap_or(step.now)),
+    };
     let of_content = || row.content.as_ref().and_then(|version| version.client_modified_at);
-    let client = row.stated.client_modified_at.or_else(of_content).map(capped);
+    let client = row.stated.client_modified_at.or_else(of_content);
+    let client = client.map(|at| cap(at, client_arrived));
     let server = match chain.item().map(|item| item.state) {
         Some(ItemState::Trashed(trashed)) => Some(trashed.at),
-        _ => file_of(chain).ok().and_then(|file| file.client_modified_at).map(capped),
+        _ => {
+            let stated = file_of(chain).ok().and_then(|file| file.client_modified_at);
+            stated.map(|at| cap(at, server_arrived))
+        }
     };
-    match (client, server) {
+    Ok(match (client, server) {
         (Some(client), Some(server)) if server > client => ConflictStrategy::ServerWins,
         _ => ConflictStrategy::ClientWins,
-    }
+    })
+}
+
+/// Returns when the current version of a file was written.
+fn version_created_at(
+    step: &Step<'_>,
+    item: ItemId,
+    chain: &Chain,
+) -> Result<Option<Timestamp>, Stop> {
+    let (ItemId::File(id), Ok(file)) = (item, file_of(chain)) else { return Ok(None) };
+    let version = table::get::<Versions>(step.reader(), &(step.who()?.0, id, file.version))?;
+    Ok(version.map(|version| version.created_at))
 }
 
 fn conflict_name(

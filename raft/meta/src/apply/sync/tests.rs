@@ -225,6 +225,28 @@ fn the_later_clock_wins_and_a_missing_one_is_the_clients() {
 }
 
 #[test]
+fn from_level_2_a_timestamp_in_the_future_counts_as_its_arrival() {
+    let last = ConflictStrategy::LastWriterWins;
+    for (level, offset_ms, honest_wins) in [(1, -500, false), (2, -500, true), (2, -5_000, false)] {
+        let mut late = Late::new();
+        let tables = &mut late.tree.fixture.tables;
+        table::put::<table::cluster::AgreedLevels>(tables, &(), &level).expect("memory");
+        let (file, base) = (late.file, Some(late.base));
+        let (future, upload) = (4_000_000_000_000, Some(late.filled(None)));
+        late.state(last, SyncEdit::UpdateFile { file, base, upload }, Some(future), None);
+        assert_eq!(late.said(), millis(future, false));
+
+        late.tree.fixture.pass(node_base::Duration::from_secs(2));
+        late.tree.file(None, "other.bin", 9);
+        let honest = late.tree.fixture.now.millis() + offset_ms;
+        let upload = Some(late.filled_with(None, 9));
+        late.state(last, SyncEdit::UpdateFile { file, base, upload }, Some(honest), None);
+        let winner = if honest_wins { honest } else { future };
+        assert_eq!(late.said(), millis(winner, false), "level {level}, {offset_ms} ms");
+    }
+}
+
+#[test]
 fn both_are_kept_under_two_names() {
     let mut late = Late::new();
     late.edit_late(ConflictStrategy::KeepBoth, None);
