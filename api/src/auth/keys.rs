@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 pub enum IssuerError {
     #[error(transparent)]
     Token(#[from] TokenError),
-    #[error("the identity provider did not answer in time")]
+    #[error("the identity provider timed out")]
     TimedOut,
     #[error("the identity provider failed: {0}")]
     Failed(String),
@@ -150,14 +150,19 @@ impl Outside {
         let url = format!("{base}/.well-known/openid-configuration");
         let discovery: Discovery = self.ask(known, began, url).await?;
         if discovery.issuer != self.settings.issuer {
-            return Err(IssuerError::Failed("it calls itself by another name".to_owned()));
+            return Err(IssuerError::Failed(
+                "the issuer in its discovery document differs from the configured issuer"
+                    .to_owned(),
+            ));
         }
         let token = discovery.token_endpoint.iter();
         let plain = |url: &&String| !url.starts_with("https://");
         if token.chain([&discovery.jwks_uri]).any(|url| plain(&url))
             && !self.settings.allow_plain_http
         {
-            return Err(IssuerError::Failed("it names addresses of plain http".to_owned()));
+            return Err(IssuerError::Failed(
+                "its discovery document contains plain http URLs".to_owned(),
+            ));
         }
         known.discovery = Some((discovery.clone(), now));
         *self.answered.lock().unwrap_or_else(PoisonError::into_inner) = Some(now);
@@ -229,9 +234,9 @@ impl Outside {
         let headers = vec![("accept".to_owned(), "application/json".to_owned())];
         let reply = self.fetch("GET", url, headers, Bytes::new()).await?;
         if reply.status != 200 {
-            return Err(IssuerError::Failed(format!("it answered with status {}", reply.status)));
+            return Err(IssuerError::Failed(format!("it returned status {}", reply.status)));
         }
         serde_json::from_slice(&reply.body)
-            .map_err(|_| IssuerError::Failed("its answer cannot be read".to_owned()))
+            .map_err(|_| IssuerError::Failed("its response is not valid JSON".to_owned()))
     }
 }

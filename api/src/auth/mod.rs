@@ -79,6 +79,15 @@ impl Authenticator {
     /// Trusts the issuers of `settings`, and the built-in one where there is one.
     pub fn new(ops: Ops, settings: &IdentitySettings, own: Option<OwnIssuer>) -> Self {
         let world = ops.world.clone();
+        for issuer in &settings.issuers {
+            if issuer.audience.is_none() && issuer.client_id.is_none() {
+                tracing::warn!(
+                    issuer = issuer.issuer.as_str(),
+                    "all tokens of this identity provider are rejected: set audience or client_id \
+                     in identity.issuers"
+                );
+            }
+        }
         let outside = settings.issuers.iter();
         let outside = outside.map(|issuer| Outside::new(issuer.clone(), world.clone())).collect();
         Self { ops, world, outside, own, believed: Mutex::default() }
@@ -221,6 +230,9 @@ impl Authenticator {
         }
         let audience = settings.audience.as_deref();
         claims.check(self.world.wall(), token::LEEWAY, audience).map_err(refused)?;
+        if audience.is_none() {
+            claims.check_client(settings.client_id.as_deref()).map_err(refused)?;
+        }
         let subject = claims.required(&settings.claims.sub).map_err(refused)?.to_owned();
         let tenant = tenant_of(settings, claims)?;
         let default = settings.default_scopes.as_deref().and_then(Scopes::parse);
@@ -241,7 +253,7 @@ impl Authenticator {
         claims: &Claims,
     ) -> Result<UserId, ApiError> {
         let issuer = settings.issuer.clone();
-        let email = claims.text(&settings.claims.email).unwrap_or_default().to_owned();
+        let email = claims.text(&settings.claims.email).unwrap_or_default().trim().to_owned();
         let asked = (issuer.clone(), subject.clone(), email.clone());
         let known = self.ops.read_local(move |tables| {
             let (issuer, subject, email) = &asked;
@@ -251,19 +263,13 @@ impl Authenticator {
         if let Some(user) = known {
             return Ok(user);
         }
-        let verified = claims.flag(&settings.claims.email_verified);
-        if !verified.unwrap_or(settings.assume_email_verified) {
-            let sentence = "The token's user cannot be made here: its issuer does not say that the \
-                            e-mail address is verified.";
-            return Err(ApiError::new(ErrorCode::PermissionDenied, sentence));
-        }
+        require_email(settings, claims, &email)?;
         let name = claims.text(&settings.claims.name).unwrap_or(&email).to_owned();
         let provision = command::people::Provision { tenant, issuer, subject, email, name };
         match self.ops.propose_as_node(provision).await {
             Ok(user) => Ok(user),
             Err(OpError::Refused(refusal)) if refusal != Refusal::Suspended => {
-                let sentence = format!("The token's user cannot be made here: {refusal}.");
-                Err(ApiError::new(ErrorCode::PermissionDenied, sentence))
+                Err(ApiError::new(ErrorCode::PermissionDenied, provisioning_failure(&refusal)))
             }
             Err(error) => Err(error.into()),
         }
@@ -276,12 +282,45 @@ impl Authenticator {
         let who = caller.clone();
         match self.ops.read_linearizable(move |tables| query::people::admit(tables, &who)).await? {
             Ok(()) => Ok(caller),
-            Err(Refusal::NotFound(_)) => {
-                Err(ApiError::new(ErrorCode::AuthTokenInvalid, "The token's user is gone."))
-            }
+            Err(Refusal::NotFound(_)) => Err(ApiError::new(
+                ErrorCode::AuthTokenInvalid,
+                "The user of this access token was deleted.",
+            )),
             Err(refusal) => Err(refusal.into()),
         }
     }
+}
+
+/// Checks that a token carries the verified e-mail address that a new account needs.
+fn require_email(settings: &IssuerSettings, claims: &Claims, email: &str) -> Result<(), ApiError> {
+    let names = &settings.claims;
+    let message = match claims.flag(&names.email_verified) {
+        _ if email.is_empty() => format!(
+            "The access token has no '{}' claim, which is needed to create your account. \
+             Add the claim to access tokens at your identity provider.",
+            names.email
+        ),
+        Some(true) => return Ok(()),
+        None if settings.assume_email_verified => return Ok(()),
+        Some(false) => "Your e-mail address is not verified. Verify it at your identity provider \
+                        and sign in again."
+            .to_owned(),
+        None => format!(
+            "The access token has no '{}' claim, which is needed to create your account. Add the \
+             claim at your identity provider, or set assume_email_verified in identity.issuers.",
+            names.email_verified
+        ),
+    };
+    Err(ApiError::new(ErrorCode::PermissionDenied, message))
+}
+
+fn provisioning_failure(refusal: &Refusal) -> String {
+    let cause = match refusal {
+        Refusal::AlreadyExists => "another account already uses your e-mail address".to_owned(),
+        Refusal::NotFound(_) => "the tenant for this identity provider does not exist".to_owned(),
+        other => format!("the access token's claims were rejected ({other})"),
+    };
+    format!("Your account cannot be created: {cause}. Contact your administrator.")
 }
 
 fn tenant_of(settings: &IssuerSettings, claims: &Claims) -> Result<TenantId, ApiError> {
@@ -307,11 +346,15 @@ pub(crate) fn issuer_failed(error: IssuerError) -> ApiError {
         IssuerError::Token(error) => refused(error),
         IssuerError::TimedOut => ApiError::new(
             ErrorCode::UpstreamTimeout,
-            "The identity provider did not answer in time.",
+            "The identity provider timed out. Try again later.",
         ),
         IssuerError::Failed(why) => {
-            tracing::warn!(why, "an identity provider cannot be asked");
-            ApiError::new(ErrorCode::UpstreamFailed, "The identity provider cannot be asked.")
+            tracing::warn!(why, "a request to an identity provider failed");
+            ApiError::new(
+                ErrorCode::UpstreamFailed,
+                "The request to the identity provider failed. Try again later; the server log has \
+                 the cause.",
+            )
         }
     }
 }

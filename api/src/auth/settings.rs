@@ -1,4 +1,4 @@
-//! Which issuers of tokens are trusted, and how their tokens are read.
+//! Settings for the trusted identity providers, and how their tokens are read.
 
 use node_base::TenantId;
 use serde::{Deserialize, Serialize};
@@ -20,10 +20,11 @@ pub struct IdentitySettings {
 pub struct IssuerSettings {
     /// Its address, as its tokens name it in `iss`.
     pub issuer: String,
-    /// What `aud` of its tokens must contain.
+    /// The value that the `aud` claim must contain. Without it, only tokens issued to `client_id`
+    /// are accepted.
     #[serde(default)]
     pub audience: Option<String>,
-    /// The client that people sign in by.
+    /// The OAuth client id with which users sign in.
     #[serde(default)]
     pub client_id: Option<String>,
     /// The tenant of all its users.
@@ -74,18 +75,21 @@ impl Default for ClaimNames {
 /// What is wrong with an issuer's settings.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IssuerSettingsError {
-    #[error("identity.issuers: '{issuer}' is not an https:// address")]
+    #[error("identity.issuers: '{issuer}' is not an https:// URL")]
     Address { issuer: String },
     #[error(
-        "identity.issuers: '{issuer}' is plain http, which is allowed on loopback alone and with \
+        "identity.issuers: '{issuer}' uses plain http, which requires a loopback address and \
          allow_plain_http = true"
     )]
     PlainHttp { issuer: String },
-    #[error("identity.issuers: '{issuer}' stands there twice")]
+    #[error("identity.issuers: '{issuer}' is listed twice; remove one entry")]
     Twice { issuer: String },
     #[error("identity.issuers: '{issuer}' needs a tenant (tnt_…) or a tenant_claim")]
     Tenant { issuer: String },
-    #[error("identity.issuers: '{issuer}' has default_scopes without any scope known here")]
+    #[error(
+        "identity.issuers: default_scopes of '{issuer}' contains no known scope, such as \
+         files:read or files:write"
+    )]
     Scopes { issuer: String },
 }
 

@@ -22,31 +22,55 @@ const TOKEN_MAX: usize = 16 << 10;
 /// Algorithms that are believed: never `none`, never a shared secret.
 const ALGORITHMS: [Algorithm; 3] = [Algorithm::RS256, Algorithm::ES256, Algorithm::EdDSA];
 
-/// Why a token is not believed. What it says goes to the caller: no secret is in it.
+/// Why a token is rejected. The message is sent to the caller, so it contains no secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    #[error("the token is not a JSON Web Token")]
+    #[error("the access token is not a valid JSON Web Token (JWT). Sign in again")]
     Malformed,
-    #[error("the token is signed by an algorithm that is not accepted")]
+    #[error("the access token must be signed with RS256, ES256 or EdDSA")]
     Algorithm,
-    #[error("the token asks for an extension that is not known")]
+    #[error("the access token requires an unsupported extension (header 'crit')")]
     Critical,
-    #[error("the token's issuer is not trusted here")]
+    #[error("this server does not trust the issuer of the access token. Sign in to this server")]
     Issuer,
-    #[error("the token's key is not one of its issuer's")]
+    #[error("the access token was signed with an unknown or withdrawn key. Sign in again")]
     Key,
-    #[error("the token's signature is wrong")]
+    #[error("the signature of the access token is invalid. Sign in again")]
     Signature,
-    #[error("the token has expired")]
+    #[error("the access token has expired. Refresh it or sign in again")]
     Expired,
-    #[error("the token is not valid yet")]
+    #[error("the access token is not valid yet. Check the clocks of the server and the issuer")]
     NotYet,
-    #[error("the token is for another audience")]
-    Audience,
-    #[error("the token is not an access token")]
+    #[error(
+        "the access token has the audience {seen}, but this server requires '{expected}'. \
+         Add that audience at the identity provider, or change 'audience' in identity.issuers"
+    )]
+    Audience { seen: String, expected: String },
+    #[error(
+        "the access token was issued to the client {seen}, but this server accepts only \
+         '{expected}'. Sign in with that client, or set 'audience' in identity.issuers"
+    )]
+    Client { seen: String, expected: String },
+    #[error(
+        "the access token was issued to the client {seen}, but this server cannot tell whether it \
+         is meant for ScaiDrive. Set 'audience' or 'client_id' in identity.issuers"
+    )]
+    Unrestricted { seen: String },
+    #[error("the token is an ID token. Send the access token instead")]
     NotAccess,
-    #[error("the token lacks the claim '{0}'")]
+    #[error("the access token has no valid '{0}' claim. Add it at the identity provider")]
     Missing(String),
+}
+
+/// Claims that name the client to which a token was issued: RFC 9068, OpenID Connect, Okta, and
+/// version 1 tokens of Entra ID.
+const CLIENT_CLAIMS: [&str; 4] = ["client_id", "azp", "cid", "appid"];
+
+/// Quotes claim values for an error message, with a bounded length.
+fn quoted(values: &[&str]) -> String {
+    let quote = |value: &&str| format!("'{:.100}'", value.replace(char::is_control, " "));
+    let quoted: Vec<String> = values.iter().take(5).map(quote).collect();
+    if quoted.is_empty() { "(none)".to_owned() } else { quoted.join(", ") }
 }
 
 /// A token taken apart, of which nothing is believed yet.
@@ -199,8 +223,32 @@ impl Claims {
             }
         }
         match audience {
-            Some(audience) if !self.audiences().contains(&audience) => Err(TokenError::Audience),
+            Some(audience) if !self.audiences().contains(&audience) => Err(TokenError::Audience {
+                seen: quoted(&self.audiences()),
+                expected: audience.to_owned(),
+            }),
             _ => Ok(()),
+        }
+    }
+
+    /// Checks that the token was issued to this client. Without an audience check, this is what
+    /// keeps out the tokens of the provider's other applications (RFC 8725, 3.9).
+    ///
+    /// # Errors
+    /// If it was issued to another client, or no client is configured.
+    pub fn check_client(&self, client_id: Option<&str>) -> Result<(), TokenError> {
+        let mut seen: Vec<&str> = CLIENT_CLAIMS.iter().filter_map(|name| self.text(name)).collect();
+        if seen.is_empty() {
+            // OpenID Connect lets a provider omit `azp` if the client is the only audience.
+            seen = self.audiences();
+        }
+        seen.dedup();
+        match client_id {
+            Some(expected) if seen == [expected] => Ok(()),
+            Some(expected) => {
+                Err(TokenError::Client { seen: quoted(&seen), expected: expected.to_owned() })
+            }
+            None => Err(TokenError::Unrestricted { seen: quoted(&seen) }),
         }
     }
 

@@ -153,6 +153,65 @@ fn a_subject_becomes_a_user_at_first_sight_and_stays_the_same() {
 }
 
 #[test]
+fn without_an_audience_only_tokens_issued_to_our_client_are_accepted() {
+    let mut settings = settings();
+    settings.issuers[0].audience = None;
+    run_with(settings, async |_, fixture, provider| {
+        provider.publish("a", EC, Algorithm::ES256);
+        let ours = "scaidrive-desktop";
+        for (claims, rejected_as) in [
+            (json!({"aud": "account", "azp": ours}), None),
+            (json!({"client_id": ours, "azp": ours}), None),
+            (json!({"cid": ours}), None),
+            (json!({"aud": [ours]}), None),
+            (json!({"aud": "account", "azp": "wiki"}), Some("client 'wiki'")),
+            (json!({"aud": ours, "azp": "wiki"}), Some("client 'wiki'")),
+            (json!({"client_id": ours, "azp": "wiki"}), Some("'wiki'")),
+            (json!({"aud": [ours, "wiki"]}), Some("'wiki'")),
+            (json!({"aud": null}), Some("client (none)")),
+        ] {
+            let token = token(&fixture, "a", EC, Algorithm::ES256, &claims);
+            let reply = fixture.get(&token, "/users/me").await;
+            assert_eq!(reply.status, if rejected_as.is_some() { 401 } else { 200 }, "{claims}");
+            assert!(reply.text().contains(rejected_as.unwrap_or("Eve")), "{}", reply.text());
+        }
+    });
+}
+
+#[test]
+fn without_an_audience_or_a_client_id_no_token_is_accepted() {
+    let mut settings = settings();
+    (settings.issuers[0].audience, settings.issuers[0].client_id) = (None, None);
+    run_with(settings, async |_, fixture, provider| {
+        provider.publish("a", EC, Algorithm::ES256);
+        let token = token(&fixture, "a", EC, Algorithm::ES256, &json!({}));
+        let reply = fixture.get(&token, "/users/me").await.expect(401);
+        assert!(reply.text().contains("Set 'audience' or 'client_id'"), "{}", reply.text());
+    });
+}
+
+#[test]
+fn a_rejection_names_the_claim_that_is_wrong() {
+    run(async |_, fixture, provider| {
+        provider.publish("a", EC, Algorithm::ES256);
+        for (claims, status, cause) in [
+            (
+                json!({"aud": "account"}),
+                401,
+                "audience 'account', but this server requires 'drive'",
+            ),
+            (json!({"mail": null, "name": null}), 403, "has no 'mail' claim"),
+            (json!({"email_verified": null}), 403, "has no 'email_verified' claim"),
+            (json!({"mail": "ann@example.com"}), 403, "another account already uses"),
+        ] {
+            let token = token(&fixture, "a", EC, Algorithm::ES256, &claims);
+            let reply = fixture.get(&token, "/users/me").await.expect(status);
+            assert!(reply.text().contains(cause), "{}", reply.text());
+        }
+    });
+}
+
+#[test]
 fn an_issuers_clock_may_be_a_minute_ahead() {
     run(async |_, fixture, provider| {
         provider.publish("a", EC, Algorithm::ES256);

@@ -77,13 +77,13 @@ async fn refused(fixture: &Fixture, attack: &str, token: &str, sentence: &str) {
     assert_eq!(reply.status, 401, "{attack}: {}", reply.text());
     assert_eq!(reply.code(), "AUTH_TOKEN_INVALID", "{attack}");
     assert_eq!(reply.headers["www-authenticate"], "Bearer", "{attack}");
-    assert_eq!(reply.json()["detail"], sentence, "{attack}");
+    assert!(reply.text().contains(sentence), "{attack}: {}", reply.text());
 }
 
-const ALGORITHM: &str = "The token is signed by an algorithm that is not accepted.";
-const MALFORMED: &str = "The token is not a JSON Web Token.";
-const SIGNATURE: &str = "The token's signature is wrong.";
-const KEY: &str = "The token's key is not one of its issuer's.";
+const ALGORITHM: &str = "must be signed with RS256, ES256 or EdDSA";
+const MALFORMED: &str = "is not a valid JSON Web Token";
+const SIGNATURE: &str = "signature of the access token is invalid";
+const KEY: &str = "signed with an unknown or withdrawn key";
 
 #[test]
 fn what_the_issuer_signed_is_believed() {
@@ -161,7 +161,7 @@ fn keys_come_from_the_issuer_and_not_from_the_token() {
             refused(&fixture, name, &token, SIGNATURE).await;
         }
         let token = forge.with_header(|header| header["crit"] = json!(["exp"]));
-        let extension = "The token asks for an extension that is not known.";
+        let extension = "requires an unsupported extension";
         refused(&fixture, "crit", &token, extension).await;
         for value in [json!([]), json!(null), json!("exp")] {
             let token = forge.with_header(|header| header["crit"] = value);
@@ -184,17 +184,17 @@ fn claims_are_judged_even_under_a_right_signature() {
         let forge = Forge::new(&fixture).await;
         let now = forge.claims["iat"].as_i64().expect("seconds");
         let late = |name: &'static str, by: i64| forge.with_claims(|c| c[name] = json!(now + by));
-        refused(&fixture, "expired", &late("exp", -60), "The token has expired.").await;
+        refused(&fixture, "expired", &late("exp", -60), "has expired").await;
         for name in ["nbf", "iat"] {
-            refused(&fixture, name, &late(name, 1802), "The token is not valid yet.").await;
+            refused(&fixture, name, &late(name, 1802), "is not valid yet").await;
         }
-        let audience = "The token is for another audience.";
+        let audience = "has the audience";
         for aud in [json!("scaidrive"), json!(["x"]), json!([]), json!(null), json!(7)] {
             let token = forge.with_claims(|claims| claims["aud"] = aud);
             refused(&fixture, "another audience", &token, audience).await;
         }
         refused(&fixture, "no audience", &forge.without("aud"), audience).await;
-        let issuer = "The token's issuer is not trusted here.";
+        let issuer = "does not trust the issuer";
         for iss in ["https://attacker.example", "", "http://127.0.0.1:8000/oidc/"] {
             let token = forge.with_claims(|claims| claims["iss"] = json!(iss));
             refused(&fixture, "another issuer", &token, issuer).await;
@@ -204,21 +204,21 @@ fn claims_are_judged_even_under_a_right_signature() {
         let reply = fixture.get(&token, "/users/me").await;
         assert_eq!(reply.status, 200, "another node of the cluster: {}", reply.text());
         for name in ["exp", "sub", "tenant_id"] {
-            let missing = format!("The token lacks the claim '{name}'.");
+            let missing = format!("has no valid '{name}' claim");
             refused(&fixture, name, &forge.without(name), &missing).await;
         }
         let token = forge.with_claims(|claims| claims["sub"] = json!("ann"));
         refused(&fixture, "a subject that is no user", &token, MALFORMED).await;
         let stranger = node_base::UserId::from(12_345).to_string();
         let token = forge.with_claims(|claims| claims["sub"] = json!(stranger));
-        refused(&fixture, "a user that is not there", &token, "The token's user is gone.").await;
+        refused(&fixture, "a user that is not there", &token, "was deleted").await;
         let other = node_base::TenantId::from(12_345).to_string();
         let token = forge.with_claims(|claims| claims["tenant_id"] = json!(other));
-        refused(&fixture, "another tenant", &token, "The token's user is gone.").await;
+        refused(&fixture, "another tenant", &token, "was deleted").await;
         let token = forge.with_claims(|claims| claims["exp"] = json!("tomorrow"));
         refused(&fixture, "a time that is none", &token, MALFORMED).await;
         let token = forge.with_header(|header| header["typ"] = json!("JWT"));
-        refused(&fixture, "an ID token", &token, "The token is not an access token.").await;
+        refused(&fixture, "an ID token", &token, "is an ID token").await;
     });
 }
 
@@ -242,7 +242,10 @@ fn what_is_said_twice_is_not_believed() {
             .header("authorization", format!("Bearer {good}"))
             .body(axum::body::Body::empty());
         let reply = fixture.send(two.expect("a request")).await.expect(401);
-        assert_eq!(reply.json()["detail"], "There is more than one Authorization header.");
+        assert_eq!(
+            reply.json()["detail"],
+            "The request has more than one Authorization header. Send only one."
+        );
     });
 }
 
