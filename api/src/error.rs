@@ -1,8 +1,11 @@
-//! Refusals as answers.
+//! Error responses.
 //!
-//! A handler fails with an [`ApiError`]; its response carries the error along, and the outermost
-//! layer, which knows the request's id, writes the body. Answers that the router gives by itself
-//! (no such address, method not allowed) get their body there too: every refusal looks the same.
+//! A handler fails with an [`ApiError`]. Its response carries the error to the outermost layer,
+//! which knows the request id and writes the body. The router's own errors (unknown path, method
+//! not allowed) get their body there too, so every error has the same shape.
+//!
+//! A message names the thing, the cause and the next step. Clients branch on the code, never on
+//! the message.
 
 use api_ops::OpError;
 use api_ops::meta::Refusal;
@@ -63,9 +66,41 @@ impl ApiError {
         Self { size: Some(size), ..Self::new(ErrorCode::RangeNotSatisfiable, sentence) }
     }
 
-    /// What anybody is told of what is not there, or not theirs to see.
+    /// The error for something that does not exist or that the caller may not see.
     pub fn not_found(noun: Noun) -> Self {
-        Self::new(ErrorCode::NotFound, format!("There is no such {}.", noun_name(noun)))
+        let name = noun_name(noun);
+        let message = match noun {
+            Noun::Share | Noun::Folder | Noun::File | Noun::Conflict => {
+                format!("The {name} does not exist, or you do not have access to it.")
+            }
+            Noun::Member => "The user or group is not a member.".to_owned(),
+            Noun::Device => "The device is not registered. Register it first.".to_owned(),
+            Noun::Quota => "No quota is set for this target.".to_owned(),
+            _ => format!("The {name} does not exist."),
+        };
+        Self::new(ErrorCode::NotFound, message)
+    }
+
+    /// Replaces the message if the error has this code. For a handler that knows more about the
+    /// request than the rejected command does, such as the name that already exists.
+    #[must_use]
+    pub fn reword(mut self, code: ErrorCode, message: impl Into<String>) -> Self {
+        if self.code == code {
+            match &mut self.detail {
+                Detail::Sentence(sentence) => *sentence = message.into(),
+                Detail::Fields(fields) => {
+                    let message = message.into();
+                    fields.iter_mut().for_each(|field| field.msg.clone_from(&message));
+                }
+            }
+        }
+        self
+    }
+
+    /// Converts the error of an operation, with this message if something already exists.
+    pub fn if_exists(message: impl Into<String>) -> impl FnOnce(OpError) -> Self {
+        let message = message.into();
+        move |error| Self::from(error).reword(ErrorCode::AlreadyExists, message)
     }
 
     /// The body that goes out, for a request with this id by a caller of this tenant.
@@ -140,33 +175,46 @@ impl From<OpError> for ApiError {
         match error {
             OpError::Refused(refusal) => refusal.into(),
             OpError::Unavailable { retry_after } => {
-                let sentence = "The cluster cannot agree on anything just now; try again soon.";
+                let sentence = "The cluster has no leader or quorum. Retry shortly.";
                 Self::unavailable(sentence, retry_after.as_secs().max(1))
             }
             OpError::Unknown => Self::new(
                 ErrorCode::Unavailable,
-                "It is not known whether the change was made; ask again under the same \
-                 Idempotency-Key.",
+                "The cluster did not confirm the change, which may or may not have been applied. \
+                 Retry with the same Idempotency-Key.",
             ),
-            OpError::DrivesFull => {
-                Self::unavailable("The drives of the server are full; nothing was stored.", 60)
-            }
+            OpError::DrivesFull => Self::unavailable(
+                "The server's drives are full, so nothing was stored. Ask your administrator to \
+                 add space.",
+                60,
+            ),
             // Both pass by themselves where a node is down. What does not, its drives say.
             OpError::Unstored(source) => {
-                tracing::warn!(error = &*source, "new bytes cannot be stored");
-                Self::unavailable("New bytes cannot be stored just now; try again soon.", 1)
+                tracing::warn!(error = &*source, "cannot write file content to enough drives");
+                Self::unavailable(
+                    "The content cannot be stored because too few drives are available. Retry \
+                     shortly.",
+                    1,
+                )
             }
             OpError::Unreadable(source) => {
-                tracing::warn!(error = &*source, "stored bytes cannot be read");
-                Self::unavailable("Stored bytes cannot be read just now; try again soon.", 1)
+                tracing::warn!(error = &*source, "cannot read file content from the drives");
+                Self::unavailable(
+                    "The content cannot be read because too few intact shards are available. \
+                     Retry shortly.",
+                    1,
+                )
             }
             OpError::TooLarge { max } => {
-                let sentence = format!("More than {max} bytes cannot be agreed on at once.");
+                let sentence = format!(
+                    "The change exceeds the limit of {max} bytes of metadata. Split it into \
+                     smaller requests."
+                );
                 Self::new(ErrorCode::PayloadTooLarge, sentence)
             }
             OpError::Failed(source) => {
                 tracing::error!(error = &*source, "this node has failed");
-                Self::new(ErrorCode::Unavailable, "This node has failed; ask another.")
+                Self::new(ErrorCode::Unavailable, "This node has failed. Retry on another node.")
             }
         }
     }
@@ -177,8 +225,14 @@ impl From<MintError> for ApiError {
         match error {
             MintError::Op(error) => error.into(),
             error @ MintError::Sign(_) => {
-                tracing::error!(error = &error as &dyn std::error::Error, "a token is not signed");
-                Self::new(ErrorCode::Unavailable, "The server could not sign a token.")
+                tracing::error!(
+                    error = &error as &dyn std::error::Error,
+                    "cannot sign an access token"
+                );
+                Self::new(
+                    ErrorCode::Unavailable,
+                    "The server could not sign an access token. Retry shortly.",
+                )
             }
         }
     }
@@ -193,48 +247,56 @@ impl From<Refusal> for ApiError {
                 Self::invalid("body", &way, reason.to_string())
             }
             Refusal::QuotaExceeded { level: at, filled } => {
-                let filled = filled.map(|Filled { used_bytes, limit_bytes }| {
-                    format!(": {used_bytes} of {limit_bytes} bytes are used")
-                });
-                let filled = filled.unwrap_or_default();
-                let sentence =
-                    format!("This would pass the quota of the {}{filled}.", level_name(at));
-                let mut error = Self::new(ErrorCode::QuotaExceeded, sentence);
+                let mut error = Self::new(ErrorCode::QuotaExceeded, quota_exceeded(at, filled));
                 error.more.level = Some(level(at));
                 error
             }
             Refusal::ChunksMissing { indexes } => {
-                let mut error = Self::invalid("body", &[], "chunks are missing; send them first");
+                let mut error = Self::invalid(
+                    "body",
+                    &[],
+                    "the upload is incomplete; upload the chunks in error.missing first",
+                );
                 error.more.missing = Some(indexes);
                 error
             }
             Refusal::VersionConflict { conflict, row } => {
-                let sentence = "The file was changed since the base version.";
+                let sentence = "The file was changed on the server after your base version. \
+                    Resolve the conflict, or start from the current version.";
                 let mut error = Self::new(ErrorCode::VersionConflict, sentence);
                 error.conflict = Some((conflict, row));
                 error
             }
             Refusal::ScopeMissing(scope) => {
-                let sentence = format!("The token lacks the scope {}.", scope.name());
+                let sentence = format!(
+                    "This requires the scope {}, which your access token does not have. Sign in \
+                     with an account and token that have it.",
+                    scope.name()
+                );
                 Self::new(ErrorCode::ScopeMissing, sentence)
             }
             Refusal::FileTooLarge { limit } => {
-                let sentence = format!("A file may have at most {limit} bytes here.");
+                let sentence = format!(
+                    "The file exceeds the maximum file size of {} ({limit} bytes). An \
+                     administrator can raise the limit.",
+                    size(limit)
+                );
                 Self::new(ErrorCode::PayloadTooLarge, sentence)
             }
             Refusal::ChecksumMismatch => {
-                let message = "the bytes are not those of the declared SHA-256";
+                let message = "the content does not match the declared SHA-256; upload it again";
                 let mut error = Self::invalid("body", &[], message);
                 (error.code, error.more.code) =
                     (ErrorCode::ChecksumMismatch, ErrorCode::ChecksumMismatch);
                 error
             }
             Refusal::LevelTooLow { .. } => {
-                let sentence = "Not every node can do this yet; try again when all are upgraded.";
+                let sentence =
+                    "This feature is unavailable until all nodes of the cluster are upgraded.";
                 Self::new(ErrorCode::Unavailable, sentence)
             }
             Refusal::KeyReused => {
-                let message = "this key was used for another request";
+                let message = "was already used for a different request; use a new key";
                 Self::invalid("header", &["Idempotency-Key"], message)
             }
             Refusal::Expired(what @ Expired::Cursor { history_replaced }) => {
@@ -254,36 +316,53 @@ impl From<Refusal> for ApiError {
 const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
     use ErrorCode as Code;
     match refusal {
-        Refusal::PermissionDenied => {
-            (Code::PermissionDenied, "You are not allowed to do this here.")
-        }
-        Refusal::RoleMissing => {
-            (Code::PermissionDenied, "Your administrative role does not allow this.")
-        }
+        Refusal::PermissionDenied => (
+            Code::PermissionDenied,
+            "You do not have permission to do this. In a share, a reader cannot change files, \
+             only an admin can manage it, and an ACL entry can deny access. Ask the owner for \
+             access.",
+        ),
+        Refusal::RoleMissing => (
+            Code::PermissionDenied,
+            "This requires an administrator role that you do not have. Ask an administrator.",
+        ),
         Refusal::WrongCaller | Refusal::Misfit(_) => {
-            (Code::PermissionDenied, "This is not for users.")
+            (Code::PermissionDenied, "Only cluster nodes can perform this operation.")
         }
-        Refusal::Suspended => (Code::AuthzUserSuspended, "Your account is suspended."),
+        Refusal::Suspended => {
+            (Code::AuthzUserSuspended, "Your account is suspended. Contact your administrator.")
+        }
         Refusal::Throttled { .. } => {
-            (Code::RateLimited, "There were too many wrong attempts; try again later.")
+            (Code::RateLimited, "Too many failed attempts. Try again later.")
         }
-        Refusal::OwnerOnly => (Code::OwnerOnly, "Only the owner may do this."),
+        Refusal::OwnerOnly => {
+            (Code::OwnerOnly, "Only the owner or a tenant administrator can do this.")
+        }
         Refusal::NameConflict { .. } => {
-            (Code::NameConflict, "Something of this name is there already.")
+            (Code::NameConflict, "This name already exists here. Choose another name.")
         }
-        Refusal::AlreadyExists => (Code::AlreadyExists, "It is there already."),
-        Refusal::Cycle => (Code::Cycle, "A folder cannot be put into itself."),
-        Refusal::Trashed => (Code::Trashed, "It is in the trash; restore it first."),
+        Refusal::AlreadyExists => (Code::AlreadyExists, "The resource already exists."),
+        Refusal::Cycle => (
+            Code::Cycle,
+            "A folder cannot be moved or copied into itself or one of its subfolders.",
+        ),
+        Refusal::Trashed => {
+            (Code::Trashed, "The item, or its folder or share, is in the trash. Restore it first.")
+        }
         Refusal::Expired(what) => (Code::Expired, expired(*what)),
-        Refusal::PreconditionFailed => {
-            (Code::PreconditionFailed, "It has changed since you read it.")
-        }
-        Refusal::Withdrawn { .. } => {
-            (Code::Unavailable, "Another try of this request was refused meanwhile; ask again.")
-        }
-        Refusal::ChunksGone { .. } | Refusal::WriterClosed => {
-            (Code::Unavailable, "The upload was interrupted on the server; send it again.")
-        }
+        Refusal::PreconditionFailed => (
+            Code::PreconditionFailed,
+            "The resource has changed and no longer matches If-Match. Fetch it again and retry.",
+        ),
+        Refusal::Withdrawn { .. } => (
+            Code::Unavailable,
+            "Another attempt with this Idempotency-Key was rejected in the meantime. Send the \
+             request again.",
+        ),
+        Refusal::ChunksGone { .. } | Refusal::WriterClosed => (
+            Code::Unavailable,
+            "The upload was interrupted on the server. Upload the content again.",
+        ),
         Refusal::NotFound(_)
         | Refusal::Invalid { .. }
         | Refusal::QuotaExceeded { .. }
@@ -293,36 +372,66 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
         | Refusal::FileTooLarge { .. }
         | Refusal::ChecksumMismatch
         | Refusal::LevelTooLow { .. }
-        | Refusal::KeyReused => (Code::Internal, "The server has no words for this refusal."),
+        | Refusal::KeyReused => (Code::Internal, "Internal server error: unexpected rejection."),
     }
 }
 
 const fn expired(what: Expired) -> &'static str {
     match what {
-        Expired::Upload => "The upload session has ended; start another.",
-        Expired::Invitation => "The invitation has expired; ask for another.",
-        Expired::Grant => "The grant has expired.",
-        Expired::Cursor { .. } => "The history behind the cursor is not kept; list once and go on.",
+        Expired::Upload => "The upload session has expired or ended. Start a new one.",
+        Expired::Invitation => "The invitation has expired. Ask the sender to renew it.",
+        Expired::Grant => "The sign-in has expired. Sign in again.",
+        Expired::Cursor { .. } => {
+            "The cursor has expired. Fetch a new snapshot and continue from its cursor."
+        }
     }
 }
 
-const fn level_name(level: QuotaLevel) -> &'static str {
-    match level {
-        QuotaLevel::Share => "share",
-        QuotaLevel::User => "user",
-        QuotaLevel::Group => "group",
-        QuotaLevel::Tenant => "tenant",
-        QuotaLevel::Partner => "partner",
-    }
+fn quota_exceeded(level: QuotaLevel, filled: Option<Filled>) -> String {
+    let quota = match level {
+        QuotaLevel::Share => "the share's quota",
+        QuotaLevel::User => "the user quota",
+        QuotaLevel::Group => "the group's quota",
+        QuotaLevel::Tenant => "the tenant's quota",
+        QuotaLevel::Partner => "the partner's quota",
+    };
+    let free = filled.map(|Filled { used_bytes, limit_bytes }| {
+        format!(
+            ": {} of {} is free",
+            size(limit_bytes.saturating_sub(used_bytes)),
+            size(limit_bytes)
+        )
+    });
+    format!(
+        "This exceeds {quota}{}. The trash and old versions count too: empty the trash, or ask an \
+         administrator for more space.",
+        free.unwrap_or_default()
+    )
+}
+
+/// Formats a number of bytes in decimal units.
+fn size(bytes: u64) -> String {
+    bytesize::ByteSize(bytes).display().si().to_string()
 }
 
 #[cfg(test)]
 mod tests {
     use api_ops::meta::Refusal;
-    use api_ops::meta::outcome::Expired;
+    use api_ops::meta::outcome::{Expired, Filled, QuotaLevel};
     use api_types::v1::error::ErrorCode;
 
     use super::ApiError;
+
+    #[test]
+    fn an_exceeded_quota_reports_the_free_space_and_the_trash() {
+        let filled = Some(Filled { used_bytes: 1_800_000, limit_bytes: 3_000_000 });
+        let refusal = Refusal::QuotaExceeded { level: QuotaLevel::Share, filled };
+        assert_eq!(
+            ApiError::from(refusal).body("r", None).sentence(),
+            "This exceeds the share's quota: 1.2 MB of 3.0 MB is free. The trash and old versions \
+             count too: empty the trash, or ask an administrator for more space."
+        );
+    }
 
     #[test]
     fn whose_cursor_has_expired_is_told_whether_the_history_is_another_one() {

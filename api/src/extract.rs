@@ -1,4 +1,4 @@
-//! What handlers take from a request, each with its own refusal.
+//! Extractors: what handlers take from a request, and the errors for invalid input.
 
 use api_ops::meta::{Remember, UserCaller};
 use api_ops::{Call, Consistency};
@@ -8,11 +8,13 @@ use axum::extract::{FromRequest, FromRequestParts, Request};
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
 use http::request::Parts;
-use http::{HeaderMap, header};
+use http::{HeaderMap, Uri, header};
 use node_base::{DeviceId, limits};
 use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
+use crate::json::decode_error;
+pub use crate::json::{from_value, parse_json};
 use crate::layer::Whose;
 use crate::repeat::Keyed;
 use crate::state::ApiState;
@@ -73,16 +75,23 @@ fn consistency(query: &str) -> Result<Consistency, ApiError> {
 pub(crate) fn bearer(headers: &HeaderMap) -> Result<&str, ApiError> {
     let refused = |sentence: &str| ApiError::new(ErrorCode::AuthTokenInvalid, sentence);
     let mut values = headers.get_all(header::AUTHORIZATION).iter();
-    let value = values.next().ok_or_else(|| refused("A bearer token is needed."))?;
+    let value = values.next().ok_or_else(|| {
+        refused(
+            "Sign-in is required. Send an access token in \
+        the header 'Authorization: Bearer TOKEN'.",
+        )
+    })?;
     if values.next().is_some() {
-        return Err(refused("There is more than one Authorization header."));
+        return Err(refused("The request has more than one Authorization header. Send only one."));
     }
-    let value = value.to_str().map_err(|_| refused("The Authorization header is not text."))?;
+    let value = value
+        .to_str()
+        .map_err(|_| refused("The Authorization header contains characters that are not ASCII."))?;
     let (scheme, token) = value.split_once(' ').unwrap_or((value, ""));
     if scheme.eq_ignore_ascii_case("bearer") && !token.trim().is_empty() {
         Ok(token.trim())
     } else {
-        Err(refused("The Authorization header is not a bearer token."))
+        Err(refused("The Authorization header must have the form 'Bearer TOKEN'."))
     }
 }
 
@@ -120,7 +129,10 @@ pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, ApiEr
     let key = value.to_str().unwrap_or_default();
     let plain = |byte: u8| byte.is_ascii_graphic();
     if !(1..=limits::IDEMPOTENCY_KEY_MAX).contains(&key.len()) || !key.bytes().all(plain) {
-        let message = format!("has 1 to {} visible characters", limits::IDEMPOTENCY_KEY_MAX);
+        let message = format!(
+            "must be 1 to {} printable ASCII characters without spaces",
+            limits::IDEMPOTENCY_KEY_MAX
+        );
         return Err(ApiError::invalid("header", &["Idempotency-Key"], message));
     }
     Ok(Some(key))
@@ -178,7 +190,10 @@ fn check_json_type(headers: &HeaderMap) -> Result<(), ApiError> {
     if json {
         return Ok(());
     }
-    Err(ApiError::new(ErrorCode::UnsupportedMediaType, "The body must be application/json."))
+    Err(ApiError::new(
+        ErrorCode::UnsupportedMediaType,
+        "The request body must be JSON. Send it with 'Content-Type: application/json'.",
+    ))
 }
 
 /// A body that is wanted whole, of at most `max` bytes.
@@ -188,7 +203,7 @@ pub async fn read_body(
     max: usize,
 ) -> Result<Bytes, ApiError> {
     let too_large = || {
-        let sentence = format!("The body may have at most {max} bytes.");
+        let sentence = format!("The request body exceeds the limit of {max} bytes.");
         ApiError::new(ErrorCode::PayloadTooLarge, sentence)
     };
     let declared = headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());
@@ -209,49 +224,10 @@ pub async fn read_body(
 
 /// The client stopped in the middle of its body.
 pub fn broken_body() -> ApiError {
-    ApiError::new(ErrorCode::BadRequest, "The body ended before its end.")
-}
-
-/// Bytes as the JSON of a type: 400 for what is no JSON, 422 for what is other JSON.
-pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
-    let mut deserializer = serde_json::Deserializer::from_slice(bytes);
-    let parsed = serde_path_to_error::deserialize(&mut deserializer).map_err(|error| {
-        let way = way_of(error.path());
-        let inner = error.into_inner();
-        if inner.is_data() {
-            let message = inner.to_string();
-            // serde adds where in the text it was; the way to the field says it better.
-            let message = message.split(" at line ").next().unwrap_or_default().to_owned();
-            return ApiError::invalid_at(way, message);
-        }
-        ApiError::new(ErrorCode::BadRequest, format!("The body is not JSON: {inner}."))
-    })?;
-    match deserializer.end() {
-        Ok(()) => Ok(parsed),
-        Err(_) => Err(ApiError::new(
-            ErrorCode::BadRequest,
-            "The body is not JSON: there is more behind its end.",
-        )),
-    }
-}
-
-/// JSON that is read already as a type.
-pub fn from_value<T: DeserializeOwned>(value: serde_json::Value) -> Result<T, ApiError> {
-    serde_path_to_error::deserialize(value).map_err(|error| {
-        let way = way_of(error.path());
-        ApiError::invalid_at(way, error.into_inner().to_string())
-    })
-}
-
-fn way_of(path: &serde_path_to_error::Path) -> Vec<Loc> {
-    use serde_path_to_error::Segment;
-    let parts = path.iter().filter_map(|segment| match segment {
-        Segment::Seq { index } => Some(Loc::Index(*index as u64)),
-        Segment::Map { key } => Some(Loc::Field(key.clone())),
-        Segment::Enum { variant } => Some(Loc::Field(variant.clone())),
-        Segment::Unknown => None,
-    });
-    std::iter::once(Loc::Field("body".to_owned())).chain(parts).collect()
+    ApiError::new(
+        ErrorCode::BadRequest,
+        "The request body was cut off or timed out. Send the request again.",
+    )
 }
 
 /// The query string.
@@ -261,22 +237,39 @@ impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
-        match axum::extract::Query::try_from_uri(&parts.uri) {
-            Ok(axum::extract::Query(query)) => Ok(Self(query)),
-            Err(rejection) => {
-                let told = rejection.body_text();
-                let told = told.strip_prefix(QUERY_PREFIX).unwrap_or(&told);
-                Err(match told.split_once(": ") {
-                    Some((field, message)) => ApiError::invalid("query", &[field], message),
-                    None => ApiError::invalid("query", &[], told),
-                })
-            }
-        }
+        let parse = |uri: &Uri| axum::extract::Query::<T>::try_from_uri(uri).map(|query| query.0);
+        let parsed = parse(&parts.uri).or_else(|rejection| match escape_offsets(&parts.uri) {
+            Some(escaped) => parse(&escaped),
+            None => Err(rejection),
+        });
+        parsed.map(Self).map_err(|rejection| {
+            let text = rejection.body_text();
+            let text = text.strip_prefix(QUERY_PREFIX).unwrap_or(&text);
+            let (field, message) = match text.split_once(": ") {
+                Some((field, message)) => (Some(Loc::Field(field.to_owned())), message),
+                None => (None, text),
+            };
+            decode_error("query", field.into_iter(), message)
+        })
     }
 }
 
-/// How the framework begins what it says of a query.
+/// The prefix of axum's messages about a query string.
 const QUERY_PREFIX: &str = "Failed to deserialize query string: ";
+
+/// Escapes the `+` of a UTC offset at the end of a value, as in `from=2026-12-24T10:00:00+02:00`.
+/// In a query string, a bare `+` means a space.
+fn escape_offsets(uri: &Uri) -> Option<Uri> {
+    let is_offset = |text: &str| {
+        let text = text.replace("%3A", ":").replace("%3a", ":");
+        matches!(text.as_bytes(), [b'0'..=b'2', b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9'])
+    };
+    let pairs = uri.query()?.split('&').map(|pair| match pair.rsplit_once('+') {
+        Some((time, offset)) if is_offset(offset) => format!("{time}%2B{offset}"),
+        _ => pair.to_owned(),
+    });
+    format!("/?{}", pairs.collect::<Vec<_>>().join("&")).parse().ok()
+}
 
 /// The bounds of a list: how many to pass over, and how many at most.
 ///
@@ -331,7 +324,7 @@ pub fn not_null<T>(field: &str, patch: Patch<T>) -> Result<Option<T>, ApiError> 
 pub fn client_ref(text: &str) -> Result<(), ApiError> {
     let max = limits::CLIENT_REF_MAX;
     if text.len() > max {
-        let message = format!("is longer than {max} bytes");
+        let message = format!("must be at most {max} bytes long");
         return Err(ApiError::invalid("body", &["client_ref"], message));
     }
     Ok(())

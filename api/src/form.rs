@@ -39,7 +39,10 @@ impl FromRequest<ApiState> for Form {
         };
         let parts = Multipart::from_request(request.map(doled), state).await;
         let parts = parts.map_err(|_| {
-            ApiError::new(ErrorCode::UnsupportedMediaType, "The body must be multipart/form-data.")
+            ApiError::new(
+                ErrorCode::UnsupportedMediaType,
+                "The request body must be multipart/form-data with a boundary.",
+            )
         })?;
         Ok(Self { parts, unseen })
     }
@@ -85,14 +88,15 @@ impl Part<'_> {
         let mut text = Vec::new();
         while let Some(bytes) = self.chunk().await? {
             if text.len() + bytes.len() > TEXT_MAX {
-                let sentence = format!("A field of a form may have at most {TEXT_MAX} bytes.");
+                let sentence =
+                    format!("A text field of the form exceeds the limit of {TEXT_MAX} bytes.");
                 return Err(ApiError::new(ErrorCode::PayloadTooLarge, sentence));
             }
             text.extend_from_slice(&bytes);
         }
         String::from_utf8(text).map_err(|_| {
             let name = self.field.name().unwrap_or_default();
-            ApiError::invalid("body", &[name], "is not UTF-8")
+            ApiError::invalid("body", &[name], "is not valid UTF-8")
         })
     }
 }
@@ -102,7 +106,10 @@ fn broken(error: &MultipartError) -> ApiError {
         413 => ErrorCode::PayloadTooLarge,
         _ => ErrorCode::BadRequest,
     };
-    ApiError::new(code, "The form cannot be read to its end.")
+    ApiError::new(
+        code,
+        "The multipart form is malformed or incomplete. Check the boundary and send it again.",
+    )
 }
 
 /// A body that is handed on piece by piece. Who takes a form apart reads on until nothing is ready;

@@ -36,6 +36,11 @@ impl Whose {
     }
 }
 
+const UNKNOWN_PATH: &str =
+    "No endpoint matches this URL. API paths start with /api/v1; see /api/docs for the list.";
+const REPEATED_PREFIX: &str = "The URL contains /api/v1 twice. Remove /api/v1 from the server URL \
+                               in your client, which adds it itself.";
+
 /// Wraps every request.
 pub async fn around(State(state): State<ApiState>, mut request: Request, next: Next) -> Response {
     let id = request_id(&request, &state.world);
@@ -52,12 +57,20 @@ pub async fn around(State(state): State<ApiState>, mut request: Request, next: N
     // A handler that panics is a bug; its caller gets an answer all the same.
     let known = request.headers().get(header::IF_NONE_MATCH).cloned();
     let wanted = request.headers().get(header::IF_MATCH).cloned();
+    let repeats_prefix = request.uri().path().starts_with("/api/v1/api/v1");
     let response = match check_head(&request) {
+        Ok(()) if repeats_prefix => {
+            ApiError::new(ErrorCode::NotFound, REPEATED_PREFIX).into_response()
+        }
         Ok(()) => {
             let handled = std::panic::AssertUnwindSafe(next.run(request)).catch_unwind().await;
             handled.unwrap_or_else(|_| {
                 tracing::error!(request_id = %id, "a handler panicked");
-                ApiError::new(ErrorCode::Internal, "The server made a mistake.").into_response()
+                ApiError::new(
+                    ErrorCode::Internal,
+                    "Internal server error. Report it to your administrator with the request id.",
+                )
+                .into_response()
             })
         }
         Err(error) => error.into_response(),
@@ -82,12 +95,18 @@ const HEADERS_MAX: usize = 32 << 10;
 fn check_head(request: &Request) -> Result<(), ApiError> {
     let address = request.uri().path_and_query().map_or(0, |address| address.as_str().len());
     if address > ADDRESS_MAX {
-        return Err(ApiError::new(ErrorCode::UriTooLong, "The address is too long."));
+        return Err(ApiError::new(
+            ErrorCode::UriTooLong,
+            "The URL is too long. The limit is 16 KiB.",
+        ));
     }
     let headers = request.headers().iter();
     let length: usize = headers.map(|(name, value)| name.as_str().len() + value.len() + 4).sum();
     if length > HEADERS_MAX {
-        return Err(ApiError::new(ErrorCode::HeadersTooLarge, "The headers are too large."));
+        return Err(ApiError::new(
+            ErrorCode::HeadersTooLarge,
+            "The request headers are too large. The limit is 32 KiB.",
+        ));
     }
     Ok(())
 }
@@ -102,7 +121,8 @@ fn insist(response: Response, method: &Method, wanted: Option<&HeaderValue>) -> 
     if wanted.trim() == "*" || wanted.split(',').any(|other| other.trim() == tag) {
         return response;
     }
-    let sentence = "It is not, or not any more, what If-Match names.";
+    let sentence =
+        "The resource's ETag does not match If-Match. Fetch it again for the current ETag.";
     ApiError::new(ErrorCode::PreconditionFailed, sentence).into_response()
 }
 
@@ -172,20 +192,29 @@ fn framework_error(response: &Response) -> Option<ApiError> {
         return None;
     }
     let (code, sentence) = match response.status() {
-        StatusCode::NOT_FOUND => (ErrorCode::NotFound, "There is nothing at this address."),
-        StatusCode::METHOD_NOT_ALLOWED => {
-            (ErrorCode::MethodNotAllowed, "This address does not take this method.")
+        StatusCode::NOT_FOUND => (ErrorCode::NotFound, UNKNOWN_PATH),
+        StatusCode::METHOD_NOT_ALLOWED => (
+            ErrorCode::MethodNotAllowed,
+            "This endpoint does not support this HTTP method. See the Allow header.",
+        ),
+        StatusCode::PAYLOAD_TOO_LARGE => {
+            (ErrorCode::PayloadTooLarge, "The request body is too large.")
         }
-        StatusCode::PAYLOAD_TOO_LARGE => (ErrorCode::PayloadTooLarge, "The body is too large."),
-        StatusCode::URI_TOO_LONG => (ErrorCode::UriTooLong, "The address is too long."),
-        StatusCode::UNSUPPORTED_MEDIA_TYPE => {
-            (ErrorCode::UnsupportedMediaType, "The body is of a type that is not taken here.")
-        }
+        StatusCode::URI_TOO_LONG => (ErrorCode::UriTooLong, "The URL is too long."),
+        StatusCode::UNSUPPORTED_MEDIA_TYPE => (
+            ErrorCode::UnsupportedMediaType,
+            "This endpoint does not support the request's Content-Type.",
+        ),
         StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE => {
-            (ErrorCode::HeadersTooLarge, "The headers are too large.")
+            (ErrorCode::HeadersTooLarge, "The request headers are too large.")
         }
-        StatusCode::BAD_REQUEST => (ErrorCode::BadRequest, "The request cannot be read."),
-        StatusCode::UPGRADE_REQUIRED => (ErrorCode::BadRequest, "This address is for WebSockets."),
+        StatusCode::BAD_REQUEST => (
+            ErrorCode::BadRequest,
+            "The request is malformed. Check the URL and its percent-encoding.",
+        ),
+        StatusCode::UPGRADE_REQUIRED => {
+            (ErrorCode::BadRequest, "This endpoint requires a WebSocket connection.")
+        }
         _ => return None,
     };
     Some(ApiError::new(code, sentence))

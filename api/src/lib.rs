@@ -21,7 +21,9 @@ pub mod extract;
 #[cfg(test)]
 mod fixture;
 mod form;
+mod home;
 pub mod issuer;
+mod json;
 pub mod layer;
 pub mod metrics;
 pub mod openapi;

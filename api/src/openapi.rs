@@ -33,14 +33,16 @@ pub(crate) fn head() -> OpenApi {
     components.schemas.extend(schemas);
     let body = Ref::from_schema_name(ErrorBody::name());
     let refusal = ResponseBuilder::new()
-        .description("A refusal: what was wrong, and a code to branch on.")
+        .description("An error, with a message and a machine-readable code.")
         .content("application/json", ContentBuilder::new().schema(Some(body)).build())
         .build();
     components.responses.insert(REFUSAL.to_owned(), RefOr::T(refusal));
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)
         .bearer_format("JWT")
-        .description(Some("An access token of a trusted issuer: RS256, ES256 or EdDSA."))
+        .description(Some(
+            "An access token of a trusted identity provider, signed with RS256, ES256 or EdDSA.",
+        ))
         .build();
     components.add_security_scheme(BEARER, SecurityScheme::Http(bearer));
     let required = SecurityRequirement::new(BEARER, Vec::<String>::new());
@@ -78,7 +80,7 @@ pub(crate) fn complete(document: &mut OpenApi) {
                     && response.description.is_empty()
                 {
                     // The standard wants a word on each.
-                    "What was asked for.".clone_into(&mut response.description);
+                    "The request succeeded.".clone_into(&mut response.description);
                 }
             }
             for (status, _) in statuses.into_iter().filter(|(_, applies)| *applies) {
@@ -122,32 +124,17 @@ pub fn text() -> &'static str {
     &TEXT
 }
 
-/// What everybody who writes a client must know.
+/// Returns the introduction of the document, as Markdown.
 fn description() -> String {
-    let chunk = limits::CHUNK_MAX;
-    let (least, average, most) = (limits::CDC_MIN, limits::CDC_AVG, limits::CDC_MAX);
     let cutting = api_ops::cutting();
     let gear: Vec<String> = cutting.gear.iter().map(|entry| format!("{entry:016x}")).collect();
     let gear: Vec<String> = gear.chunks(8).map(|row| row.join(" ")).collect();
     format!(
-        "File sync and share on a cluster of equal nodes: any node answers any call.\n\n\
-         ## Conventions\n\n\
-         Times are RFC 3339 in UTC with milliseconds, sizes are bytes, SHA-256 is lower-case hex. \
-         A field that is absent from a PATCH is left alone, `null` clears it. Every answer carries \
-         `X-Request-Id`. Metadata carries `ETag`; `If-Match` and `If-None-Match` are honoured. A \
-         POST may carry `Idempotency-Key` (at most {key} visible characters): the same key from \
-         the same user within 24 hours gets the first answer, and with another request it is 422; \
-         of a form the fields and contents count, not how they are framed. Refusals are not \
-         remembered: asked again, a request is judged anew, and no earlier try of it is done any \
-         more. A read sees every write that was \
-         acknowledged before; `?consistency=stale` asks the local replica alone.\n\n\
-         ## Chunks\n\n\
-         A chunk has 1 to {chunk} bytes and is named by its SHA-256. Files are cut in fixed powers \
-         of two from {fixed} bytes, or by content so that an edit sends little more than itself: \
-         {algorithm}; least {least}, average {average}, most {most} bytes; normalization level \
-         {level}; mask up to the average `{small:#018x}`, beyond it `{large:#018x}`. A file of up \
-         to {least} bytes is one chunk. The gear table, 256 words of 64 bits, is {source}:\n\n\
-         ```text\n{gear}\n```\n",
+        include_str!("openapi.md"),
+        chunk = limits::CHUNK_MAX,
+        least = limits::CDC_MIN,
+        average = limits::CDC_AVG,
+        most = limits::CDC_MAX,
         key = limits::IDEMPOTENCY_KEY_MAX,
         fixed = limits::FIXED_CHUNK_MIN,
         algorithm = cutting.algorithm,

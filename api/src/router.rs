@@ -11,13 +11,14 @@ use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::ApiState;
-use crate::{docs, issuer, layer, openapi, v1};
+use crate::{docs, home, issuer, layer, openapi, v1};
 
 /// Everything that the public listener serves.
 pub fn router(state: ApiState) -> Router {
     let (routes, _) = &*SPECIFIED;
     routes
         .clone()
+        .route("/", get(home::page))
         .route("/api/v1/openapi.json", get(openapi_json))
         .route("/api/docs", get(docs::page))
         .merge(issuer::routes())

@@ -133,7 +133,7 @@ fn two_of_five_nodes_go_on_and_those_that_come_back_are_refused_until_they_follo
         let log = bench.server(at).log();
         // While there were only two, they could not read all that was asked for, and said so.
         let is_loss = |line: &str| {
-            line.contains("chunks are lost") || line.contains("stored bytes cannot be read")
+            line.contains("chunks are lost") || line.contains("cannot read file content")
         };
         let mut errors = log.lines().filter(|line| line.contains("ERROR"));
         assert_eq!(errors.find(|line| !is_loss(line)), None);

@@ -10,22 +10,22 @@ pub enum OpError {
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// There is no leader or quorum just now, or the node is stopping.
-    #[error("the cluster cannot agree on anything just now")]
+    #[error("the cluster has no leader or quorum")]
     Unavailable { retry_after: Duration },
     /// The command may have been agreed on: asking again under the same key tells.
-    #[error("it is not known whether the change was agreed on")]
+    #[error("the cluster did not confirm the change, which may or may not have been applied")]
     Unknown,
     /// The drives have no room left for new bytes.
     #[error("the drives of this node are full")]
     DrivesFull,
     /// Bytes that were stored cannot be read back just now.
-    #[error("stored bytes cannot be read just now")]
+    #[error("cannot read file content from the drives")]
     Unreadable(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// Too few drives keep new bytes just now.
-    #[error("new bytes cannot be stored just now")]
+    #[error("cannot write file content to enough drives")]
     Unstored(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// It says more than fits into one command.
-    #[error("more than {max} bytes cannot be agreed on at once")]
+    #[error("the change exceeds the limit of {max} bytes of metadata")]
     TooLarge { max: usize },
     /// This node cannot go on; its process is about to end.
     #[error("this node has failed")]

@@ -9,7 +9,7 @@ use node_base::{TenantId, UserId};
 use serde::Deserialize;
 
 use super::form::{
-    CREDENTIALS, FormError, FormPage, Word, begin_session, complain, hidden, own, session_of, wrong,
+    FormError, FormPage, SignInForm, Word, begin_session, complain, hidden, own, session_of, wrong,
 };
 use super::password::SignInError;
 use super::{CLIENT_ID, OwnIssuer, form, grant};
@@ -48,6 +48,8 @@ pub(super) struct Answer {
     csrf: String,
     email: String,
     password: String,
+    /// Whether an earlier attempt on this form failed.
+    retry: bool,
     /// `continue` as who is signed in, or `other`.
     choice: String,
 }
@@ -77,13 +79,17 @@ impl Request {
 
     fn check(&self, issuer: &OwnIssuer) -> Result<(), Flaw> {
         if self.client_id != CLIENT_ID {
-            return Err(Flaw::Here("The program that sent you here is not known."));
+            return Err(Flaw::Here(
+                "The application that sent you here is not registered (unknown client_id).",
+            ));
         }
         if !may_return_to(&self.redirect_uri, &issuer.callback_url()) {
-            return Err(Flaw::Here("The program that sent you here names a foreign address."));
+            return Err(Flaw::Here(
+                "The application that sent you here uses a redirect_uri that is not allowed.",
+            ));
         }
         if self.response_type != "code" {
-            return Err(Flaw::Client("unsupported_response_type", "only code is given"));
+            return Err(Flaw::Client("unsupported_response_type", "response_type must be code"));
         }
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         let challenge = &self.code_challenge;
@@ -95,7 +101,10 @@ impl Request {
         }
         let lengths = [self.scope.len(), self.state.len(), self.nonce.len()];
         if lengths.into_iter().any(|length| length > 2_048) {
-            return Err(Flaw::Client("invalid_request", "a parameter is too long"));
+            return Err(Flaw::Client(
+                "invalid_request",
+                "scope, state and nonce must each be at most 2048 bytes",
+            ));
         }
         Ok(())
     }
@@ -124,7 +133,7 @@ impl Request {
         let join = if self.redirect_uri.contains('?') { '&' } else { '?' };
         let Ok(location) = HeaderValue::from_str(&format!("{}{join}{query}", self.redirect_uri))
         else {
-            return wrong(StatusCode::BAD_REQUEST, "The address to return to cannot be used.");
+            return wrong(StatusCode::BAD_REQUEST, "The redirect_uri is not a valid URL.");
         };
         let headers = [(header::LOCATION, location)];
         (StatusCode::SEE_OTHER, headers, [(header::CACHE_CONTROL, "no-store")]).into_response()
@@ -172,7 +181,10 @@ pub(super) async fn ask(
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
     let Ok(Query(request)) = asks else {
-        return Ok(wrong(StatusCode::BAD_REQUEST, "The address of this page is not complete."));
+        return Ok(wrong(
+            StatusCode::BAD_REQUEST,
+            "This sign-in link is invalid. Start the sign-in again from your application.",
+        ));
     };
     if let Err(flaw) = request.check(issuer) {
         return Ok(flawed(issuer, &request, &flaw));
@@ -185,7 +197,7 @@ pub(super) async fn ask(
         (None, "none") => Ok(request.redirect(issuer, &[("error", "login_required")])),
         // Somebody must see that a program on the machine asks in their name.
         (Some(_), "none") => Ok(request.redirect(issuer, &[("error", "interaction_required")])),
-        _ => Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, "")),
+        _ => Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default())),
     }
 }
 
@@ -210,10 +222,10 @@ fn sign_in_page(
     issuer: &OwnIssuer,
     request: &Request,
     status: StatusCode,
-    complaint: &str,
+    form: &SignInForm<'_>,
 ) -> Response {
-    let fields = format!("{CREDENTIALS}<button>Sign in</button>");
-    form_page(state, issuer, request, status, (&complain(complaint), &fields))
+    let fields = form.fields();
+    form_page(state, issuer, request, status, (&complain(form.error), &fields))
 }
 
 async fn confirm_page(
@@ -223,14 +235,14 @@ async fn confirm_page(
     user: (TenantId, UserId),
 ) -> Result<Response, ApiError> {
     let Some(user) = grant::active_user(&state.ops, user).await? else {
-        return Ok(sign_in_page(state, issuer, request, StatusCode::OK, ""));
+        return Ok(sign_in_page(state, issuer, request, StatusCode::OK, &SignInForm::default()));
     };
     let above = format!(
-        "<p>A program on this machine wants to act as <b>{}</b>.</p>",
+        "<p>An application on this computer requests access as <b>{}</b>.</p>",
         Escaped(&user.email)
     );
     let fields = "<button name=\"choice\" value=\"continue\">Continue</button>\
-                  <button name=\"choice\" value=\"other\">Somebody else</button>";
+                  <button name=\"choice\" value=\"other\">Use another account</button>";
     Ok(form_page(state, issuer, request, StatusCode::OK, (&above, fields)))
 }
 
@@ -245,7 +257,10 @@ pub(super) async fn answer(
         Ok(answer) => answer,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            return Ok(wrong(StatusCode::BAD_REQUEST, "The form cannot be read."));
+            return Ok(wrong(
+                StatusCode::BAD_REQUEST,
+                "The form is invalid. Reload the page and try again.",
+            ));
         }
     };
     let request = Request::of(&answer);
@@ -253,15 +268,20 @@ pub(super) async fn answer(
         return Ok(flawed(issuer, &request, &flaw));
     }
     if !Word::agrees(&headers, &answer.csrf) {
-        let again = "The page was too old. Please try again.";
-        return Ok(sign_in_page(&state, issuer, &request, StatusCode::FORBIDDEN, again));
+        let again = "This page has expired. Please try again.";
+        let form = SignInForm { email: "", error: again };
+        return Ok(sign_in_page(&state, issuer, &request, StatusCode::FORBIDDEN, &form));
     }
     match answer.choice.as_str() {
         "continue" => match session_of(&state, &headers).await? {
             Some(user) => finish(&state, issuer, &request, user).await,
-            None => Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, "")),
+            None => {
+                Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default()))
+            }
         },
-        "other" => Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, "")),
+        "other" => {
+            Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default()))
+        }
         _ => match issuer.sign_in(&state.ops, &answer.email, &answer.password).await {
             Ok(user) => {
                 let mut response = finish(&state, issuer, &request, user).await?;
@@ -269,29 +289,38 @@ pub(super) async fn answer(
                 Ok(response)
             }
             Err(error) => {
-                let (status, complaint) = complaint(error)?;
-                Ok(sign_in_page(&state, issuer, &request, status, &complaint))
+                let (status, message) = complaint(error, answer.retry)?;
+                let form = SignInForm { email: &answer.email, error: &message };
+                Ok(sign_in_page(&state, issuer, &request, status, &form))
             }
         },
     }
 }
 
-/// What a person is told who was not signed in.
-pub(super) fn complaint(error: SignInError) -> Result<(StatusCode, String), ApiError> {
+/// Returns the status and message for a failed sign-in.
+pub(super) fn complaint(
+    error: SignInError,
+    is_retry: bool,
+) -> Result<(StatusCode, String), ApiError> {
     match error {
         SignInError::Op(error) => Err(error.into()),
         SignInError::Wrong => {
-            let sentence = "The address or the password is wrong, or there were too many wrong \
-                            attempts: then even the right one is refused, for up to 15 minutes.";
-            Ok((StatusCode::UNAUTHORIZED, sentence.to_owned()))
+            let mut message = "Wrong e-mail or password.".to_owned();
+            // A throttled account gets the same response, so that accounts cannot be discovered.
+            if is_retry {
+                message += " After several failed attempts, sign-in is blocked for up to 15 \
+                            minutes, even with the right password.";
+            }
+            Ok((StatusCode::UNAUTHORIZED, message))
         }
         SignInError::Wait { seconds } => {
-            let sentence = format!("Too many wrong attempts. Wait {seconds} seconds.");
+            let sentence = format!("Too many failed attempts. Try again in {seconds} seconds.");
             Ok((StatusCode::TOO_MANY_REQUESTS, sentence))
         }
-        SignInError::Suspended => {
-            Ok((StatusCode::FORBIDDEN, "Your account is suspended.".to_owned()))
-        }
+        SignInError::Suspended => Ok((
+            StatusCode::FORBIDDEN,
+            "Your account is suspended. Contact your administrator.".to_owned(),
+        )),
     }
 }
 

@@ -19,7 +19,7 @@ use serde::Deserialize;
 
 use super::authorize::complaint;
 use super::form::{
-    CREDENTIALS, FormError, FormPage, Word, begin_session, complain, hidden, own, session_of, wrong,
+    FormError, FormPage, SignInForm, Word, begin_session, complain, hidden, own, session_of, wrong,
 };
 use super::grant::OAuthError;
 use super::{CLIENT_ID, OwnIssuer, form, grant, secret};
@@ -68,16 +68,16 @@ pub(super) async fn authorization(
         Ok(request) => request,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            let what = "a form with client_id is expected";
+            let what = "send a URL-encoded form with client_id";
             return Ok(OAuthError::new("invalid_request", what).into_response());
         }
     };
     if request.client_id != CLIENT_ID {
-        let what = "this issuer has no such client";
+        let what = "the client_id is unknown";
         return Ok(OAuthError::new("invalid_client", what).into_response());
     }
     if !issuer.pending.admit(state.ops.world.wall()) {
-        let sentence = "Too many devices wait to be connected; try again later.";
+        let sentence = "Too many device sign-ins are pending. Try again in a few minutes.";
         return Err(ApiError::new(ErrorCode::RateLimited, sentence));
     }
     let (device_code, hash) = secret(&state.ops);
@@ -134,6 +134,8 @@ pub(super) struct Answer {
     csrf: String,
     email: String,
     password: String,
+    /// Whether an earlier attempt on this form failed.
+    retry: bool,
     /// `allow` or `deny`.
     choice: String,
 }
@@ -148,7 +150,7 @@ pub(super) async fn ask(
     let code = asks.map(|Query(shown)| tidied(&shown.user_code)).unwrap_or_default();
     match session_of(&state, &headers).await? {
         Some(user) => confirm_page(&state, issuer, &code, user, "").await,
-        None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, "")),
+        None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, &SignInForm::default())),
     }
 }
 
@@ -164,10 +166,10 @@ fn sign_in_page(
     issuer: &OwnIssuer,
     code: &str,
     status: StatusCode,
-    complaint: &str,
+    form: &SignInForm<'_>,
 ) -> Response {
-    let fields = format!("{}{CREDENTIALS}<button>Sign in</button>", hidden("user_code", code));
-    PAGE.show(state, issuer, status, (&complain(complaint), &fields))
+    let fields = hidden("user_code", code) + &form.fields();
+    PAGE.show(state, issuer, status, (&complain(form.error), &fields))
 }
 
 async fn confirm_page(
@@ -178,10 +180,10 @@ async fn confirm_page(
     complaint: &str,
 ) -> Result<Response, ApiError> {
     let Some(user) = grant::active_user(&state.ops, user).await? else {
-        return Ok(sign_in_page(state, issuer, code, StatusCode::OK, ""));
+        return Ok(sign_in_page(state, issuer, code, StatusCode::OK, &SignInForm::default()));
     };
     let above = format!(
-        "{}<p>A device wants to act as <b>{}</b>. Is this the code it shows?</p>",
+        "{}<p>A device requests access as <b>{}</b>. Does it show this code?</p>",
         complain(complaint),
         Escaped(&user.email),
     );
@@ -206,18 +208,22 @@ pub(super) async fn answer(
         Ok(answer) => answer,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            return Ok(wrong(StatusCode::BAD_REQUEST, "The form cannot be read."));
+            return Ok(wrong(
+                StatusCode::BAD_REQUEST,
+                "The form is invalid. Reload the page and try again.",
+            ));
         }
     };
     let code = tidied(&answer.user_code);
     if !Word::agrees(&headers, &answer.csrf) {
-        let again = "The page was too old. Please try again.";
-        return Ok(sign_in_page(&state, issuer, &code, StatusCode::FORBIDDEN, again));
+        let again = "This page has expired. Please try again.";
+        let form = SignInForm { email: "", error: again };
+        return Ok(sign_in_page(&state, issuer, &code, StatusCode::FORBIDDEN, &form));
     }
     if matches!(answer.choice.as_str(), "allow" | "deny") {
         return match session_of(&state, &headers).await? {
             Some(user) => settle(&state, issuer, &code, user, answer.choice == "allow").await,
-            None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, "")),
+            None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, &SignInForm::default())),
         };
     }
     match issuer.sign_in(&state.ops, &answer.email, &answer.password).await {
@@ -227,8 +233,9 @@ pub(super) async fn answer(
             Ok(response)
         }
         Err(error) => {
-            let (status, sentence) = complaint(error)?;
-            Ok(sign_in_page(&state, issuer, &code, status, &sentence))
+            let (status, message) = complaint(error, answer.retry)?;
+            let form = SignInForm { email: &answer.email, error: &message };
+            Ok(sign_in_page(&state, issuer, &code, status, &form))
         }
     }
 }
@@ -247,15 +254,15 @@ async fn settle(
     match state.ops.propose_as_node(command).await {
         Ok(()) => {
             let sentence = if allowed {
-                "It is connected. You may close this page."
+                "The device is connected. You can close this page."
             } else {
-                "It was not connected. You may close this page."
+                "The device was not connected. You can close this page."
             };
             let body = format!("<main class=\"narrow\"><h1>ScaiDrive</h1><p>{sentence}</p></main>");
             Ok(page(StatusCode::OK, "ScaiDrive", &body, ""))
         }
         Err(OpError::Refused(_)) => {
-            let sentence = "No device is waiting with this code.";
+            let sentence = "This code is wrong or has expired. Check the code on your device.";
             confirm_page(state, issuer, code, user, sentence).await
         }
         Err(error) => Err(error.into()),

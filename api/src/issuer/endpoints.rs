@@ -65,7 +65,7 @@ pub(super) async fn token(
         Ok(request) => request,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            let what = "a form with grant_type is expected, no field twice";
+            let what = "send a URL-encoded form with grant_type and no repeated field";
             return Ok(OAuthError::new("invalid_request", what).into_response());
         }
     };
@@ -110,7 +110,7 @@ pub(super) async fn revoke(
         Ok(revocation) => revocation,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            let what = "a form with token is expected";
+            let what = "send a URL-encoded form with token";
             return Ok(OAuthError::new("invalid_request", what).into_response());
         }
     };

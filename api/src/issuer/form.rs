@@ -29,7 +29,12 @@ const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3_600);
 
 /// The issuer, if it is on: else its addresses are not there.
 pub(super) fn own(state: &ApiState) -> Result<&OwnIssuer, ApiError> {
-    let absent = || ApiError::new(ErrorCode::NotFound, "There is nothing at this address.");
+    let absent = || {
+        ApiError::new(
+            ErrorCode::NotFound,
+            "The built-in identity provider is not enabled on this server.",
+        )
+    };
     state.identity.own().ok_or_else(absent)
 }
 
@@ -102,13 +107,34 @@ pub(super) fn hidden(name: &str, value: &str) -> String {
     format!("<input type=\"hidden\" name=\"{name}\" value=\"{}\">", Escaped(value))
 }
 
-/// The fields for an address and a password.
-pub(super) const CREDENTIALS: &str = "\
-<label for=\"email\">E-mail</label>\
-<input id=\"email\" name=\"email\" type=\"email\" autocomplete=\"username\" required autofocus>\
-<label for=\"password\">Password</label>\
-<input id=\"password\" name=\"password\" type=\"password\" \
-autocomplete=\"current-password\" required>";
+/// The state of a sign-in form.
+#[derive(Default)]
+pub(super) struct SignInForm<'a> {
+    /// The e-mail address of the previous attempt, which is kept.
+    pub(super) email: &'a str,
+    /// Why the previous attempt failed; empty if there was none.
+    pub(super) error: &'a str,
+}
+
+impl SignInForm<'_> {
+    /// Returns the HTML of the fields and the button.
+    pub(super) fn fields(&self) -> String {
+        let email = Escaped(self.email.trim());
+        let (email_focus, password_focus, retry) = match self.email {
+            "" => (" autofocus", "", String::new()),
+            _ => ("", " autofocus", hidden("retry", "true")),
+        };
+        format!(
+            "{retry}<label for=\"email\">E-mail</label>\
+             <input id=\"email\" name=\"email\" value=\"{email}\" type=\"email\" \
+             autocomplete=\"username\" required{email_focus}>\
+             <label for=\"password\">Password</label>\
+             <input id=\"password\" name=\"password\" type=\"password\" \
+             autocomplete=\"current-password\" required{password_focus}>\
+             <button>Sign in</button>"
+        )
+    }
+}
 
 /// A page of ours with a form in it.
 pub(super) struct FormPage<'a> {

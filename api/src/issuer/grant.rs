@@ -90,7 +90,7 @@ impl IntoResponse for ExchangeError {
 
 const INVALID: OAuthError = OAuthError::new(
     "invalid_grant",
-    "the grant is not valid, not any more, or not for this client",
+    "the code or refresh token is invalid, expired or already used; sign in again",
 );
 
 /// Trades a grant for tokens. `key` is the idempotency key of the request: whoever sends a refresh
@@ -105,13 +105,13 @@ pub async fn exchange(
     key: Option<&str>,
 ) -> Result<Tokens, ExchangeError> {
     if request.client_id.as_deref().is_some_and(|client| client != CLIENT_ID) {
-        return Err(OAuthError::new("invalid_client", "this issuer has no such client").into());
+        return Err(OAuthError::new("invalid_client", "the client_id is unknown").into());
     }
     match request.grant_type.as_str() {
         "authorization_code" => by_code(issuer, ops, request).await,
         "refresh_token" => by_refresh(issuer, ops, request, key).await,
         DEVICE_GRANT => by_device(issuer, ops, request).await,
-        _ => Err(OAuthError::new("unsupported_grant_type", "this grant type is not known").into()),
+        _ => Err(OAuthError::new("unsupported_grant_type", "grant_type is not supported").into()),
     }
 }
 
@@ -184,13 +184,19 @@ async fn by_device(
     let grant = look_at(ops, code).await?.ok_or(INVALID)?;
     let GrantKind::Device { denied, .. } = grant.kind else { return Err(INVALID.into()) };
     if denied {
-        return Err(OAuthError::new("access_denied", "the person at the browser said no").into());
+        return Err(OAuthError::new("access_denied", "the user denied the request").into());
     }
     if ops.world.wall() >= grant.expires_at {
-        return Err(OAuthError::new("expired_token", "nobody answered in time").into());
+        return Err(
+            OAuthError::new("expired_token", "the device code has expired; sign in again").into()
+        );
     }
     let Some(user) = grant.user else {
-        return Err(OAuthError::new("authorization_pending", "nobody has answered yet").into());
+        return Err(OAuthError::new(
+            "authorization_pending",
+            "the user has not confirmed the code yet",
+        )
+        .into());
     };
     let (refresh, replacement) = secret(ops);
     // What can fail comes first: the device asks again with the same code.

@@ -25,9 +25,9 @@ const TENANTS_MAX: usize = 16;
 /// Why nobody is signed in.
 #[derive(Debug, thiserror::Error)]
 pub enum SignInError {
-    #[error("the address or the password is wrong")]
+    #[error("wrong e-mail or password")]
     Wrong,
-    #[error("there were too many wrong attempts; the next may be made in {seconds} seconds")]
+    #[error("too many failed attempts; try again in {seconds} seconds")]
     Wait { seconds: u64 },
     #[error("the account is suspended")]
     Suspended,
@@ -37,7 +37,7 @@ pub enum SignInError {
 
 /// A password that cannot be taken.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a password has {PASSWORD_MIN} to {PASSWORD_MAX} bytes")]
+#[error("the password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long")]
 pub struct PasswordError;
 
 struct Candidate {

@@ -9,7 +9,7 @@ use api_types::v1::ResourceType;
 use api_types::v1::sync::{Change, ChangeMetadata, ChangeType};
 use node_base::TenantId;
 
-use super::item::{checksum, item_id, item_type, path};
+use super::item::{checksum, item_id, item_type, media_type, path};
 
 /// Who is named where no user made a change: what the cluster does by itself.
 const NOBODY: &str = "system";
@@ -56,9 +56,10 @@ const fn change_type(kind: ChangeKind) -> ChangeType {
 /// Of files whose reader may know their content.
 fn metadata(told: &FeedEntry) -> Option<ChangeMetadata> {
     let Target::Item(ItemId::File(_)) = told.target else { return None };
+    let name = told.name.as_ref().map_or("", |name| name.as_str());
     told.version.map(|_| ChangeMetadata {
         size: told.size,
-        mime_type: told.mime_type.clone(),
+        mime_type: told.mime_type.as_deref().map(|stored| media_type(stored, name).to_owned()),
         checksum_sha256: told.checksum.and_then(|known| checksum(known).0),
         client_modified_at: told.client_modified_at.map(Time),
         executable: told.executable,

@@ -34,6 +34,15 @@ pub fn path(names: &[Option<String>]) -> String {
     if path.is_empty() { "/".to_owned() } else { path }
 }
 
+/// Returns a file's media type: the stored one or, if that says nothing, the one that its name
+/// implies. Deriving it on every read also covers renamed files and those stored by older releases.
+pub fn media_type<'a>(stored: &'a str, name: &str) -> &'a str {
+    if stored != "application/octet-stream" {
+        return stored;
+    }
+    mime_guess::from_path(name).first_raw().unwrap_or(stored)
+}
+
 /// What is known of a file's checksum, and how far it can be trusted.
 pub fn checksum(checksum: Checksum) -> (Option<Hash>, ChecksumStatus) {
     match checksum {
@@ -78,7 +87,7 @@ fn file(tenant: TenantId, view: &ItemView, row: &Row, body: &FileRow) -> File {
         folder_id: row.parent.map(|parent| parent.to_string()),
         name: row.name.as_str().to_owned(),
         path: path(&view.path),
-        mime_type: body.mime_type.clone(),
+        mime_type: media_type(&body.mime_type, row.name.as_str()).to_owned(),
         size: body.size,
         checksum_sha256,
         checksum_status,

@@ -271,6 +271,27 @@ fn requests_that_are_not_ours_go_nowhere() {
     });
 }
 
+/// Returns a sign-in page without the values that differ between two attempts.
+fn without_echoed_fields(page: &Reply) -> String {
+    page.text().replace(&field(page, "csrf"), "").replace(&field(page, "email"), "")
+}
+
+#[test]
+fn a_wrong_password_keeps_the_email_address_and_a_retry_mentions_throttling() {
+    run(|fixture| async move {
+        let page = fixture.call("GET", "", &authorize(&[]), None).await.expect(200);
+        let guess = [("email", "\"><b>@example.com"), ("password", "a guess")];
+        let first = submit(&fixture, &page, &guess).await.expect(401);
+        assert_eq!(field(&first, "email"), guess[0].1);
+        assert!(first.text().contains(">Wrong e-mail or password.<"), "{}", first.text());
+        assert!(!first.text().contains("<b>") && !first.text().contains("a guess"));
+        let retry = field(&first, "retry");
+        let again = [guess[0], guess[1], ("retry", retry.as_str())];
+        let second = submit(&fixture, &first, &again).await.expect(401);
+        assert!(second.text().contains("15 minutes"), "{}", second.text());
+    });
+}
+
 #[test]
 fn guessing_passwords_is_slow_and_tells_nothing() {
     run(|fixture| async move {
@@ -279,7 +300,7 @@ fn guessing_passwords_is_slow_and_tells_nothing() {
         let unknown = submit(&fixture, &page, &unknown).await.expect(401);
         let guess = [("email", "ann@example.com"), ("password", "guess")];
         let wrong = submit(&fixture, &page, &guess).await.expect(401);
-        let same = |reply: &Reply| reply.text().replace(&field(reply, "csrf"), "");
+        let same = without_echoed_fields;
         assert_eq!(same(&unknown), same(&wrong));
         let mut tries = 1;
         while submit(&fixture, &page, &guess).await.status != 429 {
@@ -310,7 +331,7 @@ fn another_node_does_not_tell_who_was_guessed_at() {
         assert_eq!(fixture.state.ops.raft.applied(), before, "a stranger writes nothing");
         let ann = [("email", "ann@example.com"), ("password", "guess")];
         while submit(&fixture, &page, &ann).await.status != 429 {}
-        let same = |reply: &Reply| reply.text().replace(&field(reply, "csrf"), "");
+        let same = without_echoed_fields;
         let known = submit(&there, &page, &ann).await.expect(401);
         let unknown = submit(&there, &page, &nobody).await.expect(401);
         assert_eq!(same(&known), same(&unknown));
@@ -363,7 +384,7 @@ fn a_device_is_connected_by_whoever_is_at_the_browser() {
         let csrf = field(&page, "csrf");
         let wrong = [("csrf", csrf.as_str()), ("user_code", "BBBB-BBBB"), ("choice", "allow")];
         let told = fixture.form("/oidc/device", &cookies(&page), &wrong).await.expect(200);
-        assert!(told.text().contains("No device is waiting"), "{}", told.text());
+        assert!(told.text().contains("This code is wrong or has expired"), "{}", told.text());
         let allow =
             [("csrf", csrf.as_str()), ("user_code", user_code.as_str()), ("choice", "allow")];
         fixture.form("/oidc/device", &cookies(&page), &allow).await.expect(200);

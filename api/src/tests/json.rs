@@ -21,7 +21,7 @@ const JSON: &str = "application/json";
 #[test]
 fn what_is_no_json_is_400_and_other_json_is_422_with_the_place() {
     run(|fixture| async move {
-        for body in ["", "{", "{\"name\":", "nonsense", "{\"name\":\"a\"} more", "\u{feff}{}"] {
+        for body in ["", "{", "{\"name\":", "nonsense", "{\"name\":\"a\"} more"] {
             let reply = post(&fixture, body, JSON).await.expect(400);
             assert_eq!(reply.code(), "BAD_REQUEST", "{body}");
         }
@@ -31,7 +31,7 @@ fn what_is_no_json_is_400_and_other_json_is_422_with_the_place() {
             ("[]", json!(["body"])),
             ("7", json!(["body"])),
             ("null", json!(["body"])),
-            ("{}", json!(["body"])),
+            ("{}", json!(["body", "name"])),
             ("{\"name\":7}", json!(["body", "name"])),
             ("{\"name\":[\"a\"]}", json!(["body", "name"])),
             ("{\"name\":\"a\",\"description\":{}}", json!(["body", "description"])),
@@ -88,7 +88,10 @@ fn a_body_that_stops_coming_is_given_up() {
     run(|fixture| async move {
         let never = stream::pending::<Result<Bytes, std::io::Error>>();
         let reply = post(&fixture, Body::from_stream(never), JSON).await.expect(400);
-        assert_eq!(reply.json()["detail"], "The body ended before its end.");
+        assert_eq!(
+            reply.json()["detail"],
+            "The request body was cut off or timed out. Send the request again."
+        );
     });
 }
 
@@ -97,7 +100,7 @@ fn addresses_methods_and_heads_have_their_own_refusals() {
     run(|fixture| async move {
         let token = fixture.token(fixture.ann).await;
         let reply = fixture.get(&token, "/nothing").await.expect(404);
-        assert_eq!(reply.json()["detail"], "There is nothing at this address.");
+        assert!(reply.text().contains("No endpoint matches this URL"), "{}", reply.text());
         let reply = fixture.call("DELETE", &token, "/users/me", None).await.expect(405);
         assert_eq!(reply.code(), "METHOD_NOT_ALLOWED");
         assert_eq!(reply.headers["allow"], "GET,HEAD");
@@ -116,7 +119,10 @@ fn addresses_methods_and_heads_have_their_own_refusals() {
         }
         fixture.get(&token, "/shares?consistency=stale").await.expect(200);
         let reply = fixture.get(&token, "/shares/shr_nonsense").await.expect(404);
-        assert_eq!(reply.json()["detail"], "There is no such share.");
+        assert_eq!(
+            reply.json()["detail"],
+            "The share does not exist, or you do not have access to it."
+        );
         fixture.get(&token, "/shares/%ff").await.expect(400);
         let absent = node_base::ShareId::from(7);
         fixture.get(&token, &format!("/shares/{absent}")).await.expect(404);

@@ -104,7 +104,10 @@ fn a_cursor_of_the_future_is_refused_and_its_share_goes_on() {
             let waiting = format!("{ahead}&wait=60");
             for path in [&ahead, &waiting] {
                 let reply = desk.get(path).await;
-                assert_eq!(reply.json()["detail"][0]["msg"], "is ahead of all changes");
+                assert_eq!(
+                    reply.json()["detail"][0]["msg"],
+                    "is ahead of the change feed; fetch a new snapshot"
+                );
                 refused(reply, 422, "VALIDATION");
             }
             // A node that asks nobody cannot know that it does not just lag.

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod connections;
+mod expiry;
 mod files;
 mod following;
 mod full;
@@ -10,6 +11,8 @@ mod issuer;
 mod json;
 mod keys;
 mod late;
+mod media_types;
+mod messages;
 mod outside;
 mod pages;
 mod realtime;

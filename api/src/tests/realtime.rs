@@ -147,7 +147,10 @@ fn a_viewer_is_told_of_the_shares_it_subscribed_to_and_may_see() {
         let mut blind = Socket::open(&to, &format!("/realtime/ws?token={bob}")).await;
         assert_eq!(blind.told().await["type"], "connected");
         blind.say(json!({"action": "subscribe", "share_id": desk.share})).await;
-        assert_eq!(blind.told().await["detail"], "There is no such share.");
+        assert_eq!(
+            blind.told().await["detail"],
+            "The share does not exist, or you do not have access to it."
+        );
     });
 }
 

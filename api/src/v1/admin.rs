@@ -1,4 +1,4 @@
-//! Section 4: partners and tenants.
+//! Handlers for partners and tenants.
 
 use api_ops::meta::command::TenantSettingsChange;
 use api_ops::meta::outcome::Noun;
@@ -32,7 +32,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(get_tenant, update_tenant))
 }
 
-/// All partners.
+/// List partners
 #[utoipa::path(get, path = "/admin/partners", tag = "tenancy", params(PageQuery),
     responses((status = 200, description = "A page of partners.", body = PartnerList)))]
 async fn list_partners(
@@ -68,9 +68,9 @@ async fn partner(
         .await
 }
 
-/// Makes a partner.
+/// Create a partner
 #[utoipa::path(post, path = "/admin/partners", tag = "tenancy", request_body = CreatePartner,
-    responses((status = 201, description = "It is made.", body = Partner)))]
+    responses((status = 201, description = "The new partner.", body = Partner)))]
 async fn create_partner(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreatePartner>,
@@ -81,7 +81,7 @@ async fn create_partner(
     Ok(CreatedAs(partner(&state, &call, id).await?))
 }
 
-/// A partner.
+/// Get a partner
 #[utoipa::path(get, path = "/admin/partners/{id}", tag = "tenancy",
     responses((status = 200, description = "The partner.", body = Partner)))]
 async fn get_partner(
@@ -92,9 +92,9 @@ async fn get_partner(
     Ok(partner(&state, &call, path_id(&id, Noun::Partner)?).await?)
 }
 
-/// Changes a partner.
+/// Update a partner
 #[utoipa::path(patch, path = "/admin/partners/{id}", tag = "tenancy", request_body = PatchPartner,
-    responses((status = 200, description = "The partner as it is now.", body = Partner)))]
+    responses((status = 200, description = "The updated partner.", body = Partner)))]
 async fn update_partner(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -109,7 +109,7 @@ async fn update_partner(
     Ok(partner(&state, &call, id).await?)
 }
 
-/// The tenants of a partner.
+/// List a partner's tenants
 #[utoipa::path(get, path = "/admin/partners/{id}/tenants", tag = "tenancy", params(PageQuery),
     responses((status = 200, description = "A page of tenants.", body = TenantList)))]
 async fn list_partner_tenants(
@@ -132,10 +132,10 @@ async fn list_partner_tenants(
     Ok(Json(TenantList { tenants: tenants.collect(), total: page.total }))
 }
 
-/// Makes a tenant of a partner.
+/// Create a tenant for a partner
 #[utoipa::path(post, path = "/admin/partners/{id}/tenants", tag = "tenancy",
     request_body = CreateTenant,
-    responses((status = 201, description = "It is made.", body = Tenant)))]
+    responses((status = 201, description = "The new tenant.", body = Tenant)))]
 async fn create_partner_tenant(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -166,7 +166,7 @@ async fn row(state: &ApiState, call: &Call, id: TenantId) -> Result<Marked, OpEr
     state.ops.query(call, question).await
 }
 
-/// The caller's tenant.
+/// Get the caller's tenant
 #[utoipa::path(get, path = "/admin/tenant", tag = "tenancy",
     responses((status = 200, description = "The tenant.", body = Tenant)))]
 async fn get_tenant(
@@ -188,9 +188,11 @@ async fn administered(state: &ApiState, call: &Call) -> Result<Marked, OpError> 
         .await
 }
 
-/// Changes the caller's tenant. Its name stays: others refer to it.
+/// Update the caller's tenant
+///
+/// The `name` cannot be changed.
 #[utoipa::path(patch, path = "/admin/tenant", tag = "tenancy", request_body = PatchTenant,
-    responses((status = 200, description = "The tenant as it is now.", body = Tenant)))]
+    responses((status = 200, description = "The updated tenant.", body = Tenant)))]
 async fn update_tenant(
     State(state): State<ApiState>,
     AuthenticatedJson(call, patch): AuthenticatedJson<PatchTenant>,

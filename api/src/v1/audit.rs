@@ -1,4 +1,4 @@
-//! Section 19: the audit trail.
+//! Handler for the audit log.
 
 use api_ops::meta::Scope;
 use api_ops::meta::query::audit_log::{self, EventFilter};
@@ -19,7 +19,9 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(list_audit_events))
 }
 
-/// The events of the tenant, newest first.
+/// List audit events
+///
+/// Returns the tenant's events, newest first. Requires a tenant administrator.
 #[utoipa::path(get, path = "/enterprise/audit/events", tag = "audit", params(EventsQuery),
     responses((status = 200, description = "A page of events.", body = EventList)))]
 async fn list_audit_events(

@@ -1,4 +1,4 @@
-//! Section 3: signing in, for clients that know nothing but the server's address.
+//! Sign-in endpoints for clients that know only the server's URL.
 
 use api_types::v1::auth::{AuthConfig, CallbackQuery, TokenRefusal, TokenRequest, Tokens};
 use api_types::v1::error::ErrorCode;
@@ -34,13 +34,16 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 }
 
 fn no_issuer() -> ApiError {
-    let sentence = "Nobody can sign in here: no issuer has a client for it.";
+    let sentence = "Sign-in is not configured on this server. An administrator must enable \
+        identity.built_in or set client_id for an identity provider.";
     ApiError::new(ErrorCode::NotConfigured, sentence)
 }
 
-/// What a client needs to sign its user in.
+/// Get the sign-in configuration
+///
+/// Returns the OAuth 2.0 endpoints and client id with which a client signs a user in.
 #[utoipa::path(get, path = "/auth/config", tag = "sign-in", security(()),
-    responses((status = 200, description = "Addresses and client.", body = AuthConfig)))]
+    responses((status = 200, description = "The endpoints and client id.", body = AuthConfig)))]
 async fn get_auth_config(State(state): State<ApiState>) -> Result<Json<AuthConfig>, ApiError> {
     let token_url = format!("{}/api/v1/auth/token", state.public_url.trim_end_matches('/'));
     let desktop_callback_url = DESKTOP_CALLBACK.to_owned();
@@ -66,29 +69,30 @@ async fn get_auth_config(State(state): State<ApiState>) -> Result<Json<AuthConfi
     }))
 }
 
-/// Where a browser ends whose client listens nowhere: the code, to be carried over by hand.
+/// Show an authorization code
+///
+/// The redirect target for clients that cannot listen on a local port. The user copies the code
+/// from the page into the client.
 #[utoipa::path(get, path = "/auth/callback", tag = "sign-in", security(()),
     params(CallbackQuery),
-    responses((status = 200, description = "A page.", content_type = "text/html", body = String)))]
+    responses((status = 200, description = "An HTML page with the code or the error.",
+        content_type = "text/html", body = String)))]
 async fn get_auth_callback(asks: Result<Query<CallbackQuery>, ApiError>) -> Response {
     let query = asks.map(|Query(query)| query).unwrap_or_default();
     let (status, told) = match (&query.code, &query.error) {
         (Some(code), None) => {
             let code = Escaped(code);
             let told = format!(
-                "<p>Copy this code into the program that asked for it:</p><pre>{code}</pre>"
+                "<p>Copy this code into the application that requested it:</p><pre>{code}</pre>"
             );
             (StatusCode::OK, told)
         }
         (_, Some(error)) => {
             let why = query.error_description.as_deref().unwrap_or(error);
-            (
-                StatusCode::OK,
-                format!("<p class=\"wrong\">You were not signed in: {}</p>", Escaped(why)),
-            )
+            (StatusCode::OK, format!("<p class=\"wrong\">Sign-in failed: {}</p>", Escaped(why)))
         }
         (None, None) => {
-            let told = "<p class=\"wrong\">There is no code in the address of this page.</p>";
+            let told = "<p class=\"wrong\">This URL has no authorization code. Sign in again.</p>";
             (StatusCode::BAD_REQUEST, told.to_owned())
         }
     };
@@ -96,11 +100,15 @@ async fn get_auth_callback(asks: Result<Query<CallbackQuery>, ApiError>) -> Resp
     page(status, "ScaiDrive", &body, "")
 }
 
-/// Tokens for a code with its PKCE verifier, a refresh token or a device code.
+/// Request tokens
 ///
-/// The request goes to the issuer that `/auth/config` names; its refusals are handed on. A refresh
-/// token is good once. When its answer is lost, the built-in issuer gives the same new one to the
-/// same request under the same `Idempotency-Key`, until that one is used.
+/// Exchanges an authorization code with its PKCE verifier, a refresh token or a device code for
+/// tokens. The request is forwarded to the identity provider named by `/auth/config`, and its
+/// errors are passed on.
+///
+/// A refresh token can be used once. If the response is lost, repeat the request with the same
+/// `Idempotency-Key`: the built-in provider returns the same new refresh token until that one is
+/// used.
 #[utoipa::path(post, path = "/auth/token", tag = "sign-in", security(()),
     request_body(
         description = "RFC 6749, 4.1.3 and 6; RFC 7636; RFC 8628, 3.4.",
@@ -108,9 +116,10 @@ async fn get_auth_callback(asks: Result<Query<CallbackQuery>, ApiError>) -> Resp
             (TokenRequest = "application/x-www-form-urlencoded"),
             (TokenRequest = "application/json"))),
     responses(
-        (status = 200, description = "Tokens.", body = Tokens),
-        (status = 400, description = "The issuer refuses.", body = TokenRefusal),
-        (status = 401, description = "The issuer does not know the client.", body = TokenRefusal)))]
+        (status = 200, description = "The tokens.", body = Tokens),
+        (status = 400, description = "The identity provider rejected the request.",
+            body = TokenRefusal),
+        (status = 401, description = "The client id is unknown.", body = TokenRefusal)))]
 async fn post_auth_token(
     State(state): State<ApiState>,
     headers: HeaderMap,
@@ -120,7 +129,7 @@ async fn post_auth_token(
         Ok(request) => request,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            let what = "a form with grant_type is expected, no field twice";
+            let what = "send a URL-encoded form with grant_type and no repeated field";
             return Ok(OAuthError::new("invalid_request", what).into_response());
         }
     };
@@ -147,16 +156,16 @@ async fn token_request(headers: &HeaderMap, body: Body) -> Result<TokenRequest, 
 async fn trade_outside(outside: &Outside, request: TokenRequest) -> Result<Response, ApiError> {
     let ours = outside.settings.client_id.clone();
     if request.client_id.is_some() && request.client_id != ours {
-        let what = "this server speaks for another client";
+        let what = "client_id must be the one returned by /api/v1/auth/config";
         return Ok(OAuthError::new("invalid_client", what).into_response());
     }
     let known = ["authorization_code", "refresh_token", issuer::DEVICE_GRANT];
     if !known.contains(&request.grant_type.as_str()) {
-        let what = "this grant type is not handed on";
+        let what = "grant_type must be authorization_code, refresh_token or the device code grant";
         return Ok(OAuthError::new("unsupported_grant_type", what).into_response());
     }
     let request = TokenRequest { client_id: ours, ..request };
-    let unreadable = || issuer_failed(IssuerError::Failed("its answer cannot be read".to_owned()));
+    let unreadable = || issuer_failed(IssuerError::Failed("invalid token response".to_owned()));
     let form = serde_urlencoded::to_string(&request).map_err(|_| unreadable())?;
     let reply = outside.trade(form).await.map_err(issuer_failed)?;
     let no_store = [(header::CACHE_CONTROL, "no-store")];
@@ -173,7 +182,7 @@ async fn trade_outside(outside: &Outside, request: TokenRequest) -> Result<Respo
             Ok((status, no_store, Json(refusal)).into_response())
         }
         status => {
-            let why = format!("its token endpoint answered with status {status}");
+            let why = format!("its token endpoint returned status {status}");
             Err(issuer_failed(IssuerError::Failed(why)))
         }
     }

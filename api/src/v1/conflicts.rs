@@ -1,4 +1,4 @@
-//! Section 12: conflicts.
+//! Handlers for sync conflicts.
 
 use api_ops::meta::command;
 use api_ops::meta::outcome::Noun;
@@ -25,11 +25,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 
 /// List conflicts
 ///
-/// Of one share, or of all that the caller sees; the newest first.
+/// Returns the conflicts of one share, or of all shares that the caller can see, newest first.
 #[utoipa::path(
     get, path = "/sync/conflicts", operation_id = "list_conflicts", tag = "sync",
     params(ConflictsQuery),
-    responses((status = 200, description = "As it is now.", body = ConflictList)),
+    responses((status = 200, description = "A page of conflicts.", body = ConflictList)),
 )]
 async fn list(
     State(state): State<ApiState>,
@@ -55,11 +55,11 @@ async fn list(
     Ok(Json(ConflictList { conflicts: conflicts.collect(), total: page.total }))
 }
 
-/// Settle a conflict
+/// Resolve a conflict
 #[utoipa::path(
     post, path = "/sync/conflicts/{id}/resolve", operation_id = "resolve_conflict", tag = "sync",
     params(("id" = String, Path), ResolveQuery),
-    responses((status = 200, description = "As it is now.", body = Conflict)),
+    responses((status = 200, description = "The resolved conflict.", body = Conflict)),
 )]
 async fn resolve(
     State(state): State<ApiState>,
@@ -70,7 +70,8 @@ async fn resolve(
     let conflict = path_id(&text, Noun::Conflict)?;
     let strategy = strategy_row(asked.resolution);
     let command = command::sync::ResolveConflict { conflict, strategy };
-    let id: ConflictId = state.ops.propose(&call, command).await?;
+    let resolved = ApiError::if_exists("The conflict was already resolved with another strategy.");
+    let id: ConflictId = state.ops.propose(&call, command).await.map_err(resolved)?;
     let (row, mark) = state
         .ops
         .query(&call, move |tables, viewer| {

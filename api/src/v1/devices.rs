@@ -1,4 +1,4 @@
-//! Section 11: devices, and what each keeps of its shares.
+//! Handlers for sync devices and their selective sync settings.
 
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::Noun;
@@ -83,10 +83,10 @@ async fn show(
     Ok(shown.await?)
 }
 
-/// List one's devices
+/// List the caller's devices
 #[utoipa::path(
     get, path = "/sync/devices", operation_id = "list_devices", tag = "sync", params(PageQuery),
-    responses((status = 200, description = "As it is now.", body = DeviceList)),
+    responses((status = 200, description = "A page of devices.", body = DeviceList)),
 )]
 async fn list(
     State(state): State<ApiState>,
@@ -105,11 +105,13 @@ async fn list(
     Ok(Json(DeviceList { devices, total }))
 }
 
-/// Register a device, or show itself again
+/// Register a device
+///
+/// Registering the same `device_id` again updates the device.
 #[utoipa::path(
     post, path = "/sync/devices", operation_id = "register_device", tag = "sync",
     request_body = RegisterDevice,
-    responses((status = 201, description = "Made.", body = Device)),
+    responses((status = 201, description = "The registered device.", body = Device)),
 )]
 async fn register(
     State(state): State<ApiState>,
@@ -126,11 +128,11 @@ async fn register(
     Ok(CreatedAs(show(&state, &call, device).await?))
 }
 
-/// Change what a device says of itself
+/// Update a device
 #[utoipa::path(
     patch, path = "/sync/devices/{id}", operation_id = "patch_device", tag = "sync",
     params(("id" = String, Path)), request_body = PatchDevice,
-    responses((status = 200, description = "As it is now.", body = Device)),
+    responses((status = 200, description = "The updated device.", body = Device)),
 )]
 async fn patch(
     State(state): State<ApiState>,
@@ -156,11 +158,11 @@ fn patched(patch: Patch<String>, known: String) -> String {
     patch.into_option().map_or(known, Option::unwrap_or_default)
 }
 
-/// Forget a device
+/// Remove a device
 #[utoipa::path(
     delete, path = "/sync/devices/{id}", operation_id = "remove_device", tag = "sync",
     params(("id" = String, Path)),
-    responses((status = 204, description = "It is gone.")),
+    responses((status = 204, description = "The device was removed.")),
 )]
 async fn remove(
     State(state): State<ApiState>,
@@ -172,11 +174,11 @@ async fn remove(
     Ok(Done)
 }
 
-/// Say what a device keeps of a share
+/// Get a device's selective sync settings for a share
 #[utoipa::path(
     get, path = "/sync/devices/{id}/preferences", operation_id = "get_preferences", tag = "sync",
     params(("id" = String, Path), PreferencesQuery),
-    responses((status = 200, description = "As it is now.", body = Preferences)),
+    responses((status = 200, description = "The settings.", body = Preferences)),
 )]
 async fn preferences(
     State(state): State<ApiState>,
@@ -216,11 +218,11 @@ async fn kept(
     Ok(Tagged(mark, Json(Preferences { share_id: share.to_string(), mode, folders })))
 }
 
-/// Choose what a device keeps of a share
+/// Set a device's selective sync settings for a share
 #[utoipa::path(
     put, path = "/sync/devices/{id}/preferences", operation_id = "set_preferences", tag = "sync",
     params(("id" = String, Path)), request_body = Preferences,
-    responses((status = 200, description = "As it is now.", body = Preferences)),
+    responses((status = 200, description = "The updated settings.", body = Preferences)),
 )]
 async fn prefer(
     State(state): State<ApiState>,
@@ -235,7 +237,7 @@ async fn prefer(
         PreferenceMode::Selected => Preference::Selected(folders?),
         PreferenceMode::All if body.folders.is_empty() => Preference::All,
         PreferenceMode::All => {
-            let message = "folders are named only with the mode selected";
+            let message = "must be empty unless mode is \"selected\"";
             return Err(ApiError::invalid("body", &["folders"], message));
         }
     };

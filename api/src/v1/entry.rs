@@ -43,7 +43,7 @@ impl<'de> Visitor<'de> for InEntries {
     type Value = Entries;
 
     fn expecting(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        to.write_str("a list of changes")
+        to.write_str("an array of changes")
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Entries, A::Error> {
@@ -77,7 +77,7 @@ impl Entry {
     /// The change that it is.
     pub(super) fn change(self) -> Result<ApplyChange, ApiError> {
         if let Some(field) = self.twice {
-            return Err(ApiError::invalid("body", &[&field], "is given twice"));
+            return Err(ApiError::invalid("body", &[&field], "appears more than once"));
         }
         extract::from_value(self.value)
     }

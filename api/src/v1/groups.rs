@@ -1,4 +1,4 @@
-//! Section 4: groups, and who is in them.
+//! Handlers for groups and their members.
 
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
@@ -36,7 +36,7 @@ fn count(tables: &dyn Reader, tenant: TenantId, group: GroupId) -> Result<u64, T
     Ok(people::group_members(tables, tenant, group, 0, 0)?.total)
 }
 
-/// The groups of the tenant.
+/// List groups
 #[utoipa::path(get, path = "/admin/groups", tag = "people", params(PageQuery),
     responses((status = 200, description = "A page of groups.", body = GroupList)))]
 async fn list_groups(
@@ -76,9 +76,9 @@ async fn shown(state: &ApiState, call: &Call, id: GroupId) -> Result<Tagged<Json
         .await
 }
 
-/// Makes a group.
+/// Create a group
 #[utoipa::path(post, path = "/admin/groups", tag = "people", request_body = CreateGroup,
-    responses((status = 201, description = "It is made.", body = Group)))]
+    responses((status = 201, description = "The new group.", body = Group)))]
 async fn create_group(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateGroup>,
@@ -89,7 +89,7 @@ async fn create_group(
     Ok(CreatedAs(shown(&state, &call, id).await?))
 }
 
-/// A group.
+/// Get a group
 #[utoipa::path(get, path = "/admin/groups/{id}", tag = "people",
     responses((status = 200, description = "The group.", body = Group)))]
 async fn get_group(
@@ -100,9 +100,9 @@ async fn get_group(
     Ok(shown(&state, &call, path_id(&id, Noun::Group)?).await?)
 }
 
-/// Changes a group.
+/// Update a group
 #[utoipa::path(patch, path = "/admin/groups/{id}", tag = "people", request_body = PatchGroup,
-    responses((status = 200, description = "The group as it is now.", body = Group)))]
+    responses((status = 200, description = "The updated group.", body = Group)))]
 async fn update_group(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -117,9 +117,11 @@ async fn update_group(
     Ok(shown(&state, &call, id).await?)
 }
 
-/// Deletes a group. Its memberships in shares go with it.
+/// Delete a group
+///
+/// Also removes the group from all shares.
 #[utoipa::path(delete, path = "/admin/groups/{id}", tag = "people",
-    responses((status = 204, description = "It is gone.")))]
+    responses((status = 204, description = "The group was deleted.")))]
 async fn delete_group(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -130,7 +132,7 @@ async fn delete_group(
     Ok(Done)
 }
 
-/// The users in a group.
+/// List a group's members
 #[utoipa::path(get, path = "/admin/groups/{id}/members", tag = "people", params(PageQuery),
     responses((status = 200, description = "A page of users.", body = GroupMemberList)))]
 async fn list_group_members(
@@ -154,10 +156,10 @@ async fn list_group_members(
     Ok(Json(GroupMemberList { members: members.collect(), total: page.total }))
 }
 
-/// Puts a user into a group.
+/// Add a user to a group
 #[utoipa::path(post, path = "/admin/groups/{id}/members", tag = "people",
     request_body = AddGroupMember,
-    responses((status = 201, description = "The user is in it.", body = GroupMember)))]
+    responses((status = 201, description = "The new member.", body = GroupMember)))]
 async fn add_group_member(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -166,7 +168,8 @@ async fn add_group_member(
     let group = path_id(&id, Noun::Group)?;
     let user: UserId = body_id("body", "user_id", &new.user_id)?;
     let command = command::people::AddToGroup { group, user };
-    state.ops.propose(&call, command).await?;
+    let exists = ApiError::if_exists("The user is already a member of the group.");
+    state.ops.propose(&call, command).await.map_err(exists)?;
     let tenant = call.tenant();
     let row = state
         .ops
@@ -177,9 +180,9 @@ async fn add_group_member(
     Ok(CreatedAs(Json(present::people::group_member(user, &row))))
 }
 
-/// Takes a user out of a group.
+/// Remove a user from a group
 #[utoipa::path(delete, path = "/admin/groups/{id}/members/{user_id}", tag = "people",
-    responses((status = 204, description = "The user is not in it.")))]
+    responses((status = 204, description = "The user was removed.")))]
 async fn remove_group_member(
     State(state): State<ApiState>,
     Path((id, user_id)): Path<(String, String)>,

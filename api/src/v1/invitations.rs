@@ -1,4 +1,4 @@
-//! Section 5: invitations to a share.
+//! Handlers for invitations to a share.
 
 use api_ops::meta::command::output::InvitationRef;
 use api_ops::meta::outcome::Noun;
@@ -23,6 +23,7 @@ use crate::state::ApiState;
 
 /// How long an invitation is good unless it says otherwise.
 const DAYS: u32 = 14;
+pub(super) const ALREADY_ANSWERED: &str = "The invitation was already accepted or declined.";
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -31,7 +32,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(revoke_invitation))
 }
 
-/// The invitations to a share.
+/// List a share's invitations
 #[utoipa::path(get, path = "/shares/{id}/invitations", tag = "shares", params(PageQuery),
     responses((status = 200, description = "A page of invitations.", body = InvitationList)))]
 async fn list_invitations(
@@ -75,33 +76,39 @@ async fn send(
     state: &ApiState,
     call: &Call,
     command: impl TypedCommand<Output = InvitationRef>,
+    exists: &str,
 ) -> Result<Tagged<Json<Invitation>>, ApiError> {
-    let InvitationRef { share, invitation } = state.ops.propose(call, command).await?;
+    let InvitationRef { share, invitation } =
+        state.ops.propose(call, command).await.map_err(ApiError::if_exists(exists))?;
     Ok(shown(state, call, share, invitation).await?)
 }
 
-/// Invites somebody by address.
+/// Invite a user by e-mail address
 #[utoipa::path(post, path = "/shares/{id}/invitations", tag = "shares",
     request_body = CreateInvitation,
-    responses((status = 201, description = "It is sent.", body = Invitation)))]
+    responses((status = 201, description = "The new invitation.", body = Invitation)))]
 async fn create_invitation(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateInvitation>,
 ) -> Result<CreatedAs<Tagged<Json<Invitation>>>, ApiError> {
+    let email = new.email.trim();
+    let exists = format!("{email} is already a member of the share or has a pending invitation.");
     let command = command::share::Invite {
         share: path_id(&id, Noun::Share)?,
-        email: new.email,
+        email: email.to_owned(),
         role: present::share::role_row(new.role),
         message: new.message,
         days: new.expires_in_days.unwrap_or(DAYS),
     };
-    Ok(CreatedAs(send(&state, &call, command).await?))
+    Ok(CreatedAs(send(&state, &call, command, &exists).await?))
 }
 
-/// Sends an invitation again; it is good for as long again.
+/// Renew an invitation
+///
+/// Restarts the invitation's validity period.
 #[utoipa::path(post, path = "/shares/{id}/invitations/{invitation_id}/resend", tag = "shares",
-    responses((status = 200, description = "The invitation as it is now.", body = Invitation)))]
+    responses((status = 200, description = "The renewed invitation.", body = Invitation)))]
 async fn resend_invitation(
     State(state): State<ApiState>,
     Path((id, invitation_id)): Path<(String, String)>,
@@ -109,12 +116,13 @@ async fn resend_invitation(
 ) -> Result<Tagged<Json<Invitation>>, ApiError> {
     let share = path_id(&id, Noun::Share)?;
     let invitation = path_id(&invitation_id, Noun::Invitation)?;
-    send(&state, &call, command::share::ResendInvitation { share, invitation }).await
+    send(&state, &call, command::share::ResendInvitation { share, invitation }, ALREADY_ANSWERED)
+        .await
 }
 
-/// Takes an invitation back.
+/// Revoke an invitation
 #[utoipa::path(delete, path = "/shares/{id}/invitations/{invitation_id}", tag = "shares",
-    responses((status = 204, description = "It is taken back.")))]
+    responses((status = 204, description = "The invitation was revoked.")))]
 async fn revoke_invitation(
     State(state): State<ApiState>,
     Path((id, invitation_id)): Path<(String, String)>,
@@ -123,6 +131,6 @@ async fn revoke_invitation(
     let share = path_id(&id, Noun::Share)?;
     let invitation = path_id(&invitation_id, Noun::Invitation)?;
     let command = command::share::RevokeInvitation { share, invitation };
-    state.ops.propose(&call, command).await?;
+    state.ops.propose(&call, command).await.map_err(ApiError::if_exists(ALREADY_ANSWERED))?;
     Ok(Done)
 }

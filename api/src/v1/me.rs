@@ -1,4 +1,4 @@
-//! Section 3: what a signed-in user sees of itself.
+//! Handlers for the signed-in user's profile, shares, usage, favorites and invitations.
 
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::query::{item, people, quota, recent, share};
@@ -42,9 +42,9 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(decline_my_invitation))
 }
 
-/// The caller.
+/// Get the caller's profile
 #[utoipa::path(get, path = "/users/me", tag = "users",
-    responses((status = 200, description = "Who the token speaks of.", body = Me)))]
+    responses((status = 200, description = "The signed-in user.", body = Me)))]
 async fn get_me(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -77,7 +77,9 @@ async fn get_me(
     ))
 }
 
-/// The shares the caller is a member of, directly and by groups.
+/// List the caller's shares
+///
+/// Returns the shares of which the caller is a member, directly or through a group.
 #[utoipa::path(get, path = "/users/me/shares", tag = "users", params(PageQuery),
     responses((status = 200, description = "A page of shares.", body = MyShares)))]
 async fn list_my_shares(
@@ -111,7 +113,10 @@ fn item_list(tenant: TenantId, views: &[ItemView], total: u64) -> ItemList {
     ItemList { items, total }
 }
 
-/// The topmost items that the caller may read below something closed.
+/// List items shared with the caller
+///
+/// Returns the topmost items that the caller can read inside folders or shares that the caller
+/// cannot read.
 #[utoipa::path(get, path = "/users/me/shared-items", tag = "users", params(PageQuery),
     responses((status = 200, description = "A page of items.", body = ItemList)))]
 async fn list_my_shared_items(
@@ -134,9 +139,9 @@ async fn list_my_shared_items(
     Ok(Json(item_list(call.tenant(), &views, total)))
 }
 
-/// What the caller uses, and may use.
+/// Get the caller's storage usage and quota
 #[utoipa::path(get, path = "/users/me/quota", tag = "users",
-    responses((status = 200, description = "Bytes.", body = MyQuota)))]
+    responses((status = 200, description = "The usage and quota in bytes.", body = MyQuota)))]
 async fn get_my_quota(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -158,9 +163,10 @@ async fn get_my_quota(
     }))
 }
 
-/// What the caller's shares hold.
+/// Get storage statistics of the caller's shares
 #[utoipa::path(get, path = "/users/me/stats", tag = "users",
-    responses((status = 200, description = "For each share, and in all.", body = MyStats)))]
+    responses((status = 200, description = "Statistics per share, and their totals.",
+        body = MyStats)))]
 async fn get_my_stats(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -201,9 +207,11 @@ async fn get_my_stats(
     }))
 }
 
-/// The files that the caller made or changed last.
+/// List the caller's recent files
+///
+/// Returns up to 100 files that the caller created or changed, newest first.
 #[utoipa::path(get, path = "/users/me/recent", tag = "users", params(PageQuery),
-    responses((status = 200, description = "The latest first, 100 in all.", body = ItemList)))]
+    responses((status = 200, description = "A page of files.", body = ItemList)))]
 async fn list_my_recent(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -216,9 +224,10 @@ async fn list_my_recent(
     Ok(Json(item_list(call.tenant(), &views, total)))
 }
 
-/// The caller's favourites.
+/// List the caller's favorites
 #[utoipa::path(get, path = "/users/me/favorites", tag = "users", params(PageQuery),
-    responses((status = 200, description = "The newest first.", body = FavoriteList)))]
+    responses((status = 200, description = "A page of favorites, newest first.",
+        body = FavoriteList)))]
 async fn list_my_favorites(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -275,9 +284,9 @@ async fn set_favorite(
     Ok(Done)
 }
 
-/// Marks something to be found again.
+/// Add a favorite
 #[utoipa::path(post, path = "/users/me/favorites", tag = "users", request_body = FavoriteRequest,
-    responses((status = 204, description = "It is marked.")))]
+    responses((status = 204, description = "The favorite was added.")))]
 async fn add_my_favorite(
     State(state): State<ApiState>,
     AuthenticatedJson(call, request): AuthenticatedJson<FavoriteRequest>,
@@ -285,10 +294,10 @@ async fn add_my_favorite(
     set_favorite(&state, &call, &request, true).await
 }
 
-/// Takes a mark away.
+/// Remove a favorite
 #[utoipa::path(delete, path = "/users/me/favorites", tag = "users",
     request_body = FavoriteRequest,
-    responses((status = 204, description = "It is not marked.")))]
+    responses((status = 204, description = "The favorite was removed.")))]
 async fn remove_my_favorite(
     State(state): State<ApiState>,
     AuthenticatedJson(call, request): AuthenticatedJson<FavoriteRequest>,
@@ -296,7 +305,7 @@ async fn remove_my_favorite(
     set_favorite(&state, &call, &request, false).await
 }
 
-/// Invitations to the caller's address that wait for an answer.
+/// List the caller's pending invitations
 #[utoipa::path(get, path = "/users/me/invitations", tag = "users", params(PageQuery),
     responses((status = 200, description = "A page of invitations.", body = MyInvitations)))]
 async fn list_my_invitations(
@@ -335,13 +344,14 @@ async fn answer_invitation(
 ) -> Result<Done, ApiError> {
     let invitation: InvitationId = path_id(id, Noun::Invitation)?;
     let command = command::share::AnswerInvitation { invitation, accept };
-    state.ops.propose(call, command).await?;
+    let answered = ApiError::if_exists(super::invitations::ALREADY_ANSWERED);
+    state.ops.propose(call, command).await.map_err(answered)?;
     Ok(Done)
 }
 
-/// Accepts an invitation: the caller becomes a member.
+/// Accept an invitation
 #[utoipa::path(post, path = "/users/me/invitations/{id}/accept", tag = "users",
-    responses((status = 204, description = "The caller is a member now.")))]
+    responses((status = 204, description = "The caller is now a member of the share.")))]
 async fn accept_my_invitation(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -350,9 +360,9 @@ async fn accept_my_invitation(
     answer_invitation(&state, &call, &id, true).await
 }
 
-/// Declines an invitation.
+/// Decline an invitation
 #[utoipa::path(post, path = "/users/me/invitations/{id}/decline", tag = "users",
-    responses((status = 204, description = "It is declined.")))]
+    responses((status = 204, description = "The invitation was declined.")))]
 async fn decline_my_invitation(
     State(state): State<ApiState>,
     Path(id): Path<String>,

@@ -1,4 +1,4 @@
-//! Version 1: one module for each section of the contract, each with the routes it adds.
+//! Version 1 of the API: one module per topic, each with its routes.
 
 pub mod admin;
 mod apply;

@@ -1,4 +1,4 @@
-//! Section 6: permissions and the lists that give them.
+//! Handlers for permissions and access control lists (ACLs).
 
 use api_ops::meta::command;
 use api_ops::meta::command::EntryFilter;
@@ -77,9 +77,10 @@ async fn checked(
     Ok(Json(Checked { allowed }))
 }
 
-/// Whether the caller has a permission on something.
+/// Check a permission
 #[utoipa::path(get, path = "/permissions/check", tag = "permissions", params(Check),
-    responses((status = 200, description = "Yes or no.", body = Checked)))]
+    responses((status = 200, description = "Whether the caller has the permission.",
+        body = Checked)))]
 async fn check_permission(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -88,9 +89,10 @@ async fn check_permission(
     checked(&state, &call, "query", &check).await
 }
 
-/// Whether the caller has a permission on something.
+/// Check a permission (JSON body)
 #[utoipa::path(post, path = "/permissions/check", tag = "permissions", request_body = Check,
-    responses((status = 200, description = "Yes or no.", body = Checked)))]
+    responses((status = 200, description = "Whether the caller has the permission.",
+        body = Checked)))]
 async fn post_check_permission(
     State(state): State<ApiState>,
     AuthenticatedJson(call, check): AuthenticatedJson<Check>,
@@ -98,16 +100,18 @@ async fn post_check_permission(
     checked(&state, &call, "body", &check).await
 }
 
-/// Many such questions. Of what is not there for the caller nothing is allowed.
+/// Check several permissions
+///
+/// A resource that does not exist, or that the caller cannot see, yields `allowed: false`.
 #[utoipa::path(post, path = "/permissions/check/batch", tag = "permissions",
     request_body = CheckBatch,
-    responses((status = 200, description = "In the order of the questions.", body = CheckResults)))]
+    responses((status = 200, description = "The results, in request order.", body = CheckResults)))]
 async fn check_permissions(
     State(state): State<ApiState>,
     AuthenticatedJson(call, batch): AuthenticatedJson<CheckBatch>,
 ) -> Result<Json<CheckResults>, ApiError> {
     if batch.checks.len() > CHECKS_MAX {
-        let message = format!("at most {CHECKS_MAX} are taken");
+        let message = format!("must have at most {CHECKS_MAX} entries");
         return Err(ApiError::invalid("body", &["checks"], message));
     }
     let results = state
@@ -130,9 +134,12 @@ async fn check_permissions(
     Ok(Json(CheckResults { results }))
 }
 
-/// What somebody may do with something, and why.
+/// Get effective permissions
+///
+/// Returns what a user can do with a resource, and the reason for each permission.
 #[utoipa::path(get, path = "/permissions/effective", tag = "permissions", params(EffectiveQuery),
-    responses((status = 200, description = "For each permission, why.", body = Effective)))]
+    responses((status = 200, description = "The permissions and their reasons.",
+        body = Effective)))]
 async fn get_effective_permissions(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -154,9 +161,12 @@ async fn get_effective_permissions(
     Ok(Json(present::permission::effective(found.mask, &found.explained)))
 }
 
-/// The list of something: its own entries, and those that reach it from above.
+/// Get an access control list
+///
+/// Returns the resource's own and inherited entries. `resource_type` is `file`, `folder` or
+/// `share`.
 #[utoipa::path(get, path = "/permissions/acl/{resource_type}/{resource_id}", tag = "permissions",
-    responses((status = 200, description = "In the order of evaluation.", body = Acl)))]
+    responses((status = 200, description = "The entries, in evaluation order.", body = Acl)))]
 async fn get_acl(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
@@ -207,9 +217,11 @@ fn trustee(kind: PrincipalType, id: Option<&str>) -> Result<Trustee, ApiError> {
         }
         (PrincipalType::Everyone, None) => Ok(Trustee::Everyone),
         (PrincipalType::CreatorOwner, None) => Ok(Trustee::CreatorOwner),
-        (PrincipalType::User | PrincipalType::Group, None) => wrong("is needed for this type"),
+        (PrincipalType::User | PrincipalType::Group, None) => {
+            wrong("is required for a user or group")
+        }
         (PrincipalType::Everyone | PrincipalType::CreatorOwner, Some(_)) => {
-            wrong("means nothing for this type")
+            wrong("must be omitted for everyone and creator_owner")
         }
     }
 }
@@ -223,13 +235,15 @@ fn applies_to(new: &AddAclEntry) -> Result<AppliesTo, ApiError> {
             Ok(applies)
         }
         (Some(_), Some(_)) => {
-            let message = "is at odds with applies_to";
+            let message = "contradicts applies_to; send only one of them";
             Err(ApiError::invalid("body", &["inherit_to_children"], message))
         }
     }
 }
 
-/// Adds an entry, or gives one that is there other permissions.
+/// Add an ACL entry
+///
+/// If a matching entry exists, its permissions are replaced.
 #[utoipa::path(post, path = "/permissions/acl/{resource_type}/{resource_id}", tag = "permissions",
     request_body = AddAclEntry,
     responses((status = 201, description = "The entry.", body = AclEntry)))]
@@ -283,10 +297,12 @@ async fn principal_name(
         .await
 }
 
-/// Removes the entry of this id, or all that match.
+/// Remove ACL entries
+///
+/// Removes one entry by `id`, or all entries that match a principal and `ace_type`.
 #[utoipa::path(delete, path = "/permissions/acl/{resource_type}/{resource_id}",
     tag = "permissions", request_body = RemoveAclEntry,
-    responses((status = 204, description = "They are removed.")))]
+    responses((status = 204, description = "The entries were removed.")))]
 async fn remove_acl_entries(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
@@ -300,7 +316,7 @@ async fn remove_acl_entries(
             present::permission::effect_row(effect),
         ),
         _ => {
-            let message = "either id, or principal_type, principal_id and ace_type are needed";
+            let message = "send either id, or principal_type, principal_id and ace_type";
             return Err(ApiError::invalid("body", &[], message));
         }
     };
@@ -309,10 +325,10 @@ async fn remove_acl_entries(
     Ok(Done)
 }
 
-/// Says whether something takes what its parent has.
+/// Turn permission inheritance on or off
 #[utoipa::path(put, path = "/permissions/acl/{resource_type}/{resource_id}/inheritance",
     tag = "permissions", request_body = SetInheritance,
-    responses((status = 200, description = "It is so now.", body = SetInheritance)))]
+    responses((status = 200, description = "The applied setting.", body = SetInheritance)))]
 async fn set_inheritance(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
@@ -330,10 +346,10 @@ async fn set_inheritance(
     Ok(Json(set))
 }
 
-/// Gives something to another owner.
+/// Transfer ownership
 #[utoipa::path(post, path = "/permissions/ownership/{resource_type}/{resource_id}/transfer",
     tag = "permissions", request_body = TransferOwnership,
-    responses((status = 204, description = "It is the new owner's.")))]
+    responses((status = 204, description = "The ownership was transferred.")))]
 async fn transfer_ownership(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,

@@ -1,4 +1,4 @@
-//! Section 15: quotas and usage.
+//! Handlers for quotas and storage usage.
 
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::Noun;
@@ -120,7 +120,7 @@ async fn put(
     let before = row(state, call, target).await?.map(|(row, _)| row);
     let limit = put.limit_bytes.into_option().unwrap_or(before.as_ref().map(|b| b.limit_bytes));
     let Some(limit_bytes) = limit else {
-        let message = "is needed; a quota without a limit is removed by DELETE";
+        let message = "is required; to remove the quota, use DELETE";
         return Err(ApiError::invalid("body", &["limit_bytes"], message));
     };
     let limit_type = put.limit_type.map(|kind| match kind {
@@ -147,7 +147,7 @@ async fn put(
     shown(state, call, target).await
 }
 
-/// The limit of the caller's tenant.
+/// Get the tenant's quota
 #[utoipa::path(get, path = "/quotas/tenant", tag = "quotas",
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_tenant_quota(
@@ -157,9 +157,11 @@ async fn get_tenant_quota(
     shown(&state, &call, QuotaTarget::Tenant(call.tenant())).await
 }
 
-/// Sets the limit of the caller's tenant: for its partner.
+/// Set the tenant's quota
+///
+/// Requires an administrator of the tenant's partner.
 #[utoipa::path(put, path = "/quotas/tenant", tag = "quotas", request_body = PutQuota,
-    responses((status = 200, description = "The quota as it is now.", body = Quota)))]
+    responses((status = 200, description = "The updated quota.", body = Quota)))]
 async fn put_tenant_quota(
     State(state): State<ApiState>,
     AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
@@ -178,7 +180,7 @@ async fn partner(state: &ApiState, call: &Call) -> Result<QuotaTarget, OpError> 
         .await
 }
 
-/// The limit of the caller's partner.
+/// Get the partner's quota
 #[utoipa::path(get, path = "/quotas/partner", tag = "quotas",
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_partner_quota(
@@ -188,9 +190,11 @@ async fn get_partner_quota(
     shown(&state, &call, partner(&state, &call).await?).await
 }
 
-/// Sets the limit of the caller's partner: for the cluster's administrators.
+/// Set the partner's quota
+///
+/// Requires a super administrator.
 #[utoipa::path(put, path = "/quotas/partner", tag = "quotas", request_body = PutQuota,
-    responses((status = 200, description = "The quota as it is now.", body = Quota)))]
+    responses((status = 200, description = "The updated quota.", body = Quota)))]
 async fn put_partner_quota(
     State(state): State<ApiState>,
     AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
@@ -199,7 +203,9 @@ async fn put_partner_quota(
     put(&state, &call, target, body).await
 }
 
-/// A limit. `target_type` is partners, tenants, groups, users or shares.
+/// Get a quota
+///
+/// `target_type` is `partners`, `tenants`, `groups`, `users` or `shares`.
 #[utoipa::path(get, path = "/quotas/{target_type}/{target_id}", tag = "quotas",
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_quota(
@@ -210,10 +216,10 @@ async fn get_quota(
     shown(&state, &call, target_in_path(call.tenant(), &kind, &id)?).await
 }
 
-/// Sets a limit.
+/// Set a quota
 #[utoipa::path(put, path = "/quotas/{target_type}/{target_id}", tag = "quotas",
     request_body = PutQuota,
-    responses((status = 200, description = "The quota as it is now.", body = Quota)))]
+    responses((status = 200, description = "The updated quota.", body = Quota)))]
 async fn put_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
@@ -223,9 +229,9 @@ async fn put_quota(
     put(&state, &call, target, body).await
 }
 
-/// Takes a limit away.
+/// Remove a quota
 #[utoipa::path(delete, path = "/quotas/{target_type}/{target_id}", tag = "quotas",
-    responses((status = 204, description = "There is no limit.")))]
+    responses((status = 204, description = "The quota was removed.")))]
 async fn remove_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
@@ -236,10 +242,12 @@ async fn remove_quota(
     Ok(Done)
 }
 
-/// Leaves a limit out of account, or takes it into account again.
+/// Set or clear a quota exemption
+///
+/// An exempt quota is kept but not enforced.
 #[utoipa::path(post, path = "/quotas/{target_type}/{target_id}/exempt", tag = "quotas",
     request_body = ExemptQuota,
-    responses((status = 200, description = "The quota as it is now.", body = Quota)))]
+    responses((status = 200, description = "The updated quota.", body = Quota)))]
 async fn exempt_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
@@ -286,9 +294,9 @@ async fn usage(
     Ok(Json(present::quota::usage(target, used.usage, used.trash_bytes, now, drift)))
 }
 
-/// What the caller's tenant uses.
+/// Get the tenant's storage usage
 #[utoipa::path(get, path = "/quotas/usage/tenant", tag = "quotas", params(UsageQuery),
-    responses((status = 200, description = "What counts.", body = Usage)))]
+    responses((status = 200, description = "The usage.", body = Usage)))]
 async fn get_tenant_usage(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -297,9 +305,9 @@ async fn get_tenant_usage(
     usage(&state, &call, QuotaTarget::Tenant(call.tenant()), query).await
 }
 
-/// What each user of the tenant uses.
+/// List storage usage per user
 #[utoipa::path(get, path = "/quotas/usage/users", tag = "quotas", params(PageQuery),
-    responses((status = 200, description = "A page of users.", body = UsageList)))]
+    responses((status = 200, description = "A page of usage records.", body = UsageList)))]
 async fn list_user_usage(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -324,10 +332,12 @@ async fn list_user_usage(
     Ok(Json(UsageList { users, total }))
 }
 
-/// What something uses. `target_type` is users, groups or shares.
+/// Get the storage usage of a user, group or share
+///
+/// `target_type` is `users`, `groups` or `shares`.
 #[utoipa::path(get, path = "/quotas/usage/{target_type}/{target_id}", tag = "quotas",
     params(UsageQuery),
-    responses((status = 200, description = "What counts.", body = Usage)))]
+    responses((status = 200, description = "The usage.", body = Usage)))]
 async fn get_usage(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,

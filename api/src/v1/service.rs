@@ -1,4 +1,4 @@
-//! Section 20: whether the node serves, and what it offers.
+//! Handlers for health, readiness and service configuration.
 
 use api_types::v1::service::{
     CheckStatus, Features, Health, HealthStatus, Ready, ReadyChecks, ReadyStatus, ServiceConfig,
@@ -34,25 +34,28 @@ fn health(state: &ApiState) -> Json<Health> {
     Json(Health { status: HealthStatus::Healthy, version: state.release.version.clone() })
 }
 
-/// Whether the process serves.
+/// Check that the process is alive
 #[utoipa::path(get, path = "/health", tag = "service", security(()),
-    responses((status = 200, description = "It does.", body = Health)))]
+    responses((status = 200, description = "The process is running.", body = Health)))]
 async fn get_root_health(State(state): State<ApiState>) -> Json<Health> {
     health(&state)
 }
 
-/// Whether the process serves.
+/// Check that the process is alive
 #[utoipa::path(get, path = "/health", tag = "service", security(()),
-    responses((status = 200, description = "It does.", body = Health)))]
+    responses((status = 200, description = "The process is running.", body = Health)))]
 async fn get_health(State(state): State<ApiState>) -> Json<Health> {
     health(&state)
 }
 
-/// Whether the node can do its work: each part is really asked.
+/// Check that the node is ready
+///
+/// Tests the metadata store, the drives and the identity provider.
 #[utoipa::path(get, path = "/ready", tag = "service", security(()),
     responses(
-        (status = 200, description = "It can.", body = Ready),
-        (status = 503, description = "A part cannot, or the node stops.", body = Ready)))]
+        (status = 200, description = "The node is ready.", body = Ready),
+        (status = 503, description = "A check failed, or the node is shutting down.",
+            body = Ready)))]
 async fn get_ready(State(state): State<ApiState>) -> Response {
     let agrees = state.world.within(CHECK_LIMIT, state.ops.read_linearizable(|_| Ok(()))).await;
     let signs_in = state.world.within(CHECK_LIMIT, identity(&state)).await;
@@ -92,9 +95,9 @@ async fn identity(state: &ApiState) -> bool {
     }
 }
 
-/// What this installation offers and takes.
+/// Get features and limits
 #[utoipa::path(get, path = "/config", tag = "service", security(()),
-    responses((status = 200, description = "Features and limits.", body = ServiceConfig)))]
+    responses((status = 200, description = "The features and limits.", body = ServiceConfig)))]
 async fn get_config(State(state): State<ApiState>) -> Json<ServiceConfig> {
     let features = Features {
         semantic_search: false,

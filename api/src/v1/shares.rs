@@ -1,4 +1,4 @@
-//! Section 5: shares and their members.
+//! Handlers for shares and their members.
 
 use api_ops::meta::command::ShareSettingsChange;
 use api_ops::meta::outcome::Noun;
@@ -8,11 +8,13 @@ use api_ops::meta::query::{people, share};
 use api_ops::meta::table;
 use api_ops::meta::table::people::Principal;
 use api_ops::meta::table::share::Members;
-use api_ops::meta::{Refusal, command};
+use api_ops::meta::{Refusal, Scope, command};
 use api_ops::{Call, OpError};
+use api_types::v1::error::ErrorCode;
 use api_types::v1::shares::{
     AddMember, CreateShare, FoundGroup, FoundUser, Member, MemberList, MemberType, PatchMember,
-    PatchShare, PatchShareSettings, Principals, PrincipalsQuery, Share, ShareList, SharesQuery,
+    PatchShare, PatchShareSettings, Principals, PrincipalsQuery, Share, ShareList, ShareType,
+    SharesQuery,
 };
 use api_types::v1::{DeleteQuery, PageQuery};
 use axum::Json;
@@ -33,6 +35,9 @@ use crate::state::ApiState;
 const FOUND_MAX: u32 = 50;
 const FOUND_DEFAULT: u32 = 20;
 
+const CENTRAL_NEEDS_ADMIN: &str = "Only administrators can create central shares. Create a project \
+                                   share, or sign in as an administrator (scope tenant:admin).";
+
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_shares, create_share))
@@ -47,7 +52,9 @@ fn present_share(tenant: TenantId, view: &ShareView) -> Share {
     present::share::share(tenant, view.id, &view.share, view.quota_bytes, view.used_bytes)
 }
 
-/// The shares that the caller sees; an administrator sees all of the tenant.
+/// List shares
+///
+/// Returns the shares that the caller can see. An administrator sees all shares of the tenant.
 #[utoipa::path(get, path = "/shares", tag = "shares", params(SharesQuery),
     responses((status = 200, description = "A page of shares.", body = ShareList)))]
 async fn list_shares(
@@ -100,9 +107,9 @@ fn change(patch: PatchShareSettings) -> Result<ShareSettingsChange, ApiError> {
     })
 }
 
-/// Makes a share.
+/// Create a share
 #[utoipa::path(post, path = "/shares", tag = "shares", request_body = CreateShare,
-    responses((status = 201, description = "It is made.", body = Share)))]
+    responses((status = 201, description = "The new share.", body = Share)))]
 async fn create_share(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateShare>,
@@ -116,11 +123,23 @@ async fn create_share(
         quota_bytes: new.quota_bytes,
         settings: change(new.settings.unwrap_or_default())?,
     };
-    let id = state.ops.propose(&call, command).await?;
+    let id = state.ops.propose(&call, command).await.map_err(|error| {
+        match (&error, new.share_type) {
+            (
+                OpError::Refused(Refusal::ScopeMissing(Scope::TenantAdmin) | Refusal::RoleMissing),
+                ShareType::Central,
+            ) => {
+                let error = ApiError::from(error);
+                let code = error.code;
+                error.reword(code, CENTRAL_NEEDS_ADMIN)
+            }
+            _ => error.into(),
+        }
+    })?;
     Ok(CreatedAs(shown(&state, &call, id).await?))
 }
 
-/// A share.
+/// Get a share
 #[utoipa::path(get, path = "/shares/{id}", tag = "shares",
     responses((status = 200, description = "The share.", body = Share)))]
 async fn get_share(
@@ -140,9 +159,11 @@ async fn get_share(
     Ok(Tagged(view.share.revision, Json(present_share(call.tenant(), &view))))
 }
 
-/// Changes a share. Its limit is for administrators to set.
+/// Update a share
+///
+/// Only administrators can change `quota_bytes`.
 #[utoipa::path(patch, path = "/shares/{id}", tag = "shares", request_body = PatchShare,
-    responses((status = 200, description = "The share as it is now.", body = Share)))]
+    responses((status = 200, description = "The updated share.", body = Share)))]
 async fn update_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -161,9 +182,12 @@ async fn update_share(
     Ok(shown(&state, &call, id).await?)
 }
 
-/// Puts a share into the trash; with `permanent`, removes one that is there for good.
+/// Delete a share
+///
+/// Moves the share to the trash. With `permanent=true`, permanently deletes a share that is already
+/// in the trash.
 #[utoipa::path(delete, path = "/shares/{id}", tag = "shares", params(DeleteQuery),
-    responses((status = 204, description = "It is deleted.")))]
+    responses((status = 204, description = "The share was deleted.")))]
 async fn delete_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -179,9 +203,9 @@ async fn delete_share(
     Ok(Done)
 }
 
-/// Takes a share out of the trash.
+/// Restore a share from the trash
 #[utoipa::path(post, path = "/trash/share/{id}/restore", tag = "trash",
-    responses((status = 200, description = "The share as it is now.", body = Share)))]
+    responses((status = 200, description = "The restored share.", body = Share)))]
 async fn restore_share(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -197,7 +221,7 @@ fn present_member(view: share::MemberView) -> Member {
     present::share::member(view.principal, present::filled(&view.name), &view.member)
 }
 
-/// The members of a share.
+/// List a share's members
 #[utoipa::path(get, path = "/shares/{id}/members", tag = "shares", params(PageQuery),
     responses((status = 200, description = "A page of members.", body = MemberList)))]
 async fn list_members(
@@ -238,9 +262,9 @@ async fn member(
     Ok(Tagged(mark, Json(present_member(found))))
 }
 
-/// Makes a user or group a member.
+/// Add a user or group to a share
 #[utoipa::path(post, path = "/shares/{id}/members", tag = "shares", request_body = AddMember,
-    responses((status = 201, description = "It is a member.", body = Member)))]
+    responses((status = 201, description = "The new member.", body = Member)))]
 async fn add_member(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -254,7 +278,8 @@ async fn add_member(
     let role = present::share::role_row(new.role);
     let expires_at = new.expires_at.map(Into::into);
     let command = command::share::AddMember { share, principal, role, expires_at };
-    state.ops.propose(&call, command).await?;
+    let exists = "This user or group is already a member of the share. Change its role instead.";
+    state.ops.propose(&call, command).await.map_err(ApiError::if_exists(exists))?;
     Ok(CreatedAs(member(&state, &call, share, principal).await?))
 }
 
@@ -262,10 +287,10 @@ fn member_in_path(text: &str) -> Result<Principal, ApiError> {
     principal("path", "principal_id", text).map_err(|_| ApiError::not_found(Noun::Member))
 }
 
-/// Changes a membership.
+/// Update a member's role or expiry
 #[utoipa::path(patch, path = "/shares/{id}/members/{principal_id}", tag = "shares",
     request_body = PatchMember,
-    responses((status = 200, description = "The member as it is now.", body = Member)))]
+    responses((status = 200, description = "The updated member.", body = Member)))]
 async fn update_member(
     State(state): State<ApiState>,
     Path((id, principal_id)): Path<(String, String)>,
@@ -283,9 +308,11 @@ async fn update_member(
     Ok(member(&state, &call, share, principal).await?)
 }
 
-/// Ends a membership. The owner's cannot be ended.
+/// Remove a member from a share
+///
+/// The owner cannot be removed. Transfer the ownership first.
 #[utoipa::path(delete, path = "/shares/{id}/members/{principal_id}", tag = "shares",
-    responses((status = 204, description = "It is no member.")))]
+    responses((status = 204, description = "The member was removed.")))]
 async fn remove_member(
     State(state): State<ApiState>,
     Path((id, principal_id)): Path<(String, String)>,
@@ -294,13 +321,26 @@ async fn remove_member(
     let share = path_id(&id, Noun::Share)?;
     let principal = member_in_path(&principal_id)?;
     let command = command::share::RemoveMember { share, principal };
-    state.ops.propose(&call, command).await?;
-    Ok(Done)
+    let Err(error) = state.ops.propose(&call, command).await else { return Ok(Done) };
+    let error = ApiError::from(error);
+    if error.code == ErrorCode::Validation
+        && let Ok(view) = view(&state, &call, share).await
+        && view.share.owner == principal
+        && let Ok(Tagged(_, Json(owner))) = member(&state, &call, share, principal).await
+    {
+        let (owner, name) = (owner.principal_name.unwrap_or(owner.principal_id), view.share.name);
+        let message =
+            format!("{owner} owns {name} and cannot be removed; transfer the ownership first");
+        return Err(error.reword(ErrorCode::Validation, message));
+    }
+    Err(error)
 }
 
-/// Users and groups that a share may be opened to.
+/// Search for users and groups
+///
+/// Matches part of a name or e-mail address, or a complete user id.
 #[utoipa::path(get, path = "/shares/search/principals", tag = "shares", params(PrincipalsQuery),
-    responses((status = 200, description = "Who was found.", body = Principals)))]
+    responses((status = 200, description = "The matching users and groups.", body = Principals)))]
 async fn search_principals(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,

@@ -1,4 +1,4 @@
-//! Section 4: the users of a tenant.
+//! Handlers for the users of a tenant.
 
 use api_ops::meta::command::NewUser;
 use api_ops::meta::outcome::Noun;
@@ -29,7 +29,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(activate_user))
 }
 
-/// The users of the tenant.
+/// List users
 #[utoipa::path(get, path = "/admin/users", tag = "people", params(UsersQuery),
     responses((status = 200, description = "A page of users.", body = UserList)))]
 async fn list_users(
@@ -118,18 +118,22 @@ async fn set_limit(
     state.ops.propose(&second(call), set).await
 }
 
-/// Makes a user, with a personal share.
+/// Create a user
+///
+/// Also creates the user's personal share.
 #[utoipa::path(post, path = "/admin/users", tag = "people", request_body = CreateUser,
-    responses((status = 201, description = "The user is made.", body = User)))]
+    responses((status = 201, description = "The new user.", body = User)))]
 async fn create_user(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateUser>,
 ) -> Result<CreatedAs<Tagged<Json<User>>>, ApiError> {
-    let name = new.name.or_else(|| new.display_name.clone()).unwrap_or_else(|| new.email.clone());
+    let email = new.email.trim().to_owned();
+    let exists = ApiError::if_exists(format!("The user {email} already exists."));
+    let name = new.name.or_else(|| new.display_name.clone()).unwrap_or_else(|| email.clone());
     let command = command::people::CreateUser {
         user: NewUser {
             tenant: call.tenant(),
-            email: new.email,
+            email,
             display_name: new.display_name.unwrap_or_else(|| name.clone()),
             name,
             admin_role: new.admin_role.map(present::people::admin_role_row),
@@ -139,12 +143,12 @@ async fn create_user(
             password: None,
         },
     };
-    let user = state.ops.propose(&call, command).await?;
+    let user = state.ops.propose(&call, command).await.map_err(exists)?;
     set_limit(&state, &call, user, None, new.quota_bytes).await?;
     Ok(CreatedAs(shown(&state, &call, user).await?))
 }
 
-/// A user.
+/// Get a user
 #[utoipa::path(get, path = "/admin/users/{id}", tag = "people",
     responses((status = 200, description = "The user.", body = User)))]
 async fn get_user(
@@ -155,9 +159,9 @@ async fn get_user(
     Ok(shown(&state, &call, path_id(&id, Noun::User)?).await?)
 }
 
-/// Changes a user.
+/// Update a user
 #[utoipa::path(patch, path = "/admin/users/{id}", tag = "people", request_body = PatchUser,
-    responses((status = 200, description = "The user as it is now.", body = User)))]
+    responses((status = 200, description = "The updated user.", body = User)))]
 async fn update_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -170,22 +174,25 @@ async fn update_user(
         user,
         // Without a name of its own it is shown by the one it came with.
         display_name: display_name.map(|name| name.unwrap_or(before.name)),
-        email: not_null("email", patch.email)?,
+        email: not_null("email", patch.email)?.map(|email| email.trim().to_owned()),
         admin_role: patch
             .admin_role
             .into_option()
             .map(|role| role.map(present::people::admin_role_row)),
     };
-    state.ops.propose(&call, command).await?;
+    let exists = ApiError::if_exists("Another user already has this e-mail address.");
+    state.ops.propose(&call, command).await.map_err(exists)?;
     if let Some(wanted) = patch.quota_bytes.into_option() {
         set_limit(&state, &call, user, limit, wanted).await?;
     }
     Ok(shown(&state, &call, user).await?)
 }
 
-/// Deletes a user. What the user made stays.
+/// Delete a user
+///
+/// Files and folders that the user created are kept.
 #[utoipa::path(delete, path = "/admin/users/{id}", tag = "people",
-    responses((status = 204, description = "The user is gone.")))]
+    responses((status = 204, description = "The user was deleted.")))]
 async fn delete_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -208,9 +215,11 @@ async fn set_suspended(
     Ok(shown(state, call, user).await?)
 }
 
-/// Suspends a user: sessions and sync end at once, on every node.
+/// Suspend a user
+///
+/// The user's sessions and sync stop immediately, on every node.
 #[utoipa::path(post, path = "/admin/users/{id}/suspend", tag = "people",
-    responses((status = 200, description = "The user as it is now.", body = User)))]
+    responses((status = 200, description = "The suspended user.", body = User)))]
 async fn suspend_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -219,9 +228,9 @@ async fn suspend_user(
     set_suspended(&state, &call, &id, true).await
 }
 
-/// Lets a suspended user in again.
+/// Reactivate a suspended user
 #[utoipa::path(post, path = "/admin/users/{id}/activate", tag = "people",
-    responses((status = 200, description = "The user as it is now.", body = User)))]
+    responses((status = 200, description = "The reactivated user.", body = User)))]
 async fn activate_user(
     State(state): State<ApiState>,
     Path(id): Path<String>,

@@ -62,7 +62,7 @@ impl<T> Visitor<'_> for Text<T> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
-        (self.parse)(text).ok_or_else(|| E::custom(format_args!("not {}", self.expected)))
+        (self.parse)(text).ok_or_else(|| E::custom(format_args!("must be {}", self.expected)))
     }
 }
 

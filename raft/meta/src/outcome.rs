@@ -79,17 +79,17 @@ pub enum Answer {
 /// Why a node may not join.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum JoinRefusal {
-    #[error("the join token is not one of this cluster, or was used up")]
+    #[error("the join token is not one of this cluster, or was used up; create a new one")]
     UnknownToken,
-    #[error("the join token has expired")]
+    #[error("the join token has expired; create a new one on a node of the cluster")]
     ExpiredToken,
-    #[error("the number {0} cannot be given, or was given before")]
+    #[error("the number {0} is not a valid node id, or was used before")]
     NumberTaken(NodeId),
     #[error("the node was removed from the cluster")]
     Removed,
-    #[error("the cluster has as many nodes as it can")]
+    #[error("the cluster has reached its maximum number of nodes")]
     Full,
-    #[error("the address or the zone is too long")]
+    #[error("the node's address or zone is too long")]
     Malformed,
     #[error(transparent)]
     Misfit(Misfit),
@@ -203,64 +203,64 @@ pub enum Expired {
 /// Why a command was refused. It changed nothing.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
-    #[error("there is no such thing")]
+    #[error("not found")]
     NotFound(Noun),
-    #[error("the permissions do not allow it")]
+    #[error("permission denied")]
     PermissionDenied,
     #[error("the token lacks the scope {}", .0.name())]
     ScopeMissing(Scope),
     #[error("the user is suspended")]
     Suspended,
-    #[error("too many wrong attempts")]
+    #[error("too many failed attempts")]
     Throttled { until: Timestamp },
-    #[error("only the owner may do this")]
+    #[error("only the owner can do this")]
     OwnerOnly,
-    #[error("the role is not enough")]
+    #[error("a higher administrative role is required")]
     RoleMissing,
-    #[error("the name is taken")]
+    #[error("the name is already in use")]
     NameConflict { item: Option<ItemId> },
     #[error("the base version is not current")]
     VersionConflict { conflict: ConflictId, row: Box<Conflict> },
-    #[error("it is there already")]
+    #[error("it already exists")]
     AlreadyExists,
-    #[error("a folder cannot be put into itself")]
+    #[error("a folder cannot be moved or copied into itself")]
     Cycle,
     #[error("it is in the trash")]
     Trashed,
     #[error("it has expired")]
     Expired(Expired),
-    #[error("the revision is another")]
+    #[error("the revision does not match")]
     PreconditionFailed,
     #[error("the file is larger than {limit} bytes")]
     FileTooLarge { limit: u64 },
     #[error("{}: {reason}", field.join("."))]
     Invalid { field: Vec<String>, reason: Invalid },
-    #[error("the checksum is another")]
+    #[error("the checksum does not match")]
     ChecksumMismatch,
-    #[error("a quota would be passed")]
+    #[error("a quota would be exceeded")]
     QuotaExceeded { level: QuotaLevel, filled: Option<Filled> },
     #[error("chunks are missing")]
     ChunksMissing { indexes: Vec<u64> },
     /// Chunks that were taken to be here and are not: to be written and named again.
-    #[error("chunks are gone")]
+    #[error("chunks are no longer stored")]
     ChunksGone { hashes: Vec<Sha256> },
     #[error("the writer has been closed")]
     WriterClosed,
     #[error("the idempotency key was used for another request")]
     KeyReused,
     /// Asked before another try under the same key was refused, at this log index.
-    #[error("a later try under the same idempotency key was refused")]
+    #[error("a later attempt with the same idempotency key was rejected")]
     Withdrawn { at: u64 },
     /// The node may not do this, or a user may not do what only nodes do.
-    #[error("this is not for this caller")]
+    #[error("this caller may not use this command")]
     WrongCaller,
     /// The node's version cannot be of this cluster.
     #[error(transparent)]
     Misfit(Misfit),
     /// Some node could not read or judge the command yet.
     #[error(
-        "this needs level {needed} of all nodes, and the cluster is at level {agreed}; it can be \
-         done when every node is upgraded"
+        "this requires feature level {needed}, but the cluster is at level {agreed}; upgrade all \
+         nodes first"
     )]
     LevelTooLow { needed: u32, agreed: u32 },
 }
@@ -277,21 +277,21 @@ pub struct Filled {
 pub enum Invalid {
     #[error("{0}")]
     Name(String),
-    #[error("the path would be longer than 4096 bytes")]
+    #[error("the path would exceed 4096 bytes; use shorter names or fewer folders")]
     PathTooLong,
-    #[error("the folder would lie more than 128 deep")]
+    #[error("folders can be nested at most 128 deep")]
     TooDeep,
-    #[error("at most {max} are taken")]
+    #[error("exceeds the limit of {max} entries")]
     TooMany { max: u64 },
     #[error("must be between {min} and {max}")]
     OutOfRange { min: u64, max: u64 },
     #[error("cannot be empty")]
     Empty,
-    #[error("is longer than {max} bytes")]
+    #[error("must be at most {max} bytes long")]
     TooLong { max: u64 },
-    #[error("is not an e-mail address")]
+    #[error("is not a valid e-mail address")]
     Email,
-    #[error("is of another tenant or unknown")]
+    #[error("is not a user or group of this tenant")]
     UnknownPrincipal,
     #[error("{0}")]
     Rule(String),

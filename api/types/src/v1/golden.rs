@@ -457,11 +457,11 @@ fn the_description_of_a_patch_asks_for_nothing() {
     expect![[r#"
         {
           "type": "object",
-          "description": "A change of a folder.",
+          "description": "Changes to a folder. Omitted fields are unchanged.",
           "properties": {
             "is_deleted": {
               "type": "boolean",
-              "description": "`false` restores from the trash."
+              "description": "Set to `false` to restore the folder from the trash."
             },
             "name": {
               "type": "string"
@@ -476,7 +476,7 @@ fn the_description_of_a_hash_says_what_is_read() {
     expect![[r#"
         {
           "type": "string",
-          "description": "A SHA-256: 64 lower-case hexadecimal digits.",
+          "description": "A SHA-256 digest: 64 lower-case hexadecimal digits.",
           "example": "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",
           "pattern": "^[0-9a-f]{64}$"
         }"#]]

@@ -167,7 +167,11 @@ impl Adoption {
         row: Chunk,
     ) -> Result<Chunk, Stop> {
         if row.size != chunk.size {
-            return Err(rule("chunks", "a chunk of this hash has another size").into());
+            return Err(rule(
+                "chunks",
+                "a chunk with this SHA-256 is already stored with a different size",
+            )
+            .into());
         }
         let other = chunk.written.filter(|new| new.generation != row.generation);
         let Some(written) = other else { return Ok(row) };

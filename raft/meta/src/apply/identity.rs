@@ -122,7 +122,7 @@ fn note(
 fn add_key(step: &mut Step<'_>, kid: &str, key: &SigningKey) -> Result<Answer, Stop> {
     field::line("kid", kid, KID_MAX)?;
     if key.private_der.is_empty() || key.private_der.len() > KEY_MAX {
-        return Err(field::rule("key", "is no private key").into());
+        return Err(field::rule("key", "is not a valid private key").into());
     }
     match table::get::<SigningKeys>(step.reader(), &(kid.to_owned(),))? {
         Some(known) if known.private_der == key.private_der => return Ok(Answer::Done),
@@ -320,7 +320,7 @@ fn refresh(
         return Err(Refusal::NotFound(Noun::Grant).into());
     }
     let replacement =
-        replacement.ok_or_else(|| field::rule("replacement", "is needed for a refresh token"))?;
+        replacement.ok_or_else(|| field::rule("replacement", "is required for a refresh token"))?;
     if used {
         // The very command again is answered again; the same token with another is a theft.
         let next = table::get::<Grants>(step.reader(), &(replacement,))?;

@@ -17,7 +17,7 @@ pub fn check(mime_type: Option<&str>) -> Result<(), Refusal> {
         }
         // It goes into heads of answers, where lines have their own meaning.
         Some(text) if !is_media_type(text) => {
-            let rule = "is a type and a subtype, such as text/plain".to_owned();
+            let rule = "must be a media type, such as text/plain".to_owned();
             Err(Refusal::invalid("mime_type", Invalid::Rule(rule)))
         }
         _ => Ok(()),

@@ -269,7 +269,7 @@ fn set_seat(step: &mut Step<'_>, id: NodeId, seat: Seat) -> Result<Answer, Stop>
     };
     let may_vote = |other: &Node| other.id != id && other.seat == Seat::MayVote;
     if seat != Seat::MayVote && !all(step)?.iter().any(may_vote) {
-        let reason = rule("somebody has to be left who may vote");
+        let reason = rule("at least one voting node must remain");
         return Err(Refusal::invalid("seat", reason).into());
     }
     if seat != Seat::Removed {
@@ -284,7 +284,10 @@ fn remove_drained(step: &mut Step<'_>, id: NodeId) -> Result<Answer, Stop> {
     let maps = table::all::<Maps>(step.reader(), &())?;
     let leads = |map: &ClusterMap| map.drives.iter().any(|drive| drive.node == id);
     if maps.iter().any(|(_, map)| leads(map)) {
-        let reason = rule("it holds what others do not have yet; drain it first, or force it");
+        let reason = rule(
+            "it still holds data that other nodes lack; drain it first, or force the removal, \
+             which may lose data",
+        );
         return Err(Refusal::invalid("node", reason).into());
     }
     set_seat(step, id, Seat::Removed)
@@ -310,7 +313,7 @@ fn set_repair_rate(step: &mut Step<'_>, bytes_per_second: Option<u64>) -> Result
         return Ok(Answer::Done);
     };
     if bytes_per_second < REPAIR_RATE_MIN {
-        let reason = rule("repair may be slowed down to 1 MB a second, and not be stopped");
+        let reason = rule("must be at least 1000000 (1 MB/s): repair cannot be stopped");
         return Err(Refusal::invalid("bytes_per_second", reason).into());
     }
     table::put::<RepairRates>(step.tables, &(), &RepairRate { bytes_per_second })?;
@@ -335,11 +338,11 @@ fn check_drives(step: &Step<'_>, id: NodeId, drives: &[Drive]) -> Result<(), Sto
     }
     let ids: BTreeSet<_> = drives.iter().map(|drive| drive.id).collect();
     if ids.len() < drives.len() {
-        return wrong(rule("a drive is named twice"));
+        return wrong(rule("a drive is listed twice"));
     }
     let foreign = |drive: &Drive| drive.node != id || drive.zone.len() > ADDRESS_MAX;
     if drives.iter().any(foreign) {
-        return wrong(rule("a node speaks for its own drives alone"));
+        return wrong(rule("a node can only report its own drives"));
     }
     let theirs = |other: &Node| {
         other.id != id
@@ -347,7 +350,7 @@ fn check_drives(step: &Step<'_>, id: NodeId, drives: &[Drive]) -> Result<(), Sto
             && other.drives.iter().any(|drive| ids.contains(&drive.id))
     };
     if all(step)?.iter().any(theirs) {
-        return wrong(rule("a drive is another node's"));
+        return wrong(rule("a drive belongs to another node"));
     }
     Ok(())
 }

@@ -11,10 +11,10 @@ use crate::tables::{Reader, TableError};
 /// Why a question has no answer.
 #[derive(Debug, thiserror::Error)]
 pub enum Denied {
-    #[error("the question is refused")]
+    #[error("the query was rejected")]
     Refused(#[source] Refusal),
     /// The node cannot go on.
-    #[error("the question cannot be answered")]
+    #[error("the query failed")]
     Failed(#[source] TableError),
 }
 

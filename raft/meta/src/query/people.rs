@@ -306,8 +306,8 @@ pub enum Found {
     Group { id: GroupId, name: String },
 }
 
-/// Active users and groups with this in their address or name, at most `limit` of each kind that is
-/// asked for. For members of any share, and administrators.
+/// Returns up to `limit` active users and `limit` groups whose e-mail address or name contains
+/// `search`, or the user whose id it is. For members of any share, and administrators.
 pub fn search_principals(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -318,11 +318,12 @@ pub fn search_principals(
     if !viewer.administers() && !super::share::is_member_anywhere(tables, viewer)? {
         return Ok(Err(Refusal::PermissionDenied));
     }
+    let named = search.trim().parse::<UserId>().ok();
     let (search, limit) = (folded(search), limit as usize);
     let mut found = Vec::new();
     if users && limit > 0 {
         table::scan::<Users>(tables, &(viewer.tenant(),), &mut |(_, id), row| {
-            if row.status == UserStatus::Active && is_found(&search, &row) {
+            if row.status == UserStatus::Active && (named == Some(id) || is_found(&search, &row)) {
                 let User { email, display_name, .. } = row;
                 found.push(Found::User { id, email, display_name });
             }

@@ -106,7 +106,7 @@ fn set_file(
     update: Update<'_>,
 ) -> Result<(), Stop> {
     let (ItemId::File(id), Body::File(file)) = (id, &mut item.body) else {
-        let rule = Invalid::Rule("only files have it".to_owned());
+        let rule = Invalid::Rule("can only be set on a file".to_owned());
         return Err(Refusal::invalid("client_modified_at", rule).into());
     };
     file.client_modified_at = update.client_modified_at.unwrap_or(file.client_modified_at);

@@ -135,7 +135,7 @@ pub(super) fn prepare(
         return Err(Refusal::invalid("chunks", Invalid::TooMany { max }).into());
     }
     if new.chunks.iter().map(|chunk| u64::from(chunk.size)).sum::<u64>() != new.size {
-        let rule = Invalid::Rule("the chunks do not sum up to the size".to_owned());
+        let rule = Invalid::Rule("the chunk sizes do not add up to the file size".to_owned());
         return Err(Refusal::invalid("size", rule).into());
     }
     media_type::check(new.mime_type.as_deref())?;

@@ -58,7 +58,10 @@ pub(super) fn delete(step: &mut Step<'_>, file: FileId, number: u32) -> Result<(
     let row = table::get::<Versions>(step.reader(), &(tenant, id, number))?;
     let row = row.ok_or(Refusal::NotFound(Noun::Version))?;
     if row.superseded_at.is_none() {
-        let rule = Invalid::Rule("the current version cannot be deleted".to_owned());
+        let rule = Invalid::Rule(
+            "the current version cannot be deleted; restore another version or delete the file"
+                .to_owned(),
+        );
         return Err(Refusal::invalid("version", rule).into());
     }
     drop_version(step, tenant, id, &item, number, &row)?;

@@ -24,7 +24,10 @@ pub(crate) fn display_name(field: &str, text: &str) -> Result<(), Refusal> {
 pub(crate) fn description(field: &str, text: &str) -> Result<(), Refusal> {
     let is_odd = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t');
     if text.chars().any(is_odd) {
-        return Err(rule(field, "cannot contain control characters but line breaks and tabs"));
+        return Err(rule(
+            field,
+            "cannot contain control characters other than line breaks and tabs",
+        ));
     }
     at_most(field, text, limits::DESCRIPTION_MAX)
 }

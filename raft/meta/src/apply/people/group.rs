@@ -95,7 +95,11 @@ pub(super) fn delete(step: &mut Step<'_>, group: GroupId) -> Result<Answer, Stop
     let users = users_of(step.reader(), tenant, group)?;
     let touched = touched_by(step.reader(), tenant, group)?;
     if users.len().saturating_mul(touched.len()) > DELETE_CHANGES_MAX {
-        return Err(field::rule("id", "has too many users and shares: remove some first").into());
+        return Err(field::rule(
+            "id",
+            "the group has too many members and shares to delete at once; remove some first",
+        )
+        .into());
     }
     for user in users {
         unlink(step, tenant, group, user)?;

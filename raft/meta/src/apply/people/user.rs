@@ -76,7 +76,7 @@ pub(crate) fn check_phc(phc: &str) -> Result<(), Refusal> {
     if phc.starts_with("$argon2id$") && phc.len() <= PHC_MAX && is_plain {
         Ok(())
     } else {
-        Err(field::rule("password", "is kept as an argon2id hash in PHC format"))
+        Err(field::rule("password", "must be an argon2id hash in PHC format"))
     }
 }
 
@@ -305,9 +305,10 @@ pub(super) fn set_suspended(
 /// Nobody locks themselves out.
 fn require_other(step: &Step<'_>, user: UserId) -> Result<(), Refusal> {
     match step.caller {
-        Caller::User(caller) if caller.user == user => {
-            Err(field::rule("user_id", "is your own: another administrator must do this"))
-        }
+        Caller::User(caller) if caller.user == user => Err(field::rule(
+            "user_id",
+            "you cannot do this to your own account; ask another administrator",
+        )),
         Caller::User(_) | Caller::Node(_) | Caller::Link(_) | Caller::System(_) => Ok(()),
     }
 }

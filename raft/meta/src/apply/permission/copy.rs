@@ -103,7 +103,10 @@ pub(crate) fn adopt(
         let layer = base + u32::from(entry.layer);
         last = last.max(layer);
         let layer = u16::try_from(layer).map_err(|_| -> Refusal {
-            field::rule("copy_inherited", "would copy a copy of a copy too often")
+            field::rule(
+                "copy_inherited",
+                "inherited entries were copied too many times; set the entries explicitly",
+            )
         })?;
         let copy = Entry { layer, ..entry };
         let same = entries.iter_mut().find(|known| key(known) == key(&copy));

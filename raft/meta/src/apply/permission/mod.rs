@@ -112,7 +112,7 @@ impl Wanted {
             }
             (Trustee::CreatorOwner, AppliesTo::ThisOnly) => Err(field::rule(
                 "applies_to",
-                "cannot be this_only: creator_owner matters only to what inherits it",
+                "cannot be this_only: creator_owner applies only to items that inherit the entry",
             )),
             (Trustee::CreatorOwner, _) if is_file => Err(field::rule(
                 "principal_type",
@@ -256,7 +256,7 @@ fn set_inheritance(
     let (tenant, user) = step.who()?;
     let mut rights = rights(step.reader(), tenant, &chain)?;
     if chain.item().is_none() {
-        let sentence = "has no effect on a share's root: nothing is above it";
+        let sentence = "cannot be set on a share, which has no parent to inherit from";
         return Err(field::rule("inherit_from_parent", sentence).into());
     }
     if rights.inherits == inherit {

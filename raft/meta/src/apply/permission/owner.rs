@@ -42,7 +42,11 @@ pub(super) fn transfer(
             transfer_item(step, tenant, &chain, (*id, item.clone()), user)?;
         }
         (Some(_), Principal::Group(_)) => {
-            return Err(field::rule("new_owner_id", "is a group: an item's owner is a user").into());
+            return Err(field::rule(
+                "new_owner_id",
+                "must be a user: a group cannot own a file or folder",
+            )
+            .into());
         }
     }
     let text = |principal| match principal {

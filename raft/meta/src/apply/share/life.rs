@@ -37,7 +37,8 @@ pub(super) fn create(step: &mut Step<'_>, new: &NewShare<'_>) -> Result<Answer, 
     let is_admin = access::require_admin(step).is_ok();
     match new.kind {
         ShareKind::Personal => {
-            let sentence = "cannot be personal: that one comes with the user";
+            let sentence =
+                "cannot be personal: a personal share is created with its user; use project";
             return Err(field::rule("share_type", sentence).into());
         }
         ShareKind::Central => access::require_admin(step)?,
@@ -70,7 +71,7 @@ fn require_may_own(step: &Step<'_>, owner: Principal) -> Result<(), Stop> {
     if is_mine {
         return Ok(());
     }
-    Err(field::rule("owner_id", "must be you or a group of yours").into())
+    Err(field::rule("owner_id", "must be your own id or that of a group that you belong to").into())
 }
 
 /// The quota a new share gets: what was asked for, within what the tenant gives by default.
@@ -257,7 +258,11 @@ fn require_orphaned(step: &Step<'_>, tenant: TenantId, share: &Share) -> Result<
     let user = table::get::<Users>(step.reader(), &(tenant, owner))?;
     let is_there = user.is_some_and(|user| user.status != UserStatus::Deleted);
     if is_there && owner == share.created_by {
-        return Err(field::rule("id", "is a personal share: it goes with its user").into());
+        return Err(field::rule(
+            "id",
+            "a personal share can only be deleted together with its user",
+        )
+        .into());
     }
     Ok(())
 }
@@ -283,7 +288,7 @@ pub(super) fn purge(step: &mut Step<'_>, share: ShareId) -> Result<Answer, Stop>
     require_owner(step, &chain, chain.share.owner)?;
     access::require_revision(step, chain.share.revision)?;
     if !chain.is_trashed() {
-        let sentence = "is not in the trash: delete it first";
+        let sentence = "the share must be in the trash before it can be permanently deleted";
         return Err(field::rule("permanent", sentence).into());
     }
     save(step, tenant, share, Share { purging: true, ..chain.share })?;

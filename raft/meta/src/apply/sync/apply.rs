@@ -104,7 +104,12 @@ fn place(batch: &Batch, parent: &SyncParent) -> Result<ParentRef, Refusal> {
     let parent: Parent = match parent {
         SyncParent::Folder(parent) => *parent,
         SyncParent::Ref(text) => {
-            let rule = || Invalid::Rule("no earlier change of this batch made it".to_owned());
+            let rule = || {
+                Invalid::Rule(
+                    "does not match the client_ref of a folder created earlier in this batch"
+                        .to_owned(),
+                )
+            };
             let made = batch.made.get(text).copied();
             Some(made.ok_or_else(|| Refusal::invalid("parent_ref", rule()))?)
         }

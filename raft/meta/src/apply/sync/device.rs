@@ -217,7 +217,7 @@ pub(super) fn acknowledge(
     }
     let feed = table::get::<ShareFeeds>(step.reader(), &(tenant, share))?.unwrap_or_default();
     if position > feed.last {
-        let rule = Invalid::Rule("is ahead of all changes".to_owned());
+        let rule = Invalid::Rule("is ahead of the change feed; fetch a new snapshot".to_owned());
         return Err(Refusal::invalid("cursor", rule).into());
     }
     let cursor = DeviceCursor { incarnation, position, synced_at: step.now };

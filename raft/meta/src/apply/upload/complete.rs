@@ -140,7 +140,11 @@ pub(crate) fn take(
         return Err(Refusal::ChunksMissing { indexes }.into());
     }
     if upload.bytes != upload.size {
-        return Err(content::rule("chunks", "the chunks declared are not the whole file").into());
+        return Err(content::rule(
+            "chunks",
+            "the declared chunks do not cover the file; declare the rest first",
+        )
+        .into());
     }
     let all = match upload.cutting {
         Cutting::Content => upload.chunks,

@@ -85,7 +85,9 @@ fn promise(step: &Step<'_>, new: Promised) -> Result<Promised, Stop> {
     let (tenant, user) = step.who()?;
     let open = table::all::<OpenUploads>(step.reader(), &(tenant, user))?;
     if open.len() >= OPEN_MAX {
-        let rule = format!("only {OPEN_MAX} sessions may be open; complete or abort one");
+        let rule = format!(
+            "you have reached the limit of {OPEN_MAX} open upload sessions; complete or abort one"
+        );
         return Err(content::rule("upload", &rule).into());
     }
     let promised: Vec<Promised> = open.into_iter().map(|(_, row)| row).chain([new]).collect();
@@ -153,7 +155,7 @@ fn cutting(new: &New<'_>) -> Result<Cutting, Refusal> {
         return Err(content::rule("chunk_size", "is too small for a file of this size"));
     }
     if !new.chunks.is_empty() {
-        return Err(content::rule("chunks", "are declared only without a fixed chunk size"));
+        return Err(content::rule("chunks", "cannot be combined with chunk_size"));
     }
     Ok(Cutting::Fixed(size))
 }

@@ -22,7 +22,11 @@ pub(super) fn run(
 ) -> Result<Answer, Stop> {
     let (tenant, mut upload) = open_session(step, id)?;
     if upload.cutting != Cutting::Content {
-        return Err(content::rule("chunks", "the session takes chunks of a fixed size").into());
+        return Err(content::rule(
+            "chunks",
+            "cannot be declared in a session with a fixed chunk_size",
+        )
+        .into());
     }
     let first = first.unwrap_or(upload.chunks);
     let missing = declare(step, (tenant, id), &mut upload, first, chunks)?;
@@ -48,7 +52,11 @@ pub(super) fn declare(
     for (chunk, index) in again.iter().zip(first..) {
         let known = pages.chunk_at(step, index)?;
         if known.is_none_or(|known| (known.hash, known.size) != (chunk.hash, chunk.size)) {
-            return Err(content::rule("chunks", "another chunk is declared there").into());
+            return Err(content::rule(
+                "chunks",
+                "a different chunk is already declared at this index",
+            )
+            .into());
         }
     }
     check_sum(upload, fresh)?;
@@ -80,7 +88,7 @@ fn check(upload: &Upload, first: u64, chunks: &[Declared]) -> Result<(), Refusal
 fn check_sum(upload: &Upload, fresh: &[Declared]) -> Result<(), Refusal> {
     let bytes: u64 = fresh.iter().map(|chunk| u64::from(chunk.size)).sum();
     if upload.bytes + bytes > upload.size {
-        return Err(content::rule("chunks", "the chunks are longer than the file"));
+        return Err(content::rule("chunks", "the chunk sizes add up to more than file_size"));
     }
     let max = limits::UPLOAD_CHUNKS_MIN + upload.size / limits::UPLOAD_BYTES_PER_CHUNK;
     if upload.chunks + fresh.len() as u64 > max {
@@ -104,7 +112,7 @@ fn group(first: u64, chunks: &[Declared]) -> Result<BTreeMap<Sha256, Want>, Refu
 }
 
 fn two_sizes() -> Refusal {
-    content::rule("chunks", "a chunk has one size, whoever names it")
+    content::rule("chunks", "the same SHA-256 is declared with different sizes")
 }
 
 /// The chunks that the caller may be told are here; nothing for all that the share shows. Who may

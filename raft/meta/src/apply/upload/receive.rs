@@ -45,13 +45,16 @@ impl Receiving {
     /// All places of the file where the chunk stands are served at once.
     fn take_declared(&mut self, step: &mut Step<'_>, received: &Received) -> Result<(), Stop> {
         let index = Some(received.index).filter(|index| *index < self.upload.chunks);
-        let index = index.ok_or_else(|| content::rule("index", "no chunk is declared there"))?;
+        let index =
+            index.ok_or_else(|| content::rule("index", "no chunk is declared at this index"))?;
         let declared = self.pages.chunk_at(step, index)?;
         if declared.is_none_or(|declared| declared.hash != received.chunk.hash) {
             return Err(Refusal::ChecksumMismatch.into());
         }
         if declared.is_some_and(|declared| declared.size != received.chunk.size) {
-            return Err(content::rule("size", "the chunk is declared with another size").into());
+            return Err(
+                content::rule("size", "does not match the declared size of the chunk").into()
+            );
         }
         let key = (self.key.0, self.key.1, received.chunk.hash);
         match table::get::<Wants>(step.reader(), &key)? {

@@ -70,17 +70,21 @@ pub(super) fn read(
     text: &str,
 ) -> Result<Result<Position, Refusal>, TableError> {
     let wrong = |why: &str| Ok(Err(refusal(why)));
-    let Some(bytes) = unhex(text) else { return wrong("is not a cursor") };
+    let Some(bytes) = unhex(text) else {
+        return wrong("is not a valid cursor; use one returned by this server");
+    };
     let (given, sealed) = bytes.split_at(FIELDS);
     if blake3::Hash::from_bytes(padded(sealed))
         != blake3::Hash::from_bytes(padded(&seal(tables, given)?))
     {
-        return wrong("is not a cursor");
+        return wrong("is not a valid cursor; use one returned by this server");
     }
     let number = |at: usize| given[at..at + 8].iter().fold(0, |n, byte| n << 8 | u64::from(*byte));
     let position = Position { incarnation: number(34), last: number(42) };
     if given != fields(tenant, stream, position) {
-        return wrong("is a cursor of another stream");
+        return wrong(
+            "belongs to another feed; send it with the share_id that it was returned for",
+        );
     }
     Ok(Ok(position))
 }

@@ -182,7 +182,7 @@ fn start(
         return Err(Refusal::Expired(Expired::Cursor { history_replaced }).into());
     }
     if at.last > head.last && !matches!(since, Since::MaybeAhead(_)) {
-        return Err(cursor::refusal("is ahead of all changes").into());
+        return Err(cursor::refusal("is ahead of the change feed; fetch a new snapshot").into());
     }
     Ok(at.last)
 }

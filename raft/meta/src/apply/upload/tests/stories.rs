@@ -95,7 +95,10 @@ fn declaring_again_from_the_same_index_declares_nothing_twice() {
     }
     let differs =
         UploadCommand::Declare { upload: session.upload, first: Some(1), chunks: declared(&[5]) };
-    assert_eq!(sentence(drives.upload(differs)), "chunks: another chunk is declared there");
+    assert_eq!(
+        sentence(drives.upload(differs)),
+        "chunks: a different chunk is already declared at this index"
+    );
 }
 
 #[test]
@@ -105,7 +108,7 @@ fn what_cannot_become_the_file_is_refused_when_it_is_declared() {
         let to = drives.destination("a", None);
         sentence(drives.create(to, size, chunk_size, chunks))
     };
-    assert_eq!(refused(10, None, &[7]), "chunks: the chunks are longer than the file");
+    assert_eq!(refused(10, None, &[7]), "chunks: the chunk sizes add up to more than file_size");
     assert_eq!(refused(10, Some(1 << 15), &[]), "chunk_size: must be between 65536 and 8388608");
     assert_eq!(refused(10, Some(100_000), &[]), "chunk_size: must be a power of two");
     assert_eq!(refused(6 << 30, None, &[]), "the file is larger than 5368709120 bytes");
@@ -123,8 +126,11 @@ fn what_cannot_become_the_file_is_refused_when_it_is_declared() {
     let chunk = |size| Declared { hash: hash(1), size };
     assert_eq!(declare(vec![chunk(0)]), "chunks: must be between 1 and 8388608");
     assert_eq!(declare(vec![chunk((8 << 20) + 1)]), "chunks: must be between 1 and 8388608");
-    assert_eq!(declare(vec![chunk(1), chunk(2)]), "chunks: a chunk has one size, whoever names it");
-    assert_eq!(declare(vec![chunk(1); 10_001]), "chunks: at most 10000 are taken");
+    assert_eq!(
+        declare(vec![chunk(1), chunk(2)]),
+        "chunks: the same SHA-256 is declared with different sizes"
+    );
+    assert_eq!(declare(vec![chunk(1); 10_001]), "chunks: exceeds the limit of 10000 entries");
 }
 
 #[test]
@@ -195,7 +201,7 @@ fn chunks_are_taken_only_as_they_were_declared_and_written() {
     assert_eq!(drives.receive(session.upload, 0, wrong), Err(Refusal::ChecksumMismatch));
     assert_eq!(
         sentence(drives.receive(session.upload, 2, wrong)),
-        "index: no chunk is declared there"
+        "index: no chunk is declared at this index"
     );
     let foreign = drives.write(1, other.writer);
     assert_eq!(drives.receive(session.upload, 0, foreign), Err(Refusal::WriterClosed));
@@ -469,7 +475,7 @@ fn what_can_never_fit_is_refused_before_a_byte_is_sent() {
     let quota = Quota::hard(node_base::QuotaId::from(1), 1_000);
     table::put::<Quotas>(&mut drives.fixture.tables, &(target,), &quota).expect("memory");
     let to = drives.destination("a", None);
-    assert_eq!(sentence(drives.create(to.clone(), 1_001, None, &[])), "a quota would be passed");
+    assert_eq!(sentence(drives.create(to.clone(), 1_001, None, &[])), "a quota would be exceeded");
     drives.create(to, 1_000, None, &[]).expect("it fits");
     assert_eq!(size(1), 65_536);
     let chunk = drives.write(1, drives.lease);
