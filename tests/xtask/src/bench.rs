@@ -5,6 +5,7 @@ mod client;
 mod cluster;
 mod data;
 mod http;
+mod listing;
 mod row;
 mod scenario;
 mod yardstick;

@@ -201,18 +201,9 @@ fn small(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     }])
 }
 
-/// A page of a folder in which each file has an entry of its own.
+/// Pages of a listing, and path lookup, in a large folder and a small one.
 fn listing(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
-    let page = (bench.sizes.small_files / 10).clamp(1, 1_000);
-    let small = bench.list_page("page", page, page, 41)?;
-    let large = bench.list_page("pages", bench.sizes.small_files, page, 42)?;
-    Ok(vec![Row {
-        name: "list-page",
-        ours: large,
-        yardstick: small,
-        against: "p99 of the same page where it is the whole folder",
-        bound: 2.0,
-    }])
+    super::listing::rows(&bench.node, &bench.share, bench.sizes)
 }
 
 /// What must not grow with the number of files: asking for changes when there are none, starting.
@@ -265,27 +256,6 @@ impl Bench {
             wanted: "an id",
             got: answer.to_string(),
         })
-    }
-
-    /// The p99 of listing the last page of a folder of `files`, each with an entry of its own.
-    fn list_page(&self, name: &str, files: u64, page: u64, seed: u64) -> Result<Figure, Failure> {
-        let (folder, there) = (self.path(name), self.remote(name));
-        data::flat_files(&folder, files, 16, seed)?;
-        self.first.ask(&["mkdir", &there])?;
-        self.first.transfer(&["sync", text(&folder), &there, "--once"])?;
-        let mut connection = Connection::open(self.node.url(), &self.node.token)?;
-        let children = format!("/api/v1/folders/{}/children?limit={page}", self.id(&there)?);
-        let entry = json!({
-            "principal_type": "everyone", "ace_type": "allow", "permissions": ["READ"],
-        });
-        for from in (0..files).step_by(page.try_into().unwrap_or(usize::MAX)) {
-            let listed = connection.get(&format!("{children}&offset={from}"))?;
-            for file in listed["items"].as_array().into_iter().flatten() {
-                let id = file["id"].as_str().unwrap_or_default();
-                connection.post(&format!("/api/v1/permissions/acl/file/{id}"), &entry)?;
-            }
-        }
-        connection.p99(&format!("{children}&offset={}", files - page), REQUESTS)
     }
 }
 
