@@ -157,6 +157,8 @@ pub const fn noun_name(noun: Noun) -> &'static str {
         Noun::Quota => "quota",
         Noun::Grant => "grant",
         Noun::Node => "node",
+        Noun::Path => "file or folder",
+        Noun::FeedConsumer => "feed consumer",
     }
 }
 

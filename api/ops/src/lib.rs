@@ -21,6 +21,7 @@ mod passes;
 mod recode;
 mod repeat;
 mod scrub;
+mod system_feed;
 mod upload;
 mod verify;
 mod write;
@@ -36,6 +37,7 @@ pub use error::OpError;
 pub use follow::{From as FollowFrom, Walking};
 pub use lease::Lease;
 pub use repeat::StoredResponse;
+pub use system_feed::FeedConsumer;
 pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 pub use write::{FileWriter, Finished};
 

@@ -353,8 +353,7 @@ fn names_that_are_none() {
             parent = reply.json()["id"].clone();
             depth += 1;
         };
-        // So many lie above the last.
-        assert_eq!(depth, limits::DEPTH_MAX + 1);
+        assert_eq!(depth, limits::DEPTH_MAX);
         refused(too_deep, 422, "VALIDATION");
     });
 }

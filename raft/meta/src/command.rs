@@ -16,6 +16,7 @@ pub mod quota;
 mod settings;
 pub mod share;
 pub mod sync;
+pub mod system_feed;
 mod typed;
 pub mod upkeep;
 pub mod upload;
@@ -36,6 +37,7 @@ pub use quota::QuotaCommand;
 pub use settings::{ShareSettingsChange, TenantSettingsChange};
 pub use share::ShareCommand;
 pub use sync::{SyncChange, SyncCommand, SyncEdit, SyncParent};
+pub use system_feed::{FeedStart, SystemFeedCommand};
 pub use typed::{CallerKind, CommandSpec, TypedCommand};
 pub use upkeep::{Recoded, Upkeep};
 pub use upload::{Computed, Declared, Received, UploadCommand};
@@ -57,6 +59,7 @@ pub enum Command {
     /// Refuses what was asked under the caller's key and is still on its way; or is answered what
     /// was done of it before.
     Withdraw,
+    SystemFeed(SystemFeedCommand),
 }
 
 impl Command {
@@ -81,6 +84,7 @@ impl Command {
             Self::Identity(command) => command.spec(),
             Self::Upkeep(command) => command.spec(),
             Self::Cluster(command) => command.spec(),
+            Self::SystemFeed(command) => command.spec(),
             Self::Withdraw => CommandSpec {
                 level: FIRST_LEVEL,
                 callers: &[CallerKind::User],

@@ -47,6 +47,7 @@ impl Fixture {
         let mut fixture = Self::at_first_level();
         let raised = table::put::<AgreedLevels>(&mut fixture.tables, &(), &LEVELS.newest);
         raised.expect("memory never fails");
+        crate::apply::item::index::backfill(&mut fixture.tables, 1).expect("memory never fails");
         fixture
     }
 

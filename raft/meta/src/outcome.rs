@@ -187,6 +187,9 @@ pub enum Noun {
     Quota,
     Grant,
     Node,
+    /// A file or folder that was looked up by path.
+    Path,
+    FeedConsumer,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -213,6 +213,18 @@ impl<'v> FolderFilter<'v> {
         })
     }
 
+    /// Returns whether the viewer may READ the children that have this ACL of their own: those of
+    /// other owners, and its own. For a link visitor, the folder must be within the link's reach.
+    pub(crate) fn may_read_with(&self, entries: &[Entry], inherits: bool) -> [bool; 2] {
+        let Handed { footing, decisions, in_reach } = &self.handed;
+        let own = decide(entries, self.viewer, footing, Level::Own);
+        [false, true].map(|is_owner| {
+            let decision = if inherits { own.then(decisions[usize::from(is_owner)]) } else { own };
+            let verdict = finish(self.viewer, footing, decision, is_owner, *in_reach);
+            verdict.mask().contains(Permission::Read)
+        })
+    }
+
     /// What the viewer may do with an item that lies in the folder.
     pub fn mask(
         &self,

@@ -20,6 +20,7 @@ pub(crate) mod permission;
 pub(crate) mod quota;
 pub(crate) mod share;
 pub(crate) mod sync;
+mod system_feed;
 pub(crate) mod upkeep;
 pub(crate) mod upload;
 
@@ -198,6 +199,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Identity(command) => identity::run(step, command),
         Command::Upkeep(command) => upkeep::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
+        Command::SystemFeed(command) => system_feed::run(step, command),
         Command::Withdraw => Err(Refusal::Withdrawn { at: step.index }.into()),
     }
 }

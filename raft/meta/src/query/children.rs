@@ -1,17 +1,27 @@
-//! What lies in a folder: names, and pages of a listing.
+//! The children of a folder: lookup by name, and pages of a listing.
+
+mod cursor;
+mod source;
+#[cfg(test)]
+mod tests;
 
 use std::ops::ControlFlow;
 
-use node_base::{Name, NamePolicy, Permission, ShareId, TenantId};
+use node_base::{FolderId, Name, NamePolicy, Permission, ShareId, TenantId};
 
 use super::denied::{self, Denied};
 use super::item;
 use crate::access::{FolderFilter, Viewer};
-use crate::outcome::{ItemView, Noun, Refusal};
-use crate::table::item::{Body, Children, ItemId, ItemState, Items, Parent, TrashedChildren};
+use crate::chain::Chain;
+use crate::outcome::{Invalid, ItemView, Noun, Refusal};
+use crate::table::item::{Children, ItemId, ItemState, Items, Parent};
+pub use crate::table::listing::Sort;
+use crate::table::listing::{Backfill, ListingBackfill};
 use crate::table::share::Share;
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
+
+use source::Source;
 
 /// Between a folded name and the name itself, in the keys of shares that tell case apart. A folded
 /// portable name has no control characters.
@@ -86,21 +96,21 @@ fn cased(
     Ok(found)
 }
 
-/// What a listing is ordered by.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Sort {
-    Name,
-    ModifiedAt,
-    Size,
+/// Whether the listing index holds every item. Until then listings read whole folders.
+///
+/// # Errors
+/// Only if the metadata store fails.
+pub fn is_index_complete(tables: &dyn Reader) -> Result<bool, TableError> {
+    Ok(table::get::<ListingBackfill>(tables, &())? == Some(Backfill::Complete))
 }
 
-/// Which listing of a folder is asked for.
+/// A request for one page of a folder's children.
 #[derive(Debug, Clone, Copy)]
 pub struct Listing {
     pub share: ShareId,
-    /// The share's root without one.
+    /// `None` is the share's root.
     pub parent: Parent,
-    /// What was deleted from the folder too.
+    /// Also list the children that were moved to the trash.
     pub include_deleted: bool,
     pub sort: Sort,
     pub descending: bool,
@@ -108,29 +118,87 @@ pub struct Listing {
     pub limit: u32,
 }
 
-/// A page of what lies in a folder.
+/// One page of a folder's children.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ChildrenPage {
     pub items: Vec<ItemView>,
-    /// Of the folder, as the viewer may see it.
+    /// The folder's path, with `None` for the names that the viewer may not read.
     pub path: Vec<Option<String>>,
-    /// Of what the viewer may READ.
+    /// The number of children that the viewer may read, on all pages.
     pub total: u64,
+    /// Continues after this page; `None` on the last one.
+    pub next_cursor: Option<String>,
 }
 
-/// A page of what lies in a folder and the viewer may READ: READ on the folder.
-///
-/// By name, only the rows of the page itself are read; the rest is counted by what the folder hands
-/// down, and by the lists of those that have one.
+/// Returns the share that a folder is in, without a permission check: [`page_after`] makes it.
 ///
 /// # Errors
-/// Refused when the folder is not there for the viewer, may not be read, or is in the trash and
-/// deleted things are not asked for.
+/// `NotFound` if there is no such folder.
+pub fn share_of(tables: &dyn Reader, viewer: &Viewer, folder: FolderId) -> Result<ShareId, Denied> {
+    let row = table::get::<Items>(tables, &(viewer.tenant(), ItemId::Folder(folder)))?;
+    Ok(row.ok_or(Refusal::NotFound(Noun::Folder))?.share)
+}
+
+/// Returns the page at `listing.offset`.
+///
+/// # Errors
+/// As [`page_after`].
 pub fn page(
     tables: &dyn Reader,
     viewer: &Viewer,
     listing: &Listing,
 ) -> Result<ChildrenPage, Denied> {
+    page_after(tables, viewer, listing, None)
+}
+
+/// Returns a page of the children that the viewer may read. Needs READ on the folder.
+///
+/// A cursor is a position in the sort order, so it stays valid while the folder changes: a child
+/// that keeps its position is listed exactly once. The cost grows with the offset, the limit, the
+/// unreadable children skipped and the number of different ACLs, but not with the folder's size.
+///
+/// # Errors
+/// Refused if the viewer may not read the folder, if it is in the trash and `include_deleted` is
+/// not set, or if the cursor was not issued for this listing or predates a restore.
+pub fn page_after(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    listing: &Listing,
+    cursor: Option<&str>,
+) -> Result<ChildrenPage, Denied> {
+    if cursor.is_some() && listing.offset > 0 {
+        let rule = Invalid::Rule("cannot be combined with offset; send only one".to_owned());
+        return Err(Refusal::invalid("cursor", rule).into());
+    }
+    let folder = open(tables, viewer, listing)?;
+    let after = cursor.map(|text| cursor::decode(tables, viewer, listing, text)).transpose()?;
+    let filter = FolderFilter::of(tables, viewer, &folder)?;
+    let source = Source { tables, viewer, filter: &filter, folder: folder.target(), listing };
+    let offset = usize::try_from(listing.offset).unwrap_or(usize::MAX);
+    let end = offset.saturating_add(listing.limit as usize);
+    // One more than the page holds shows whether another page follows.
+    let (positions, total) = source.read(after.as_ref(), end.saturating_add(1))?;
+    let shown = &positions[offset.min(positions.len())..end.min(positions.len())];
+    let next_cursor = match shown.last() {
+        Some(last) if positions.len() > end => Some(cursor::encode(tables, viewer, listing, last)?),
+        _ => None,
+    };
+    let path = item::path(tables, viewer, &folder)?;
+    let mut items = Vec::with_capacity(shown.len());
+    for id in shown.iter().map(|position| position.item) {
+        let row = source.item(id)?;
+        if viewer.passes_all() && filter.verdict(tables, id, &row)?.is_override(Permission::Read) {
+            viewer.note_below(folder.target());
+        }
+        let mut path = path.clone();
+        path.push(Some(row.name.as_str().to_owned()));
+        let is_deleted = folder.is_trashed() || row.state != ItemState::Live;
+        items.push(ItemView { id, item: Some(row), path, is_deleted });
+    }
+    Ok(ChildrenPage { items, path, total, next_cursor })
+}
+
+fn open(tables: &dyn Reader, viewer: &Viewer, listing: &Listing) -> Result<Chain, Denied> {
     let folder = match listing.parent {
         None => denied::readable_root(tables, viewer, listing.share)?,
         Some(folder) => denied::readable(tables, viewer, ItemId::Folder(folder))?,
@@ -141,83 +209,5 @@ pub fn page(
     if folder.is_trashed() && !listing.include_deleted {
         return Err(Refusal::Trashed.into());
     }
-    let path = item::path(tables, viewer, &folder)?;
-    let filter = FolderFilter::of(tables, viewer, &folder)?;
-    let mut ids = seen(tables, viewer.tenant(), listing, &filter)?;
-    let total = ids.len() as u64;
-    order(tables, viewer.tenant(), listing, &mut ids)?;
-    let offset = usize::try_from(listing.offset).unwrap_or(usize::MAX);
-    let mut items = Vec::new();
-    for (_, id) in ids.into_iter().skip(offset).take(listing.limit as usize) {
-        let row = table::get::<Items>(tables, &(viewer.tenant(), id))?;
-        let row = row.ok_or(TableError::Invariant("a listed item is not there"))?;
-        if viewer.passes_all() && filter.verdict(tables, id, &row)?.is_override(Permission::Read) {
-            viewer.note_below(folder.target());
-        }
-        let mut path = path.clone();
-        path.push(Some(row.name.as_str().to_owned()));
-        let is_deleted = folder.is_trashed() || row.state != ItemState::Live;
-        items.push(ItemView { id, item: Some(row), path, is_deleted });
-    }
-    Ok(ChildrenPage { items, path, total })
-}
-
-/// What the viewer may READ in the folder, by the keys of the names.
-fn seen(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    listing: &Listing,
-    filter: &FolderFilter<'_>,
-) -> Result<Vec<(String, ItemId)>, TableError> {
-    let prefix = (tenant, listing.share, listing.parent);
-    let mut children = Vec::new();
-    table::scan::<Children>(tables, &prefix, &mut |key, child| {
-        children.push((key.3, child));
-        ControlFlow::Continue(())
-    })?;
-    let mut ids = Vec::with_capacity(children.len());
-    for (key, child) in children {
-        if filter.may_read(tables, &child)? {
-            ids.push((key, child.item));
-        }
-    }
-    if listing.include_deleted {
-        for ((_, _, _, id), ()) in table::all::<TrashedChildren>(tables, &prefix)? {
-            let row = table::get::<Items>(tables, &(tenant, id))?;
-            let row = row.ok_or(TableError::Invariant("a trashed item is not there"))?;
-            if filter.mask(tables, id, &row)?.contains(Permission::Read) {
-                ids.push((key(&row.name, NamePolicy::Portable), id));
-            }
-        }
-        ids.sort();
-    }
-    Ok(ids)
-}
-
-/// Puts what is listed in order. Things that are equal stay in the order of their names.
-fn order(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    listing: &Listing,
-    ids: &mut Vec<(String, ItemId)>,
-) -> Result<(), TableError> {
-    if listing.sort != Sort::Name {
-        let mut measured = Vec::with_capacity(ids.len());
-        for (key, id) in ids.drain(..) {
-            let row = table::get::<Items>(tables, &(tenant, id))?;
-            let row = row.ok_or(TableError::Invariant("a listed item is not there"))?;
-            let measure = match (listing.sort, &row.body) {
-                (Sort::Size, Body::File(file)) => i64::try_from(file.size).unwrap_or(i64::MAX),
-                (Sort::Size, Body::Folder) => -1,
-                (Sort::Name | Sort::ModifiedAt, _) => row.modified_at.millis(),
-            };
-            measured.push((measure, key, id));
-        }
-        measured.sort();
-        ids.extend(measured.into_iter().map(|(_, key, id)| (key, id)));
-    }
-    if listing.descending {
-        ids.reverse();
-    }
-    Ok(())
+    Ok(folder)
 }

@@ -10,15 +10,19 @@ pub mod item;
 pub mod level;
 pub mod outcome;
 pub mod page;
+pub mod path;
 pub mod people;
 pub mod quota;
 pub mod recent;
 pub mod snapshot;
 pub mod sync;
+pub mod system_feed;
 pub mod trash;
 pub mod upkeep;
 pub mod upload;
 pub mod version;
+#[cfg(test)]
+mod workload;
 
 pub use denied::Denied;
 pub mod identity;

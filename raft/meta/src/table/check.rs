@@ -1,8 +1,8 @@
 //! The list of all tables, and the check that a stored row decodes.
 
 use super::{
-    Table, acl, audit, change, chunk, cluster, conflict, decode, device, identity, item, people,
-    quota, share, upload,
+    Table, acl, audit, change, chunk, cluster, conflict, decode, device, identity, item, listing,
+    people, quota, share, system_feed, upload,
 };
 use crate::tables::TableError;
 
@@ -17,9 +17,11 @@ const MODULES: &[&[TableInfo]] = &[
     device::TABLES,
     identity::TABLES,
     item::TABLES,
+    listing::TABLES,
     people::TABLES,
     quota::TABLES,
     share::TABLES,
+    system_feed::TABLES,
     upload::TABLES,
 ];
 

@@ -20,9 +20,12 @@ pub mod conflict;
 pub mod device;
 pub mod identity;
 pub mod item;
+pub mod listing;
 pub mod people;
 pub mod quota;
+pub(crate) mod range;
 pub mod share;
+pub mod system_feed;
 pub mod upload;
 
 mod key;

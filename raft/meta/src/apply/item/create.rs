@@ -26,6 +26,7 @@ pub(super) fn make(step: &mut Step<'_>, above: &Chain, name: Name) -> Result<(It
     let (tenant, user) = step.who()?;
     require_free(step, above, &name, None)?;
     require_room(step, above, &name, None)?;
+    super::depth::check_new_folder(step, above)?;
     let id = ItemId::Folder(step.new_id());
     let mut item = new_item(step, above, name, Body::Folder)?;
     save(step, tenant, id, &mut item)?;

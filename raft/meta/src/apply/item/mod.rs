@@ -5,6 +5,8 @@ pub(crate) mod change;
 pub(crate) mod commit;
 mod copy;
 pub(crate) mod create;
+mod depth;
+pub(crate) mod index;
 pub(crate) mod place;
 mod purge;
 pub(crate) mod relocate;

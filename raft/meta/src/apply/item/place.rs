@@ -11,6 +11,7 @@ use std::ops::ControlFlow;
 
 use node_base::{FolderId, Name, NamePolicy, Permission, ShareId, TenantId, limits};
 
+use super::{depth, index};
 use crate::access;
 use crate::apply::audit::{self, Draft};
 use crate::apply::{Step, Stop};
@@ -166,10 +167,12 @@ pub(crate) fn require_room(
         Some(ItemId::Folder(id)) => {
             let (tenant, _) = step.who()?;
             let known = extent_of(step.reader(), tenant, id)?;
-            match overflow(folder, name, known) {
+            let extent = match overflow(folder, name, known) {
                 None => known,
                 Some(_) => recount(step, tenant, id)?.unwrap_or(known),
-            }
+            };
+            depth::check_subtree(step, tenant, folder, (id, extent.levels))?;
+            extent
         }
         _ => Extent::default(),
     };
@@ -184,7 +187,7 @@ fn overflow(folder: &Chain, name: &Name, extent: Extent) -> Option<Refusal> {
     (bytes > limits::PATH_MAX).then(|| Refusal::invalid("name", Invalid::PathTooLong))
 }
 
-fn extent_of(
+pub(super) fn extent_of(
     tables: &dyn Reader,
     tenant: TenantId,
     folder: FolderId,
@@ -310,7 +313,7 @@ pub(crate) fn save(
     item: &mut Item,
 ) -> Result<(), TableError> {
     item.revision = step.index;
-    table::put::<Items>(step.tables, &(tenant, id), item)
+    index::put(step, tenant, id, item)
 }
 
 /// Notes that the caller changed the item's content or name.

@@ -219,6 +219,6 @@ fn remove(
     permission::forget(step, tenant, item.share, target)?;
     table::delete::<Turns>(step.tables, &(tenant, item.share, target))?;
     table::delete::<Arrivals>(step.tables, &(tenant, id))?;
-    table::delete::<Items>(step.tables, &(tenant, id))?;
+    super::index::delete(step, tenant, id)?;
     Ok((rows, true))
 }

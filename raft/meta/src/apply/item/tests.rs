@@ -71,9 +71,10 @@ fn a_folder_is_not_moved_into_itself() {
 fn folders_end_at_the_deepest() {
     let mut tree = Tree::new();
     let mut chain: Vec<FolderId> = Vec::new();
-    for _ in 0..=node_base::limits::DEPTH_MAX {
+    for _ in 0..node_base::limits::DEPTH_MAX {
         chain.push(tree.folder(chain.last().copied(), "d"));
     }
+    tree.file(chain.last().copied(), "a file fits", 0);
     let place = tree.place(chain.last().copied());
     let deeper = act(&mut tree, ItemCommand::CreateFolder { place, name: "d".to_owned() });
     assert_eq!(deeper, Err(Refusal::invalid("parent_id", Invalid::TooDeep)));

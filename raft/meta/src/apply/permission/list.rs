@@ -6,6 +6,7 @@ use node_base::{NamePolicy, PermissionSet, Role, ShareId, TenantId};
 
 use crate::access::{is_live, sort};
 use crate::apply::feed::{self, Draft};
+use crate::apply::item::index;
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
 use crate::query::children;
@@ -13,7 +14,7 @@ use crate::table::acl::{
     AppliesTo, Effect, Entry, Listed, Lists, Membership, Named, Target, Trustee,
 };
 use crate::table::change::{ChangeKind, Grouping, ListBefore};
-use crate::table::item::{Child, Children, Item, ItemId, ItemState, Items};
+use crate::table::item::{Child, Children, Item, ItemId, ItemState};
 use crate::table::people::Principal;
 use crate::table::share::{Members, Shares};
 use crate::table::{self};
@@ -72,7 +73,7 @@ pub(super) fn save(
     let mut item = item.clone();
     (item.has_own_entries, item.inherits) = (has_own_entries, rights.inherits);
     item.revision = step.index;
-    table::put::<Items>(step.tables, &(tenant, *id), &item)?;
+    index::put(step, tenant, *id, &item)?;
     let listed = (tenant, item.share, *id);
     if has_own_entries || !rights.inherits {
         table::put::<Listed>(step.tables, &listed, &())?;

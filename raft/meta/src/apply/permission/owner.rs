@@ -5,6 +5,7 @@ use node_base::{Role, TenantId, UserId};
 use super::list::{before, given, membership_before, tell};
 use super::{chain, record, require_known};
 use crate::access;
+use crate::apply::item::index;
 use crate::apply::people::field;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, share};
@@ -12,7 +13,7 @@ use crate::chain::Chain;
 use crate::outcome::{Answer, Refusal};
 use crate::table::acl::Target;
 use crate::table::change::ListBefore;
-use crate::table::item::{Body, Item, ItemId, Items, Versions};
+use crate::table::item::{Body, Item, ItemId, Versions};
 use crate::table::people::Principal;
 use crate::table::share::{Member, Members, Shares};
 use crate::table::{self};
@@ -70,7 +71,7 @@ fn transfer_item(
     quota::shift(step, tenant, (share, old), (share, user), delta)?;
     item.owner = user;
     item.revision = step.index;
-    table::put::<Items>(step.tables, &(tenant, id), &item)?;
+    index::put(step, tenant, id, &item)?;
     let before = before(step.reader(), tenant, chain)?;
     tell(step, tenant, chain, ListBefore { owner: Some(old), ..before })
 }

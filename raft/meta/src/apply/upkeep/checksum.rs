@@ -3,6 +3,7 @@
 use node_base::{FileId, Sha256, TenantId, VersionId};
 
 use crate::apply::audit::{self, Draft};
+use crate::apply::item::index;
 use crate::apply::{Step, Stop};
 use crate::table::audit::{Category, Severity};
 use crate::table::item::{Body, Checksum, ItemId, Items, Unverified, Version, Versions};
@@ -43,7 +44,7 @@ pub(super) fn set(
     {
         body.checksum = version.checksum;
         item.revision = step.index;
-        table::put::<Items>(step.tables, &key, &item)?;
+        index::put(step, tenant, key.1, &item)?;
     }
     Ok(1)
 }

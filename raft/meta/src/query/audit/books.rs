@@ -8,6 +8,7 @@ use node_base::{
 
 use crate::table::acl::{Target, Trustee};
 use crate::table::item::{ItemId, Parent};
+use crate::table::listing::{Position, Section, Sort};
 use crate::table::people::Principal;
 use crate::table::quota::{QuotaTarget, Usage};
 
@@ -61,6 +62,12 @@ pub enum Subject {
     /// A device whose user is not there any more.
     Device(UserId, DeviceId),
     Usage(QuotaTarget, Counter),
+    /// A row of the listing index, and whether it marks the child as having its own permissions.
+    SortedChild(Box<(Target, Section, Sort, Position, bool)>),
+    /// The children of a folder that have the same ACL: all of them, or those of one owner.
+    ChildGroup(Box<(Target, Section, Sha256, Option<UserId>)>),
+    /// The group that an item with its own permissions is counted in.
+    ItemGroup(ItemId, Sha256),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,6 +7,7 @@
 
 mod books;
 mod bytes;
+mod listing;
 mod people;
 mod trees;
 
@@ -23,6 +24,7 @@ pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, Tabl
     bytes::manifests(tables, tenant, &mut books)?;
     trees::contents(tables, tenant, &mut books)?;
     trees::indexes(tables, tenant, &mut books)?;
+    listing::index(tables, tenant, &mut books)?;
     people::named(tables, tenant, &mut books)?;
     people::devices(tables, tenant, &mut books)?;
     bytes::chunks(tables, tenant, &mut books)?;

@@ -1,0 +1,63 @@
+//! The listing index, recomputed from the items that the backfill has reached.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use node_base::TenantId;
+
+use super::books::{Books, Subject};
+use crate::table;
+use crate::table::item::Items;
+use crate::table::listing::{
+    ChildGroups, IndexEntry, ItemGroups, ListingBackfill, OwnAcl, OwnedChildren, SortedChildren,
+};
+use crate::tables::{Reader, TableError};
+
+pub(super) fn index(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    books: &mut Books,
+) -> Result<(), TableError> {
+    let progress = table::get::<ListingBackfill>(tables, &())?;
+    let mut acls = BTreeMap::new();
+    for ((_, id), item) in table::all::<Items>(tables, &(tenant,))? {
+        if !progress.is_some_and(|progress| progress.covers_item(tenant, id)) {
+            break;
+        }
+        let acl = OwnAcl::of(tables, tenant, id, &item)?;
+        let Some(entry) = IndexEntry::of(id, &item, acl.group()?) else { continue };
+        let own_permissions = entry.has_own_permissions();
+        let IndexEntry { folder, section, group, owner, positions } = entry;
+        for (sort, position) in positions {
+            let row = Box::new((folder, section, sort, position, own_permissions));
+            books.counted(Subject::SortedChild(row), 1);
+        }
+        books.counted(Subject::ChildGroup(Box::new((folder, section, group, None))), 1);
+        books.counted(Subject::ChildGroup(Box::new((folder, section, group, Some(owner)))), 1);
+        if own_permissions {
+            books.counted(Subject::ItemGroup(id, group), 1);
+        }
+        acls.insert(group, acl);
+    }
+    table::scan::<SortedChildren>(tables, &(tenant,), &mut |key, own_permissions| {
+        let (_, folder, section, sort, position) = key;
+        let row = Box::new((folder, section, sort, position, own_permissions));
+        books.stored(Subject::SortedChild(row), 1);
+        ControlFlow::Continue(())
+    })?;
+    table::scan::<ChildGroups>(tables, &(tenant,), &mut |(_, folder, section, group), row| {
+        // A group with the wrong ACL counts none of its children.
+        let count = if acls.get(&group).is_none_or(|acl| *acl == row.acl) { row.count } else { 0 };
+        books.stored(Subject::ChildGroup(Box::new((folder, section, group, None))), count);
+        ControlFlow::Continue(())
+    })?;
+    table::scan::<OwnedChildren>(tables, &(tenant,), &mut |key, count| {
+        let (_, folder, section, group, owner) = key;
+        books.stored(Subject::ChildGroup(Box::new((folder, section, group, Some(owner)))), count);
+        ControlFlow::Continue(())
+    })?;
+    table::scan::<ItemGroups>(tables, &(tenant,), &mut |(_, id), group| {
+        books.stored(Subject::ItemGroup(id, group), 1);
+        ControlFlow::Continue(())
+    })
+}

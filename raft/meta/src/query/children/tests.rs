@@ -1,0 +1,344 @@
+//! Cursor pages, offset pages and totals against a plain model, before, during and after the
+//! backfill.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+
+use node_base::{NamePolicy, Permission, PermissionSet, UserId};
+use proptest::collection::vec;
+use proptest::prelude::{ProptestConfig, proptest};
+
+use super::{ChildrenPage, Listing, Sort, is_index_complete, page, page_after};
+use crate::chain::Chain;
+use crate::command::{Command, ItemCommand, ParentRef, PermissionCommand};
+use crate::outcome::{Expired, Refusal};
+use crate::query::feed::tests::Tree;
+use crate::query::workload::{Workload, operations};
+use crate::query::{Denied, audit};
+use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
+use crate::table::item::{Body, Item, ItemId, ItemState};
+use crate::table::listing::{
+    ChildGroups, ItemGroups, ListingBackfill, OwnedChildren, SortedChildren,
+};
+use crate::table::{self, Table};
+use crate::tables::{MemoryTables, Reader, TableError, Visitor, Writer};
+use crate::{apply, restore};
+
+fn backfill(tree: &mut Tree, limit: u32) -> u32 {
+    let fixture = &mut tree.fixture;
+    apply::item::index::backfill(&mut fixture.tables, limit).expect("memory")
+}
+
+/// Leaves the tables as the first release wrote them.
+fn drop_index(tables: &mut MemoryTables) {
+    restore::clear::<ListingBackfill>(tables).expect("memory");
+    restore::clear::<SortedChildren>(tables).expect("memory");
+    restore::clear::<ChildGroups>(tables).expect("memory");
+    restore::clear::<OwnedChildren>(tables).expect("memory");
+    restore::clear::<ItemGroups>(tables).expect("memory");
+}
+
+fn listing(ParentRef { share, parent }: ParentRef, sort: Sort, limit: u32) -> Listing {
+    Listing { share, parent, include_deleted: false, sort, descending: false, offset: 0, limit }
+}
+
+fn read(
+    tree: &Tree,
+    user: UserId,
+    listing: &Listing,
+    cursor: Option<&str>,
+) -> Result<ChildrenPage, Refusal> {
+    let page = page_after(&tree.fixture.tables, &tree.viewer(user), listing, cursor);
+    page.map_err(|denied| match denied {
+        Denied::Refused(refusal) => refusal,
+        Denied::Failed(error) => panic!("{error}"),
+    })
+}
+
+fn ids(page: &ChildrenPage) -> Vec<ItemId> {
+    page.items.iter().map(|view| view.id).collect()
+}
+
+fn add_entry(tree: &mut Tree, target: Target, trustee: Trustee, effect: Effect, to: AppliesTo) {
+    let permissions = PermissionSet::READ;
+    let add = PermissionCommand::AddEntry { target, trustee, effect, permissions, applies_to: to };
+    tree.fixture.run(tree.fixture.ann, Command::Permission(add)).expect("the owner may");
+}
+
+/// The children that the evaluator lets the user read, asked one by one.
+fn readable(tree: &Tree, user: UserId, listing: &Listing) -> BTreeSet<ItemId> {
+    let (tables, viewer) = (&tree.fixture.tables, tree.viewer(user));
+    let is_listed = |id: ItemId, item: &Item| {
+        (item.share, item.parent) == (listing.share, listing.parent)
+            && (item.state == ItemState::Live || listing.include_deleted)
+            && Chain::of(tables, tree.fixture.tenant, id).expect("memory").is_some_and(|chain| {
+                viewer.mask(tables, &chain).expect("memory").contains(Permission::Read)
+            })
+    };
+    tree.items().into_iter().filter(|(id, item)| is_listed(*id, item)).map(|(id, _)| id).collect()
+}
+
+fn sort_key(sort: Sort, item: &Item) -> (i64, String) {
+    let value = match (sort, &item.body) {
+        (Sort::Name, _) | (Sort::Size, Body::Folder) => -1,
+        (Sort::Size, Body::File(file)) => i64::try_from(file.size).expect("it is small"),
+        (Sort::ModifiedAt, _) => item.modified_at.millis(),
+    };
+    (value, item.name.key(NamePolicy::Portable).into())
+}
+
+fn check_listing(tree: &Tree, unindexed: &MemoryTables, user: UserId, listing: &Listing) {
+    let Ok(all) = read(tree, user, &Listing { limit: 1_000, ..*listing }, None) else { return };
+    let expected = readable(tree, user, listing);
+    assert_eq!(ids(&all).into_iter().collect::<BTreeSet<_>>(), expected, "{listing:?}");
+    assert_eq!((all.total, all.items.len()), (expected.len() as u64, expected.len()));
+    let rows = all.items.iter().flat_map(|view| &view.item);
+    let keys: Vec<_> = rows.map(|item| sort_key(listing.sort, item)).collect();
+    assert!(keys.is_sorted_by(|a, b| if listing.descending { a >= b } else { a <= b }), "{keys:?}");
+
+    let (mut cursor, mut seen) = (None::<String>, Vec::new());
+    loop {
+        let by_cursor = read(tree, user, listing, cursor.as_deref()).expect("it is readable");
+        let at_offset = Listing { offset: seen.len() as u64, ..*listing };
+        assert_eq!(read(tree, user, &at_offset, None).as_ref(), Ok(&by_cursor));
+        let slow = page_after(unindexed, &tree.viewer(user), listing, cursor.as_deref());
+        assert_eq!(slow.expect("it is readable"), by_cursor);
+        assert_eq!(by_cursor.total, all.total);
+        seen.extend(ids(&by_cursor));
+        assert_eq!(by_cursor.next_cursor.is_some(), seen.len() < expected.len());
+        cursor = by_cursor.next_cursor;
+        if cursor.is_none() {
+            break;
+        }
+    }
+    assert_eq!(seen, ids(&all));
+}
+
+fn check_all(workload: &mut Workload, limit: u32) {
+    let mut unindexed = workload.tree.fixture.tables.clone();
+    drop_index(&mut unindexed);
+    for tenant in workload.tenants {
+        workload.enter(tenant);
+        workload.tree.check();
+        for (place, user) in
+            workload.places().into_iter().flat_map(|p| tenant.users.map(|u| (p, u)))
+        {
+            for (sort, mode) in
+                Sort::ALL.into_iter().flat_map(|sort| (0..4).map(move |n| (sort, n)))
+            {
+                let (descending, include_deleted) = (mode % 2 == 1, mode >= 2);
+                let listing =
+                    Listing { descending, include_deleted, ..listing(place, sort, limit) };
+                check_listing(&workload.tree, &unindexed, user, &listing);
+            }
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
+
+    #[test]
+    fn cursor_pages_equal_offset_pages(
+        before in vec(operations(), 0..50),
+        during in vec(operations(), 0..20),
+        after in vec(operations(), 0..50),
+        limit in 1..4u32,
+    ) {
+        let mut workload = Workload::new();
+        before.into_iter().for_each(|operation| workload.run(operation));
+        drop_index(&mut workload.tree.fixture.tables);
+        for operation in during {
+            backfill(&mut workload.tree, 1);
+            workload.run(operation);
+        }
+        check_all(&mut workload, limit);
+        while backfill(&mut workload.tree, 3) == 3 {}
+        assert!(is_index_complete(&workload.tree.fixture.tables).expect("memory"));
+        after.into_iter().for_each(|operation| workload.run(operation));
+        check_all(&mut workload, limit);
+    }
+
+    #[test]
+    fn a_child_that_stays_in_place_is_listed_once_while_others_change(
+        before in vec(operations(), 30..60),
+        between in vec(operations(), 30),
+        sort in 0..3usize,
+        descending: bool,
+    ) {
+        let mut workload = Workload::new();
+        before.into_iter().for_each(|operation| workload.run(operation));
+        let tenant = workload.tenants[0];
+        workload.enter(tenant);
+        let Some(root) = workload.places().first().copied() else { return Ok(()) };
+        let listing = Listing { descending, ..listing(root, Sort::ALL[sort], 1) };
+        let mut unchanged = workload.tree.items();
+        unchanged.retain(|(id, _)| readable(&workload.tree, tenant.users[2], &listing).contains(id));
+        let (mut cursor, mut seen, mut between) = (None::<String>, Vec::new(), between.into_iter());
+        loop {
+            let page = match read(&workload.tree, tenant.users[2], &listing, cursor.as_deref()) {
+                Err(Refusal::Trashed | Refusal::NotFound(_)) => return Ok(()),
+                page => page.expect("the cursor stays valid"),
+            };
+            seen.extend(ids(&page));
+            cursor = page.next_cursor;
+            if cursor.is_none() {
+                break;
+            }
+            between.by_ref().take(2).for_each(|operation| workload.run(operation));
+            workload.enter(tenant);
+            let now = workload.tree.items();
+            unchanged.retain(|row| now.contains(row));
+        }
+        for (id, _) in unchanged {
+            assert_eq!(seen.iter().filter(|seen| **seen == id).count(), 1, "{id:?}");
+        }
+    }
+}
+
+/// Counts the rows that a query reads.
+struct Counting<'a>(&'a MemoryTables, Cell<u64>);
+
+impl Counting<'_> {
+    fn count(&self) {
+        self.1.set(self.1.get() + 1);
+    }
+}
+
+impl Reader for Counting<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, TableError> {
+        self.count();
+        self.0.get(key)
+    }
+
+    fn scan(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+        self.0.scan(from, to, &mut |key, value| {
+            self.count();
+            visit(key, value)
+        })
+    }
+
+    fn scan_back(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+        self.0.scan_back(from, to, &mut |key, value| {
+            self.count();
+            visit(key, value)
+        })
+    }
+}
+
+/// The most rows read for any page of any order, in a folder whose files each have their own ACL.
+fn most_rows_read(files: u8) -> u64 {
+    let mut tree = Tree::new();
+    for n in 0..files {
+        let target = Target::Item(ItemId::File(tree.file(None, &format!("file {n}"), n % 7)));
+        add_entry(&mut tree, target, Trustee::Everyone, Effect::Allow, AppliesTo::ThisOnly);
+    }
+    let (viewer, mut most) = (tree.viewer(tree.fixture.bob), 0);
+    for (sort, descending) in Sort::ALL.into_iter().flat_map(|sort| [(sort, false), (sort, true)]) {
+        let (listing, mut cursor) =
+            (Listing { descending, ..listing(tree.place(None), sort, 10) }, None);
+        for _ in 0..files / 10 {
+            let tables = Counting(&tree.fixture.tables, Cell::new(0));
+            let page = page_after(&tables, &viewer, &listing, cursor.as_deref()).expect("readable");
+            assert_eq!((page.items.len(), page.total), (10, u64::from(files)));
+            (most, cursor) = (most.max(tables.1.get()), page.next_cursor);
+        }
+        assert_eq!(cursor, None::<String>);
+    }
+    most
+}
+
+#[test]
+fn a_page_reads_the_same_number_of_rows_in_a_larger_folder() {
+    assert_eq!(most_rows_read(250), most_rows_read(50));
+}
+
+#[test]
+fn paging_skips_long_runs_of_unreadable_children() {
+    let mut tree = Tree::new();
+    let (root, bob) = (Target::Share(tree.fixture.share), tree.fixture.bob);
+    add_entry(&mut tree, root, Trustee::CreatorOwner, Effect::Deny, AppliesTo::ChildrenOnly);
+    for n in 0..120 {
+        let user = if n % 50 == 49 { tree.fixture.ann } else { bob };
+        let create = ItemCommand::CreateFolder { place: tree.place(None), name: format!("{n:03}") };
+        tree.run(user, create).expect("both may create");
+    }
+    let mut unindexed = tree.fixture.tables.clone();
+    drop_index(&mut unindexed);
+    for (sort, descending) in Sort::ALL.into_iter().flat_map(|sort| [(sort, false), (sort, true)]) {
+        let listing = Listing { descending, ..listing(tree.place(None), sort, 1) };
+        assert_eq!(read(&tree, bob, &listing, None).expect("readable").total, 2);
+        check_listing(&tree, &unindexed, bob, &listing);
+    }
+}
+
+#[test]
+fn a_forged_foreign_or_stale_cursor_is_refused() {
+    let mut tree = Tree::new();
+    let folder = tree.folder(None, "a secret plan");
+    tree.folder(None, "b");
+    let (ann, first) = (tree.fixture.ann, listing(tree.place(None), Sort::Name, 1));
+    let cursor = read(&tree, ann, &first, None).expect("readable").next_cursor.expect("two pages");
+    let name_in_hex: String = "secret".bytes().map(|byte| format!("{byte:02x}")).collect();
+    assert!(!cursor.contains(&name_in_hex));
+    assert!(read(&tree, ann, &Listing { limit: 7, ..first }, Some(&cursor)).is_ok());
+
+    let reason = |user, listing: &Listing, text: &str| match read(&tree, user, listing, Some(text))
+    {
+        Err(Refusal::Invalid { field, reason }) if field == ["cursor"] => reason.to_string(),
+        other => panic!("{text}: {other:?}"),
+    };
+    let mut forged = vec![String::new(), "é".to_owned(), "0".repeat(9_000), format!("{cursor}00")];
+    for at in 0..cursor.len() {
+        let digit = if &cursor[at..=at] == "0" { "1" } else { "0" };
+        forged.push(format!("{}{digit}{}", &cursor[..at], &cursor[at + 1..]));
+        forged.push(cursor[..at].to_owned());
+    }
+    for text in forged {
+        assert!(reason(ann, &first, &text).starts_with("is not a page cursor"), "{text}");
+    }
+    for (user, other) in [
+        (tree.fixture.bob, first),
+        (ann, Listing { parent: Some(folder), ..first }),
+        (ann, Listing { sort: Sort::Size, ..first }),
+        (ann, Listing { descending: true, ..first }),
+        (ann, Listing { include_deleted: true, ..first }),
+    ] {
+        assert!(reason(user, &other, &cursor).starts_with("belongs to another listing"));
+    }
+    assert!(reason(ann, &Listing { offset: 1, ..first }, &cursor).contains("offset"));
+
+    restore::renew_feeds(&mut tree.fixture.tables, tree.fixture.now).expect("memory");
+    let expired = Refusal::Expired(Expired::Cursor { history_replaced: true });
+    assert_eq!(read(&tree, ann, &first, Some(&cursor)), Err(expired));
+}
+
+#[test]
+fn an_offset_past_the_end_gives_an_empty_last_page() {
+    let mut tree = Tree::new();
+    tree.folder(None, "a");
+    let listing = Listing { offset: u64::MAX, ..listing(tree.place(None), Sort::Size, 5) };
+    let page = page(&tree.fixture.tables, &tree.viewer(tree.fixture.ann), &listing);
+    let page = page.expect("readable");
+    assert_eq!((page.items.len(), page.total, page.next_cursor), (0, 1, None));
+}
+
+#[test]
+fn the_consistency_check_finds_any_missing_index_row() {
+    let mut tree = Tree::new();
+    let target = Target::Item(ItemId::File(tree.file(None, "a", 0)));
+    add_entry(&mut tree, target, Trustee::Everyone, Effect::Deny, AppliesTo::ThisOnly);
+    tree.check();
+    let kinds = [SortedChildren::KIND, ChildGroups::KIND, OwnedChildren::KIND, ItemGroups::KIND];
+    let rows = tree.fixture.tables.rows().filter(|(key, _)| kinds.contains(&key[0]));
+    let keys: Vec<&[u8]> = rows.map(|(key, _)| key).collect();
+    assert_eq!(keys.len(), 5);
+    for key in keys {
+        let mut damaged = tree.fixture.tables.clone();
+        damaged.delete(key).expect("memory");
+        assert_eq!(audit::recount(&damaged, tree.fixture.tenant).expect("memory").len(), 1);
+    }
+    table::delete::<ListingBackfill>(&mut tree.fixture.tables, &()).expect("memory");
+    let stray = audit::recount(&tree.fixture.tables, tree.fixture.tenant).expect("memory");
+    assert_eq!(stray.len(), 5, "rows beyond the backfill are reported too");
+}
