@@ -10,6 +10,7 @@ pub mod files;
 pub mod folders;
 #[cfg(test)]
 mod golden;
+pub mod jobs;
 pub mod listing;
 pub mod partners;
 pub mod permissions;
