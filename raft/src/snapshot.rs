@@ -29,7 +29,8 @@ pub(crate) struct Note {
     pub(crate) commands: u64,
 }
 
-/// A note as it is stored and sent.
+/// A note as it is stored and sent. It has no version byte, but always begins with 0 or 1: a later
+/// form must begin with a higher byte and needs a new feature level.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct NoteShape {
     applied: Option<LogIdShape>,

@@ -142,6 +142,8 @@ mod tests {
             event.actor = EventActor::Link(10.into());
             table::put::<Events>(&mut tables, &key, &event).unwrap();
             assert_eq!(verify(&tables), Verified::Broken { number: key.1 });
+            let drifts = crate::query::audit::recount(&tables, tenant).unwrap();
+            assert_eq!(drifts[0].subject, crate::query::audit::Subject::IntactAuditEvent(key.1));
         }
     }
 

@@ -18,6 +18,8 @@ pub(crate) mod outcomes;
 pub(crate) mod people;
 pub(crate) mod permission;
 pub(crate) mod quota;
+#[cfg(test)]
+mod released;
 pub(crate) mod share;
 pub(crate) mod sync;
 mod system_feed;

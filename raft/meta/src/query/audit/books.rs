@@ -15,6 +15,8 @@ use crate::table::quota::{QuotaTarget, Usage};
 /// What a number is kept of. Where the number is 0 or 1 it says whether there is such a row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
+    /// The audit event of this number, as the hash chain recorded it.
+    IntactAuditEvent(u64),
     /// References of a chunk.
     References(Sha256),
     /// The log index a chunk is condemned at, in its record and in the list of condemned ones.

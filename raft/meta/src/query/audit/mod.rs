@@ -16,6 +16,7 @@ use node_base::TenantId;
 use books::Books;
 pub use books::{Counter, Drift, Subject};
 
+use super::audit_log::{self, Verified};
 use crate::tables::{Reader, TableError};
 
 /// What a full recount of a tenant finds to be other than it is kept.
@@ -29,5 +30,21 @@ pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, Tabl
     people::devices(tables, tenant, &mut books)?;
     bytes::chunks(tables, tenant, &mut books)?;
     trees::usages(tables, tenant, &mut books)?;
+    audit_chain(tables, tenant, &mut books)?;
     Ok(books.close())
+}
+
+/// Reports the first audit event that was removed or altered.
+fn audit_chain(tables: &dyn Reader, tenant: TenantId, books: &mut Books) -> Result<(), TableError> {
+    let (mut after, mut link) = (0, [0; 32]);
+    loop {
+        match audit_log::verify(tables, tenant, after, link, 1_000)? {
+            Verified::Upto { number, head } => (after, link) = (number, head),
+            Verified::Whole { .. } => return Ok(()),
+            Verified::Broken { number } => {
+                books.counted(Subject::IntactAuditEvent(number), 1);
+                return Ok(());
+            }
+        }
+    }
 }

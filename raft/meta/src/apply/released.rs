@@ -1,0 +1,64 @@
+//! Apply at feature level 1 is frozen: old logs are replayed, and during a rolling upgrade old and
+//! new nodes must write identical rows.
+//!
+//! `golden/level-1.zst` holds command sequences from the unit tests of release 0.1.0, with what
+//! that release made of them. It is never regenerated. A failure here means that a stored type has
+//! changed, or that a new rule lacks its check of the level.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+
+use super::apply;
+use crate::caller::Proposal;
+use crate::table;
+use crate::tables::MemoryTables;
+
+#[derive(Deserialize)]
+struct Scenario {
+    name: String,
+    entries: Vec<LogEntry>,
+    /// For each table kind that has rows at the end, the start of their BLAKE3 hash.
+    digests: BTreeMap<u8, [u8; 4]>,
+}
+
+#[derive(Deserialize)]
+struct LogEntry {
+    index: u64,
+    proposal: Vec<u8>,
+    /// The start of the encoded outcome: success or refusal, and its variant.
+    outcome: [u8; 2],
+}
+
+fn digests(tables: &MemoryTables) -> BTreeMap<u8, [u8; 4]> {
+    let mut hashers: BTreeMap<u8, blake3::Hasher> = BTreeMap::new();
+    for row in tables.rows() {
+        hashers.entry(row.0[0]).or_default().update(&postcard::to_stdvec(&row).unwrap());
+    }
+    let digest = |hasher: blake3::Hasher| *hasher.finalize().as_bytes().first_chunk().unwrap();
+    hashers.into_iter().map(|(kind, hasher)| (kind, digest(hasher))).collect()
+}
+
+#[test]
+fn released_logs_give_the_released_outcomes_and_rows() {
+    let golden = zstd::decode_all(&include_bytes!("../../golden/level-1.zst")[..]).unwrap();
+    let scenarios: Vec<Scenario> = postcard::from_bytes(&golden).unwrap();
+    let mut covered = BTreeSet::new();
+    for Scenario { name, entries, digests: released } in scenarios {
+        let mut tables = MemoryTables::default();
+        for entry in entries {
+            let proposal = Proposal::decode(&entry.proposal).unwrap();
+            assert_eq!((proposal.encode(), proposal.level()), (entry.proposal, 1), "{name}");
+            let outcome = apply(&mut tables, entry.index, &proposal).unwrap();
+            let encoded = postcard::to_stdvec(&outcome).unwrap();
+            assert_eq!(encoded[..2], entry.outcome, "{name}: {proposal:?} gives {outcome:?}");
+        }
+        let written = digests(&tables);
+        for table in table::definitions() {
+            let (written, released) = (written.get(&table.kind), released.get(&table.kind));
+            assert_eq!(written, released, "{name}: table {}", table.name);
+        }
+        covered.extend(released.into_keys());
+    }
+    assert!(covered.len() >= 70, "only {} tables are covered", covered.len());
+}
