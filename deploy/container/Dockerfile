@@ -6,11 +6,11 @@ FROM rust:1.95-slim-bookworm AS build
 WORKDIR /source
 COPY . .
 # Lines of the source are for whoever debugs a build of their own.
-ENV CARGO_PROFILE_RELEASE_DEBUG=false CARGO_PROFILE_RELEASE_STRIP=symbols
+ENV CARGO_PROFILE_DIST_DEBUG=false CARGO_PROFILE_DIST_STRIP=symbols
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/source/target \
-    cargo build --release --locked --package node --bin scaidrived \
-    && install -D -m 0755 target/release/scaidrived /out/usr/local/bin/scaidrived \
+    cargo build --profile dist --locked --package node --bin scaidrived \
+    && install -D -m 0755 target/dist/scaidrived /out/usr/local/bin/scaidrived \
     && install -D -m 0755 deploy/container/enter.sh /out/usr/local/bin/scaidrive-enter
 
 FROM debian:bookworm-slim

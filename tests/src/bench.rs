@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::runtime::Runtime;
 
 use crate::link::{Link, Weather};
-use crate::server::{Log, Server, Start, Starting};
+use crate::server::{Log, Server, Start, Starting, binaries};
 
 /// How long anything may take that a test waits for.
 pub const PATIENCE: Duration = Duration::from_secs(120);
@@ -61,6 +61,7 @@ impl Member {
 /// A cluster. Its processes end when it is dropped.
 pub struct Bench {
     home: PathBuf,
+    binaries: PathBuf,
     pub members: Vec<Member>,
     /// Of processes that were ended.
     logs: Vec<Log>,
@@ -74,6 +75,11 @@ impl Bench {
     /// Forms a cluster of so many nodes. With `lines` they reach one another by ways that can be
     /// cut and slowed down.
     pub fn form(home: &Path, nodes: usize, lines: bool) -> Self {
+        Self::form_with(home, nodes, lines, &binaries())
+    }
+
+    /// The same with the server of another build.
+    pub fn form_with(home: &Path, nodes: usize, lines: bool, binaries: &Path) -> Self {
         static NETS: AtomicU8 = AtomicU8::new(0);
         // Benches of other processes are elsewhere, most of the time.
         let own = (std::process::id() % 200) as u8;
@@ -84,7 +90,8 @@ impl Bench {
             (Arc::new(runtime), Arc::new(Weather::default()))
         });
         let (home, members, logs) = (home.to_owned(), Vec::new(), Vec::new());
-        let mut bench = Self { home, members, logs, lines, net, made: 0 };
+        let mut bench =
+            Self { home, binaries: binaries.to_owned(), members, logs, lines, net, made: 0 };
         let first = bench.prepare();
         first.link.iter().for_each(Link::open);
         let founded = first.start.form(&["init"]);
@@ -108,6 +115,7 @@ impl Bench {
         };
         let listens = free(host);
         let mut start = Start {
+            binaries: self.binaries.clone(),
             listen: free(host).to_string(),
             cluster_listen: listens.to_string(),
             environment: vec![

@@ -38,6 +38,7 @@ impl Ran {
 
 /// A client with a home of its own.
 pub struct Client {
+    program: PathBuf,
     home: tempfile::TempDir,
     url: String,
     token: String,
@@ -47,7 +48,14 @@ impl Client {
     /// A client for a user, who is made when there is none.
     pub fn new(server: &Server, email: &str) -> Self {
         let home = tempfile::tempdir().expect("a temporary folder");
-        Self { home, url: server.url.clone(), token: server.token(email) }
+        let program = binary("scaidrive");
+        Self { program, home, url: server.url.clone(), token: server.token(email) }
+    }
+
+    /// Runs the client of another build, with the same home folder.
+    #[must_use]
+    pub fn with_binaries(self, binaries: &Path) -> Self {
+        Self { program: binaries.join("scaidrive"), ..self }
     }
 
     /// The same user at a node that was started again.
@@ -82,7 +90,7 @@ impl Client {
     }
 
     fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(binary("scaidrive"));
+        let mut command = Command::new(&self.program);
         command
             .args(arguments)
             .current_dir(self.home.path())

@@ -17,9 +17,11 @@ mod api;
 mod bench;
 mod client;
 mod link;
+mod recording;
 mod server;
 
 pub use api::{Api, Sent, root_children};
 pub use bench::{Bench, Member, PATIENCE, wait};
 pub use client::{Client, Ran};
-pub use server::{Server, Start, binary};
+pub use recording::{Recording, sign_in};
+pub use server::{Server, Start, binaries, binary};

@@ -27,9 +27,16 @@ pub fn binary(name: &str) -> PathBuf {
     path
 }
 
+/// Returns the folder of this build's binaries.
+pub fn binaries() -> PathBuf {
+    binary("scaidrived").parent().expect("a binary is in a folder").to_owned()
+}
+
 /// How a node is started.
 #[derive(Debug, Clone)]
 pub struct Start {
+    /// The folder that holds `scaidrived`.
+    pub binaries: PathBuf,
     pub data_dirs: Vec<PathBuf>,
     /// Addresses with port 0 by default.
     pub listen: String,
@@ -42,6 +49,7 @@ impl Start {
     /// A node with its data here.
     pub fn at(data_dir: &Path) -> Self {
         Self {
+            binaries: binaries(),
             data_dirs: vec![data_dir.to_owned()],
             listen: "127.0.0.1:0".to_owned(),
             cluster_listen: "127.0.0.1:0".to_owned(),
@@ -50,13 +58,19 @@ impl Start {
         }
     }
 
+    /// Runs the server of another build.
+    #[must_use]
+    pub fn with_binaries(self, binaries: &Path) -> Self {
+        Self { binaries: binaries.to_owned(), ..self }
+    }
+
     fn command(&self) -> Command {
         self.order(&[])
     }
 
     /// A command of the server's binary about this node's data directory and addresses.
     fn order(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(binary("scaidrived"));
+        let mut command = Command::new(self.binaries.join("scaidrived"));
         command.args(arguments);
         for folder in &self.data_dirs {
             command.arg("--data-dir").arg(folder);
@@ -245,7 +259,7 @@ impl Server {
 
     /// The same, whatever comes of it.
     pub fn try_command(&self, arguments: &[&str]) -> Ran {
-        let mut command = Command::new(binary("scaidrived"));
+        let mut command = Command::new(self.start.binaries.join("scaidrived"));
         Ran::of(command.args(arguments).arg("--data-dir").arg(self.data_dir()))
     }
 

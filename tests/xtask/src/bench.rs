@@ -14,7 +14,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::failure::Failure;
-use crate::project::{self, Project, cargo};
+use crate::project::{DIST_PROFILE, Project};
 
 use cluster::Place;
 use row::Row;
@@ -25,27 +25,36 @@ pub(crate) struct Options {
     only: Vec<String>,
     shrink: u64,
     garage: Option<PathBuf>,
+    profile: String,
 }
 
-fn is_scenario(name: &str) -> bool {
-    let of_one = SCENARIOS.iter().map(|(known, _)| *known);
-    of_one.chain(cluster::SCENARIOS.iter().map(|(known, _)| *known)).any(|known| known == name)
+/// Returns the names that `--only` accepts.
+pub(crate) fn scenarios() -> Vec<&'static str> {
+    let of_one = SCENARIOS.iter().map(|(name, _)| *name);
+    of_one.chain(cluster::SCENARIOS.iter().map(|(name, _)| *name)).collect()
 }
 
 impl Options {
     pub(crate) fn read(arguments: &[String]) -> Result<Self, Failure> {
-        let mut options = Self { yardsticks: false, only: Vec::new(), shrink: 1, garage: None };
+        let mut options = Self {
+            yardsticks: false,
+            only: Vec::new(),
+            shrink: 1,
+            garage: None,
+            profile: DIST_PROFILE.to_owned(),
+        };
         let mut rest = arguments.iter();
         while let Some(argument) = rest.next() {
             match argument.as_str() {
                 "--yardsticks" => options.yardsticks = true,
                 "--only" => {
-                    let name = rest.next().filter(|name| is_scenario(name));
+                    let name = rest.next().filter(|name| scenarios().contains(&name.as_str()));
                     options.only.push(name.ok_or(Failure::Usage)?.clone());
                 }
                 "--garage" => {
                     options.garage = Some(rest.next().ok_or(Failure::Usage)?.into());
                 }
+                "--profile" => options.profile.clone_from(rest.next().ok_or(Failure::Usage)?),
                 "--shrink" => {
                     let by = rest.next().and_then(|by| by.parse().ok());
                     options.shrink =
@@ -75,11 +84,7 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         }
         return remove(&scratch);
     }
-    project::run(
-        cargo(&["build", "--release", "--locked", "--bin", "scaidrived", "--bin", "scaidrive"])
-            .current_dir(&project.root),
-    )?;
-    let binaries = project.target.join("release");
+    let binaries = project.build_binaries(&options.profile)?;
     let mut rows = Vec::new();
     if SCENARIOS.iter().any(|(name, _)| options.wants(name)) {
         let mut bench = Bench::start(&binaries, &scratch, sizes)?;
@@ -92,7 +97,14 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         println!("== {name}");
         let (scratch, garage) = (scratch.join(name), options.garage.clone());
         fs::create_dir_all(&scratch).map_err(Failure::file(&scratch))?;
-        let place = Place { project, binaries: &binaries, scratch: &scratch, sizes, garage };
+        let place = Place {
+            project,
+            profile: &options.profile,
+            binaries: &binaries,
+            scratch: &scratch,
+            sizes,
+            garage,
+        };
         rows.extend(scenario(&place)?);
         remove(&scratch)?;
     }

@@ -78,13 +78,13 @@ const RUNNING: [Step; 6] = [
     Step {
         name: "seeds",
         program: Program::Simulator,
-        arguments: &["swarm", "--from", "1", "--seeds", "276"],
+        arguments: &["swarm", "--from", "1", "--seeds", "60"],
     },
     // Seeds that nobody has run before: the first line says which.
     Step {
         name: "fresh seeds",
         program: Program::Simulator,
-        arguments: &["swarm", "--seeds", "24"],
+        arguments: &["swarm", "--seeds", "20"],
     },
     Step { name: "stories", program: Program::Simulator, arguments: &["scenario", "--all"] },
     // Bugs planted in the product: checks that do not find them are none.

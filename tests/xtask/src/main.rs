@@ -14,9 +14,12 @@ mod bench;
 mod ci;
 mod cluster;
 mod coverage;
+mod dist;
 mod failure;
 mod project;
 mod python;
+mod soak;
+mod upgrade;
 
 use std::process::ExitCode;
 
@@ -24,22 +27,26 @@ use failure::Failure;
 use project::Project;
 
 const USAGE: &str = "\
-usage: cargo xtask CHORE
+usage: cargo xtask TASK
 
-  ci                        check the form, lint, build, and run every test
-  python                    make target/python, the tools that tests use from Python
-  bench [--yardsticks] [--only SCENARIO]... [--shrink N] [--garage BINARY]
-                            measure against yardsticks taken in the same run;
-                            a table, and JSON in target/bench.json
-                            of one node: large, memory, delta, small, listing,
-                            many; of three: commits, cluster-upload, quic,
-                            idle, failover
+  ci                        check formatting and lints, build, and run every test
+  soak --minutes N          run fresh simulator seeds for N minutes
+  dist [--profile NAME]     build a tarball and a .deb in target/dist
+  upgrade [--from DIR] [rolling | tree FOLDER | fixture FILE]
+                            check an upgrade from the last release, whose binaries
+                            are in DIR or are built from this repository
+  bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--profile NAME] [--yardsticks]
+                            measure against baselines taken in the same run; prints
+                            a table and writes target/bench.json. --yardsticks
+                            measures only the baselines
   coverage [--seeds N] [--from SEED]
-                            which lines of the parts that agree and store are
-                            reached by the simulator's seeds
-  cluster [up [N]|status|down|chaos [SECONDS]|...]
-                            a cluster on this machine, to be broken by hand;
-                            without a word, all that can be done to it
+                            report which lines of Raft and storage the simulator reaches
+  cluster [up [N] | status | down | chaos [SECONDS] | ...]
+                            run a local cluster and inject faults by hand; without
+                            arguments, list its commands
+  python                    install the tests' Python tools in target/python
+
+dist and bench build with the dist profile (link-time optimisation) by default.
 
 example: cargo xtask bench --only delta";
 
@@ -49,7 +56,7 @@ fn main() -> ExitCode {
     let rest = arguments.get(1..).unwrap_or_default();
     let done = match chore {
         None | Some("help" | "-h" | "--help") => {
-            println!("{USAGE}");
+            println!("{USAGE}\n\nbench scenarios: {}", bench::scenarios().join(", "));
             return ExitCode::SUCCESS;
         }
         Some("ci") if rest.is_empty() => Project::find().and_then(|project| ci::run(&project)),
@@ -57,6 +64,13 @@ fn main() -> ExitCode {
             let folder = python::prepare(&project)?;
             println!("{}", folder.display());
             Ok(())
+        }),
+        Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
+        Some("upgrade") => Project::find().and_then(|project| upgrade::check(&project, rest)),
+        Some("dist") => Project::find().and_then(|project| match rest {
+            [] => dist::build(&project, project::DIST_PROFILE),
+            [flag, profile] if flag == "--profile" => dist::build(&project, profile),
+            _ => Err(Failure::Usage),
         }),
         Some("bench") => {
             bench::Options::read(rest).and_then(|options| bench::run(&Project::find()?, &options))

@@ -7,6 +7,9 @@ use serde_json::Value;
 
 use crate::failure::Failure;
 
+/// The Cargo profile of packages and benchmarks.
+pub(crate) const DIST_PROFILE: &str = "dist";
+
 pub(crate) struct Project {
     /// The folder of the workspace's Cargo.toml.
     pub(crate) root: PathBuf,
@@ -29,6 +32,13 @@ impl Project {
             })
         };
         Ok(Self { root: path("workspace_root")?, target: path("target_directory")? })
+    }
+
+    /// Builds the server and the client with a Cargo profile, and returns their folder.
+    pub(crate) fn build_binaries(&self, profile: &str) -> Result<PathBuf, Failure> {
+        let mut build = cargo(&["build", "--locked", "--bin", "scaidrived", "--bin", "scaidrive"]);
+        run(build.args(["--profile", profile]).current_dir(&self.root))?;
+        Ok(self.target.join(if profile == "dev" { "debug" } else { profile }))
     }
 }
 

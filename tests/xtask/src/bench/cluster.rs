@@ -22,6 +22,8 @@ use super::row::Row;
 /// What the scenarios of clusters have to work with.
 pub(crate) struct Place<'a> {
     pub(crate) project: &'a Project,
+    /// The Cargo profile of the binaries.
+    pub(crate) profile: &'a str,
     /// Where our release binaries are.
     pub(crate) binaries: &'a Path,
     /// A folder for data directories, emptied afterwards.

@@ -14,7 +14,17 @@ use super::Place;
 const TEST: &str = "failover::nothing_is_lost_or_doubled_when_the_leader_is_ended_under_load";
 
 pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
-    let mut test = cargo(&["test", "--release", "--quiet", "-p", "tests", "--test", "main", "--"]);
+    let mut test = cargo(&[
+        "test",
+        "--profile",
+        place.profile,
+        "--quiet",
+        "-p",
+        "tests",
+        "--test",
+        "main",
+        "--",
+    ]);
     test.args([TEST, "--exact", "--nocapture"])
         .env("SCAIDRIVE_TEST_FAILOVERS", place.sizes.failovers.to_string())
         .current_dir(&place.project.root)

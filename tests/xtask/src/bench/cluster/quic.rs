@@ -13,7 +13,8 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
     let messages = place.sizes.messages.to_string();
     // Built together with the binaries: of one package alone, everything that it is made
     // of would be built once more.
-    let mut example = cargo(&["run", "--release", "--locked", "--quiet", "--example", "transfer"]);
+    let mut example =
+        cargo(&["run", "--profile", place.profile, "--locked", "--quiet", "--example", "transfer"]);
     example.arg(&messages).current_dir(&place.project.root);
     let said = output(&mut example)?;
     let rates: Value = serde_json::from_str(&said).unwrap_or_default();

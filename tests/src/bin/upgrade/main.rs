@@ -1,0 +1,44 @@
+//! Checks the binaries of this build against those of a release. `cargo xtask upgrade` runs it.
+
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::print_stdout,
+    clippy::print_stderr,
+    reason = "a test tool: it handles real files and processes and prints what it found"
+)]
+
+mod rolling;
+mod sample;
+mod stored;
+
+use std::path::Path;
+use std::process::ExitCode;
+
+const USAGE: &str = "\
+usage: upgrade-check RELEASED_BINARIES [CHECK]
+
+  rolling        upgrade three nodes one at a time under load (the default)
+  tree FOLDER    store FOLDER with the release, then read it back with this build
+  fixture FILE   write the data directory and backup that CI opens, as a .tar.gz";
+
+fn main() -> ExitCode {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let absolute = |path: &str| std::path::absolute(Path::new(path)).expect("a path");
+    match arguments[..] {
+        [released] | [released, "rolling"] => runtime.block_on(rolling::check(&absolute(released))),
+        [released, "tree", tree] => {
+            runtime.block_on(stored::check_tree(&absolute(released), &absolute(tree)));
+        }
+        [released, "fixture", file] => {
+            runtime.block_on(stored::write_fixture(&absolute(released), &absolute(file)));
+        }
+        _ => {
+            eprintln!("{USAGE}");
+            return ExitCode::from(2);
+        }
+    }
+    ExitCode::SUCCESS
+}

@@ -1,0 +1,130 @@
+//! A rolling upgrade of three real nodes under load.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use serde_json::json;
+use tests::{Api, Bench, sign_in, wait};
+
+use crate::sample::{self, ANN};
+
+/// How long the load runs in each stage of the upgrade.
+const STAGE: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+struct Load {
+    /// The content of every acknowledged file; `None` for a folder.
+    acknowledged: Mutex<BTreeMap<String, Option<Vec<u8>>>>,
+    is_over: AtomicBool,
+}
+
+/// Creates files and folders, and retries each under one idempotency key on one node after another.
+async fn write(writer: usize, nodes: Vec<Api>, share: String, load: Arc<Load>) {
+    let mut nodes = nodes.iter().cycle().skip(writer);
+    for count in 0.. {
+        let name = format!("{writer}-{count:06}");
+        let content = [None, Some(1), Some(500), Some(20_000)][count % 4];
+        let content = content.map(|repeats| name.repeat(repeats).into_bytes());
+        for api in nodes.by_ref() {
+            let folder = json!({ "share_id": share, "name": name });
+            let sent = match &content {
+                Some(content) => api.upload(&share, &name, &name, content).await,
+                None => api.send("POST", "/folders", &name, Some(folder)).await,
+            };
+            match sent {
+                Some((201, _)) => break,
+                None | Some((503, _)) => tokio::time::sleep(Duration::from_millis(50)).await,
+                Some((status, body)) => panic!("{name}: {status} {body}"),
+            }
+        }
+        load.acknowledged.lock().expect("never poisoned").insert(name, content);
+        if load.is_over.load(Ordering::Relaxed) {
+            return;
+        }
+    }
+}
+
+fn level(cluster: &Bench, node: usize) -> Option<u64> {
+    cluster.server(node).status()["cluster"]["level"].as_u64()
+}
+
+/// Proposes a command of level 2: cancels a job that does not exist. Returns the status.
+async fn propose_new_command(api: &Api) -> u16 {
+    let path = "/jobs/job_01ARZ3NDEKTSV4RRFFQ69G5FAV/cancel";
+    let (status, body) = api.send("POST", path, "", None).await.expect("a response");
+    println!("  a level-2 command returns {status}: {}", body["detail"]);
+    status
+}
+
+pub(crate) async fn check(released: &Path) {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let mut cluster = Bench::form_with(home.path(), 3, false, released);
+    let recording = sample::store(cluster.server(0), released).await;
+    let nodes: Vec<Api> = (0..3).map(|node| sign_in(cluster.server(node), ANN)).collect();
+    let share = nodes[0].make_share().await;
+    let load = Arc::new(Load::default());
+    let spawn = |writer| tokio::spawn(write(writer, nodes.clone(), share.clone(), load.clone()));
+    let writers: Vec<_> = (0..4).map(spawn).collect();
+
+    for (node, api) in nodes.iter().enumerate() {
+        tokio::time::sleep(STAGE).await;
+        cluster.stop(node);
+        cluster.members[node].start.binaries = tests::binaries();
+        cluster.start(node);
+        cluster.wait_until_up();
+        let count = load.acknowledged.lock().expect("never poisoned").len();
+        println!("node {} is upgraded; {count} writes are acknowledged", node + 1);
+        if node < 2 {
+            assert_eq!(level(&cluster, node), Some(1));
+            assert_ne!(propose_new_command(api).await, 404);
+        } else {
+            wait("the cluster is at level 2", || level(&cluster, node) == Some(2));
+            assert_eq!(propose_new_command(api).await, 404);
+        }
+        recording.compare(cluster.server(node), |_| true).await;
+    }
+    tokio::time::sleep(STAGE).await;
+    load.is_over.store(true, Ordering::Relaxed);
+    for writer in writers {
+        writer.await.expect("every write succeeded in the end");
+    }
+
+    let acknowledged = load.acknowledged.lock().expect("never poisoned").clone();
+    for api in &nodes {
+        assert!(read_back(api, &share).await == acknowledged, "writes were lost or changed");
+    }
+    cluster.check_logs();
+    println!("all {} acknowledged writes read back on every node", acknowledged.len());
+    check_data_directories(&mut cluster, released);
+}
+
+async fn read_back(api: &Api, share: &str) -> BTreeMap<String, Option<Vec<u8>>> {
+    let mut found = BTreeMap::new();
+    for item in api.children(share).await {
+        let text = |name: &str| item[name].as_str().expect("a listed item").to_owned();
+        let mut content = None;
+        if text("type") == "file" {
+            let response = api.get(&format!("/files/{}/content", text("id"))).await;
+            content = Some(response.bytes().await.expect("a body").to_vec());
+        }
+        found.insert(text("name"), content);
+    }
+    found
+}
+
+/// Every node's data is consistent, and the release refuses it without damaging it.
+fn check_data_directories(cluster: &mut Bench, released: &Path) {
+    (0..3).for_each(|node| cluster.stop(node));
+    for member in &cluster.members {
+        let Err((_, message)) = member.start.clone().with_binaries(released).try_ready() else {
+            panic!("the release started on upgraded data");
+        };
+        assert!(message.contains("level 2"), "{message}");
+        let checked = member.start.form(&["check", "--deep"]);
+        assert_eq!(checked.code, Some(0), "{}{}", checked.output, checked.errors);
+    }
+    println!("the release refuses the upgraded data; check --deep passes on every node");
+}

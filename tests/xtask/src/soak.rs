@@ -1,0 +1,16 @@
+//! Long simulator runs, which CI has no time for.
+
+use crate::failure::Failure;
+use crate::project::{Project, cargo, run};
+
+/// Runs fresh seeds for the given time and reports every one that violates an invariant.
+pub(crate) fn simulate(project: &Project, arguments: &[String]) -> Result<(), Failure> {
+    let minutes = match arguments {
+        [flag, minutes] if flag == "--minutes" && minutes.parse::<u32>().is_ok_and(|n| n > 0) => {
+            minutes
+        }
+        _ => return Err(Failure::Usage),
+    };
+    let mut swarm = cargo(&["run", "--release", "--locked", "--package", "simulator", "--"]);
+    run(swarm.args(["swarm", "--keep-going", "--minutes", minutes]).current_dir(&project.root))
+}
