@@ -10,6 +10,7 @@ use node_base::{Duration, Levels, Misfit, NodeId, Sha256, sha256};
 use node_world::{Class, Peer, Task, World};
 use openraft::ServerState;
 use openraft::error::{InitializeError, RaftError};
+use raft_meta::query::topic::Topic;
 use raft_meta::{Outcome, Proposal, Reader, TableError};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
@@ -29,6 +30,7 @@ use crate::succession::Successor;
 use crate::tables::{Engine, Snapshot, buffered::Buffered, memory::Memory, redb::Redb, sled::Sled};
 use crate::types::{Entry, LogId, Types, encode_entry};
 use crate::voters::Voters;
+use crate::watch::Watch;
 use crate::{alone, deposed, forward, members, propose, read, succession};
 
 /// What openraft says of it; for the log.
@@ -258,6 +260,11 @@ impl Raft {
         // The sender lives in the machine that this handle holds.
         let later = progress.wait_for(|now| now.command > command).await.map(|now| now.command);
         later.unwrap_or(command)
+    }
+
+    /// Watches `topics` for writes by the commands after `since`, a value of [`Self::applied`].
+    pub fn watch(&self, since: u64, topics: Vec<Topic>) -> Watch {
+        self.group.machine.watches().watch(since, topics)
     }
 
     /// How this node stands.

@@ -42,6 +42,7 @@ mod tables;
 mod tests;
 mod types;
 mod voters;
+mod watch;
 mod wire;
 
 pub use check::{CheckError, Checked, TablesFound, check};
@@ -56,3 +57,4 @@ pub use read::{Consistency, ReadError};
 pub use recover::{FollowError, Place, RecoverError, Recovered, Survey, follow, recover, survey};
 pub use settings::{EngineKind, Settings};
 pub use voters::Voters;
+pub use watch::Watch;

@@ -15,10 +15,11 @@ use raft_meta::{Outcome, Proposal, Reader, TableError, Writer};
 use tokio::sync::{oneshot, watch};
 
 use crate::batch;
-use crate::noted::Noted;
+use crate::noted::{Noted, Touched};
 use crate::snapshot::{Note, SnapshotData, part};
 use crate::tables::{Engine, Snapshot};
 use crate::types::{Entry, LogId, SnapshotMeta, StorageError, StoredMembers, Types, encode};
+use crate::watch::Watches;
 
 type Moment = openraft::Snapshot<Types>;
 
@@ -101,6 +102,7 @@ struct Shared {
     /// Whether a snapshot was built or installed since the start.
     has_snapshot: Mutex<bool>,
     progress: watch::Sender<Progress>,
+    watches: Watches,
     durable: watch::Sender<Durable>,
     log: OnceLock<watch::Receiver<Durable>>,
     behind: watch::Sender<BTreeSet<u64>>,
@@ -134,6 +136,7 @@ impl Machine {
             rules,
             tables: RwLock::new(tables),
             progress: watch::channel(Progress::default()).0,
+            watches: Watches::default(),
             // What is found at a start was found on the drive.
             durable: watch::channel(Durable { entry: last_entry(&note), failure: None }).0,
             log: OnceLock::new(),
@@ -144,7 +147,7 @@ impl Machine {
             _open: open,
         };
         let machine = Self(Arc::new(shared));
-        machine.arrived(note, true);
+        machine.arrived(note, None);
         Ok((machine, closed))
     }
 
@@ -154,6 +157,10 @@ impl Machine {
 
     pub(crate) fn progress(&self) -> watch::Receiver<Progress> {
         self.0.progress.subscribe()
+    }
+
+    pub(crate) fn watches(&self) -> &Watches {
+        &self.0.watches
     }
 
     /// Up to where the tables no longer need the log.
@@ -210,14 +217,20 @@ impl Machine {
         StorageIOError::write_state_machine(AnyError::new(error)).into()
     }
 
-    /// The tables are so far now; `admission` where who may speak may have changed on the way.
-    fn arrived(&self, note: Note, admission: bool) {
+    /// Publishes the new position and wakes the readers concerned. Without `touched`, any row may
+    /// have changed.
+    fn arrived(&self, note: Note, touched: Option<&Touched>) {
+        let admission = touched.is_none_or(|touched| touched.admission);
         let (entry, command) = (last_entry(&note), note.commands);
         *lock(&self.0.note) = note;
         self.0.progress.send_modify(|now| {
             let admission = if admission { command } else { now.admission };
             *now = Progress { entry, command, admission };
         });
+        match touched {
+            Some(touched) => self.0.watches.wake(command, &touched.topics),
+            None => self.0.watches.wake_all(command),
+        }
     }
 
     /// Applies entries that follow those applied before; answers the outcomes of each.
@@ -227,23 +240,24 @@ impl Machine {
     ) -> Result<Vec<Vec<Bytes>>, TableError> {
         let (rules, before) = (self.0.rules, lock(&self.0.note).clone());
         let write = move |tables: &dyn Engine| -> Result<_, TableError> {
-            let (mut note, mut admission, mut outcomes) = (before.clone(), false, Vec::new());
+            let (mut note, mut outcomes) = (before.clone(), Vec::new());
+            let mut touched = Touched::default();
             let mut work = |rows: &mut dyn Writer| {
                 note = before.clone();
-                let mut rows = Noted { rows, admission: false };
+                let mut rows = Noted { rows, touched: Touched::default() };
                 let applied =
                     entries.iter().map(|entry| apply_entry(&mut rows, &mut note, entry, rules));
                 let applied: Result<_, TableError> = applied.collect();
                 // Asked first: what cannot be applied may be of a level that came just before.
                 level::require_known(&rows, rules.levels.newest)?;
-                (admission, outcomes) = (rows.admission, applied?);
+                (touched, outcomes) = (rows.touched, applied?);
                 Ok(note.encode())
             };
             tables.write(&mut work, false)?;
-            Ok((note, admission, outcomes))
+            Ok((note, touched, outcomes))
         };
-        let (note, admission, outcomes) = self.on_tables(write).await?;
-        self.arrived(note, admission);
+        let (note, touched, outcomes) = self.on_tables(write).await?;
+        self.arrived(note, Some(&touched));
         Ok(outcomes)
     }
 
@@ -309,7 +323,7 @@ impl Machine {
         self.0.world.blocking(move || drop(old)).await;
         *lock(&self.0.has_snapshot) = true;
         let entry = last_entry(&note);
-        self.arrived(note, true);
+        self.arrived(note, None);
         self.kept(entry);
         Ok(())
     }

@@ -17,6 +17,7 @@ pub mod recent;
 pub mod snapshot;
 pub mod sync;
 pub mod system_feed;
+pub mod topic;
 pub mod trash;
 pub mod upkeep;
 pub mod upload;
