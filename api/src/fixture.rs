@@ -266,7 +266,7 @@ async fn found(ops: &Ops) -> TenantId {
     let (address, zone) = ("node1:1".to_owned(), "default".to_owned());
     let start = command::upkeep::StartNode { node: NODE, address, zone };
     let writer = ops.propose_as_node(start).await.expect("it is this node");
-    ops.lease.replace(writer);
+    ops.lease().replace(writer);
     let state = command::cluster::StateRelease { release: release() };
     ops.propose_as_node(state).await.expect("it knows its own level");
     tenant

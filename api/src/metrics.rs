@@ -22,6 +22,7 @@ use prometheus_client::registry::Registry;
 
 use crate::state::ApiState;
 
+mod operations;
 mod standing;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -61,11 +62,12 @@ pub struct Metrics {
     /// Seconds by which the last change handed out was older than its asking.
     pub cursor_lag_seconds: Gauge<f64, AtomicU64>,
     /// Bytes of content that came in.
-    pub uploaded_bytes: Counter,
+    uploaded_bytes: Counter,
     /// Bytes of content that went out.
-    pub downloaded_bytes: Counter,
+    downloaded_bytes: Counter,
     /// Chunks that came and were here already.
-    pub chunks_deduplicated: Counter,
+    chunks_deduplicated: Counter,
+    operations: operations::OperationMetrics,
 }
 
 /// From half a millisecond to half a minute.
@@ -96,6 +98,7 @@ impl Metrics {
             uploaded_bytes: Counter::default(),
             downloaded_bytes: Counter::default(),
             chunks_deduplicated: Counter::default(),
+            operations: operations::OperationMetrics::default(),
         };
         metrics.register();
         metrics
@@ -120,6 +123,7 @@ impl Metrics {
         to.register("downloads_bytes", help, self.downloaded_bytes.clone());
         let help = "Chunks that came and were here already";
         to.register("chunks_deduplicated", help, self.chunks_deduplicated.clone());
+        self.operations.register(to);
     }
 
     /// A request was answered.
@@ -171,9 +175,10 @@ pub fn router(state: ApiState) -> Router {
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 async fn metrics(State(state): State<ApiState>) -> Response {
+    state.metrics.copy_totals(&state.ops);
     let nodes = standing::nodes(&state.ops).await;
     let wrong = state.ops.coding().await.map(|(_, wrong)| wrong);
-    let committed = state.ops.raft.committed_entry().await;
+    let committed = state.ops.committed_entry().await;
     let counted = state.metrics.text().and_then(|mut text| {
         let end = text.trim_end().strip_suffix("# EOF").map_or(text.len(), str::len);
         text.truncate(end);
@@ -213,7 +218,7 @@ fn refusals(text: &mut String, state: &ApiState) -> std::fmt::Result {
 
 /// What the node's parts say of themselves, asked at each reading.
 fn cluster(text: &mut String, state: &ApiState, committed: Option<u64>) -> std::fmt::Result {
-    let raft = state.ops.raft.status();
+    let raft = state.ops.raft_status();
     gauge(text, "raft_term", "Term of the agreement", raft.term)?;
     let leads = raft.leads && raft.leader.is_some();
     gauge(text, "raft_is_leader", "Whether this node leads, and is heard", u64::from(leads))?;
@@ -225,7 +230,7 @@ fn cluster(text: &mut String, state: &ApiState, committed: Option<u64>) -> std::
     gauge(text, "raft_apply_index", "Last entry applied on this node", applied)?;
     gauge(text, "raft_log_bytes", "Size of the log on the drive", raft.log_bytes)?;
     refusals(text, state)?;
-    let stats = state.ops.store.stats();
+    let stats = state.ops.storage_stats();
     let sum = |of: fn(&(u64, u64, u64, u64)) -> u64, all: &[(u64, u64, u64, u64)]| {
         all.iter().map(of).sum::<u64>()
     };

@@ -6,6 +6,7 @@
 
 mod patience;
 mod places;
+mod waiting;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -24,9 +25,10 @@ use patience::{Answer, Patience, Stage, Wire};
 use places::{Place, Places};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tower::ServiceExt;
+pub(crate) use waiting::{WaitKind, WaitLimits, WaitRefused, WaitSlot};
 
 /// How connections are treated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,9 +47,12 @@ pub struct ServeSettings {
     pub leave_seconds: u64,
     /// Seconds that running requests are given when the node stops.
     pub stop_seconds: u64,
-    /// Connections at the same time. Where all places are taken, who has been silent the longest
-    /// makes room for who comes.
+    /// Maximum number of open connections. At the limit, a new connection evicts the one that has
+    /// been idle longest. Long polls and event streams may use four fifths of them. WebSockets are
+    /// counted separately, up to the same number.
     pub connections_max: usize,
+    /// Maximum number of long polls, event streams and WebSockets that one user may keep open.
+    pub waiting_per_user_max: usize,
 }
 
 impl Default for ServeSettings {
@@ -59,6 +64,7 @@ impl Default for ServeSettings {
             leave_seconds: 1,
             stop_seconds: 20,
             connections_max: 10_000,
+            waiting_per_user_max: 500,
         }
     }
 }
@@ -71,18 +77,6 @@ impl PeerAddress {
     /// The address without the port, as audit events name it.
     pub fn ip(self) -> String {
         self.0.ip().to_string()
-    }
-}
-
-/// Places for connections that have become WebSockets: as many again as for the others. Sockets
-/// stay open, and would in time leave none to who asks and goes.
-#[derive(Debug, Clone)]
-pub(crate) struct SocketPlaces(Arc<Semaphore>);
-
-impl SocketPlaces {
-    /// A place for as long as it is held; nothing where all are taken.
-    pub(crate) fn take(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.0).try_acquire_owned().ok()
     }
 }
 
@@ -107,8 +101,8 @@ pub async fn serve<L>(
     let (stopping, stopped) = watch::channel(false);
     let acceptor = tls.map(TlsAcceptor::from);
     let limit = Duration::from_secs(settings.stop_seconds);
-    let sockets = SocketPlaces(Arc::new(Semaphore::new(connections_max as usize)));
-    let door = Door { world: world.clone(), router, settings, sockets, places, stopped };
+    let waiting = WaitLimits::new(&settings);
+    let door = Door { world: world.clone(), router, settings, waiting, places, stopped };
     let places = door.places.clone();
     let mut stop = std::pin::pin!(stop);
     loop {
@@ -132,10 +126,7 @@ pub async fn serve<L>(
     drop(listener);
     stopping.send_replace(true);
     if world.within(limit, places.emptied()).await.is_err() {
-        tracing::warn!(
-            seconds = limit.as_secs(),
-            "requests still run at the end of the grace time"
-        );
+        tracing::warn!(seconds = limit.as_secs(), "shutdown timed out with requests still running");
     }
 }
 
@@ -145,7 +136,7 @@ struct Door {
     world: World,
     router: Router,
     settings: ServeSettings,
-    sockets: SocketPlaces,
+    waiting: WaitLimits,
     places: Places,
     stopped: watch::Receiver<bool>,
 }
@@ -187,12 +178,12 @@ impl Door {
     ) {
         let patience = Patience::new(self.world.clone());
         let (router, asked) = (self.router.clone(), patience.clone());
-        let sockets = self.sockets.clone();
+        let waiting = self.waiting.clone();
         let service = service_fn(move |request: http::Request<Incoming>| {
             let begun = asked.begin();
             let mut request = request.map(Body::new);
             request.extensions_mut().insert(PeerAddress(address));
-            request.extensions_mut().insert(sockets.clone());
+            request.extensions_mut().insert(waiting.clone());
             let answer = router.clone().oneshot(request);
             async move {
                 let answer = answer.await?;

@@ -69,6 +69,10 @@ const LINES: [Line; 45] = [
         "http.connections_max",
         "Connections at the same time. Who comes then has the place of the most silent one.",
     ),
+    line(
+        "http.waiting_per_user_max",
+        "Maximum long polls, event streams and WebSockets per user on this node. More get 429.",
+    ),
     unset(
         "identity.built_in",
         "The node's own issuer of tokens. Without a value: on, while no outside issuer is \

@@ -294,7 +294,7 @@ impl Cluster {
     /// Ready once a node that is up now has another vote, or another part in the agreement.
     pub(crate) fn turned(&self) -> impl Future<Output = ()> + use<> {
         let nodes = self.nodes().into_iter().filter_map(|node| self.ops(node));
-        let mut turns: FuturesUnordered<_> = nodes.map(|ops| ops.raft.turned()).collect();
+        let mut turns: FuturesUnordered<_> = nodes.map(|ops| ops.raft().turned()).collect();
         async move {
             if turns.next().await.is_none() {
                 std::future::pending().await

@@ -253,7 +253,10 @@ impl Upkeeper {
             .partition(|(_, it)| *it == Standing::Orphaned);
         let (orphaned, known) = (keys(orphaned), keys(known));
         if !known.is_empty() {
-            tracing::error!(chunks = known.len(), "chunks in use were in the trash; restored");
+            tracing::error!(
+                chunks = known.len(),
+                "restored referenced chunks from the drive trash"
+            );
             self.ops.store.restore(known).await?;
         }
         if !orphaned.is_empty() {

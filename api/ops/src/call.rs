@@ -17,7 +17,8 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::content::AHEAD_MAX;
 use crate::error::OpError;
-use crate::follow::Waiting;
+use crate::files::Meter;
+use crate::follow::WaitCounters;
 use crate::lease::Lease;
 use crate::passes::Recorded;
 
@@ -125,62 +126,66 @@ pub struct OpsParts {
     pub lease: Lease,
 }
 
-/// The operations of a node.
-struct Inner {
-    parts: OpsParts,
+/// The state that all clones of an [`Ops`] share.
+struct Shared {
     leaving: AtomicBool,
     stopping: watch::Sender<bool>,
     recorded: Recorded,
-    waiting: Waiting,
+    wait_counters: WaitCounters,
+    meter: Meter,
     ahead: Arc<Semaphore>,
 }
 
 /// The operations of one node. Cheap to clone.
 #[derive(Clone)]
-pub struct Ops(Arc<Inner>);
-
-impl std::ops::Deref for Ops {
-    type Target = OpsParts;
-
-    fn deref(&self) -> &OpsParts {
-        &self.0.parts
-    }
+pub struct Ops {
+    pub node: NodeId,
+    pub world: World,
+    pub(crate) raft: Arc<Raft>,
+    pub(crate) store: Store,
+    pub(crate) lease: Arc<Lease>,
+    shared: Arc<Shared>,
 }
 
 impl Ops {
     pub fn new(parts: OpsParts) -> Self {
-        let stopping = watch::Sender::new(false);
-        let leaving = AtomicBool::new(false);
-        let (recorded, waiting) = (Recorded::default(), Waiting::default());
-        let ahead = Arc::new(Semaphore::new(AHEAD_MAX));
-        Self(Arc::new(Inner { parts, leaving, stopping, recorded, waiting, ahead }))
+        let OpsParts { node, world, raft, store, lease } = parts;
+        let shared = Shared {
+            leaving: AtomicBool::new(false),
+            stopping: watch::Sender::new(false),
+            recorded: Recorded::default(),
+            wait_counters: WaitCounters::default(),
+            meter: Meter::default(),
+            ahead: Arc::new(Semaphore::new(AHEAD_MAX)),
+        };
+        Self { node, world, raft, store, lease: Arc::new(lease), shared: Arc::new(shared) }
     }
 
     /// Has this node say that it is not ready, while it still answers: it stops soon.
     pub fn leave(&self) {
-        self.0.leaving.store(true, Ordering::Relaxed);
+        self.shared.leaving.store(true, Ordering::Relaxed);
     }
 
     /// Whether the node stops soon.
     pub fn is_leaving(&self) -> bool {
-        self.0.leaving.load(Ordering::Relaxed)
+        self.shared.leaving.load(Ordering::Relaxed)
     }
 
     /// Lets go of everybody who waits for changes: the node is about to stop.
     pub fn stop_waiting(&self) {
-        self.0.stopping.send_replace(true);
+        self.shared.stopping.send_replace(true);
     }
 
     /// Ready when the node is about to stop.
     pub async fn stopping(&self) {
-        let mut stopping = self.0.stopping.subscribe();
+        let mut stopping = self.shared.stopping.subscribe();
         // The sender lives as long as these operations.
         let _ = stopping.wait_for(|stop| *stop).await;
     }
 
     /// Whether the node is about to stop.
     pub fn is_stopping(&self) -> bool {
-        *self.0.stopping.borrow()
+        *self.shared.stopping.borrow()
     }
 
     /// Commits an actor's command through Raft and returns its output.
@@ -348,17 +353,20 @@ impl Ops {
     }
 
     pub(crate) fn recorded(&self) -> &Recorded {
-        &self.0.recorded
+        &self.shared.recorded
     }
 
     /// Places for what is read before its reader asks for it.
     pub(crate) fn ahead(&self) -> &Arc<Semaphore> {
-        &self.0.ahead
+        &self.shared.ahead
     }
 
-    /// Those who wait for changes on this node.
-    pub(crate) fn waiting(&self) -> &Waiting {
-        &self.0.waiting
+    pub(crate) fn wait_counters(&self) -> &WaitCounters {
+        &self.shared.wait_counters
+    }
+
+    pub(crate) fn meter(&self) -> &Meter {
+        &self.shared.meter
     }
 
     /// Returns a counter that changes whenever a user, tenant, partner or signing key changes.

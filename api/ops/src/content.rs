@@ -54,7 +54,7 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal, or why nothing could be read.
-    pub async fn open_content(
+    pub(crate) async fn open_content(
         &self,
         call: &Call,
         file: FileId,
@@ -79,10 +79,12 @@ impl OpenContent {
     pub fn read(&self, range: Range<u64>) -> impl Stream<Item = Result<Bytes, OpError>> + use<> {
         let transfer = self.ops.store.transfers().begin();
         let content = self.numbered.version.content.clone();
-        read(&self.ops, ReadFor::Caller(Box::new(self.call.clone())), content, range).inspect(
-            move |_| {
+        let ops = self.ops.clone();
+        read(&self.ops, ReadFor::Caller(Box::new(self.call.clone())), content, range).inspect_ok(
+            move |bytes| {
                 // The transfer goes on until the stream is dropped.
                 let _ = &transfer;
+                ops.meter().count_download(bytes.len());
             },
         )
     }

@@ -1,39 +1,39 @@
-//! Why an operation has no answer.
+//! The errors of operations.
 
 use node_base::Duration;
 use raft_meta::Refusal;
 
-/// Why an operation failed. Nothing happened, except where a variant says otherwise.
+/// Why an operation failed. It had no effect, except where a variant says otherwise.
 #[derive(Debug, thiserror::Error)]
 pub enum OpError {
-    /// It was judged, and refused.
+    /// A permission, precondition or rule forbids it.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// There is no leader or quorum just now, or the node is stopping.
+    /// There is no leader or quorum, or the node is stopping.
     #[error("the cluster has no leader or quorum")]
     Unavailable { retry_after: Duration },
-    /// The command may have been agreed on: asking again under the same key tells.
+    /// The command may have been committed. A retry with the same idempotency key is safe.
     #[error("the cluster did not confirm the change, which may or may not have been applied")]
     Unknown,
-    /// The drives have no room left for new bytes.
-    #[error("the drives of this node are full")]
+    /// The drives have no free space for new content.
+    #[error("this node's drives are full")]
     DrivesFull,
-    /// Bytes that were stored cannot be read back just now.
+    /// Too few shards of stored content can be read.
     #[error("cannot read file content from the drives")]
     Unreadable(#[source] Box<dyn std::error::Error + Send + Sync>),
-    /// Too few drives keep new bytes just now.
+    /// Too few drives accepted new content.
     #[error("cannot write file content to enough drives")]
     Unstored(#[source] Box<dyn std::error::Error + Send + Sync>),
-    /// It says more than fits into one command.
+    /// The command does not fit into one log entry.
     #[error("the change exceeds the limit of {max} bytes of metadata")]
     TooLarge { max: usize },
-    /// This node cannot go on; its process is about to end.
+    /// This node cannot continue, and its process is about to exit.
     #[error("this node has failed")]
     Failed(#[source] Box<dyn std::error::Error + Send + Sync>),
 }
 
 impl OpError {
-    /// The usual answer when a leader is being elected.
+    /// The error during a leader election.
     pub(crate) const fn unavailable() -> Self {
         Self::Unavailable { retry_after: Duration::from_secs(1) }
     }

@@ -1,50 +1,63 @@
-//! Following: changes as they come, and the snapshot that a first sync begins with.
+//! Following a change feed, and the snapshot that a first sync starts from.
+//!
+//! A caller that waits is woken only by writes to the topics of its query: see
+//! [`raft_meta::query::topic`].
 
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use node_base::{DeviceId, Duration, FolderId, ShareId};
+use node_world::Instant;
 use raft::Consistency;
 use raft_meta::outcome::ItemView;
 use raft_meta::query::feed::{self, ChangesPage, Since, Stream};
 use raft_meta::query::snapshot::Snapshot;
 use raft_meta::query::sync;
+use raft_meta::query::topic::{self, Topic};
 use raft_meta::table::device::Preference;
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 
-/// Items that one read of a snapshot looks at.
+/// Items that one read of a snapshot examines.
 const SNAPSHOT_PAGE: usize = 500;
 
-/// Everybody who waits for changes looks once in so long, times the number of those who wait: so
-/// all of them together take the same small part of the node, however many they are.
-const LOOK_EVERY: Duration = Duration::from_micros(400);
+/// Callers that are woken by the same topic repeat their queries this far apart, so that a busy
+/// share with many followers takes a bounded part of the node.
+const QUERY_SPACING: Duration = Duration::from_micros(400);
 
-/// How many wait for changes.
+/// Counts the callers that wait for changes on one node.
 #[derive(Debug, Default)]
-pub(crate) struct Waiting(AtomicU32);
+pub(crate) struct WaitCounters {
+    waiting: AtomicU64,
+    wakeups: AtomicU64,
+}
 
-impl Waiting {
-    fn enter(&self) -> Entered<'_> {
-        self.0.fetch_add(1, Ordering::Relaxed);
-        Entered(self)
-    }
+/// A reading of the counters of callers that wait for changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WaitStats {
+    /// Callers that are waiting now.
+    pub waiting: u64,
+    /// How often a write has woken a caller since the node started.
+    pub wakeups: u64,
+}
 
-    fn count(&self) -> u32 {
-        self.0.load(Ordering::Relaxed)
+/// Counts one caller as waiting until it is dropped.
+struct WaitGuard<'a>(&'a WaitCounters);
+
+impl<'a> WaitGuard<'a> {
+    fn new(counters: &'a WaitCounters) -> Self {
+        counters.waiting.fetch_add(1, Ordering::Relaxed);
+        Self(counters)
     }
 }
 
-/// One who waits, until it is dropped.
-struct Entered<'a>(&'a Waiting);
-
-impl Drop for Entered<'_> {
+impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
-        self.0.0.fetch_sub(1, Ordering::Relaxed);
+        self.0.waiting.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-/// From where on changes are asked for.
+/// Where to start reading a change feed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum From {
     Beginning,
@@ -64,45 +77,45 @@ impl From {
 }
 
 impl Ops {
-    /// The next changes of a stream. Where there are none, waits for some, at most `wait`.
+    /// Returns the next changes of a stream. If there are none, waits at most `wait` for some.
     ///
     /// # Errors
-    /// The refusal, or why nothing could be read.
+    /// The refusal, or why the query failed.
     pub async fn changes(
         &self,
         call: &Call,
         stream: Stream,
-        from: From,
+        mut from: From,
         limit: usize,
         wait: Duration,
     ) -> Result<ChangesPage, OpError> {
         let mut call = call.clone();
-        let until = self.world.now().after(wait);
-        let mut from = from;
+        let deadline = self.world.now().after(wait);
         loop {
-            // Before the read, so that nothing that comes after it is missed.
+            // Taken before the query, so that no later write is missed.
             let applied = self.raft.applied();
-            let (since, consistency) = (from.clone(), call.consistency);
-            let page = self
-                .query(&call, move |tables, viewer| {
-                    feed::changes(tables, viewer, stream, since.since(consistency), limit)
-                })
-                .await?;
-            let left = until.since(self.world.now());
-            if !page.changes.is_empty() || page.has_more || !self.wait(applied, left).await {
+            let (consistency, may_wait) = (call.consistency, self.is_before(deadline));
+            let read = self.query(&call, move |tables, viewer| {
+                let page = feed::changes(tables, viewer, stream, from.since(consistency), limit)?;
+                let waits = may_wait && page.changes.is_empty() && !page.has_more;
+                let topics = waits.then(|| topic::of_stream(tables, viewer, stream)).transpose()?;
+                Ok((page, topics))
+            });
+            let (page, topics) = read.await?;
+            let Some(topics) = topics else { return Ok(page) };
+            if !self.wait_for_write(applied, topics, deadline).await {
                 return Ok(page);
             }
-            // What woke it is applied here: nobody else need be asked.
+            // The write was applied on this node, so the leader need not be contacted again.
             call.consistency = Consistency::Stale;
             from = From::Cursor(page.cursor);
         }
     }
 
-    /// What one of the caller's devices keeps of its shares, once that is no longer `known`; at the
-    /// latest after `wait`.
+    /// Returns a device's sync preferences as soon as they differ from `known`, or after `wait`.
     ///
     /// # Errors
-    /// The refusal for a device that is not there, or why nothing could be read.
+    /// The refusal if the caller has no such device, or why the query failed.
     pub async fn preferences(
         &self,
         call: &Call,
@@ -110,48 +123,57 @@ impl Ops {
         known: Option<&[(ShareId, Preference)]>,
         wait: Duration,
     ) -> Result<Vec<(ShareId, Preference)>, OpError> {
-        let until = self.world.now().after(wait);
+        let deadline = self.world.now().after(wait);
         loop {
             let applied = self.raft.applied();
             let device = device.clone();
-            let asked = self.query(call, move |tables, viewer| {
-                Ok(sync::device(tables, viewer, &device)?.preferences)
+            let read = self.query(call, move |tables, viewer| {
+                Ok((sync::device(tables, viewer, &device)?.preferences, topic::of_devices(viewer)))
             });
-            let found = asked.await?;
-            let left = until.since(self.world.now());
-            if known != Some(&found[..]) || !self.wait(applied, left).await {
+            let (found, topics) = read.await?;
+            let waits = known == Some(&found[..]) && self.is_before(deadline);
+            if !waits || !self.wait_for_write(applied, topics, deadline).await {
                 return Ok(found);
             }
         }
     }
 
-    /// Waits until something is applied behind `applied`; not, when there is no time left or the
-    /// node is about to stop.
-    async fn wait(&self, applied: u64, left: Duration) -> bool {
-        if left.is_zero() {
-            return false;
-        }
-        let _waiting = self.waiting().enter();
-        let something = async {
-            // Whatever anybody writes wakes all who wait, and each looks whether it is for them.
-            let pause = async {
-                let _ = self.raft.applied_after(applied).await;
-                self.world.sleep(LOOK_EVERY * self.waiting().count()).await;
-            };
-            tokio::select! {
-                biased;
-                () = self.stopping() => false,
-                () = pause => true,
-            }
-        };
-        self.world.within(left, something).await.unwrap_or(false)
+    /// Returns the counters of callers that wait for changes on this node.
+    pub fn wait_stats(&self) -> WaitStats {
+        let WaitCounters { waiting, wakeups } = self.wait_counters();
+        let [waiting, wakeups] = [waiting, wakeups].map(|count| count.load(Ordering::Relaxed));
+        WaitStats { waiting, wakeups }
     }
 
-    /// Begins a snapshot of a share, or of a folder in it.
-    ///
-    /// # Errors
-    /// The refusal, or why nothing could be read.
-    pub async fn snapshot(
+    fn is_before(&self, deadline: Instant) -> bool {
+        !deadline.since(self.world.now()).is_zero()
+    }
+
+    /// Waits until a command after `applied` writes to one of `topics`, the deadline passes or the
+    /// node stops. Returns whether to repeat the query.
+    async fn wait_for_write(&self, applied: u64, topics: Vec<Topic>, deadline: Instant) -> bool {
+        let _waiting = WaitGuard::new(self.wait_counters());
+        let mut watch = self.raft.watch(applied, topics);
+        let woken = async {
+            let rank = watch.woken().await;
+            self.wait_counters().wakeups.fetch_add(1, Ordering::Relaxed);
+            if rank > 0 {
+                self.world.sleep(QUERY_SPACING * u32::try_from(rank).unwrap_or(u32::MAX)).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.stopping() => false,
+            woken = self.world.within(deadline.since(self.world.now()), woken) => {
+                // A last query at the deadline moves the cursor past changes that the caller cannot
+                // see, and notices a membership that has expired without a write.
+                woken.is_ok() || self.raft.applied() != applied
+            }
+        }
+    }
+
+    /// Starts a snapshot of a share, or of a folder in it.
+    pub(crate) async fn snapshot(
         &self,
         call: &Call,
         share: ShareId,
@@ -164,7 +186,7 @@ impl Ops {
     }
 }
 
-/// A snapshot that is being walked.
+/// A snapshot that is being read page by page.
 pub struct Walking {
     ops: Ops,
     call: Call,
@@ -172,22 +194,22 @@ pub struct Walking {
 }
 
 impl Walking {
-    /// The next items, parents first; none when the walk is done.
+    /// Returns the next items, parents first. An empty page is the end.
     ///
     /// # Errors
-    /// Why nothing could be read.
+    /// Why the query failed.
     pub async fn next(&mut self) -> Result<Vec<ItemView>, OpError> {
         let mut walk = self.walk.clone();
-        let asked = self.ops.query(&self.call, move |tables, viewer| {
+        let read = self.ops.query(&self.call, move |tables, viewer| {
             let page = walk.page(tables, viewer, SNAPSHOT_PAGE)?;
             Ok((walk, page))
         });
-        let (walk, page) = asked.await?;
+        let (walk, page) = read.await?;
         self.walk = walk;
         Ok(page)
     }
 
-    /// What continues it.
+    /// Returns the feed cursor from which changes continue this snapshot.
     pub fn cursor(&self) -> &str {
         self.walk.cursor()
     }

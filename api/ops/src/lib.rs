@@ -1,22 +1,22 @@
-//! Everything that a caller can ask for, with no HTTP in sight.
+//! The operations of a node, independent of any protocol.
 //!
-//! An operation checks what can be checked before bytes move, brings names and bytes together, and
-//! has the outcome agreed. [`Ops::propose`] commits an actor's command, [`Ops::query`] reads for
-//! one; what needs more than that (uploads, contents, following changes) has a module.
+//! [`files`] has the typed file operations that every protocol uses. Administration proposes
+//! commands with [`Ops::propose`] and runs named queries with [`Ops::query`], both for an actor.
 //!
-//! Never here: axum, http, the public contract's types, JSON. Rules about who may do what belong in
-//! the agreement's apply, and are only anticipated here to spare bytes.
+//! Never here: axum, http, the public API's types, JSON. Permissions are enforced when a command is
+//! applied; checks here only refuse early, before content is transferred.
 
 mod background;
 mod backup;
-mod batch;
 mod call;
 mod cluster;
 mod content;
 mod error;
+pub mod files;
 mod follow;
 mod lease;
 mod lost;
+mod node;
 mod passes;
 mod recode;
 mod repeat;
@@ -28,18 +28,16 @@ mod write;
 
 pub use background::{Background, BackgroundSettings};
 pub use backup::Copied;
-pub use batch::{BATCH_FILE_MAX, BatchItem, FileBatch, FileDetails};
 pub use call::{Call, CallState, Ops, OpsParts};
 pub use chunkstore::{Scrubbed, Told as NodeDrives};
 pub use cluster::{ClusterStatus, NodeStatus};
 pub use content::{OpenContent, Which};
 pub use error::OpError;
-pub use follow::{From as FollowFrom, Walking};
+pub use follow::{From as FollowFrom, WaitStats, Walking};
 pub use lease::Lease;
 pub use repeat::StoredResponse;
 pub use system_feed::FeedConsumer;
 pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
-pub use write::{FileWriter, Finished};
 
 /// The agreed rows, commands and questions, for those who may not name the agreement itself.
 pub mod meta {

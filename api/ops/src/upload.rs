@@ -89,7 +89,7 @@ impl Expected {
         declared: Option<Sha256>,
     ) -> Result<Option<Sha256>, Refusal> {
         if len as u64 != u64::from(self.size) {
-            let rule = format!("chunk {index} has {} bytes, {len} came", self.size);
+            let rule = format!("chunk {index} must have {} bytes, but has {len}", self.size);
             return Err(Refusal::invalid("size", Invalid::Rule(rule)));
         }
         match (self.hash, declared) {
@@ -167,7 +167,7 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal, or why it could not be stored.
-    pub async fn put_chunk(
+    pub(crate) async fn put_chunk(
         &self,
         call: &Call,
         upload: UploadId,
@@ -184,7 +184,7 @@ impl Ops {
     }
 
     /// Starts taking a batch of chunks of a session.
-    pub fn chunk_batch(&self, call: &Call, upload: UploadId) -> ChunkBatch {
+    pub(crate) fn chunk_batch(&self, call: &Call, upload: UploadId) -> ChunkBatch {
         ChunkBatch {
             ops: self.clone(),
             call: call.clone(),
@@ -203,7 +203,7 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal, or why nothing could be agreed.
-    pub async fn complete_upload(
+    pub(crate) async fn complete_upload(
         &self,
         call: &Call,
         upload: UploadId,
@@ -253,6 +253,7 @@ impl Ops {
         upload: UploadId,
         chunks: Vec<Arrived>,
     ) -> Result<Vec<Result<Taken, OpError>>, OpError> {
+        self.meter().count_upload(chunks.iter().map(|chunk| chunk.bytes.len()).sum());
         let asked = chunks.iter().map(|chunk| (chunk.index, chunk.declared)).collect();
         let looked = self.look_at(call, upload, asked).await?;
         let mut taken: BTreeMap<usize, Result<Taken, OpError>> = BTreeMap::new();
@@ -286,6 +287,7 @@ impl Ops {
                 .zip(written)
                 .map(|((at, known), written)| (at, written.map(|chunk| Taken { chunk, known }))),
         );
+        self.meter().count_deduplicated(taken.values().flatten().filter(|new| new.known).count());
         Ok(taken.into_values().collect())
     }
 
@@ -432,6 +434,10 @@ impl ChunkBatch {
     pub async fn finish(mut self) -> Result<Vec<BatchedChunk>, OpError> {
         self.send().await?;
         self.settle().await?;
+        if self.settled.is_empty() {
+            // The session is otherwise checked together with its chunks.
+            self.ops.session_status(&self.call, self.upload, 0).await?;
+        }
         let mut received = Vec::new();
         let mut bytes = BTreeMap::new();
         let mut outcomes = Vec::new();

@@ -49,7 +49,7 @@ impl Drop for Unnamed {
 }
 
 /// Writes one file's content under this node's lease.
-pub struct FileWriter {
+pub(crate) struct FileWriter {
     ops: Ops,
     tenant: TenantId,
     ticket: Ticket,
@@ -65,10 +65,10 @@ pub struct FileWriter {
 }
 
 /// A content whose chunks are all durable, and that no commit names yet.
-pub struct Finished {
-    pub size: u64,
-    pub sha256: Sha256,
-    pub chunks: Vec<NewChunk>,
+pub(crate) struct Finished {
+    pub(crate) size: u64,
+    pub(crate) sha256: Sha256,
+    pub(crate) chunks: Vec<NewChunk>,
     pub(crate) unnamed: Arc<Unnamed>,
     /// Keeps the lease open until the commit is answered.
     pub(crate) ticket: Ticket,
@@ -92,16 +92,12 @@ impl FileWriter {
         }
     }
 
-    /// How many bytes came so far.
-    pub fn size(&self) -> u64 {
-        self.size
-    }
-
     /// Takes the next bytes; waits while too many are on their way to the drives.
     ///
     /// # Errors
     /// Why a chunk before could not be written.
-    pub async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
+    pub(crate) async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
+        self.ops.meter().count_upload(bytes.len());
         self.size += bytes.len() as u64;
         self.whole.update(bytes);
         self.uncut.extend_from_slice(bytes);
@@ -117,7 +113,7 @@ impl FileWriter {
     ///
     /// # Errors
     /// Why a chunk could not be written.
-    pub async fn finish(mut self) -> Result<Finished, OpError> {
+    pub(crate) async fn finish(mut self) -> Result<Finished, OpError> {
         let rest = std::mem::replace(&mut self.cutter, Cutter::by_content()).finish();
         if rest.is_some() {
             let chunk = self.uncut.split().freeze();

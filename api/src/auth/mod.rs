@@ -10,8 +10,7 @@ mod token;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use api_ops::meta::table::identity::SigningKeys;
-use api_ops::meta::{Refusal, Scopes, UserCaller, command, query, table};
+use api_ops::meta::{Refusal, Scopes, UserCaller, command, query};
 use api_ops::{OpError, Ops};
 use api_types::v1::error::ErrorCode;
 use node_base::limits::CLOCKS_DIFFER_MAX;
@@ -164,7 +163,7 @@ impl Authenticator {
         let (kid, caller) = (believed.kid.clone(), believed.caller());
         let looked = self.ops.read_local(move |tables| {
             if let Some(kid) = kid
-                && !table::has::<SigningKeys>(tables, &(kid,))?
+                && !query::directory::has_signing_key(tables, kid)?
             {
                 return Ok(Standing::Keyless);
             }

@@ -1,9 +1,9 @@
 //! What is traded for tokens: codes, refresh tokens, device codes (RFC 6749, 7636, 8628).
 
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::table::identity::{Grant, GrantKind, Grants};
-use api_ops::meta::table::people::{AdminRole, User, UserStatus, Users};
-use api_ops::meta::{Refusal, Scopes, UserCaller, command, query, table};
+use api_ops::meta::table::identity::{Grant, GrantKind};
+use api_ops::meta::table::people::{AdminRole, User, UserStatus};
+use api_ops::meta::{Refusal, Scopes, UserCaller, command, query};
 use api_ops::{OpError, Ops};
 use api_types::v1::auth::{TokenRefusal, TokenRequest, Tokens};
 use axum::Json;
@@ -147,7 +147,7 @@ async fn take_refresh(ops: &Ops, secret: Sha256, replacement: Sha256) -> Result<
 
 /// The grant as it stands, without taking it.
 async fn look_at(ops: &Ops, secret: Sha256) -> Result<Option<Grant>, OpError> {
-    ops.read_linearizable(move |tables| table::get::<Grants>(tables, &(secret,))).await
+    ops.read_linearizable(move |tables| query::directory::stored_grant(tables, secret)).await
 }
 
 async fn by_code(
@@ -277,7 +277,8 @@ pub(super) async fn active_user(
     ops: &Ops,
     key: (TenantId, UserId),
 ) -> Result<Option<User>, OpError> {
-    let user = ops.read_linearizable(move |tables| table::get::<Users>(tables, &key)).await?;
+    let user =
+        ops.read_linearizable(move |tables| query::directory::user(tables, key.0, key.1)).await?;
     Ok(user.filter(|user| matches!(user.status, UserStatus::Active | UserStatus::Pending)))
 }
 

@@ -1,11 +1,9 @@
 //! Passwords: hashed by argon2id, off the threads that serve requests, and hard to guess in bulk.
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use api_ops::meta::table::identity::Password;
-use api_ops::meta::table::people::{Tenants, UsersByEmail};
-use api_ops::meta::{Reader, Refusal, TableError, command, query, table};
+use api_ops::meta::{Reader, Refusal, TableError, command, query};
 use api_ops::{OpError, Ops};
 use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
@@ -48,14 +46,9 @@ struct Candidate {
 
 /// Everybody of this address who has a password, one for each tenant.
 fn candidates(tables: &dyn Reader, email: &str) -> Result<Vec<Candidate>, TableError> {
-    let mut tenants = Vec::new();
-    table::scan::<Tenants>(tables, &(), &mut |(tenant,), _| {
-        tenants.push(tenant);
-        ControlFlow::Continue(())
-    })?;
     let mut found = Vec::new();
-    for tenant in tenants {
-        let Some(user) = table::get::<UsersByEmail>(tables, &(tenant, email.to_owned()))? else {
+    for (tenant, _) in query::directory::tenants(tables)? {
+        let Some(user) = query::directory::user_by_email(tables, tenant, email)? else {
             continue;
         };
         let password = query::identity::password(tables, tenant, user)?;

@@ -4,8 +4,8 @@ use std::fmt::Write;
 
 use api_ops::meta::query::chunk::{self, Collecting};
 use api_ops::meta::query::level;
-use api_ops::meta::table::cluster::{Maps, Nodes, Seat};
-use api_ops::meta::{TableError, query, table};
+use api_ops::meta::table::cluster::Seat;
+use api_ops::meta::{TableError, query};
 use api_ops::{OpError, Ops};
 
 use super::gauge;
@@ -23,8 +23,8 @@ pub(super) struct Standing {
 
 pub(super) async fn nodes(ops: &Ops) -> Result<Standing, OpError> {
     ops.read_local(|tables| {
-        let rows = table::all::<Nodes>(tables, &())?;
-        let maps = table::all::<Maps>(tables, &())?.len() as u64;
+        let rows = query::directory::nodes(tables)?;
+        let maps = query::directory::layouts(tables)?.len() as u64;
         let collecting = chunk::collecting(tables, query::log_time(tables)?)?;
         let level = level::agreed(tables)?;
         let mut standing = Standing { present: 0, out: 0, draining: 0, maps, level, collecting };
@@ -52,7 +52,7 @@ pub(super) fn write(
     writeln!(text, "scaidrive_node_info{{node=\"{node}\",version=\"{version}\"}} 1")?;
     let newest = u64::from(state.release.levels.newest);
     gauge(text, "node_level", "Newest feature level that this node knows", newest)?;
-    let raft = state.ops.raft.status();
+    let raft = state.ops.raft_status();
     gauge(text, "raft_is_member", "Whether this node is of a cluster", u64::from(raft.is_member))?;
     gauge(text, "raft_voters", "Nodes that vote", raft.voters.all().len() as u64)?;
     gauge(text, "raft_members", "Nodes that vote or learn", raft.members.len() as u64)?;
@@ -79,7 +79,7 @@ pub(super) fn write(
 
 /// What the store has yet to do, and each of its drives.
 fn store(text: &mut String, state: &ApiState) -> std::fmt::Result {
-    let stats = state.ops.store.stats();
+    let stats = state.ops.storage_stats();
     let help = "Shards that this node has to make anew, by its last survey";
     gauge(text, "shards_to_repair", help, stats.shards_to_repair)?;
     let help = "Shards of this node that lie elsewhere than they belong, by its last survey";

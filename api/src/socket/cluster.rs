@@ -84,7 +84,7 @@ pub struct RepairOrder {
 /// All nodes that are of the cluster.
 pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
     let status = state.ops.cluster_status().await?;
-    let last = state.ops.raft.status().last_entry;
+    let last = state.ops.raft_status().last_entry;
     let nodes = present::cluster::members(&status).map(|node| present::cluster::node(node, last));
     let nodes = nodes.map(|shown| NodeLine { node: shown.id, shown }).collect();
     let (epoch, garbage) = (status.epoch(), present::cluster::garbage(&status));

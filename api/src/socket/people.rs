@@ -1,16 +1,11 @@
 //! People, tenants and partners, managed from the node itself.
 
-use std::ops::ControlFlow;
-
 use api_ops::OpError;
 use api_ops::meta::command::NewUser;
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::table::cluster::Clusters;
-use api_ops::meta::table::people::{
-    Partners as PartnerRows, ProvisioningSource, Tenants as TenantRows, User, UserStatus,
-    Users as UserRows, UsersByEmail,
-};
-use api_ops::meta::{Reader, Refusal, TableError, command, table};
+use api_ops::meta::query::directory;
+use api_ops::meta::table::people::{ProvisioningSource, User, UserStatus};
+use api_ops::meta::{Reader, Refusal, TableError, command};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
 use api_types::v1::users::AdminRole;
 use axum::Json;
@@ -166,18 +161,10 @@ impl Found {
 
 /// The tenant of this id or name; without one, that of the first start.
 fn tenant_of(tables: &dyn Reader, named: Option<&str>) -> Result<Option<TenantId>, TableError> {
-    let Some(named) = named else {
-        return Ok(table::get::<Clusters>(tables, &())?.and_then(|cluster| cluster.first_tenant));
-    };
-    let mut found = None;
-    table::scan::<TenantRows>(tables, &(), &mut |(id,), row| {
-        if id.to_string() == named || row.name.to_lowercase() == named.to_lowercase() {
-            found = Some(id);
-            return ControlFlow::Break(());
-        }
-        ControlFlow::Continue(())
-    })?;
-    Ok(found)
+    let Some(named) = named else { return directory::first_tenant(tables) };
+    let mut tenants = directory::tenants(tables)?.into_iter();
+    let same = |name: &str| name.to_lowercase() == named.to_lowercase();
+    Ok(tenants.find(|(id, row)| id.to_string() == named || same(&row.name)).map(|(id, _)| id))
 }
 
 /// A user of a tenant, by address or id, unless it was deleted.
@@ -188,10 +175,10 @@ fn user_of(
 ) -> Result<Option<Found>, TableError> {
     let id = match named.parse::<UserId>() {
         Ok(id) => Some(id),
-        Err(_) => table::get::<UsersByEmail>(tables, &(tenant, named.trim().to_lowercase()))?,
+        Err(_) => directory::user_by_email(tables, tenant, &named.trim().to_lowercase())?,
     };
     let Some(id) = id else { return Ok(None) };
-    let row = table::get::<UserRows>(tables, &(tenant, id))?;
+    let row = directory::user(tables, tenant, id)?;
     let live = row.filter(|row| row.status != UserStatus::Deleted);
     Ok(live.map(|row| Found { tenant, id, row }))
 }
@@ -288,14 +275,8 @@ pub(super) async fn list_users(
 ) -> Result<Json<Users>, ApiError> {
     let tenant = tenant(&state, query.tenant).await?;
     let list = move |tables: &dyn Reader| {
-        let mut users = Vec::new();
-        table::scan::<UserRows>(tables, &(tenant,), &mut |(_, id), row| {
-            if row.status != UserStatus::Deleted {
-                users.push(Found { tenant, id, row }.line());
-            }
-            ControlFlow::Continue(())
-        })?;
-        Ok(users)
+        let users = directory::users(tables, tenant)?.into_iter();
+        Ok(users.map(|(id, row)| Found { tenant, id, row }.line()).collect())
     };
     Ok(Json(Users { users: state.ops.read_linearizable(list).await? }))
 }
@@ -340,9 +321,9 @@ pub(super) async fn set_role(
 }
 
 pub(super) async fn list_tenants(State(state): State<ApiState>) -> Result<Json<Tenants>, ApiError> {
-    let list = |tables: &dyn Reader| table::all::<TenantRows>(tables, &());
+    let list = |tables: &dyn Reader| directory::tenants(tables);
     let tenants =
-        state.ops.read_linearizable(list).await?.into_iter().map(|((id,), row)| TenantLine {
+        state.ops.read_linearizable(list).await?.into_iter().map(|(id, row)| TenantLine {
             id: id.to_string(),
             partner_id: row.partner.to_string(),
             name: row.name,
@@ -367,13 +348,13 @@ async fn partner(state: &ApiState, named: Option<String>) -> Result<PartnerId, A
     let look = move |tables: &dyn Reader| {
         let Some(named) = named else {
             let first = tenant_of(tables, None)?;
-            let row = first.map(|first| table::get::<TenantRows>(tables, &(first,))).transpose()?;
+            let row = first.map(|first| directory::tenant(tables, first)).transpose()?;
             return Ok(row.flatten().map(|row| row.partner));
         };
-        let all = table::all::<PartnerRows>(tables, &())?;
+        let all = directory::partners(tables)?;
         let same = |row: &str| row.to_lowercase() == named.to_lowercase();
-        let found = all.into_iter().find(|((id,), row)| id.to_string() == named || same(&row.name));
-        Ok(found.map(|((id,), _)| id))
+        let found = all.into_iter().find(|(id, row)| id.to_string() == named || same(&row.name));
+        Ok(found.map(|(id, _)| id))
     };
     let found = state.ops.read_linearizable(look).await?;
     found.ok_or_else(|| ApiError::not_found(Noun::Partner))
@@ -382,9 +363,9 @@ async fn partner(state: &ApiState, named: Option<String>) -> Result<PartnerId, A
 pub(super) async fn list_partners(
     State(state): State<ApiState>,
 ) -> Result<Json<Partners>, ApiError> {
-    let list = |tables: &dyn Reader| table::all::<PartnerRows>(tables, &());
+    let list = |tables: &dyn Reader| directory::partners(tables);
     let partners =
-        state.ops.read_linearizable(list).await?.into_iter().map(|((id,), row)| PartnerLine {
+        state.ops.read_linearizable(list).await?.into_iter().map(|(id, row)| PartnerLine {
             id: id.to_string(),
             name: row.name,
             display_name: row.display_name,

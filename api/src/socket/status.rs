@@ -54,8 +54,8 @@ pub struct DriveLine {
 
 pub(super) async fn status(State(state): State<ApiState>) -> Result<Json<Status>, ApiError> {
     let cluster = cluster::look(&state).await?;
-    let raft = state.ops.raft.status();
-    let stats = state.ops.store.stats();
+    let raft = state.ops.raft_status();
+    let stats = state.ops.storage_stats();
     let members = raft.members.into_iter();
     let drives = stats.drives.into_iter().map(|drive| DriveLine {
         id: drive.id.to_string(),

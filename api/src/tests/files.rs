@@ -594,7 +594,7 @@ fn what_came_for_a_file_that_is_refused_is_deleted() {
         let quota = format!("/quotas/shares/{}", desk.share);
         desk.fixture.call("PUT", &root, &quota, limit).await.expect(200);
         let held = || {
-            let stats = desk.fixture.state.ops.store.stats();
+            let stats = desk.fixture.state.ops.store().stats();
             stats.drives.iter().map(|drive| drive.live_bytes).sum::<u64>()
         };
         let before = held();

@@ -326,9 +326,9 @@ fn another_node_does_not_tell_who_was_guessed_at() {
         let there = fixture.beside();
         let page = fixture.call("GET", "", &authorize(&[]), None).await.expect(200);
         let nobody = [("email", "nobody@example.com"), ("password", "guess")];
-        let before = fixture.state.ops.raft.applied();
+        let before = fixture.state.ops.raft().applied();
         while submit(&fixture, &page, &nobody).await.status != 429 {}
-        assert_eq!(fixture.state.ops.raft.applied(), before, "a stranger writes nothing");
+        assert_eq!(fixture.state.ops.raft().applied(), before, "a stranger writes nothing");
         let ann = [("email", "ann@example.com"), ("password", "guess")];
         while submit(&fixture, &page, &ann).await.status != 429 {}
         let same = without_echoed_fields;

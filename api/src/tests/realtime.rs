@@ -39,7 +39,7 @@ fn served(desk: &Desk) -> mpsc::Sender<DuplexStream> {
     served_by(desk, ServeSettings::default())
 }
 
-fn served_by(desk: &Desk, settings: ServeSettings) -> mpsc::Sender<DuplexStream> {
+pub(super) fn served_by(desk: &Desk, settings: ServeSettings) -> mpsc::Sender<DuplexStream> {
     let (connect, pipes) = mpsc::channel(8);
     let world = desk.fixture.world.clone();
     let router = desk.fixture.router.clone();

@@ -288,7 +288,7 @@ async fn late(desk: &Desk, key: &str) -> Outcome {
         if_revision: None,
         command: command::item::CreateFolder { place, name: key.to_owned() }.into_command(),
     };
-    ops.raft.propose(&proposal).await.expect("it is one node")
+    ops.raft().propose(&proposal).await.expect("it is one node")
 }
 
 /// A folder that is in the trash.
@@ -341,7 +341,7 @@ fn what_was_refused_is_not_done_by_an_earlier_try() {
 fn what_was_refused_is_not_tried_anew_for_somebody_who_hung_up() {
     run_in(|fixture, sim| async move {
         let desk = Desk::new(fixture).await;
-        let (world, raft) = (&desk.fixture.world, &desk.fixture.state.ops.raft);
+        let (world, raft) = (&desk.fixture.world, desk.fixture.state.ops.raft());
         let slow = DiskFaults { slow: Duration::from_secs(1), ..DiskFaults::default() };
         let is_left_undone = async |waits_ms: u64| {
             let (key, folder) = (waits_ms.to_string(), trashed(&desk).await);

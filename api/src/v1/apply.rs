@@ -1,10 +1,9 @@
-//! Section 11: what a device changed, judged in order and committed together.
+//! Applying a device's changes in one commit.
 
+use api_ops::files::AppliedChanges;
 use api_ops::meta::command;
-use api_ops::meta::command::output::SyncOutput;
 use api_ops::meta::command::{SyncChange, SyncEdit, SyncParent};
 use api_ops::meta::outcome::{SyncResult, SyncStatus};
-use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::table::conflict::Stated;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::ItemType;
@@ -23,13 +22,14 @@ use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::ApiState;
 
-/// Apply what a device changed
+/// Apply a device's changes
 ///
-/// Each change is judged on its own, in order; one commit takes all that pass.
+/// Changes are validated in order, and each gets its own result. The accepted ones are committed
+/// together.
 #[utoipa::path(
     post, path = "/sync/apply", operation_id = "apply_changes", tag = "sync",
     request_body = Apply,
-    responses((status = 200, description = "As it is now.", body = Applied)),
+    responses((status = 200, description = "One result per change.", body = Applied)),
 )]
 pub(super) async fn apply(
     State(state): State<ApiState>,
@@ -40,12 +40,7 @@ pub(super) async fn apply(
     let (changes, malformed) = sorted(body.changes)?;
     let strategy = body.conflict_resolution.map(strategy_row);
     let command = command::sync::Apply { device, share, strategy, changes };
-    let SyncOutput { results, incarnation, position } = state.ops.propose(&call, command).await?;
-    let at = (incarnation, position);
-    let cursor = state.ops.query(&call, move |tables, viewer| {
-        Ok(feed::cursor_at(tables, viewer, Stream::Share(share), at)?)
-    });
-    let cursor = cursor.await?;
+    let AppliedChanges { results, cursor } = state.ops.files(&call).apply_changes(command).await?;
     let tenant = call.tenant();
     let mut judged = results.into_iter().map(|result| shown(&state.metrics, tenant, result));
     let in_order = malformed.into_iter().filter_map(|one| one.or_else(|| judged.next()));
@@ -109,7 +104,7 @@ fn edit(change: &ApplyChange) -> Result<SyncEdit, ApiError> {
             SyncEdit::UpdateFile { file: id("body", "resource_id", file)?, base, upload }
         }
         (ApplyType::Updated, ItemType::Folder) => {
-            let message = "a folder has no content; it is renamed or moved";
+            let message = "cannot be `updated` for a folder; use `renamed` or `moved`";
             return Err(ApiError::invalid("body", &["change_type"], message));
         }
         (ApplyType::Renamed, _) => SyncEdit::Rename { item: item(change)?, name: name()? },
@@ -123,7 +118,7 @@ fn edit(change: &ApplyChange) -> Result<SyncEdit, ApiError> {
 }
 
 fn needed<'a>(field: &str, text: Option<&'a str>) -> Result<&'a str, ApiError> {
-    text.ok_or_else(|| ApiError::invalid("body", &[field], "is needed for this change"))
+    text.ok_or_else(|| ApiError::invalid("body", &[field], "is required for this type of change"))
 }
 
 fn item(change: &ApplyChange) -> Result<ItemId, ApiError> {
@@ -139,7 +134,7 @@ fn parent(change: &ApplyChange) -> Result<SyncParent, ApiError> {
         (None, parent) => place::parent("parent_id", parent).map(SyncParent::Folder),
         (Some(made), None) => Ok(SyncParent::Ref(made.clone())),
         (Some(_), Some(_)) => {
-            let message = "the folder is named by its id or by a reference, not both";
+            let message = "cannot be combined with `parent_id`";
             Err(ApiError::invalid("body", &["parent_ref"], message))
         }
     }

@@ -1,17 +1,17 @@
-//! Section 9: many small files in one request.
+//! Uploading many small files in one request.
 
 use std::collections::VecDeque;
 
+use api_ops::files::{BatchFileWrite, BatchItem as Accepted, FileDetails};
 use api_ops::meta::command::BatchTarget;
 use api_ops::meta::outcome::{BatchResult as Row, BatchStatus as RowStatus};
 use api_ops::meta::table::item::Parent;
-use api_ops::{BATCH_FILE_MAX, BatchItem as Accepted, FileBatch, FileDetails};
 use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::uploads::{BatchItem, BatchResult, BatchResults, BatchStatus, FileBatchQuery};
 use axum::Json;
 use axum::extract::State;
-use node_base::{Sha256, TenantId, limits};
+use node_base::{TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -23,32 +23,31 @@ use crate::form::{Form, Part};
 use crate::present;
 use crate::state::ApiState;
 
-/// The route of this section.
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(create))
 }
 
-/// The form, described: it is read part by part as it comes.
+/// The multipart form of a batch upload.
 #[derive(utoipa::ToSchema)]
 #[allow(dead_code, reason = "it only describes the form")]
 struct BatchForm {
-    /// The files, in JSON: the first part.
+    /// The files as a JSON array. This must be the first part.
     #[schema(max_items = 1000)]
     items: Vec<BatchItem>,
-    /// The contents, one part for each item and in their order.
+    /// One part per item with its content, in the order of `items`.
     #[schema(value_type = Vec<String>, format = Binary)]
     content: Vec<Vec<u8>>,
 }
 
 /// Upload many small files
 ///
-/// A first part `items` tells the files in JSON; then come their contents, in that order. Each file
-/// has its own result; one commit takes all of them.
+/// The first part, `items`, describes the files in JSON. Their contents follow in the same order.
+/// Each file gets its own result, and the accepted files are committed together.
 #[utoipa::path(
     post, path = "/files/batch", operation_id = "create_files",
     tag = "uploads", params(FileBatchQuery),
     request_body(content = BatchForm, content_type = "multipart/form-data"),
-    responses((status = 200, description = "As it is now.", body = BatchResults)),
+    responses((status = 200, description = "One result per file.", body = BatchResults)),
 )]
 async fn create(
     State(state): State<ApiState>,
@@ -57,35 +56,32 @@ async fn create(
     mut form: Form,
 ) -> Result<Json<BatchResults>, ApiError> {
     let share = id("query", "share_id", &query.share_id)?;
-    let (mut items, mut said) = read_items(&mut form).await?;
-    let mut batch = state.ops.file_batch(&call, share);
+    let (mut items, digest) = read_items(&mut form).await?;
+    let mut batch = state.ops.files(&call).write_batch(share).await?;
     let mut bytes = 0;
     while let Some(part) = form.next().await? {
         let Some(item) = items.pop_front() else {
             return Err(ApiError::invalid(
                 "body",
                 &["content"],
-                "there are more contents than items",
+                "has more parts than `items` has entries",
             ));
         };
-        let content = take(&mut batch, accept(item)?, part, bytes).await?;
-        bytes += content.size;
-        said.extend(content.sha256.0);
+        write_part(batch.next_file(accept(item)?), part, &mut bytes).await?;
     }
     if let Some(item) = items.front() {
         let message = format!("the content of '{}' is missing", item.client_ref);
         return Err(ApiError::invalid("body", &["content"], message));
     }
-    state.metrics.uploaded_bytes.inc_by(bytes);
     let tenant = call.tenant();
-    let committed = batch.commit(node_base::sha256(&said)).await?;
+    let committed = batch.commit(&digest).await?;
     let results = committed.into_iter().map(|row| result(&state, tenant, row)).collect();
     Ok(Json(BatchResults { results }))
 }
 
-/// The items, and the digest of what was said of them.
+/// Returns the items and the hash of their JSON, which the idempotency key covers.
 async fn read_items(form: &mut Form) -> Result<(VecDeque<BatchItem>, Vec<u8>), ApiError> {
-    let missing = || ApiError::invalid("body", &["items"], "is missing; it is the first part");
+    let missing = || ApiError::invalid("body", &["items"], "is required as the first part");
     let mut part = form.next().await?.ok_or_else(missing)?;
     if part.name() != "items" {
         return Err(missing());
@@ -93,16 +89,15 @@ async fn read_items(form: &mut Form) -> Result<(VecDeque<BatchItem>, Vec<u8>), A
     let mut json = Vec::new();
     while let Some(bytes) = part.chunk().await? {
         if json.len() + bytes.len() > limits::JSON_LIST_MAX {
-            return Err(ApiError::new(
-                ErrorCode::PayloadTooLarge,
-                "The list of items is too long.",
-            ));
+            let most = limits::JSON_LIST_MAX;
+            let message = format!("The `items` part exceeds {most} bytes. Send fewer files.");
+            return Err(ApiError::new(ErrorCode::PayloadTooLarge, message));
         }
         json.extend_from_slice(&bytes);
     }
     let items: VecDeque<BatchItem> = parse_json(&json)?;
     if items.is_empty() || items.len() > limits::BATCH_ITEMS_MAX {
-        let message = format!("a batch has 1 to {} files", limits::BATCH_ITEMS_MAX);
+        let message = format!("must have 1 to {} entries", limits::BATCH_ITEMS_MAX);
         return Err(ApiError::invalid("body", &["items"], message));
     }
     Ok((items, node_base::sha256(&json).0.to_vec()))
@@ -125,41 +120,21 @@ fn accept(item: BatchItem) -> Result<Accepted, ApiError> {
     Ok(Accepted { client_ref: item.client_ref, target, details })
 }
 
-/// One content of a form.
-struct Content {
-    size: u64,
-    /// Nothing but zeros for one that is too large: its bytes make no difference.
-    sha256: Sha256,
-}
-
-/// Writes one content. `before` came already.
-async fn take(
-    batch: &mut FileBatch,
-    item: Accepted,
+/// Writes one part as a file's content, and adds its size to the request's `total`.
+async fn write_part(
+    mut file: BatchFileWrite<'_>,
     mut part: Part<'_>,
-    before: u64,
-) -> Result<Content, ApiError> {
-    let mut writer = batch.writer();
-    let mut bytes = 0;
-    while let Some(piece) = part.chunk().await? {
-        bytes += piece.len() as u64;
-        if before + bytes > limits::BATCH_BYTES_MAX as u64 {
-            let sentence = format!("A batch may have at most {} bytes.", limits::BATCH_BYTES_MAX);
-            return Err(ApiError::new(ErrorCode::PayloadTooLarge, sentence));
+    total: &mut usize,
+) -> Result<(), ApiError> {
+    while let Some(bytes) = part.chunk().await? {
+        *total += bytes.len();
+        if *total > limits::BATCH_BYTES_MAX {
+            let message = format!("A batch may have at most {} bytes.", limits::BATCH_BYTES_MAX);
+            return Err(ApiError::new(ErrorCode::PayloadTooLarge, message));
         }
-        // The rest of one that is too large is read, for the files behind it, and dropped.
-        if bytes <= BATCH_FILE_MAX {
-            writer.push(&piece).await?;
-        }
+        file.push(&bytes).await?;
     }
-    if bytes > BATCH_FILE_MAX {
-        batch.reject_too_large(item.client_ref);
-        return Ok(Content { size: bytes, sha256: Sha256([0; 32]) });
-    }
-    let finished = writer.finish().await?;
-    let sha256 = finished.sha256;
-    batch.add(item, finished);
-    Ok(Content { size: bytes, sha256 })
+    Ok(file.finish().await?)
 }
 
 fn result(state: &ApiState, tenant: TenantId, row: Row) -> BatchResult {

@@ -4,9 +4,10 @@
 //! from here: it comes by itself, with a token that is.
 
 use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::directory;
 use api_ops::meta::query::people;
-use api_ops::meta::table::cluster::{Maps, Seat};
-use api_ops::meta::{Reader, Refusal, command, table};
+use api_ops::meta::table::cluster::Seat;
+use api_ops::meta::{Reader, Refusal, command};
 use api_ops::{Call, ClusterStatus as Told, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::cluster::{
@@ -49,7 +50,7 @@ async fn look(state: &ApiState, call: &Call) -> Result<Told, OpError> {
 }
 
 fn nodes(state: &ApiState, told: &Told) -> Vec<Node> {
-    let last = state.ops.raft.status().last_entry;
+    let last = state.ops.raft_status().last_entry;
     present::members(told).map(|node| present::node(node, last)).collect()
 }
 
@@ -87,8 +88,8 @@ async fn get_status(
     Authenticated(call): Authenticated,
 ) -> Result<Json<ClusterStatus>, ApiError> {
     let told = look(&state, &call).await?;
-    let committed = state.ops.raft.committed_entry().await;
-    let raft = state.ops.raft.status();
+    let committed = state.ops.committed_entry().await;
+    let raft = state.ops.raft_status();
     let nodes = nodes(&state, &told);
     let up = nodes.iter().filter(|node| node.state == NodeState::Up).count();
     let repair = present::repair(&told);
@@ -217,10 +218,10 @@ async fn get_layout(
 ) -> Result<Json<ClusterLayout>, ApiError> {
     let asked = state.ops.query(&call, |tables: &dyn Reader, viewer| {
         people::require_partner_admin(tables, viewer, None)??;
-        Ok(table::all::<Maps>(tables, &())?)
+        Ok(directory::layouts(tables)?)
     });
     let maps = asked.await?;
-    let layouts: Vec<_> = maps.iter().rev().map(|(_, map)| present::layout(map)).collect();
+    let layouts: Vec<_> = maps.iter().rev().map(present::layout).collect();
     let epoch = layouts.first().map_or(0, |newest| newest.epoch);
     Ok(Json(ClusterLayout { epoch, layouts }))
 }

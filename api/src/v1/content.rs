@@ -1,4 +1,4 @@
-//! The content of a file: whole, in ranges, or not at all when the caller has it.
+//! Downloads, with range and conditional requests.
 
 use std::ops::Range;
 
@@ -19,10 +19,10 @@ use crate::error::ApiError;
 use crate::extract::{Authenticated, Query};
 use crate::state::ApiState;
 
-/// Fetch a file's content
+/// Download a file's content
 ///
-/// One range or several, `If-Range`, `If-None-Match`; the tag is the version's id. HEAD answers the
-/// headers alone.
+/// Supports single and multiple ranges, `If-Range`, `If-Match` and `If-None-Match`. The ETag is the
+/// version's id. HEAD returns only the headers.
 #[utoipa::path(
     get, path = "/files/{id}/content", operation_id = "get_content", tag = "files",
     params(
@@ -31,9 +31,9 @@ use crate::state::ApiState;
         ("Range" = Option<String>, Header, description = "`bytes=…`, at most 16 ranges"),
     ),
     responses(
-        (status = 200, content_type = "application/octet-stream", description = "The content"),
-        (status = 206, content_type = "application/octet-stream", description = "The ranges"),
-        (status = 304, description = "The caller has this version")
+        (status = 200, content_type = "application/octet-stream", description = "The content."),
+        (status = 206, content_type = "application/octet-stream", description = "The ranges."),
+        (status = 304, description = "The version matches `If-None-Match`.")
     ),
 )]
 pub(super) async fn get_content(
@@ -45,7 +45,7 @@ pub(super) async fn get_content(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let which = which(query.version)?;
-    let open = state.ops.open_content(&call, file_id(&text)?, which).await?;
+    let open = state.ops.files(&call).open(file_id(&text)?, which).await?;
     respond(&state, &open, &method, &headers, None).await
 }
 
@@ -61,7 +61,7 @@ pub(super) async fn respond(
     let size = open.size();
     let mut response = Response::new(Body::empty());
     if headers.contains_key(header::IF_MATCH) && !names_tag(headers, &header::IF_MATCH, &tag) {
-        let sentence = "The file's content is not the version that If-Match names.";
+        let sentence = "The file's version does not match If-Match.";
         return Err(ApiError::new(ErrorCode::PreconditionFailed, sentence));
     }
     set(&mut response, header::ETAG, &tag);
@@ -110,7 +110,6 @@ pub(super) async fn respond(
         // What cannot be read is said, as far as it is known before the first byte goes out: later
         // there is nothing left but to break off.
         let first = body.next().await.transpose()?;
-        state.metrics.downloaded_bytes.inc_by(length);
         let first = stream::iter(first.map(Ok::<_, OpError>));
         *response.body_mut() = Body::from_stream(first.chain(body));
     }
@@ -221,8 +220,10 @@ enum RangeError {
 impl RangeError {
     fn answer(&self, size: u64) -> ApiError {
         let sentence = match self {
-            Self::NotSatisfiable => format!("The range lies outside the file's {size} bytes."),
-            Self::TooMany => format!("At most {RANGES_MAX} ranges are served at once."),
+            Self::NotSatisfiable => {
+                format!("The range is outside the file, which has {size} bytes.")
+            }
+            Self::TooMany => format!("A request may have at most {RANGES_MAX} ranges."),
         };
         ApiError::range_not_satisfiable(size, sentence)
     }

@@ -1,14 +1,13 @@
-//! Section 8: files.
+//! Creating, updating and deleting files, and reading their manifests.
 
+use api_ops::files::{FileDetails, Files, ItemUpdate};
 use api_ops::meta::command::{FileDestination, ParentRef};
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::{Refusal, command, media_type, query};
-use api_ops::{FileDetails, OpError, OpenContent, Which};
+use api_ops::{Call, OpError, OpenContent, Which};
 use api_types::v1::DeleteQuery;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::{CreateFile, File, Manifest, ManifestChunk, PatchFile, VersionQuery};
-use api_types::v1::folders::Target;
 use api_types::{Hash, Patch};
 use axum::Json;
 use axum::body::Body;
@@ -17,7 +16,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::stream;
 use http::header;
-use node_base::{FileId, TenantId, Timestamp};
+use node_base::{FileId, Timestamp};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -30,14 +29,11 @@ use crate::present::seen as present;
 use crate::present::seen::Seen;
 use crate::state::ApiState;
 
-/// The routes of this section.
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(create))
         .routes(routes!(get, patch, delete))
         .routes(routes!(content::get_content))
-        .routes(routes!(copy))
-        .routes(routes!(move_to))
         .routes(routes!(manifest))
 }
 
@@ -45,46 +41,46 @@ pub(super) fn file_id(text: &str) -> Result<FileId, ApiError> {
     path_id(text, Noun::File)
 }
 
-fn made(tenant: TenantId, view: &ItemView) -> CreatedAs<Tagged<Json<Seen<File>>>> {
-    CreatedAs(Tagged(present::revision(view), Json(present::file(tenant, view))))
+/// A file as JSON, with its ETag.
+pub(super) type FileResponse = Tagged<Json<Seen<File>>>;
+
+pub(super) fn file_response(call: &Call, view: &ItemView) -> FileResponse {
+    Tagged(present::revision(view), Json(present::file(call.tenant(), view)))
 }
 
-/// Show a file
+/// Get a file's metadata
 #[utoipa::path(
     get, path = "/files/{id}", operation_id = "get_file",
     tag = "files", params(("id" = String, Path)),
-    responses((status = 200, description = "As it is now.", body = File)),
+    responses((status = 200, description = "The file.", body = File)),
 )]
 async fn get(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
-) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
-    let file = ItemId::File(file_id(&text)?);
-    let view = state
-        .ops
-        .query(&call, move |tables, viewer| query::item::get(tables, viewer, file))
-        .await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
+) -> Result<FileResponse, ApiError> {
+    let view = state.ops.files(&call).stat(ItemId::File(file_id(&text)?)).await?;
+    Ok(file_response(&call, &view))
 }
 
 /// Upload a file in one request
 ///
-/// Never overwrites: a taken name is 409. The content is the last part of the form.
+/// Responds with 409 if the name is taken; an existing file is never overwritten. The `file` part
+/// must be the last part of the form.
 #[utoipa::path(
     post, path = "/files", operation_id = "create_file", tag = "files",
     request_body(content = CreateFile, content_type = "multipart/form-data"),
-    responses((status = 201, description = "Made.", body = File)),
+    responses((status = 201, description = "The new file.", body = File)),
 )]
 async fn create(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     mut form: Form,
-) -> Result<CreatedAs<Tagged<Json<Seen<File>>>>, ApiError> {
+) -> Result<CreatedAs<FileResponse>, ApiError> {
     let mut fields = Fields::default();
     loop {
         let Some(mut part) = form.next().await? else {
-            return Err(ApiError::invalid("body", &["file"], "the content is missing"));
+            return Err(ApiError::invalid("body", &["file"], "is required"));
         };
         let name = part.name().to_owned();
         if name != "file" {
@@ -93,36 +89,25 @@ async fn create(
         }
         let file_name = part.file_name().map(str::to_owned);
         let mime_type = part.content_type().map(str::to_owned);
-        fields.note("file", file_name.as_deref().unwrap_or_default());
-        fields.note("type", mime_type.as_deref().unwrap_or_default());
-        let (place, name, details) = fields.finish(file_name, mime_type)?;
-        let most = state.ops.may_create(&call, place).await?;
-        let mut writer = state.ops.file_writer(&call);
+        let (destination, details) = fields.finish(file_name, mime_type)?;
+        let mut write = state.ops.files(&call).write(destination, details).await?;
         while let Some(bytes) = part.chunk().await? {
-            writer.push(&bytes).await?;
-            if writer.size() > most {
-                return Err(Refusal::FileTooLarge { limit: most }.into());
-            }
+            write.push(&bytes).await?;
         }
         drop(part);
-        nothing_behind(&mut form).await?;
-        state.metrics.uploaded_bytes.inc_by(writer.size());
-        let finished = writer.finish().await?;
-        let destination = FileDestination::New { place, name };
-        fields.said.extend(finished.sha256.0);
-        let call = call.covering(node_base::sha256(&fields.said));
-        let answer = state.ops.commit_file(&call, destination, details, finished).await?;
-        let view = place::committed(&state, call.tenant(), &answer)?;
-        return Ok(made(call.tenant(), view));
+        reject_late_fields(&mut form).await?;
+        let view = place::committed(&state, call.tenant(), write.commit(&fields.digests).await?)?;
+        return Ok(CreatedAs(file_response(&call, &view)));
     }
 }
 
-/// Reads the form to its end. A field that comes after the content would have had a say.
-async fn nothing_behind(form: &mut Form) -> Result<(), ApiError> {
+/// Reads the rest of the form. A known field after the content is an error, because ignoring it
+/// would store the file differently than the client asked.
+async fn reject_late_fields(form: &mut Form) -> Result<(), ApiError> {
     while let Some(part) = form.next().await? {
         let name = part.name().to_owned();
         if name == "file" || Fields::NAMES.contains(&name.as_str()) {
-            let message = "comes behind the content, which is the last part of the form";
+            let message = "must not follow the `file` part, which is the last part of the form";
             return Err(ApiError::invalid("body", &[&name], message));
         }
         part.text().await?;
@@ -139,18 +124,18 @@ struct Fields {
     client_modified_at: Option<Timestamp>,
     executable: bool,
     count: usize,
-    /// Digests of all names and texts: what an idempotency key stands for.
-    said: Vec<u8>,
+    /// The hashes of all names and values, which the idempotency key covers.
+    digests: Vec<u8>,
 }
 
 impl Fields {
     const NAMES: [&str; 5] = ["share_id", "folder_id", "name", "client_modified_at", "executable"];
-    /// Ours, and what a browser's form may carry beside them.
+    /// The most fields, including unknown ones.
     const MAX: usize = 100;
 
     fn note(&mut self, name: &str, text: &str) {
         for part in [name, text] {
-            self.said.extend(node_base::sha256(part.as_bytes()).0);
+            self.digests.extend(node_base::sha256(part.as_bytes()).0);
         }
     }
 
@@ -167,7 +152,7 @@ impl Fields {
             "name" => self.name = Some(text),
             "client_modified_at" => self.client_modified_at = Some(id("body", name, &text)?),
             "executable" => self.executable = text == "true",
-            // A browser's form may carry more than we know.
+            // A browser's form may include other fields.
             _ => {}
         }
         Ok(())
@@ -177,51 +162,52 @@ impl Fields {
         &mut self,
         file_name: Option<String>,
         mime_type: Option<String>,
-    ) -> Result<(ParentRef, String, FileDetails), ApiError> {
+    ) -> Result<(FileDestination, FileDetails), ApiError> {
+        self.note("file", file_name.as_deref().unwrap_or_default());
+        self.note("type", mime_type.as_deref().unwrap_or_default());
         let share = self.share_id.as_deref();
-        let share = share.ok_or_else(|| ApiError::invalid("body", &["share_id"], "is missing"))?;
+        let share = share.ok_or_else(|| ApiError::invalid("body", &["share_id"], "is required"))?;
         let share = id("body", "share_id", share)?;
         let parent = place::parent("folder_id", self.folder_id.as_deref())?;
         let name = self.name.take().or(file_name);
-        let name = name.ok_or_else(|| ApiError::invalid("body", &["name"], "is missing"))?;
-        media_type::check(mime_type.as_deref())?;
+        let name = name.ok_or_else(|| ApiError::invalid("body", &["name"], "is required"))?;
         let details = FileDetails {
             mime_type,
             client_modified_at: self.client_modified_at,
             executable: self.executable,
         };
-        Ok((ParentRef { share, parent }, name, details))
+        Ok((FileDestination::New { place: ParentRef { share, parent }, name }, details))
     }
 }
 
-/// Change a file's metadata
+/// Update a file's metadata
 #[utoipa::path(
     patch, path = "/files/{id}", operation_id = "patch_file",
     tag = "files", params(("id" = String, Path)),
     request_body = PatchFile,
-    responses((status = 200, description = "As it is now.", body = File)),
+    responses((status = 200, description = "The updated file.", body = File)),
 )]
 async fn patch(
     State(state): State<ApiState>,
     Path(text): Path<String>,
     AuthenticatedJson(call, body): AuthenticatedJson<PatchFile>,
-) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
-    let command = command::item::Update {
-        item: ItemId::File(file_id(&text)?),
+) -> Result<FileResponse, ApiError> {
+    let file = ItemId::File(file_id(&text)?);
+    let update = ItemUpdate {
         name: not_null("name", body.name)?,
         client_modified_at: body.client_modified_at.into_option().map(|time| time.map(Into::into)),
         executable: not_null("executable", body.executable)?,
         restore: restore(body.is_deleted)?,
     };
-    let view: ItemView = state.ops.propose(&call, command).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
+    let view = state.ops.files(&call).update(file, update).await?;
+    Ok(file_response(&call, &view))
 }
 
-/// `is_deleted: false` restores; deleting is another call.
+/// Returns whether a patch asks for a restore, with `is_deleted: false`.
 pub(super) fn restore(is_deleted: Patch<bool>) -> Result<bool, ApiError> {
     match not_null("is_deleted", is_deleted)? {
         Some(true) => {
-            let message = "only false is taken, to restore; DELETE deletes";
+            let message = "can only be false, which restores the item; use DELETE to delete it";
             Err(ApiError::invalid("body", &["is_deleted"], message))
         }
         restore => Ok(restore.is_some()),
@@ -229,65 +215,40 @@ pub(super) fn restore(is_deleted: Patch<bool>) -> Result<bool, ApiError> {
 }
 
 /// Delete a file
+///
+/// Moves the file to the trash, or deletes it permanently with `permanent=true`.
 #[utoipa::path(
     delete, path = "/files/{id}", operation_id = "delete_file",
     tag = "files", params(("id" = String, Path), DeleteQuery),
-    responses((status = 204, description = "It is gone.")),
+    responses((status = 204, description = "The file was deleted.")),
 )]
 async fn delete(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
-    Query(how): Query<DeleteQuery>,
+    Query(query): Query<DeleteQuery>,
 ) -> Result<Done, ApiError> {
-    let item = ItemId::File(file_id(&text)?);
-    if how.permanent {
-        state.ops.propose(&call, command::item::Purge { item }).await?;
+    delete_item(state.ops.files(&call), ItemId::File(file_id(&text)?), query.permanent).await
+}
+
+pub(super) async fn delete_item(
+    files: Files<'_>,
+    item: ItemId,
+    permanent: bool,
+) -> Result<Done, ApiError> {
+    if permanent {
+        files.purge(item).await?;
     } else {
-        state.ops.propose(&call, command::item::Delete { item }).await?;
+        files.delete(item).await?;
     }
     Ok(Done)
 }
 
-/// Copy a file; no bytes move
-#[utoipa::path(
-    post, path = "/files/{id}/copy", operation_id = "copy_file",
-    tag = "files", params(("id" = String, Path)),
-    request_body = Target,
-    responses((status = 201, description = "Made.", body = File)),
-)]
-async fn copy(
-    State(state): State<ApiState>,
-    Path(text): Path<String>,
-    AuthenticatedJson(call, body): AuthenticatedJson<Target>,
-) -> Result<CreatedAs<Tagged<Json<Seen<File>>>>, ApiError> {
-    let item = ItemId::File(file_id(&text)?);
-    let view = place::copy(&state, &call, item, body).await?;
-    Ok(made(call.tenant(), &view))
-}
-
-/// Move a file; it keeps its id
-#[utoipa::path(
-    post, path = "/files/{id}/move", operation_id = "move_file",
-    tag = "files", params(("id" = String, Path)),
-    request_body = Target,
-    responses((status = 200, description = "As it is now.", body = File)),
-)]
-async fn move_to(
-    State(state): State<ApiState>,
-    Path(text): Path<String>,
-    AuthenticatedJson(call, body): AuthenticatedJson<Target>,
-) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
-    let item = ItemId::File(file_id(&text)?);
-    let view = place::move_to(&state, &call, item, body).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
-}
-
-/// Say what chunks a file is made of
+/// List the chunks of a file
 #[utoipa::path(
     get, path = "/files/{id}/manifest", operation_id = "get_manifest", tag = "files",
     params(("id" = String, Path), VersionQuery),
-    responses((status = 200, description = "As it is now.", body = Manifest)),
+    responses((status = 200, description = "The version's chunks, in order.", body = Manifest)),
 )]
 async fn manifest(
     State(state): State<ApiState>,
@@ -295,7 +256,7 @@ async fn manifest(
     Path(text): Path<String>,
     Query(query): Query<VersionQuery>,
 ) -> Result<Response, ApiError> {
-    let open = state.ops.open_content(&call, file_id(&text)?, which(query.version)?).await?;
+    let open = state.ops.files(&call).open(file_id(&text)?, which(query.version)?).await?;
     let version = &open.numbered.version;
     let frame = Manifest {
         size: version.size,
@@ -347,7 +308,7 @@ async fn write_page(writing: Option<Writing>) -> Result<Option<(Bytes, Option<Wr
 pub(super) fn which(version: Option<u32>) -> Result<Which, ApiError> {
     match version {
         None => Ok(Which::Current),
-        Some(0) => Err(ApiError::invalid("query", &["version"], "versions are counted from 1")),
+        Some(0) => Err(ApiError::invalid("query", &["version"], "must be at least 1")),
         Some(number) => Ok(Which::Number(number)),
     }
 }

@@ -14,6 +14,7 @@ pub mod files;
 pub mod folders;
 pub mod groups;
 pub mod invitations;
+mod listing;
 pub mod me;
 pub mod permissions;
 mod place;
@@ -22,6 +23,7 @@ pub mod realtime;
 pub mod service;
 pub mod shares;
 pub mod sync;
+mod transfer;
 pub mod trash;
 pub mod uploads;
 pub mod users;
@@ -48,6 +50,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(audit::routes())
         .merge(folders::routes())
         .merge(files::routes())
+        .merge(listing::routes())
+        .merge(transfer::routes())
         .merge(uploads::routes())
         .merge(batch::routes())
         .merge(versions::routes())

@@ -1,9 +1,8 @@
-//! Section 13: hints of changes, as they come.
+//! Change notifications over WebSockets and server-sent events.
 //!
-//! Each connection follows the change log for its caller from the moment it subscribes: the
-//! permissions in force hold for frames as for reads. Nothing is queued for a connection but the
-//! page of changes that is being sent: one who reads slowly gets later what is in the log anyway,
-//! and one who does not read is let go.
+//! Each connection follows the change feed from the moment it subscribes, with the same permission
+//! checks as a read. Only the page being sent is buffered: a slow client reads the rest from the
+//! feed later, and a client that stops reading is disconnected.
 
 mod events;
 mod line;
@@ -26,7 +25,7 @@ use self::line::Line;
 use self::side::Side;
 use crate::error::ApiError;
 use crate::extract::{bearer, caller, path_id};
-use crate::serve::SocketPlaces;
+use crate::serve::{WaitKind, WaitLimits, WaitRefused};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -49,8 +48,7 @@ const CLOSE_SUSPENDED: u16 = 4403;
 struct Signed {
     call: Call,
     token: String,
-    /// Where a connection is counted that stays open; absent where none is.
-    places: Option<SocketPlaces>,
+    wait_limits: WaitLimits,
 }
 
 impl FromRequestParts<ApiState> for Signed {
@@ -61,7 +59,7 @@ impl FromRequestParts<ApiState> for Signed {
         let told = told.ok().and_then(|Query(query)| query.token);
         let token = match told {
             Some(_) if parts.headers.contains_key(header::AUTHORIZATION) => {
-                let sentence = "The token comes in the header or in the address, not in both.";
+                let sentence = "Send the token in the header or in the URL, not in both.";
                 return Err(ApiError::new(ErrorCode::AuthTokenInvalid, sentence));
             }
             Some(token) => token,
@@ -70,7 +68,8 @@ impl FromRequestParts<ApiState> for Signed {
         let caller = caller(parts, state, &token).await?;
         // Hints come from what this node has applied; nobody else is asked for each of them.
         let call = Call { consistency: Consistency::Stale, ..Call::new(caller) };
-        Ok(Self { call, token, places: parts.extensions.get().cloned() })
+        let Ok(wait_limits) = WaitLimits::from_request_parts(parts, state).await;
+        Ok(Self { call, token, wait_limits })
     }
 }
 
@@ -84,13 +83,14 @@ fn closing(error: &ApiError) -> Option<(u16, &'static str)> {
     }
 }
 
-/// Hints for a device (WebSocket)
+/// Follow a device's changes over a WebSocket
 ///
-/// Of all the caller's shares, once the device has sent `{"type":"subscribe"}`.
+/// Sends the changes of all shares that the caller can read, after the client has sent
+/// `{"type":"subscribe"}`. Refused with 429 if the user has too many waiting connections.
 #[utoipa::path(
     get, path = "/sync/ws/{device_id}", operation_id = "follow_device", tag = "realtime",
     params(("device_id" = String, Path), SocketQuery),
-    responses((status = 101, description = "The connection is a WebSocket from here on")),
+    responses((status = 101, description = "The connection is upgraded to a WebSocket.")),
 )]
 async fn device_socket(
     State(state): State<ApiState>,
@@ -102,13 +102,14 @@ async fn device_socket(
     Ok(answer(state, upgrade, signed, Side::device(device)))
 }
 
-/// Hints for a viewer (WebSocket)
+/// Follow selected shares over a WebSocket
 ///
-/// Of the shares that the viewer subscribes to.
+/// Sends file and folder events for the shares that the client subscribes to. Refused with 429 if
+/// the user has too many waiting connections.
 #[utoipa::path(
     get, path = "/realtime/ws", operation_id = "follow_shares", tag = "realtime",
     params(SocketQuery),
-    responses((status = 101, description = "The connection is a WebSocket from here on")),
+    responses((status = 101, description = "The connection is upgraded to a WebSocket.")),
 )]
 async fn viewer_socket(
     State(state): State<ApiState>,
@@ -124,20 +125,22 @@ fn answer(
     signed: Result<Signed, ApiError>,
     side: Side,
 ) -> Response {
-    let signed = signed.and_then(|signed| match signed.places.as_ref().map(SocketPlaces::take) {
-        Some(None) => {
-            let sentence = "This node has as many open sockets as it takes.";
-            Err(ApiError::new(ErrorCode::Unavailable, sentence))
-        }
-        place => Ok((signed, place)),
-    });
+    let signed = match signed {
+        Ok(signed) => match signed.wait_limits.acquire(&signed.call, WaitKind::Socket) {
+            Ok(slot) => Ok((signed, slot)),
+            Err(refused @ WaitRefused::UserLimit(_)) => return refused.respond(&state.metrics),
+            // Clients rely on close code 1013 for this limit.
+            Err(refused @ WaitRefused::NodeLimit) => Err(refused.into_error(&state.metrics)),
+        },
+        Err(error) => Err(error),
+    };
     let upgrade = upgrade.max_message_size(FRAME_MAX).max_frame_size(FRAME_MAX);
     upgrade.on_upgrade(async move |mut socket| {
         let world = state.world.clone();
         // A task of this node, not of the server's library: it ends with the node.
         world.spawn(async move {
             match signed {
-                Ok((Signed { call, token, .. }, _place)) => {
+                Ok((Signed { call, token, .. }, _slot)) => {
                     Line::new(state, socket, call, token).run(side).await;
                 }
                 Err(error) => {

@@ -59,7 +59,7 @@ async fn get_health(State(state): State<ApiState>) -> Json<Health> {
 async fn get_ready(State(state): State<ApiState>) -> Response {
     let agrees = state.world.within(CHECK_LIMIT, state.ops.read_linearizable(|_| Ok(()))).await;
     let signs_in = state.world.within(CHECK_LIMIT, identity(&state)).await;
-    let stats = state.ops.store.stats();
+    let stats = state.ops.storage_stats();
     let mut drives = stats.drives.iter();
     let stores = drives.any(|drive| drive.free_bytes.is_some() && !drive.is_left_alone);
     let checks = ReadyChecks {

@@ -1,4 +1,4 @@
-//! Section 11: changes, snapshots, and how far devices have come.
+//! Change feeds, snapshots and device cursors.
 
 use api_ops::meta::query;
 use api_ops::meta::query::feed::{self, Stream};
@@ -26,6 +26,7 @@ use super::files::{file_id, which};
 use crate::error::ApiError;
 use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, device, id, invalid_query};
 use crate::present;
+use crate::serve::{WaitKind, WaitLimits};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -57,10 +58,10 @@ pub(super) fn of_query(error: OpError) -> ApiError {
     }
 }
 
-/// Say where a device stands in a share
+/// Get a device's sync status in a share
 #[utoipa::path(
     get, path = "/sync/status", operation_id = "get_sync_status", tag = "sync", params(StatusQuery),
-    responses((status = 200, description = "As it is now.", body = Status)),
+    responses((status = 200, description = "The device's sync status.", body = Status)),
 )]
 async fn status(
     State(state): State<ApiState>,
@@ -91,19 +92,22 @@ async fn standing(
     })
 }
 
-/// Fetch changes
+/// List changes
 ///
-/// Of one share, or of all that the caller may read, in one stream. With `wait` the answer comes
-/// when there is something to tell, at the latest after that many seconds.
+/// Returns the changes of one share, or without `share_id` of all shares that the caller can read.
+/// With `wait`, the request is a long poll: it returns as soon as there is a change, or after that
+/// many seconds. A poll that would have to wait is refused with 429 if the user has too many
+/// waiting connections, or with 503 if the node has; retry after `Retry-After`.
 #[utoipa::path(
     get, path = "/sync/changes", operation_id = "list_changes", tag = "sync", params(ChangesQuery),
-    responses((status = 200, description = "As it is now.", body = Changes)),
+    responses((status = 200, description = "A page of changes.", body = Changes)),
 )]
 async fn changes(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(asked): Query<ChangesQuery>,
-) -> Result<Json<Changes>, ApiError> {
+    wait_limits: WaitLimits,
+) -> Result<Response, ApiError> {
     let stream = stream_of(asked.share_id.as_deref())?;
     let limit = asked.limit.unwrap_or(limits::CHANGES_PAGE_DEFAULT);
     let (_, limit) = bounds(Some(limit), None, limits::CHANGES_PAGE_MAX)?;
@@ -117,31 +121,40 @@ async fn changes(
         Some(cursor) if cursor == "latest" => FollowFrom::Now,
         Some(cursor) => FollowFrom::Cursor(cursor),
     };
+    let slot = (!wait.is_zero()).then(|| wait_limits.acquire(&call, WaitKind::Request));
+    // A client that may not wait still gets the changes that are already there.
+    let refused = slot.as_ref().and_then(|slot| slot.as_ref().err().copied());
+    let wait = if refused.is_some() { Duration::ZERO } else { wait };
     let page = state.ops.changes(&call, stream, from, limit as usize, wait).await;
     let page = page.map_err(of_query)?;
+    if let Some(refused) = refused.filter(|_| page.changes.is_empty() && !page.has_more) {
+        return Ok(refused.respond(&state.metrics));
+    }
     state.metrics.changes_fetched.inc_by(page.changes.len() as u64);
     if let Some(oldest) = page.changes.first() {
         let lag = state.world.wall().since(oldest.at).as_secs_f64();
         state.metrics.cursor_lag_seconds.set(lag);
     }
     let tenant = call.tenant();
-    Ok(Json(Changes {
+    let changes = Changes {
         changes: page.changes.iter().map(|told| present::change(tenant, told)).collect(),
         cursor: page.cursor,
         has_more: page.has_more,
         share_id: asked.share_id,
-    }))
+    };
+    Ok(Json(changes).into_response())
 }
 
-/// Fetch all of a share, or of a folder
+/// Get a snapshot of a share or folder
 ///
-/// A line of JSON for each item, parents first; the last line has the cursor that continues it. An
-/// answer without that line is not whole.
+/// Returns one line of JSON per item, parents first. The last line holds the cursor from which to
+/// list later changes. A response without that line is incomplete.
 #[utoipa::path(
     get, path = "/sync/snapshot", operation_id = "get_snapshot", tag = "sync",
     params(SnapshotQuery),
     responses(
-        (status = 200, body = SnapshotLine, content_type = "application/x-ndjson")
+        (status = 200, description = "The items, then the cursor.", body = SnapshotLine,
+            content_type = "application/x-ndjson")
     ),
 )]
 async fn snapshot(
@@ -152,7 +165,7 @@ async fn snapshot(
     let share = id("query", "share_id", &asked.share_id)?;
     let folder = asked.folder_id.as_deref().filter(|folder| *folder != ROOT);
     let folder = folder.map(|folder| id("query", "folder_id", folder)).transpose()?;
-    let walking = state.ops.snapshot(&call, share, folder).await?;
+    let walking = state.ops.files(&call).snapshot(share, folder).await?;
     let tenant = call.tenant();
     let lines = stream::try_unfold(Some(walking), move |walking| page_of_lines(tenant, walking));
     let ndjson = [(header::CONTENT_TYPE, "application/x-ndjson")];
@@ -183,11 +196,11 @@ fn write_line(lines: &mut Vec<u8>, line: &SnapshotLine) {
     lines.push(b'\n');
 }
 
-/// Acknowledge how far a device has come
+/// Save a device's cursor
 #[utoipa::path(
     post, path = "/sync/cursor", operation_id = "acknowledge_cursor", tag = "sync",
     request_body = AcknowledgeCursor,
-    responses((status = 200, description = "As it is now.", body = Status)),
+    responses((status = 200, description = "The device's sync status.", body = Status)),
 )]
 async fn acknowledge(
     State(state): State<ApiState>,
@@ -209,9 +222,9 @@ async fn acknowledge(
     Ok(Json(standing(&state, &call, share, device).await?))
 }
 
-/// Download a file, or a part of it
+/// Download a file or a range of it
 ///
-/// As `/files/{id}/content`; a range may be named in the address as well.
+/// Works like `/files/{id}/content`, and also accepts a range in the query string.
 #[utoipa::path(
     get, path = "/sync/download/{file_id}", operation_id = "download_file", tag = "sync",
     params(
@@ -220,9 +233,9 @@ async fn acknowledge(
         ("Range" = Option<String>, Header, description = "`bytes=…`, at most 16 ranges"),
     ),
     responses(
-        (status = 200, content_type = "application/octet-stream", description = "The content"),
-        (status = 206, content_type = "application/octet-stream", description = "The ranges"),
-        (status = 304, description = "The caller has this version")
+        (status = 200, content_type = "application/octet-stream", description = "The content."),
+        (status = 206, content_type = "application/octet-stream", description = "The ranges."),
+        (status = 304, description = "The version matches `If-None-Match`.")
     ),
 )]
 async fn download(
@@ -233,14 +246,14 @@ async fn download(
     Query(asked): Query<DownloadQuery>,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
-    let open = state.ops.open_content(&call, file_id(&text)?, which(asked.version)?).await?;
+    let open = state.ops.files(&call).open(file_id(&text)?, which(asked.version)?).await?;
     let only = match (asked.range_start, asked.range_end) {
         (None, None) => None,
         (start, end) => {
             let size = open.size();
             let (start, end) = (start.unwrap_or(0), end.unwrap_or(u64::MAX));
             if start > end || start >= size {
-                let sentence = format!("The range lies outside the file's {size} bytes.");
+                let sentence = format!("The range is outside the file, which has {size} bytes.");
                 return Err(ApiError::range_not_satisfiable(size, sentence));
             }
             Some(start..end.saturating_add(1).min(size))

@@ -1,14 +1,13 @@
-//! Section 9: upload sessions, and batches of small files.
+//! Resumable upload sessions.
 
-use api_ops::meta::access::Viewer;
-use api_ops::meta::command::output::CommitOutput;
+use api_ops::files::{FileDetails, NewUpload};
+use api_ops::meta::Refusal;
+use api_ops::meta::command::output::CommitResult;
 use api_ops::meta::command::{Declared, FileDestination, ParentRef};
-use api_ops::meta::outcome::{Noun, UploadAnswer};
-use api_ops::meta::query;
+use api_ops::meta::outcome::Noun;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::upload::UploadState as State;
-use api_ops::meta::{Reader, Refusal, command};
-use api_ops::{BatchedChunk, Call, ChunkBatch, ChunkOutcome, OpError};
+use api_ops::{BatchedChunk, Call, ChunkBatch, ChunkOutcome};
 use api_types::v1::error::{ErrorCode, ItemError};
 use api_types::v1::uploads::{
     BatchFrame, ChunkResult, ChunkResults, ChunkStatus, CompleteUpload, CompletedUpload,
@@ -35,7 +34,6 @@ use crate::extract::{
 use crate::present::seen as present;
 use crate::state::ApiState;
 
-/// The routes of this section.
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(create))
@@ -49,13 +47,13 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 /// Missing chunks that one answer lists.
 const MISSING_MAX: usize = 100_000;
 
-/// Open an upload session
+/// Create an upload session
 ///
-/// With `chunks` the file is cut by content and each chunk is declared; the answer names those to
-/// send. Without, it is cut in pieces of `chunk_size`.
+/// With `chunks`, the client declares content-defined chunks and the response lists those that the
+/// server needs. Otherwise the file is sent in chunks of `chunk_size` bytes.
 #[utoipa::path(post, path = "/uploads", operation_id = "create_upload",
 tag = "uploads", request_body = CreateUpload, responses(
-    (status = 201, description = "Made.", body = Upload)
+    (status = 201, description = "The new session.", body = Upload)
 ))]
 async fn create(
     Shared(state): Shared<ApiState>,
@@ -64,22 +62,24 @@ async fn create(
     let chunk_size = match (&body.chunks, body.chunk_size) {
         (Some(_), None) => None,
         (Some(_), Some(_)) => {
-            let message = "chunks are either declared or all of one size";
+            let message = "cannot be combined with `chunks`";
             return Err(ApiError::invalid("body", &["chunk_size"], message));
         }
         (None, size) => Some(size.unwrap_or(limits::FIXED_CHUNK_DEFAULT as u32)),
     };
-    let command = command::upload::Create {
+    let upload = NewUpload {
         destination: destination(&body)?,
         size: body.file_size,
         chunk_size,
         chunks: declared(body.chunks.as_deref().unwrap_or_default()),
-        mime_type: body.mime_type,
         checksum: body.checksum_sha256.map(Sha256::from),
-        client_modified_at: body.client_modified_at.map(Into::into),
-        executable: body.executable.unwrap_or_default(),
+        details: FileDetails {
+            mime_type: body.mime_type,
+            client_modified_at: body.client_modified_at.map(Into::into),
+            executable: body.executable.unwrap_or_default(),
+        },
     };
-    let made: UploadAnswer = state.ops.propose(&call, command).await?;
+    let made = state.ops.files(&call).create_upload(upload).await?;
     Ok(Created(Upload {
         session_id: made.upload.to_string(),
         chunk_size,
@@ -118,12 +118,12 @@ fn upload_id(text: &str) -> Result<UploadId, ApiError> {
     path_id(text, Noun::Upload)
 }
 
-/// Declare more chunks of a session
+/// Declare more chunks of an upload
 #[utoipa::path(
     post, path = "/uploads/{id}/chunks", operation_id = "declare_chunks",
     tag = "uploads", request_body = DeclareChunks,
     params(("id" = String, Path)),
-    responses((status = 200, description = "As it is now.", body = DeclaredChunks)),
+    responses((status = 200, description = "The chunks to send.", body = DeclaredChunks)),
 )]
 async fn declare(
     Shared(state): Shared<ApiState>,
@@ -131,71 +131,59 @@ async fn declare(
     AuthenticatedJson(call, body): AuthenticatedJson<DeclareChunks, { limits::JSON_LIST_MAX }>,
 ) -> Result<Json<DeclaredChunks>, ApiError> {
     let upload = upload_id(&text)?;
-    let chunks = declared(&body.chunks);
-    let command = command::upload::Declare { upload, first: None, chunks };
-    let told: UploadAnswer = state.ops.propose(&call, command).await?;
-    Ok(Json(DeclaredChunks { total_chunks: told.chunks, missing: told.missing }))
+    let session = state.ops.files(&call).declare_chunks(upload, declared(&body.chunks)).await?;
+    Ok(Json(DeclaredChunks { total_chunks: session.chunks, missing: session.missing }))
 }
 
-/// Say where a session stands
+/// Get an upload session's status
 #[utoipa::path(
     get, path = "/uploads/{id}", operation_id = "get_upload",
     tag = "uploads", params(("id" = String, Path)),
-    responses((status = 200, description = "As it is now.", body = UploadState)),
+    responses((status = 200, description = "The session's status.", body = UploadState)),
 )]
 async fn state(
     Shared(state): Shared<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Json<UploadState>, ApiError> {
-    let told = told(&state, &call, upload_id(&text)?).await?;
-    let status = match told.upload.state {
-        State::Open => UploadStatus::Open,
-        State::Completed { .. } | State::Conflicted { .. } | State::Taken => {
-            UploadStatus::Completed
-        }
-        State::Aborted | State::Expired => {
-            return Err(Refusal::Expired(api_ops::meta::outcome::Expired::Upload).into());
-        }
-    };
+    let session = state.ops.files(&call).upload_status(upload_id(&text)?, MISSING_MAX).await?;
+    let is_open = session.upload.state == State::Open;
     Ok(Json(UploadState {
-        status,
-        total_chunks: told.chunks,
-        received: told.received,
-        missing: told.missing,
-        expires_at: Time(told.expires_at),
+        status: if is_open { UploadStatus::Open } else { UploadStatus::Completed },
+        total_chunks: session.chunks,
+        received: session.received,
+        missing: session.missing,
+        expires_at: Time(session.expires_at),
     }))
 }
 
-/// Give a session up
+/// Abort an upload session
 #[utoipa::path(
     delete, path = "/uploads/{id}", operation_id = "abort_upload",
     tag = "uploads", params(("id" = String, Path)),
-    responses((status = 204, description = "It is gone.")),
+    responses((status = 204, description = "The session was aborted.")),
 )]
 async fn abort(
     Shared(state): Shared<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
 ) -> Result<Done, ApiError> {
-    let upload = upload_id(&text)?;
-    let command = command::upload::Abort { upload };
-    state.ops.propose(&call, command).await?;
+    state.ops.files(&call).abort_upload(upload_id(&text)?).await?;
     Ok(Done)
 }
 
-/// Send one chunk
+/// Upload one chunk
 ///
-/// Sending a chunk again is harmless: an `Idempotency-Key` is not needed, and not looked at.
+/// Sending a chunk again is harmless, so `Idempotency-Key` is ignored.
 #[utoipa::path(
     put, path = "/uploads/{id}/chunks/{index}", operation_id = "put_chunk", tag = "uploads",
     params(
         ("id" = String, Path),
-        ("index" = u64, Path, description = "From 0"),
-        ("X-Chunk-SHA256" = Option<String>, Header, description = "What its hash must be"),
+        ("index" = u64, Path, description = "The chunk's index, starting at 0"),
+        ("X-Chunk-SHA256" = Option<String>, Header, description = "The expected SHA-256, in hex"),
     ),
     request_body(content_type = "application/octet-stream", description = "The chunk's bytes"),
-    responses((status = 200, description = "As it is now.", body = ReceivedChunk)),
+    responses((status = 200, description = "The stored chunk.", body = ReceivedChunk)),
 )]
 async fn put_chunk(
     Shared(state): Shared<ApiState>,
@@ -207,7 +195,7 @@ async fn put_chunk(
     let upload = upload_id(&text)?;
     let index = index
         .parse()
-        .map_err(|_| ApiError::invalid("path", &["index"], "a chunk's index is a number from 0"))?;
+        .map_err(|_| ApiError::invalid("path", &["index"], "must be a non-negative integer"))?;
     let declared = match headers.get("x-chunk-sha256") {
         Some(value) => {
             let text = value.to_str().unwrap_or_default();
@@ -216,10 +204,7 @@ async fn put_chunk(
         None => None,
     };
     let bytes = read_body(&headers, body, limits::CHUNK_MAX).await?;
-    let call = Call { remember: None, ..call };
-    let stored = state.ops.put_chunk(&call, upload, index, bytes, declared).await?;
-    state.metrics.uploaded_bytes.inc_by(u64::from(stored.size));
-    state.metrics.chunks_deduplicated.inc_by(u64::from(stored.known));
+    let stored = state.ops.files(&call).put_chunk(upload, index, bytes, declared).await?;
     Ok(Json(ReceivedChunk {
         index,
         sha256: Hash(stored.hash),
@@ -228,29 +213,15 @@ async fn put_chunk(
     }))
 }
 
-async fn told(
-    state: &ApiState,
-    call: &Call,
-    upload: UploadId,
-) -> Result<query::upload::Status, OpError> {
-    let who = (call.tenant(), call.user());
-    let status = move |tables: &dyn Reader, viewer: &Viewer| {
-        let status = query::upload::status(tables, viewer.now(), who, upload, 0, MISSING_MAX)?;
-        Ok(status.ok_or(Refusal::NotFound(Noun::Upload))?)
-    };
-    state.ops.query(call, status).await
-}
-
-/// Send many chunks in one body
+/// Upload many chunks in one request
 ///
-/// The body is a sequence of chunks, each behind its index and its length, both 32 bits and
-/// little-endian. Sending chunks again is harmless: an `Idempotency-Key` is not needed, and not
-/// looked at.
+/// The body is a sequence of frames: the chunk's index, its length (both 32-bit little-endian) and
+/// its bytes. Sending a chunk again is harmless, so `Idempotency-Key` is ignored.
 #[utoipa::path(
     post, path = "/uploads/{id}/chunks/batch", operation_id = "put_chunk_batch",
     tag = "uploads", params(("id" = String, Path)),
     request_body(content_type = "application/octet-stream", description = "Framed chunks"),
-    responses((status = 200, description = "As it is now.", body = ChunkResults)),
+    responses((status = 200, description = "One result per chunk.", body = ChunkResults)),
 )]
 async fn put_batch(
     Shared(state): Shared<ApiState>,
@@ -258,29 +229,18 @@ async fn put_batch(
     Path(text): Path<String>,
     body: Body,
 ) -> Result<Json<ChunkResults>, ApiError> {
-    let upload = upload_id(&text)?;
-    let call = Call { remember: None, ..call };
-    let mut batch = state.ops.chunk_batch(&call, upload);
-    let bytes =
-        read_frames(Frames::within(&state.buffers), body.into_data_stream(), &mut batch).await?;
-    if bytes == 0 {
-        // Each chunk is judged with its session; here there is none.
-        told(&state, &call, upload).await?;
-    }
-    let chunks = batch.finish().await?;
-    let known = chunks.iter().filter(|chunk| matches!(chunk.outcome, ChunkOutcome::Known)).count();
-    state.metrics.chunks_deduplicated.inc_by(known as u64);
-    let results = chunks.into_iter().map(chunk_result).collect();
-    state.metrics.uploaded_bytes.inc_by(bytes);
+    let mut batch = state.ops.files(&call).put_chunks(upload_id(&text)?).await?;
+    read_frames(Frames::within(&state.buffers), body.into_data_stream(), &mut batch).await?;
+    let results = batch.finish().await?.into_iter().map(chunk_result).collect();
     Ok(Json(ChunkResults { results }))
 }
 
-/// Takes a body's frames one by one; answers how many bytes of chunks there were.
+/// Pushes each frame of the body into the batch.
 async fn read_frames(
     mut frames: Frames<'_>,
     mut body: BodyDataStream,
     batch: &mut ChunkBatch,
-) -> Result<u64, ApiError> {
+) -> Result<(), ApiError> {
     let (mut taken, mut count) = (0, 0);
     while let Some(bytes) = body.next().await {
         let mut bytes = bytes.map_err(|_| broken_body())?;
@@ -297,12 +257,12 @@ async fn read_frames(
     if !frames.is_empty() {
         return Err(broken_body());
     }
-    Ok(taken)
+    Ok(())
 }
 
 fn large_batch() -> ApiError {
     let (bytes, chunks) = (limits::BATCH_BYTES_MAX, limits::DECLARED_CHUNKS_MAX);
-    let sentence = format!("A batch may have at most {bytes} bytes, and {chunks} chunks.");
+    let sentence = format!("A batch may have at most {bytes} bytes and {chunks} chunks.");
     ApiError::new(ErrorCode::PayloadTooLarge, sentence)
 }
 
@@ -351,7 +311,7 @@ impl<'a> Frames<'a> {
         self.head.clear();
         if frame.length == 0 || frame.length as usize > limits::CHUNK_MAX {
             let (index, max) = (frame.index, limits::CHUNK_MAX);
-            let message = format!("chunk {index}: a chunk has 1 to {max} bytes");
+            let message = format!("chunk {index} must have 1 to {max} bytes");
             return Err(ApiError::invalid("body", &[], message));
         }
         Ok(Some(frame))
@@ -381,12 +341,14 @@ pub(super) fn entry_error(error: ApiError) -> ItemError {
     ItemError { code: error.code, detail: error.body("", None).sentence() }
 }
 
-/// Make the file of a session's chunks
+/// Complete an upload session
+///
+/// Commits the session's chunks as a new file, or as a new version of the file to replace.
 #[utoipa::path(
     post, path = "/uploads/{id}/complete", operation_id = "complete_upload",
     tag = "uploads", params(("id" = String, Path)),
     request_body(content = Option<CompleteUpload>),
-    responses((status = 200, description = "As it is now.", body = CompletedUpload)),
+    responses((status = 200, description = "The uploaded file.", body = CompletedUpload)),
 )]
 async fn complete(
     Shared(state): Shared<ApiState>,
@@ -401,18 +363,17 @@ async fn complete(
         if bytes.is_empty() { CompleteUpload::default() } else { parse_json(&bytes)? };
     let declared = told.checksum_sha256.map(Sha256::from);
     let call = call.covering(node_base::sha256(&bytes));
-    let answer = state.ops.complete_upload(&call, upload, declared).await?;
-    completed(&state, &call, &answer)
+    let result = state.ops.files(&call).complete_upload(upload, declared).await?;
+    completed(&state, &call, result)
 }
 
-/// What a commit that ends an upload is answered with.
-fn completed(state: &ApiState, call: &Call, answer: &CommitOutput) -> Result<Response, ApiError> {
+fn completed(state: &ApiState, call: &Call, result: CommitResult) -> Result<Response, ApiError> {
     let tenant = call.tenant();
-    let view = super::place::committed(state, tenant, answer)?;
+    let view = super::place::committed(state, tenant, result)?;
     let ItemId::File(file) = view.id else {
-        return Err(ApiError::new(ErrorCode::Internal, "An upload made something else."));
+        return Err(ApiError::new(ErrorCode::Internal, "The upload did not produce a file."));
     };
-    Ok(match present::file(tenant, view) {
+    Ok(match present::file(tenant, &view) {
         present::Seen::Whole(shape) => {
             (StatusCode::OK, Json(CompletedUpload { file_id: file.to_string(), file: shape }))
                 .into_response()

@@ -1,7 +1,6 @@
-//! Section 10: the versions of a file.
+//! Listing, restoring and deleting the versions of a file.
 
-use api_ops::meta::outcome::{ItemView, Noun};
-use api_ops::meta::{command, query};
+use api_ops::meta::outcome::Noun;
 use api_types::v1::PageQuery;
 use api_types::v1::files::File;
 use api_types::v1::versions::VersionList;
@@ -11,12 +10,11 @@ use node_base::limits;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::files::file_id;
-use crate::answer::{Done, Tagged};
+use super::files::{FileResponse, file_id, file_response};
+use crate::answer::Done;
 use crate::error::ApiError;
 use crate::extract::{Authenticated, Query, bounds, path_id};
 use crate::present::seen as present;
-use crate::present::seen::Seen;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -25,11 +23,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 
 /// List a file's versions
 ///
-/// The newest first.
+/// The newest version comes first.
 #[utoipa::path(
     get, path = "/files/{id}/versions", operation_id = "list_versions", tag = "versions",
     params(("id" = String, Path), PageQuery),
-    responses((status = 200, description = "As it is now.", body = VersionList)),
+    responses((status = 200, description = "A page of versions.", body = VersionList)),
 )]
 async fn list(
     State(state): State<ApiState>,
@@ -39,40 +37,36 @@ async fn list(
 ) -> Result<Json<VersionList>, ApiError> {
     let file = file_id(&text)?;
     let (offset, limit) = bounds(page.limit, page.offset, limits::PAGE_MAX)?;
-    let page = state
-        .ops
-        .query(&call, move |tables, viewer| {
-            query::version::list(tables, viewer, file, offset, limit)
-        })
-        .await?;
+    let page = state.ops.files(&call).list_versions(file, offset, limit).await?;
     let versions = page.items.iter().map(present::version).collect();
     Ok(Json(VersionList { versions, total: page.total }))
 }
 
-/// Make an old content the current one
+/// Restore an earlier version
 ///
-/// It becomes a new version; those between stay.
+/// Adds a new current version with the content of the earlier one. Later versions are kept.
 #[utoipa::path(
     post, path = "/files/{id}/versions/{number}/restore", operation_id = "restore_version",
     tag = "versions", params(("id" = String, Path), ("number" = u32, Path)),
-    responses((status = 200, description = "As it is now.", body = File)),
+    responses((status = 200, description = "The file with its new version.", body = File)),
 )]
 async fn restore(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Path((text, number)): Path<(String, String)>,
-) -> Result<Tagged<Json<Seen<File>>>, ApiError> {
+) -> Result<FileResponse, ApiError> {
     let (file, number) = (file_id(&text)?, path_id(&number, Noun::Version)?);
-    let command = command::item::RestoreVersion { file, number };
-    let view: ItemView = state.ops.propose(&call, command).await?;
-    Ok(Tagged(present::revision(&view), Json(present::file(call.tenant(), &view))))
+    let view = state.ops.files(&call).restore_version(file, number).await?;
+    Ok(file_response(&call, &view))
 }
 
-/// Remove a version that is not current, for good
+/// Permanently delete a version
+///
+/// The current version cannot be deleted.
 #[utoipa::path(
     delete, path = "/files/{id}/versions/{number}", operation_id = "delete_version",
     tag = "versions", params(("id" = String, Path), ("number" = u32, Path)),
-    responses((status = 204, description = "It is gone.")),
+    responses((status = 204, description = "The version was deleted.")),
 )]
 async fn delete(
     State(state): State<ApiState>,
@@ -80,7 +74,6 @@ async fn delete(
     Path((text, number)): Path<(String, String)>,
 ) -> Result<Done, ApiError> {
     let (file, number) = (file_id(&text)?, path_id(&number, Noun::Version)?);
-    let command = command::item::DeleteVersion { file, number };
-    state.ops.propose(&call, command).await?;
+    state.ops.files(&call).delete_version(file, number).await?;
     Ok(Done)
 }

@@ -208,7 +208,7 @@ impl Node {
         });
         let map = Map::start(&ops).await?;
         let background = Background::start(&ops, settings.upkeep.clone());
-        let store = ops.store.clone();
+        let store = ops.store().clone();
         let care = world.spawn(async move { store.care().await });
         let own = settings.built_in_issuer().then(|| OwnIssuer::new(&addresses.public_url));
         let state = ApiState::new(Parts {
@@ -277,7 +277,7 @@ impl Node {
         background.stop();
         map.stop();
         care.abort();
-        ops.store.close().await;
+        ops.store().close().await;
         drop((ops, state));
         // Requests that were cut off still hold the operations for a moment.
         for _ in 0..STOP_TRIES {

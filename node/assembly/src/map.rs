@@ -42,7 +42,7 @@ impl Map {
 
 /// All nodes' drives make the map: each states its own, where they are not what it said before.
 async fn state_drives(ops: &Ops) -> Result<(), OpError> {
-    let (node, drives) = (ops.node, ops.store.drives());
+    let (node, drives) = (ops.node, ops.store().drives());
     let row = ops.read_local(move |tables| table::get::<Nodes>(tables, &(node.0,))).await?;
     if row.is_some_and(|row| row.drives == drives && !row.is_out) {
         return Ok(());
@@ -75,16 +75,16 @@ async fn look(ops: &Ops) -> Result<Known, OpError> {
 }
 
 fn tell(ops: &Ops, known: &Known) {
-    ops.store.set_peers(known.peers.iter().cloned());
+    ops.store().set_peers(known.peers.iter().cloned());
     if !known.maps.is_empty() {
-        ops.store.set_maps(known.maps.clone());
+        ops.store().set_maps(known.maps.clone());
     }
 }
 
 /// Looks whenever something was applied, and tells what is new.
 async fn follow(ops: Ops, mut told: Known) {
     loop {
-        let applied = ops.raft.applied();
+        let applied = ops.raft().applied();
         match look(&ops).await {
             Ok(known) if known != told => {
                 tell(&ops, &known);
@@ -93,7 +93,7 @@ async fn follow(ops: Ops, mut told: Known) {
             Ok(_) => {}
             Err(error) => tracing::debug!(%error, "the map cannot be read"),
         }
-        ops.raft.applied_after(applied).await;
+        ops.raft().applied_after(applied).await;
         ops.world.sleep(PAUSE).await;
     }
 }

@@ -218,7 +218,7 @@ async fn is_said_to_be_whole(cluster: &Cluster) -> bool {
         return false;
     }
     for node in cluster.nodes() {
-        let asked = |ops: Ops| async move { ops.store.stats() };
+        let asked = |ops: Ops| async move { ops.store().stats() };
         let Some(stats) = Box::pin(cluster.inspect(node, asked)).await else { return false };
         if !stats.is_whole() {
             return false;
@@ -239,7 +239,7 @@ async fn wrongly_coded(cluster: &Cluster) -> Option<Violation> {
 /// Has each node read every byte that its scrub has not come to yet, and mend what is damaged.
 async fn read_everything(cluster: &Cluster) {
     for node in cluster.nodes() {
-        let reads = |ops: Ops| async move { ops.store.scrub_all().await };
+        let reads = |ops: Ops| async move { ops.store().scrub_all().await };
         let _ = Box::pin(cluster.inspect(node, reads)).await;
     }
 }
@@ -247,16 +247,16 @@ async fn read_everything(cluster: &Cluster) {
 /// How a node stands, with its tables if they are wanted; nothing when it is down or moving on.
 pub(super) async fn stand(cluster: &Cluster, node: NodeId, with_tables: bool) -> Option<Stand> {
     let ops = cluster.ops(node)?;
-    let status = ops.raft.status();
+    let status = ops.raft().status();
     let mut tables = None;
     if with_tables {
-        let before = ops.raft.applied();
+        let before = ops.raft().applied();
         // In a task of the node's, which may crash meanwhile.
         let asked = cluster.inspect(node, |ops| async move { ops.read_local(digest).await });
         let digest = Box::pin(asked).await?.ok()?;
         // What was applied is told a moment after it can be read.
         cluster.sleep(TOLD_WITHIN).await;
-        tables = (ops.raft.applied() == before).then_some((before, digest));
+        tables = (ops.raft().applied() == before).then_some((before, digest));
     }
     Some(Stand {
         node,
@@ -272,7 +272,7 @@ pub(super) async fn stand(cluster: &Cluster, node: NodeId, with_tables: bool) ->
 /// What is in a node's log from an index on.
 pub(super) async fn marks(cluster: &Cluster, node: NodeId, from: u64) -> Vec<Mark> {
     // In a task of the node's, which may crash meanwhile.
-    let asked = cluster.inspect(node, move |ops| async move { ops.raft.marks(from).await });
+    let asked = cluster.inspect(node, move |ops| async move { ops.raft().marks(from).await });
     let marks = Box::pin(asked).await.unwrap_or_default().into_iter();
     marks
         .map(|mark| Mark {
@@ -315,7 +315,7 @@ async fn on_node(ops: Ops, tenant: TenantId) -> Result<Bytes, String> {
     let mut listed = Vec::new();
     let mut cursor = None;
     loop {
-        let page = ops.store.list(cursor, PAGE).await.map_err(|error| error.to_string())?;
+        let page = ops.store().list(cursor, PAGE).await.map_err(|error| error.to_string())?;
         listed.extend(page.items);
         cursor = page.next;
         if cursor.is_none() {
@@ -335,7 +335,7 @@ async fn on_node(ops: Ops, tenant: TenantId) -> Result<Bytes, String> {
         is_trashed: item.is_trashed,
         standing,
     });
-    let drives = ops.store.drives().len();
+    let drives = ops.store().drives().len();
     Ok(Bytes { lying: lying.collect(), recorded, nodes: usize::from(drives > 0), drives })
 }
 

@@ -109,7 +109,7 @@ impl Cluster {
     /// How the agreement stands, by the node that is up and has applied most.
     pub(crate) fn agreement(&self) -> Option<Status> {
         let nodes = self.nodes().into_iter().filter_map(|node| self.ops(node));
-        nodes.map(|ops| ops.raft.status()).max_by_key(|status| status.applied_entry)
+        nodes.map(|ops| ops.raft().status()).max_by_key(|status| status.applied_entry)
     }
 
     /// Whether the agreement goes on when one of the nodes that vote is lost, as far as is known.

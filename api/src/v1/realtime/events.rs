@@ -1,4 +1,4 @@
-//! Hints as server-sent events.
+//! Change notifications as server-sent events.
 
 use api_ops::meta::Refusal;
 use api_ops::meta::outcome::Expired;
@@ -19,6 +19,7 @@ use super::{CHECKED_EVERY, PAGE, Signed, closing};
 use crate::error::ApiError;
 use crate::extract::Query;
 use crate::present;
+use crate::serve::{WaitKind, WaitSlot};
 use crate::state::ApiState;
 
 /// After so long without a change a line is sent that says nothing, so that everybody between knows
@@ -35,21 +36,23 @@ struct Listener {
     stream: Stream,
     cursor: FollowFrom,
     checked_at: Instant,
+    _slot: WaitSlot,
 }
 
-/// Hints as server-sent events
+/// Follow changes as server-sent events
 ///
-/// Events are named `change` and `force_sync`; an event's id continues behind it
-/// (`Last-Event-ID`).
+/// Events are named `change` and `force_sync`. To resume after an event, send its id in
+/// `Last-Event-ID`. Refused with 429 if the user has too many waiting connections, or with 503 if
+/// the node has.
 #[utoipa::path(
     get, path = "/sync/events", operation_id = "follow_events", tag = "realtime",
     params(
         EventsQuery,
-        ("Last-Event-ID" = Option<String>, Header, description = "From where on; absent: from now"),
+        ("Last-Event-ID" = Option<String>, Header, description = "Resume after this event id"),
     ),
     responses((
         status = 200,
-        description = "Events as they come.",
+        description = "The event stream.",
         content_type = "text/event-stream",
         body = DeviceEvent,
     )),
@@ -79,8 +82,12 @@ pub(super) async fn events(
         FollowFrom::Now => FollowFrom::Cursor(begun.cursor),
         from => from,
     };
+    let slot = match signed.wait_limits.acquire(&signed.call, WaitKind::Request) {
+        Ok(slot) => slot,
+        Err(refused) => return Ok(refused.respond(&state.metrics)),
+    };
     let checked_at = state.world.now();
-    let listener = Listener { state, signed, stream, cursor, checked_at };
+    let listener = Listener { state, signed, stream, cursor, checked_at, _slot: slot };
     let lines = stream::unfold((listener, Bytes::from_static(b"retry: 2000\n\n")), next);
     let headers =
         [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-store")];

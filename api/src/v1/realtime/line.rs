@@ -163,7 +163,7 @@ impl Line {
             None | Some(Err(_) | Ok(Message::Close(_))) => return Err(End::Gone),
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => return Ok(false),
             Some(Ok(Message::Binary(_))) => {
-                return Err(End::Close(1003, "only text is understood here"));
+                return Err(End::Close(1003, "only text frames are supported"));
             }
             Some(Ok(Message::Text(text))) => text,
         };
@@ -271,7 +271,7 @@ impl Line {
         match world.within(SEND_LIMIT, self.socket.send(message)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) => Err(End::Gone),
-            Err(_) => Err(End::Close(1013, "frames are not read fast enough")),
+            Err(_) => Err(End::Close(1013, "the client reads too slowly")),
         }
     }
 }

@@ -139,7 +139,7 @@ impl Side {
 }
 
 fn not_understood(error: &serde_json::Error) -> String {
-    format!("The frame was not understood: {error}.")
+    format!("Invalid frame: {error}.")
 }
 
 async fn subscribe(who: &Who, shares: &mut BTreeSet<ShareId>, share_id: String) -> Turn {
@@ -148,7 +148,7 @@ async fn subscribe(who: &Who, shares: &mut BTreeSet<ShareId>, share_id: String) 
         return refused("There is no such share.");
     };
     if shares.len() >= SHARES_MAX {
-        return refused("There are too many subscriptions.");
+        return refused(&format!("A connection can subscribe to at most {SHARES_MAX} shares."));
     }
     let ops = &who.state.ops;
     let visible =

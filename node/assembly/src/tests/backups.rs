@@ -344,7 +344,7 @@ fn a_damaged_chunk_costs_its_file_alone_until_a_later_backup_has_copied_it_anew(
 /// Takes from a node's drives what it has of a content of one chunk.
 async fn lose(cluster: &Cluster, number: usize, content: &str) -> Option<ChunkKey> {
     let (world, node) = cluster.node(number);
-    let (store, hash) = (node.ops().store.clone(), sha256(content.as_bytes()));
+    let (store, hash) = (node.ops().store().clone(), sha256(content.as_bytes()));
     let lose = async move {
         let all = store.list(None, 1_000).await.expect("a drive");
         let key = all.items.iter().map(|item| item.key).find(|key| key.hash == hash)?;

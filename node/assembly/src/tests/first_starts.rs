@@ -49,19 +49,19 @@ async fn cut_short(
 async fn keeps_a_file(cluster: &mut Cluster) {
     let (share, content) = (cluster.share(1).await, long(1_000, 1));
     let file = cluster.upload(1, &share, "kept", &content).await;
-    let written = cluster.node(1).1.ops().raft.status().last_entry;
+    let written = cluster.node(1).1.ops().raft().status().last_entry;
     // Enough for the log to be purged.
     for number in 0..100 {
         let folder = format!(r#"{{"name":"{number}","share_id":"{share}"}}"#);
         cluster.ask(1, "POST", "/folders", &folder).await;
     }
     for (world, node) in cluster.nodes.iter().flatten() {
-        let raft = node.ops().raft.clone();
+        let raft = node.ops().raft().clone();
         let log = on(world, async move { raft.marks(0).await }).await;
         assert!(log.first().map(|mark| mark.index) > written, "the tables alone have the file");
     }
     let drives = |cluster: &Cluster, number| -> Vec<_> {
-        cluster.node(number).1.ops().store.drives().iter().map(|drive| drive.id).collect()
+        cluster.node(number).1.ops().store().drives().iter().map(|drive| drive.id).collect()
     };
     let numbers = 1..=cluster.nodes.len();
     let before: Vec<_> = numbers.clone().map(|number| drives(cluster, number)).collect();
@@ -110,7 +110,7 @@ fn a_node_that_is_killed_as_it_asks_to_join_and_then_loses_power_joins_with_the_
         let join = cluster.invitation().await;
         assert!(cut_short(&sim, 2, Some(join), End::Power, CHANGES - 1).await);
         let (_, node) = start(&sim, 2, None).await.expect("it has joined");
-        assert_eq!(node.ops().raft.status().members.len(), 2);
+        assert_eq!(node.ops().raft().status().members.len(), 2);
     });
     for seed in 0..CHANGES * CHANGES {
         let (first, second) = (seed / CHANGES, seed % CHANGES);

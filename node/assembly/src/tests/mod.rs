@@ -223,7 +223,7 @@ impl Cluster {
     async fn voters(&self, wanted: &[u64]) {
         let wanted: Vec<NodeId> = wanted.iter().copied().map(NodeId).collect();
         for (_, node) in self.nodes.iter().flatten() {
-            while node.ops().raft.status().voters.all() != wanted {
+            while node.ops().raft().status().voters.all() != wanted {
                 self.sim.sleep(Duration::from_millis(50)).await;
             }
         }

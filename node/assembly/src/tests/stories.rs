@@ -146,7 +146,7 @@ fn older_maps_are_retired_when_all_shards_are_at_home() {
         let joined = start(&sim, 3, Some(join)).await.expect("it may join");
         cluster.nodes.push(Some(joined));
         let (world, node) = cluster.node(1);
-        let raft = Arc::clone(&node.ops().raft);
+        let raft = Arc::clone(node.ops().raft());
         let maps = async move {
             loop {
                 let maps = |tables: &dyn raft_meta::Reader| table::all::<Maps>(tables, &());
@@ -176,7 +176,7 @@ fn what_was_reaped_is_deleted_by_every_node_and_then_forgotten() {
         assert!(status.is_success(), "{body}");
         let deleted = async |number: usize| {
             let (world, node) = cluster.node(number);
-            let raft = Arc::clone(&node.ops().raft);
+            let raft = Arc::clone(node.ops().raft());
             let look = |tables: &dyn raft_meta::Reader| {
                 let reaped = table::all::<table::chunk::Reaped>(tables, &())?.len();
                 let chunks = table::all::<table::chunk::Chunks>(tables, &())?.len();
@@ -192,7 +192,7 @@ fn what_was_reaped_is_deleted_by_every_node_and_then_forgotten() {
             sim.sleep(Duration::from_millis(500)).await;
         }
         for number in 1..=3 {
-            let store = cluster.node(number).1.ops().store.clone();
+            let store = cluster.node(number).1.ops().store().clone();
             let listed = on(&cluster.node(number).0, async move { store.list(None, 100).await });
             let listed = listed.await.expect("a drive");
             assert!(listed.items.iter().all(|item| item.is_trashed), "{:?}", listed.items.len());
@@ -251,7 +251,7 @@ fn limit(cluster: &Cluster, capacity: Option<u64>) {
 async fn drive(cluster: &Cluster) -> DriveStats {
     let (world, node) = cluster.node(1);
     let ops = node.ops().clone();
-    on(world, async move { ops.store.stats().drives.remove(0) }).await
+    on(world, async move { ops.store().stats().drives.remove(0) }).await
 }
 
 /// Makes the first node's drive so small that less than a tenth of it is free.
@@ -311,8 +311,8 @@ fn half_a_chunk_that_no_file_has_is_not_said_to_be_lost() {
         let (world, node) = cluster.node(1);
         let ops = node.ops().clone();
         let write = async move {
-            let generation = ops.lease.ticket().next().expect("the lease is new");
-            ops.store.put(TenantId::from(1), generation, long(400_000, 13).into(), None).await
+            let generation = ops.lease().ticket().next().expect("the lease is new");
+            ops.store().put(TenantId::from(1), generation, long(400_000, 13).into(), None).await
         };
         on(world, write).await.expect("all nodes take it");
         // What is left is what a write leaves that broke off: one shard, and its writer is open.
@@ -330,7 +330,7 @@ fn half_a_chunk_that_no_file_has_is_not_said_to_be_lost() {
 
 /// What the nodes that are up say of their drives.
 fn stats(cluster: &Cluster) -> Vec<Stats> {
-    cluster.nodes.iter().flatten().map(|(_, node)| node.ops().store.stats()).collect()
+    cluster.nodes.iter().flatten().map(|(_, node)| node.ops().store().stats()).collect()
 }
 
 /// How many shards each of them has.

@@ -5,6 +5,7 @@ pub mod audit_log;
 pub mod children;
 pub mod chunk;
 mod denied;
+pub mod directory;
 pub mod feed;
 pub mod item;
 pub mod level;

@@ -1,0 +1,73 @@
+//! Typed file operations that do not depend on a protocol.
+//!
+//! A protocol handler parses its request, calls one method of [`Files`] and converts the result:
+//! `ops.files(&call).stat(item).await`. Permissions, quotas and name rules are enforced below, by
+//! the commands and queries. Whatever must apply to every protocol belongs in `Files::run`, which
+//! every operation passes, or in the `Meter`, which sees every byte of content.
+
+mod batch;
+mod item;
+mod list;
+mod meter;
+mod session;
+mod sync;
+mod transfer;
+mod trash;
+mod version;
+mod write;
+
+pub use batch::{BatchFileWrite, BatchItem, FileBatch};
+pub use item::ItemUpdate;
+pub use list::{FolderRef, ListOptions};
+pub(crate) use meter::Meter;
+pub use meter::{FileStats, Operation};
+pub use session::NewUpload;
+pub use sync::AppliedChanges;
+pub use transfer::Destination;
+pub use write::{FileDetails, FileWrite};
+
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+
+/// The file operations of one call.
+///
+/// Every method fails with [`OpError::Refused`] when a permission, precondition or rule forbids
+/// it, and with another variant when the cluster cannot serve it. An item on which the actor has no
+/// permission at all is reported as not found.
+#[derive(Clone, Copy)]
+pub struct Files<'a> {
+    pub(crate) ops: &'a Ops,
+    pub(crate) call: &'a Call,
+}
+
+impl Ops {
+    /// Returns the file operations for the actor of `call`.
+    pub fn files<'a>(&'a self, call: &'a Call) -> Files<'a> {
+        Files { ops: self, call }
+    }
+
+    /// Returns the totals of file operations on this node since it started.
+    pub fn file_stats(&self) -> FileStats {
+        self.meter().stats()
+    }
+}
+
+impl Files<'_> {
+    /// Runs one operation. Every public method passes here exactly once, before it reads or writes
+    /// anything.
+    pub(crate) fn run<T>(
+        &self,
+        operation: Operation,
+        work: impl Future<Output = Result<T, OpError>>,
+    ) -> impl Future<Output = Result<T, OpError>> {
+        // Boxed, so that a handler's future does not grow with the operations that it calls.
+        let work = Box::pin(work);
+        async move {
+            self.ops.meter().count_operation(operation);
+            work.await.inspect_err(|error| {
+                let (operation, user) = (operation.name(), self.call.user());
+                tracing::debug!(operation, %user, %error, "file operation failed");
+            })
+        }
+    }
+}

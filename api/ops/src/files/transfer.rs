@@ -1,0 +1,67 @@
+//! Moving and copying files and folders.
+
+use node_base::{FolderId, ShareId};
+use raft_meta::Refusal;
+use raft_meta::chain::Chain;
+use raft_meta::command::{ParentRef, TypedCommand, item};
+use raft_meta::outcome::{Invalid, ItemView, Noun};
+use raft_meta::table::item::ItemId;
+
+use super::{Files, Operation};
+use crate::error::OpError;
+
+/// Where an item is moved or copied to. At least one of `share` and `folder` is required.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Destination {
+    /// The share that contains `folder`. Without a folder, the destination is its root.
+    pub share: Option<ShareId>,
+    pub folder: Option<FolderId>,
+    /// The name at the destination. `None` keeps the item's name.
+    pub name: Option<String>,
+}
+
+impl Files<'_> {
+    /// Moves an item, also to another share, and returns it. All ids stay the same.
+    pub async fn move_item(&self, item: ItemId, to: Destination) -> Result<ItemView, OpError> {
+        let command = |to, name| item::Move { item, to, name };
+        self.run(Operation::Move, self.transfer(to, command)).await
+    }
+
+    /// Copies an item and everything in it, and returns the copy. No content is rewritten.
+    pub async fn copy(&self, item: ItemId, to: Destination) -> Result<ItemView, OpError> {
+        let command = |to, name| item::Copy { item, to, name };
+        self.run(Operation::Copy, self.transfer(to, command)).await
+    }
+
+    async fn transfer<C: TypedCommand<Output = ItemView>>(
+        &self,
+        to: Destination,
+        command: impl FnOnce(ParentRef, Option<String>) -> C,
+    ) -> Result<ItemView, OpError> {
+        match self.resolve_destination(&to).await {
+            Ok(parent) => self.ops.propose(self.call, command(parent, to.name)).await,
+            // A retry gets its first result, even if the destination has been deleted since.
+            Err(error) => self.ops.answered_before(self.call, error).await,
+        }
+    }
+
+    async fn resolve_destination(&self, to: &Destination) -> Result<ParentRef, OpError> {
+        let invalid = |field, rule: &str| Refusal::invalid(field, Invalid::Rule(rule.to_owned()));
+        let Some(folder) = to.folder else {
+            let missing = || invalid("target_folder_id", "a target folder or share is required");
+            return Ok(ParentRef { share: to.share.ok_or_else(missing)?, parent: None });
+        };
+        // The folder's share is revealed only to an actor with some permission on the folder.
+        let share = self.ops.query(self.call, move |tables, viewer| {
+            match Chain::of(tables, viewer.tenant(), ItemId::Folder(folder))? {
+                Some(chain) if !viewer.mask(tables, &chain)?.is_empty() => Ok(chain.share_id),
+                _ => Err(Refusal::NotFound(Noun::Folder).into()),
+            }
+        });
+        let share = share.await?;
+        if to.share.is_some_and(|named| named != share) {
+            return Err(invalid("target_share_id", "the target folder is in another share").into());
+        }
+        Ok(ParentRef { share, parent: Some(folder) })
+    }
+}

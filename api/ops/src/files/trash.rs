@@ -1,0 +1,75 @@
+//! Deleting, restoring and purging.
+
+use node_base::ShareId;
+use raft_meta::command::item::{Delete, Purge, Restore};
+use raft_meta::outcome::{ItemView, Noun};
+use raft_meta::query::page::Page;
+use raft_meta::table::item::{ItemId, ItemState, Items};
+use raft_meta::{Refusal, query, table};
+
+use super::{Files, Operation};
+use crate::error::OpError;
+
+impl Files<'_> {
+    /// Moves an item to the trash. Requires DELETE on it and on everything in it.
+    pub async fn delete(&self, item: ItemId) -> Result<(), OpError> {
+        self.run(Operation::Delete, self.ops.propose(self.call, Delete { item })).await
+    }
+
+    /// Restores an item from the trash to its folder, or to the share's root if that is gone.
+    pub async fn restore(&self, item: ItemId) -> Result<ItemView, OpError> {
+        self.run(Operation::Restore, self.ops.propose(self.call, Restore { item })).await
+    }
+
+    /// Deletes an item permanently, whether or not it is in the trash.
+    pub async fn purge(&self, item: ItemId) -> Result<(), OpError> {
+        self.run(Operation::Purge, self.ops.propose(self.call, Purge { item })).await
+    }
+
+    /// Deletes an item permanently only if it is in the trash. An item that is restored
+    /// concurrently is kept.
+    pub async fn purge_trashed(&self, item: ItemId) -> Result<(), OpError> {
+        self.run(Operation::Purge, self.purge_unless_restored(item)).await
+    }
+
+    /// Returns a page of the items that were deleted directly, most recent first.
+    pub async fn list_trash(
+        &self,
+        share: ShareId,
+        offset: u64,
+        limit: u32,
+    ) -> Result<Page<ItemView>, OpError> {
+        let page = self.ops.query(self.call, move |tables, viewer| {
+            query::trash::list(tables, viewer, share, offset, limit)
+        });
+        self.run(Operation::ListTrash, page).await
+    }
+
+    async fn purge_unless_restored(&self, item: ItemId) -> Result<(), OpError> {
+        let not_found = Refusal::NotFound(match item {
+            ItemId::Folder(_) => Noun::Folder,
+            ItemId::File(_) => Noun::File,
+        });
+        let revision = self.ops.query(self.call, move |tables, viewer| {
+            let row = table::get::<Items>(tables, &(viewer.tenant(), item))?;
+            let trashed = row.filter(|row| matches!(row.state, ItemState::Trashed(_)));
+            Ok(trashed.map(|row| row.revision))
+        });
+        let revision = revision.await?;
+        let mut call = self.call.clone();
+        match revision {
+            // A restore changes the revision, which fails this precondition.
+            Some(revision) => drop(call.if_revision.get_or_insert(vec![revision])),
+            // An earlier attempt with the same idempotency key may have purged it. The command
+            // returns that result, and otherwise matches no revision.
+            None if call.remember.is_some() => call.if_revision = Some(Vec::new()),
+            None => return Err(not_found.into()),
+        }
+        match self.ops.propose(&call, Purge { item }).await {
+            Err(OpError::Refused(Refusal::PreconditionFailed)) if revision.is_none() => {
+                Err(not_found.into())
+            }
+            result => result,
+        }
+    }
+}

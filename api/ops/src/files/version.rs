@@ -1,0 +1,43 @@
+//! A file's versions, and reading their content.
+
+use node_base::FileId;
+use raft_meta::command::item::{DeleteVersion, RestoreVersion};
+use raft_meta::outcome::ItemView;
+use raft_meta::query::page::Page;
+use raft_meta::query::version::{self, Numbered, Which};
+
+use super::{Files, Operation};
+use crate::content::OpenContent;
+use crate::error::OpError;
+
+impl Files<'_> {
+    /// Opens a version of a file for reading. Requires READ.
+    pub async fn open(&self, file: FileId, which: Which) -> Result<OpenContent, OpError> {
+        self.run(Operation::Open, self.ops.open_content(self.call, file, which)).await
+    }
+
+    /// Returns a page of a file's versions, newest first. Requires READ.
+    pub async fn list_versions(
+        &self,
+        file: FileId,
+        offset: u64,
+        limit: u32,
+    ) -> Result<Page<Numbered>, OpError> {
+        let page = self.ops.query(self.call, move |tables, viewer| {
+            version::list(tables, viewer, file, offset, limit)
+        });
+        self.run(Operation::ListVersions, page).await
+    }
+
+    /// Adds a new current version with the content of version `number`, and returns the file.
+    pub async fn restore_version(&self, file: FileId, number: u32) -> Result<ItemView, OpError> {
+        let command = RestoreVersion { file, number };
+        self.run(Operation::RestoreVersion, self.ops.propose(self.call, command)).await
+    }
+
+    /// Permanently deletes a version that is not the current one.
+    pub async fn delete_version(&self, file: FileId, number: u32) -> Result<(), OpError> {
+        let command = DeleteVersion { file, number };
+        self.run(Operation::DeleteVersion, self.ops.propose(self.call, command)).await
+    }
+}

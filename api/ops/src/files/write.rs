@@ -1,0 +1,252 @@
+//! Writing one file from a stream of bytes.
+
+use node_base::{Permission, Timestamp, UploadId, limits};
+use raft_meta::access::Viewer;
+use raft_meta::chain::Chain;
+use raft_meta::command::item::CommitFile;
+use raft_meta::command::output::{CommitOutput, CommitResult};
+use raft_meta::command::upload::{Abort, Complete, Create, Declare, Receive};
+use raft_meta::command::{
+    Computed, Declared, FileDestination, NewContent, NewFile, ParentRef, Received,
+};
+use raft_meta::outcome::Noun;
+use raft_meta::query::{Denied, directory};
+use raft_meta::table::acl::Target;
+use raft_meta::table::item::ItemId;
+use raft_meta::{Reader, Refusal, media_type};
+
+use super::{Files, Operation};
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+use crate::write::{FileWriter, Finished};
+
+/// A file's attributes other than its name and content.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct FileDetails {
+    pub mime_type: Option<String>,
+    pub client_modified_at: Option<Timestamp>,
+    pub executable: bool,
+}
+
+impl FileDetails {
+    pub(super) fn with_content(self, finished: Finished) -> NewContent {
+        NewContent {
+            size: finished.size,
+            checksum: Some(finished.sha256),
+            mime_type: self.mime_type,
+            client_modified_at: self.client_modified_at,
+            executable: self.executable,
+            chunks: finished.chunks,
+        }
+    }
+}
+
+/// A file that is being written. Nothing is visible until [`FileWrite::commit`]; dropping it
+/// deletes the chunks written so far.
+pub struct FileWrite {
+    ops: Ops,
+    call: Call,
+    destination: FileDestination,
+    details: FileDetails,
+    /// The tenant's maximum file size in bytes.
+    size_max: u64,
+    /// Bytes pushed, including refused ones: a truncated file must not be committed.
+    size: u64,
+    writer: FileWriter,
+}
+
+impl Files<'_> {
+    /// Starts writing a new file (requires CREATE) or a new version (requires WRITE).
+    ///
+    /// The permission is checked now, so that a client need not send content in vain, and again by
+    /// the commit.
+    pub async fn write(
+        &self,
+        destination: FileDestination,
+        details: FileDetails,
+    ) -> Result<FileWrite, OpError> {
+        let start = async {
+            media_type::check(details.mime_type.as_deref())?;
+            let size_max = self.check_write(destination.clone()).await?;
+            let (ops, call) = (self.ops.clone(), self.call.clone());
+            let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket());
+            Ok(FileWrite { ops, call, destination, details, size_max, size: 0, writer })
+        };
+        self.run(Operation::Write, start).await
+    }
+
+    /// Returns the maximum file size, or the refusal that the commit would get.
+    async fn check_write(&self, destination: FileDestination) -> Result<u64, OpError> {
+        let check = self.ops.query(self.call, move |tables, viewer| {
+            let refusal = match require_write(tables, viewer, &destination) {
+                Ok(()) => None,
+                Err(Denied::Refused(refusal)) => Some(refusal),
+                Err(failed) => return Err(failed),
+            };
+            let tenant = directory::tenant(tables, viewer.tenant())?;
+            let size_max = tenant.map(|tenant| tenant.settings.max_file_size_bytes);
+            Ok((size_max.unwrap_or(limits::FILE_MAX_DEFAULT), refusal))
+        });
+        let (size_max, refusal) = check.await?;
+        let Some(refusal) = refusal else { return Ok(size_max) };
+        match self.ops.withdraw(self.call).await {
+            Ok(None) => Err(refusal.into()),
+            // A retry gets its first result even if the folder is gone. The idempotency key covers
+            // the content, so the content has to be read first.
+            Ok(Some(_)) | Err(OpError::Refused(Refusal::KeyReused)) => Ok(size_max),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl FileWrite {
+    /// Appends bytes. Waits while too many are in flight to the drives.
+    ///
+    /// # Errors
+    /// [`Refusal::FileTooLarge`] above the tenant's maximum file size, or a storage failure.
+    pub async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
+        self.size += bytes.len() as u64;
+        self.check_size()?;
+        self.writer.push(bytes).await
+    }
+
+    /// Makes the content durable and commits it. The commit finishes even if the caller goes away.
+    ///
+    /// The call's idempotency key covers the content and `request`: any parameters that the
+    /// protocol read after it created the call.
+    ///
+    /// # Errors
+    /// The refusal, or why the content could not be stored or committed.
+    pub async fn commit(self, request: &[u8]) -> Result<CommitResult, OpError> {
+        self.check_size()?;
+        let Self { ops, call, destination, details, writer, .. } = self;
+        let finished = writer.finish().await?;
+        let call = call.covering(node_base::sha256(&[request, &finished.sha256.0].concat()));
+        if let Some(first) = ops.recalled::<CommitOutput>(&call).await? {
+            return Ok(first.result);
+        }
+        let commit = {
+            let (ops, call) = (ops.clone(), call.clone());
+            async move { ops.commit_file(&call, destination, details, finished).await }
+        };
+        ops.see_through(&call, commit).await
+    }
+
+    fn check_size(&self) -> Result<(), Refusal> {
+        if self.size > self.size_max {
+            return Err(Refusal::FileTooLarge { limit: self.size_max });
+        }
+        Ok(())
+    }
+}
+
+impl Ops {
+    async fn commit_file(
+        &self,
+        call: &Call,
+        destination: FileDestination,
+        details: FileDetails,
+        finished: Finished,
+    ) -> Result<CommitResult, OpError> {
+        // The lease must stay open until the commit has a result.
+        let ticket = finished.ticket.clone();
+        let output = if finished.chunks.len() <= limits::MANIFEST_PAGE {
+            let copies = finished.unnamed.take();
+            let file = NewFile { destination, content: details.with_content(finished) };
+            let output = self.propose(call, CommitFile { file }).await;
+            if matches!(output, Err(OpError::Refused(_))) {
+                self.drop_refused(call.tenant(), copies).await;
+            }
+            output?
+        } else {
+            self.commit_staged(call, destination, details, &finished).await?
+        };
+        drop(ticket);
+        self.drop_superfluous(call.tenant(), &output.redundant.0);
+        Ok(output.result)
+    }
+
+    /// Commits a manifest that is too long for one command through an upload session.
+    async fn commit_staged(
+        &self,
+        call: &Call,
+        destination: FileDestination,
+        details: FileDetails,
+        finished: &Finished,
+    ) -> Result<CommitOutput, OpError> {
+        let staging = Call { remember: None, if_revision: None, ..call.clone() };
+        let create = Create {
+            destination,
+            size: finished.size,
+            chunk_size: None,
+            chunks: Vec::new(),
+            mime_type: details.mime_type,
+            checksum: Some(finished.sha256),
+            client_modified_at: details.client_modified_at,
+            executable: details.executable,
+        };
+        let upload = self.propose(&staging, create).await?.upload;
+        // From here on the session may reference the chunks.
+        finished.unnamed.take();
+        let output = self.fill_and_complete(call, &staging, upload, finished).await;
+        if matches!(output, Err(OpError::Refused(_))) {
+            // No client knows the session. If this fails too, the session expires after a day.
+            let _ = self.propose(&staging, Abort { upload }).await;
+        }
+        output
+    }
+
+    async fn fill_and_complete(
+        &self,
+        call: &Call,
+        staging: &Call,
+        upload: UploadId,
+        finished: &Finished,
+    ) -> Result<CommitOutput, OpError> {
+        let mut first = 0;
+        for page in finished.chunks.chunks(limits::DECLARED_CHUNKS_MAX / 4) {
+            let declared = page.iter().map(|chunk| Declared { hash: chunk.hash, size: chunk.size });
+            let chunks = declared.collect();
+            self.propose(staging, Declare { upload, first: Some(first), chunks }).await?;
+            let indexed = page.iter().zip(first..);
+            let chunks = indexed.map(|(chunk, index)| Received { index, chunk: *chunk }).collect();
+            let redundant = self.propose(staging, Receive { upload, chunks }).await?;
+            self.drop_superfluous(call.tenant(), &redundant.0);
+            first += page.len() as u64;
+        }
+        let computed = Some(Computed { sha256: finished.sha256, replaced: 0 });
+        self.propose(call, Complete { upload, computed, declared: None }).await
+    }
+}
+
+fn require_write(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    destination: &FileDestination,
+) -> Result<(), Denied> {
+    let (target, share, noun, permission) = match *destination {
+        FileDestination::New { place: ParentRef { share, parent: None }, .. } => {
+            (Target::Share(share), Some(share), Noun::Share, Permission::Create)
+        }
+        FileDestination::New { place: ParentRef { share, parent: Some(folder) }, .. } => {
+            (Target::Item(ItemId::Folder(folder)), Some(share), Noun::Folder, Permission::Create)
+        }
+        FileDestination::Replace { file, .. } => {
+            (Target::Item(ItemId::File(file)), None, Noun::File, Permission::Write)
+        }
+    };
+    let chain = Chain::of_target(tables, viewer.tenant(), target)?;
+    let chain = chain.filter(|chain| share.is_none_or(|share| chain.share_id == share));
+    let chain = chain.ok_or(Refusal::NotFound(noun))?;
+    let mask = viewer.mask(tables, &chain)?;
+    if mask.is_empty() {
+        return Err(Refusal::NotFound(noun).into());
+    }
+    if !mask.contains(permission) {
+        return Err(Refusal::PermissionDenied.into());
+    }
+    if chain.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    Ok(())
+}
