@@ -15,6 +15,7 @@
 mod arrows;
 mod fences;
 mod finding;
+mod handlers;
 mod heads;
 mod links;
 mod lints;
