@@ -8,6 +8,7 @@ mod http;
 mod listing;
 mod row;
 mod scenario;
+mod wake;
 mod yardstick;
 
 use std::fs;

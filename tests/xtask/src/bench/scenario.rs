@@ -25,13 +25,14 @@ pub(crate) struct Bench {
 
 type Scenario = fn(&mut Bench) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 6] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 7] = [
     ("large", large),
     ("memory", memory),
     ("delta", delta),
     ("small", small),
     ("listing", listing),
     ("many", many),
+    ("wake", wake),
 ];
 
 /// What a node may hold in memory while ten large files go up, and just after its start.
@@ -60,6 +61,11 @@ impl Bench {
     fn remote(&self, path: &str) -> String {
         format!("{}:/{path}", self.share)
     }
+}
+
+/// A change reaching its client beside idle long polls, on a node of its own.
+fn wake(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
+    super::wake::measure(&bench.binaries, &bench.path("wake"))
 }
 
 /// A large file up and down.
