@@ -16,6 +16,7 @@ mod failover;
 mod https;
 mod kills;
 mod losses;
+mod manual;
 mod pause;
 mod recover;
 mod restarts;
