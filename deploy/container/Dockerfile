@@ -14,7 +14,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && install -D -m 0755 deploy/container/enter.sh /out/usr/local/bin/scaidrive-enter
 
 FROM debian:bookworm-slim
-# Authorities of the web, for outside issuers of tokens.
+# Root certificates, for connections to identity providers.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out /
 RUN useradd --system --uid 10001 --user-group --no-create-home --shell /usr/sbin/nologin scaidrive \

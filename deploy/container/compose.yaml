@@ -3,9 +3,9 @@
 #   docker compose --file deploy/container/compose.yaml up --build --detach
 #   docker compose --file deploy/container/compose.yaml exec node1 cat data/first-sign-in
 #
-# Then `scaidrive login http://127.0.0.1:8000`; nodes 2 and 3 answer at 8010 and 8020. node1 founds
+# Then `scaidrive login http://127.0.0.1:8000`; nodes 2 and 3 answer at 8010 and 8020. node1 creates
 # the cluster, `token` puts a join token for two nodes and an hour into a volume that nothing else
-# sees, and node2 and node3 join with it. Who has data already does none of this. Backups go to
+# sees, and node2 and node3 join with it. A node with data skips these steps. Backups go to
 # /mnt/backup, which is one volume for all: deploy/manual/admin/backup.md.
 name: scaidrive
 
@@ -32,7 +32,7 @@ x-node: &node
 x-environment: &environment
   # The same on all nodes: it names the issuer of tokens.
   SCAIDRIVE_PUBLIC_URL: ${SCAIDRIVE_PUBLIC_URL:-http://127.0.0.1:8000}
-  # Beyond loopback it is off unless somebody says so.
+  # Off by default when the node listens beyond loopback.
   SCAIDRIVE_IDENTITY_BUILT_IN: "true"
   SCAIDRIVE_CLUSTER_LISTEN: 0.0.0.0:8001
   ENTER_VIA: node1:8001 node2:8001 node3:8001
@@ -69,7 +69,7 @@ services:
     ports: ["127.0.0.1:8020:8000", "127.0.0.1:8022:8002"]
     volumes: ["node3:/var/lib/scaidrive", "join:/join:ro", "backup:/mnt/backup"]
 
-  # Nobody waits for it but nodes without data, so that a cluster that was stopped starts again
+  # Only nodes without data wait for it, so that a stopped cluster starts again
   # without it: node1 is healthy only when most of the nodes run.
   token:
     image: scaidrive:local

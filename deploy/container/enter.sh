@@ -6,9 +6,9 @@
 #   scaidrive-enter COMMAND  enters, and becomes the command
 #
 # A join token in ENTER_TOKEN_FILE says that there is a cluster: then it joins, by the addresses in
-# ENTER_VIA (host:port, with spaces between). Without one it founds a cluster where ENTER_FOUND is
-# yes, and waits for a token everywhere else. So a founder that lost its data joins as any other
-# node does, and does not found a second cluster; nor where the file is there, and still empty.
+# ENTER_VIA (host:port, with spaces between). Without one it creates a cluster where ENTER_FOUND is
+# yes, and waits for a token everywhere else. So a first node that lost its data joins as any other
+# node does, and does not create a second cluster; nor where the file is there, and still empty.
 #
 # While there is a file ENTER_HOLD_FILE it does nothing but wait: so the container runs and its node
 # does not, for commands that want the data directory for themselves.

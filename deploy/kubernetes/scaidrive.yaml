@@ -100,7 +100,7 @@ spec:
       automountServiceAccountToken: false
       # Variables named after services would look like settings.
       enableServiceLinks: false
-      # http.stop_seconds, the pause below, and time to make the tables durable.
+      # http.stop_seconds, the pause below, and time to flush the metadata store.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -122,7 +122,7 @@ spec:
                 labelSelector:
                   matchLabels: {app.kubernetes.io/name: scaidrive}
       initContainers:
-        # Founds on the first pod while there is no join token, and joins by it on all others.
+        # Creates the cluster on the first pod if there is no join token; otherwise joins.
         # Where the volume is a node's already it changes nothing.
         - name: enter
           image: scaidrive:0.1.0
@@ -143,7 +143,7 @@ spec:
             # The same on all nodes: it names the issuer of tokens. Put your own here.
             - name: SCAIDRIVE_PUBLIC_URL
               value: https://files.example.com
-            # Beyond loopback it is off unless somebody says so. Outside issuers do without.
+            # Off by default beyond loopback. Not needed with an identity provider.
             - name: SCAIDRIVE_IDENTITY_BUILT_IN
               value: "true"
             - name: ENTER_VIA
@@ -186,7 +186,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Asks the agreement, the drives and the issuer, each for two seconds at most.
+          # Checks Raft, the drives and the token issuer, each for at most two seconds.
           readinessProbe:
             httpGet: {path: /api/v1/ready, port: http}
             periodSeconds: 5
@@ -194,7 +194,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Until nobody is sent here any more.
+              # Waits until the Service stops routing requests here.
               exec: {command: [sleep, "5"]}
           securityContext: *locked
           resources:
