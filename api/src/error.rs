@@ -159,6 +159,7 @@ pub const fn noun_name(noun: Noun) -> &'static str {
         Noun::Node => "node",
         Noun::Path => "file or folder",
         Noun::FeedConsumer => "feed consumer",
+        Noun::Job => "job",
     }
 }
 
@@ -213,6 +214,12 @@ impl From<OpError> for ApiError {
                      smaller requests."
                 );
                 Self::new(ErrorCode::PayloadTooLarge, sentence)
+            }
+            OpError::JobFailed(message) => {
+                Self::unavailable(&format!("The job failed and changed nothing: {message}."), 10)
+            }
+            OpError::JobCancelled => {
+                Self::new(ErrorCode::Expired, "The job was cancelled and changed nothing.")
             }
             OpError::Failed(source) => {
                 tracing::error!(error = &*source, "this node has failed");
@@ -351,6 +358,16 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
         Refusal::Trashed => {
             (Code::Trashed, "The item, or its folder or share, is in the trash. Restore it first.")
         }
+        Refusal::Locked => (
+            Code::AlreadyRunning,
+            "The item is read-only while a job copies, moves or deletes it or a folder above it. \
+             Retry when the job has finished.",
+        ),
+        Refusal::TooManyJobs => (
+            Code::RateLimited,
+            "Too many large copies, moves or deletions are running. Retry when one has finished.",
+        ),
+        Refusal::LeaseLost => (Code::Unavailable, "Another node has taken over the job. Retry."),
         Refusal::Expired(what) => (Code::Expired, expired(*what)),
         Refusal::PreconditionFailed => (
             Code::PreconditionFailed,

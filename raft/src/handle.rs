@@ -229,7 +229,7 @@ impl Raft {
         if consistency == Consistency::Linearizable && !plant::on(Bug::ReadWithoutIndex) {
             self.group.catch_up().await?;
         }
-        let read = move |tables: &dyn Engine| read(&*tables.snapshot()?);
+        let read = move |tables: &dyn Engine| raft_meta::staging::read(&*tables.snapshot()?, read);
         Ok(self.group.machine.on_tables(read).await?)
     }
 

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::jobs::{self, JobRunner};
 use crate::lease::Retired;
 use crate::{lost, recode, verify};
 
@@ -25,7 +26,7 @@ use crate::{lost, recode, verify};
 pub struct BackgroundSettings {
     /// Milliseconds between two rounds of upkeep.
     pub round_ms: u64,
-    /// Rows that one command of upkeep touches at most.
+    /// Rows that one maintenance command, or one step of a job, touches at most.
     pub rows_per_command: u32,
     /// Seconds between two looks for what has expired.
     pub expire_seconds: u64,
@@ -44,7 +45,7 @@ impl Default for BackgroundSettings {
     fn default() -> Self {
         Self {
             round_ms: 1_000,
-            rows_per_command: 1_000,
+            rows_per_command: jobs::STEP_ROWS_DEFAULT,
             expire_seconds: 30,
             lease_seconds: 3_600,
             trash_seconds: 24 * 3_600,
@@ -69,11 +70,15 @@ const fn key(departing: &Departing) -> ChunkKey {
 }
 
 /// The running upkeep of a node.
-pub struct Background([Task<()>; 4]);
+pub struct Background {
+    tasks: [Task<()>; 4],
+    _jobs: JobRunner,
+}
 
 impl Background {
     /// Starts it.
     pub fn start(ops: &Ops, settings: BackgroundSettings) -> Self {
+        let jobs = JobRunner::start(ops, &settings, Vec::new());
         let loops = Upkeeper::new(ops.clone(), settings);
         let every = Duration::from_millis(loops.settings.round_ms);
         let verifying = verify::run(ops.clone(), every);
@@ -81,12 +86,13 @@ impl Background {
         let search_every = Duration::from_secs(loops.settings.orphan_seconds);
         let looking = lost::run(ops.clone(), every, search_every);
         let (verifying, recoding) = (ops.world.spawn(verifying), ops.world.spawn(recoding));
-        Self([ops.world.spawn(loops.run()), verifying, recoding, ops.world.spawn(looking)])
+        let tasks = [ops.world.spawn(loops.run()), verifying, recoding, ops.world.spawn(looking)];
+        Self { tasks, _jobs: jobs }
     }
 
     /// Ends it; what it was doing is taken up at the next start.
     pub fn stop(mut self) {
-        self.0.iter_mut().for_each(Task::abort);
+        self.tasks.iter_mut().for_each(Task::abort);
     }
 }
 

@@ -1,7 +1,7 @@
 //! A call of one actor, and the two ways to carry it out: proposing a command, or querying.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
 
 use chunkstore::Store;
 use node_base::{NodeId, Sha256, TenantId, UserId};
@@ -134,6 +134,7 @@ struct Shared {
     wait_counters: WaitCounters,
     meter: Meter,
     ahead: Arc<Semaphore>,
+    job_step_rows: AtomicU32,
 }
 
 /// The operations of one node. Cheap to clone.
@@ -156,6 +157,7 @@ impl Ops {
             recorded: Recorded::default(),
             wait_counters: WaitCounters::default(),
             meter: Meter::default(),
+            job_step_rows: AtomicU32::new(crate::jobs::STEP_ROWS_DEFAULT),
             ahead: Arc::new(Semaphore::new(AHEAD_MAX)),
         };
         Self { node, world, raft, store, lease: Arc::new(lease), shared: Arc::new(shared) }
@@ -350,6 +352,15 @@ impl Ops {
             Box::pin(self.record(call, passes)).await?;
         }
         Ok(answer)
+    }
+
+    /// The rows that one step of a job touches. Larger operations become jobs.
+    pub(crate) fn job_step_rows(&self) -> u32 {
+        self.shared.job_step_rows.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_job_step_rows(&self, rows: u32) {
+        self.shared.job_step_rows.store(rows, Ordering::Relaxed);
     }
 
     pub(crate) fn recorded(&self) -> &Recorded {

@@ -30,6 +30,11 @@ pub enum OpError {
     /// This node cannot continue, and its process is about to exit.
     #[error("this node has failed")]
     Failed(#[source] Box<dyn std::error::Error + Send + Sync>),
+    /// The job that the caller waited for was given up.
+    #[error("the job failed: {0}")]
+    JobFailed(String),
+    #[error("the job was cancelled")]
+    JobCancelled,
 }
 
 impl OpError {

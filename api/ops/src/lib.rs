@@ -14,6 +14,7 @@ mod content;
 mod error;
 pub mod files;
 mod follow;
+pub mod jobs;
 mod lease;
 mod lost;
 mod node;

@@ -8,6 +8,7 @@ mod following;
 mod full;
 mod input;
 mod issuer;
+mod jobs;
 mod json;
 mod keys;
 mod late;

@@ -231,11 +231,7 @@ async fn delete(
     delete_item(state.ops.files(&call), ItemId::File(file_id(&text)?), query.permanent).await
 }
 
-pub(super) async fn delete_item(
-    files: Files<'_>,
-    item: ItemId,
-    permanent: bool,
-) -> Result<Done, ApiError> {
+async fn delete_item(files: Files<'_>, item: ItemId, permanent: bool) -> Result<Done, ApiError> {
     if permanent {
         files.purge(item).await?;
     } else {

@@ -7,12 +7,15 @@ use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::DeleteQuery;
 use api_types::v1::folders::{CreateFolder, Folder, PatchFolder};
+use api_types::v1::jobs::Job;
 use axum::Json;
 use axum::extract::{Path, State};
+use axum::response::Response;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::files::{delete_item, restore};
+use super::files::restore;
+use super::jobs::{Prefer, respond};
 use super::place;
 use crate::answer::{CreatedAs, Done, Tagged};
 use crate::error::ApiError;
@@ -96,14 +99,23 @@ async fn patch(
 /// Moves the folder to the trash, or deletes it permanently with `permanent=true`.
 #[utoipa::path(
     delete, path = "/folders/{id}", operation_id = "delete_folder",
-    tag = "folders", params(("id" = String, Path), DeleteQuery),
-    responses((status = 204, description = "The folder was deleted.")),
+    tag = "folders", params(("id" = String, Path), DeleteQuery, Prefer),
+    responses(
+        (status = 204, description = "The folder was deleted."),
+        (status = 202, description = "The job, with `Prefer: respond-async`.", body = Job),
+    ),
 )]
 async fn delete(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
     Query(query): Query<DeleteQuery>,
-) -> Result<Done, ApiError> {
-    delete_item(state.ops.files(&call), folder_id(&text)?, query.permanent).await
+    Prefer(completion): Prefer,
+) -> Result<Response, ApiError> {
+    let (files, folder) = (state.ops.files(&call), folder_id(&text)?);
+    let execution = match query.permanent {
+        true => files.start_purge(folder, completion).await?,
+        false => files.start_delete(folder, completion).await?,
+    };
+    Ok(respond(execution.map(|()| Done)))
 }

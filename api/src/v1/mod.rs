@@ -14,6 +14,7 @@ pub mod files;
 pub mod folders;
 pub mod groups;
 pub mod invitations;
+mod jobs;
 mod listing;
 pub mod me;
 pub mod permissions;
@@ -59,5 +60,6 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(devices::routes())
         .merge(sync::routes())
         .merge(conflicts::routes())
+        .merge(jobs::routes())
         .merge(realtime::routes())
 }

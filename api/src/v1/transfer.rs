@@ -4,12 +4,15 @@ use api_ops::files::Destination;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, Target};
+use api_types::v1::jobs::Job;
 use axum::extract::{Path, State};
+use axum::response::Response;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::files::{FileResponse, file_id, file_response};
-use super::folders::{FolderResponse, folder_id, folder_response};
+use super::files::{file_id, file_response};
+use super::folders::{folder_id, folder_response};
+use super::jobs::{Prefer, respond};
 use super::place;
 use crate::answer::CreatedAs;
 use crate::error::ApiError;
@@ -38,18 +41,23 @@ fn destination(target: Target) -> Result<Destination, ApiError> {
 /// The copy shares its stored content with the original, so no data is transferred.
 #[utoipa::path(
     post, path = "/files/{id}/copy", operation_id = "copy_file",
-    tag = "files", params(("id" = String, Path)),
+    tag = "files", params(("id" = String, Path), Prefer),
     request_body = Target,
-    responses((status = 201, description = "The copy.", body = File)),
+    responses(
+        (status = 201, description = "The copy.", body = File),
+        (status = 202, description = "The job, with `Prefer: respond-async`.", body = Job),
+    ),
 )]
 async fn copy_file(
     State(state): State<ApiState>,
     Path(text): Path<String>,
+    Prefer(completion): Prefer,
     AuthenticatedJson(call, body): AuthenticatedJson<Target>,
-) -> Result<CreatedAs<FileResponse>, ApiError> {
+) -> Result<Response, ApiError> {
     let item = ItemId::File(file_id(&text)?);
-    let view = state.ops.files(&call).copy(item, destination(body)?).await?;
-    Ok(CreatedAs(file_response(&call, &view)))
+    let files = state.ops.files(&call);
+    let execution = files.start_copy(item, destination(body)?, completion).await?;
+    Ok(respond(execution.map(|view| CreatedAs(file_response(&call, &view)))))
 }
 
 /// Move a file
@@ -57,52 +65,69 @@ async fn copy_file(
 /// The file keeps its id, also in another share.
 #[utoipa::path(
     post, path = "/files/{id}/move", operation_id = "move_file",
-    tag = "files", params(("id" = String, Path)),
+    tag = "files", params(("id" = String, Path), Prefer),
     request_body = Target,
-    responses((status = 200, description = "The file at its new location.", body = File)),
+    responses(
+        (status = 200, description = "The file at its new location.", body = File),
+        (status = 202, description = "The job, with `Prefer: respond-async`.", body = Job),
+    ),
 )]
 async fn move_file(
     State(state): State<ApiState>,
     Path(text): Path<String>,
+    Prefer(completion): Prefer,
     AuthenticatedJson(call, body): AuthenticatedJson<Target>,
-) -> Result<FileResponse, ApiError> {
+) -> Result<Response, ApiError> {
     let item = ItemId::File(file_id(&text)?);
-    let view = state.ops.files(&call).move_item(item, destination(body)?).await?;
-    Ok(file_response(&call, &view))
+    let files = state.ops.files(&call);
+    let execution = files.start_move(item, destination(body)?, completion).await?;
+    Ok(respond(execution.map(|view| file_response(&call, &view))))
 }
 
 /// Copy a folder and its contents
 ///
+/// A large folder is copied by a job, and is read-only meanwhile. The copy appears atomically.
 /// The copies share their stored content with the originals, so no data is transferred.
 #[utoipa::path(
     post, path = "/folders/{id}/copy", operation_id = "copy_folder",
-    tag = "folders", params(("id" = String, Path)),
+    tag = "folders", params(("id" = String, Path), Prefer),
     request_body = Target,
-    responses((status = 201, description = "The copy.", body = Folder)),
+    responses(
+        (status = 201, description = "The copy.", body = Folder),
+        (status = 202, description = "The job, with `Prefer: respond-async`.", body = Job),
+    ),
 )]
 async fn copy_folder(
     State(state): State<ApiState>,
     Path(text): Path<String>,
+    Prefer(completion): Prefer,
     AuthenticatedJson(call, body): AuthenticatedJson<Target>,
-) -> Result<CreatedAs<FolderResponse>, ApiError> {
-    let view = state.ops.files(&call).copy(folder_id(&text)?, destination(body)?).await?;
-    Ok(CreatedAs(folder_response(&call, &view)))
+) -> Result<Response, ApiError> {
+    let files = state.ops.files(&call);
+    let execution = files.start_copy(folder_id(&text)?, destination(body)?, completion).await?;
+    Ok(respond(execution.map(|view| CreatedAs(folder_response(&call, &view)))))
 }
 
 /// Move a folder and its contents
 ///
-/// The folder and everything in it keep their ids, also in another share.
+/// The folder and everything in it keep their ids, also in another share. A large folder is moved
+/// to another share by a job, and is read-only meanwhile.
 #[utoipa::path(
     post, path = "/folders/{id}/move", operation_id = "move_folder",
-    tag = "folders", params(("id" = String, Path)),
+    tag = "folders", params(("id" = String, Path), Prefer),
     request_body = Target,
-    responses((status = 200, description = "The folder at its new location.", body = Folder)),
+    responses(
+        (status = 200, description = "The folder at its new location.", body = Folder),
+        (status = 202, description = "The job, with `Prefer: respond-async`.", body = Job),
+    ),
 )]
 async fn move_folder(
     State(state): State<ApiState>,
     Path(text): Path<String>,
+    Prefer(completion): Prefer,
     AuthenticatedJson(call, body): AuthenticatedJson<Target>,
-) -> Result<FolderResponse, ApiError> {
-    let view = state.ops.files(&call).move_item(folder_id(&text)?, destination(body)?).await?;
-    Ok(folder_response(&call, &view))
+) -> Result<Response, ApiError> {
+    let files = state.ops.files(&call);
+    let execution = files.start_move(folder_id(&text)?, destination(body)?, completion).await?;
+    Ok(respond(execution.map(|view| folder_response(&call, &view))))
 }

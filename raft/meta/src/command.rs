@@ -9,6 +9,7 @@
 pub mod cluster;
 pub mod identity;
 pub mod item;
+pub mod job;
 pub mod output;
 pub mod people;
 pub mod permission;
@@ -30,6 +31,7 @@ pub use item::{
     BatchFile, BatchTarget, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef,
     Written,
 };
+pub use job::{JobCommand, JobLease, JobReport, LeaseStatus, SubtreeOperation, SubtreeOutput};
 pub use output::CommandOutput;
 pub use people::{NewUser, People};
 pub use permission::{EntryFilter, PermissionCommand};
@@ -60,6 +62,7 @@ pub enum Command {
     /// was done of it before.
     Withdraw,
     SystemFeed(SystemFeedCommand),
+    Job(JobCommand),
 }
 
 impl Command {
@@ -85,6 +88,7 @@ impl Command {
             Self::Upkeep(command) => command.spec(),
             Self::Cluster(command) => command.spec(),
             Self::SystemFeed(command) => command.spec(),
+            Self::Job(command) => command.spec(),
             Self::Withdraw => CommandSpec {
                 level: FIRST_LEVEL,
                 callers: &[CallerKind::User],

@@ -1,12 +1,13 @@
 //! What comes of a command: an answer, or a refusal that changed nothing.
 
 use node_base::{
-    AceId, ConflictId, DeviceId, Generation, GroupId, InvitationId, Misfit, NameError, NodeId,
-    PartnerId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId,
+    AceId, ConflictId, DeviceId, Generation, GroupId, InvitationId, JobId, Misfit, NameError,
+    NodeId, PartnerId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId,
 };
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Scope;
+use crate::command::LeaseStatus;
 use crate::table::audit::KeptAnswer;
 use crate::table::conflict::Conflict;
 use crate::table::identity::Grant;
@@ -74,6 +75,8 @@ pub enum Answer {
     Joined(Result<NodeId, JoinRefusal>),
     /// What the caller was told first: that stays.
     Kept(KeptAnswer),
+    Job(JobId),
+    JobLease(LeaseStatus),
 }
 
 /// Why a node may not join.
@@ -190,6 +193,7 @@ pub enum Noun {
     /// A file or folder that was looked up by path.
     Path,
     FeedConsumer,
+    Job,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -266,6 +270,12 @@ pub enum Refusal {
          nodes first"
     )]
     LevelTooLow { needed: u32, agreed: u32 },
+    #[error("the item is read-only while a job works on it or on a folder above it")]
+    Locked,
+    #[error("another node holds the job, or the job has ended")]
+    LeaseLost,
+    #[error("the user or tenant has too many unfinished jobs")]
+    TooManyJobs,
 }
 
 /// How full a quota is, for who may know: what others use is not told.

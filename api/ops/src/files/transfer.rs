@@ -3,12 +3,13 @@
 use node_base::{FolderId, ShareId};
 use raft_meta::Refusal;
 use raft_meta::chain::Chain;
-use raft_meta::command::{ParentRef, TypedCommand, item};
+use raft_meta::command::{ParentRef, SubtreeOperation};
 use raft_meta::outcome::{Invalid, ItemView, Noun};
 use raft_meta::table::item::ItemId;
 
 use super::{Files, Operation};
 use crate::error::OpError;
+use crate::jobs::{Completion, Execution};
 
 /// Where an item is moved or copied to. At least one of `share` and `folder` is required.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,26 +24,53 @@ pub struct Destination {
 impl Files<'_> {
     /// Moves an item, also to another share, and returns it. All ids stay the same.
     pub async fn move_item(&self, item: ItemId, to: Destination) -> Result<ItemView, OpError> {
-        let command = |to, name| item::Move { item, to, name };
-        self.run(Operation::Move, self.transfer(to, command)).await
+        self.start_move(item, to, Completion::Wait).await?.finished()
+    }
+
+    /// Like [`Self::move_item`], but need not wait if the move becomes a job.
+    pub async fn start_move(
+        &self,
+        item: ItemId,
+        to: Destination,
+        completion: Completion,
+    ) -> Result<Execution<ItemView>, OpError> {
+        let operation = |to, name| SubtreeOperation::Move { item, to, name };
+        self.run(Operation::Move, self.transfer(to, operation, completion)).await
     }
 
     /// Copies an item and everything in it, and returns the copy. No content is rewritten.
     pub async fn copy(&self, item: ItemId, to: Destination) -> Result<ItemView, OpError> {
-        let command = |to, name| item::Copy { item, to, name };
-        self.run(Operation::Copy, self.transfer(to, command)).await
+        self.start_copy(item, to, Completion::Wait).await?.finished()
     }
 
-    async fn transfer<C: TypedCommand<Output = ItemView>>(
+    /// Like [`Self::copy`], but need not wait if the copy becomes a job.
+    pub async fn start_copy(
+        &self,
+        item: ItemId,
+        to: Destination,
+        completion: Completion,
+    ) -> Result<Execution<ItemView>, OpError> {
+        let operation = |to, name| SubtreeOperation::Copy { item, to, name };
+        self.run(Operation::Copy, self.transfer(to, operation, completion)).await
+    }
+
+    async fn transfer(
         &self,
         to: Destination,
-        command: impl FnOnce(ParentRef, Option<String>) -> C,
-    ) -> Result<ItemView, OpError> {
-        match self.resolve_destination(&to).await {
-            Ok(parent) => self.ops.propose(self.call, command(parent, to.name)).await,
+        operation: impl FnOnce(ParentRef, Option<String>) -> SubtreeOperation,
+        completion: Completion,
+    ) -> Result<Execution<ItemView>, OpError> {
+        let Self { ops, call } = *self;
+        let output = match self.resolve_destination(&to).await {
+            Ok(parent) => ops.propose_subtree(call, operation(parent, to.name), completion).await,
             // A retry gets its first result, even if the destination has been deleted since.
-            Err(error) => self.ops.answered_before(self.call, error).await,
-        }
+            Err(error) => ops.answered_before(call, error).await,
+        };
+        Ok(match ops.complete_subtree(output?, completion).await? {
+            // Only the stored result of another request can lack the item.
+            Execution::Done(view) => Execution::Done(view.ok_or(Refusal::KeyReused)?),
+            Execution::Started(id, job) => Execution::Started(id, job),
+        })
     }
 
     async fn resolve_destination(&self, to: &Destination) -> Result<ParentRef, OpError> {

@@ -1,19 +1,32 @@
 //! Deleting, restoring and purging.
 
 use node_base::ShareId;
-use raft_meta::command::item::{Delete, Purge, Restore};
+use raft_meta::command::SubtreeOperation;
+use raft_meta::command::item::Restore;
 use raft_meta::outcome::{ItemView, Noun};
 use raft_meta::query::page::Page;
 use raft_meta::table::item::{ItemId, ItemState, Items};
 use raft_meta::{Refusal, query, table};
 
 use super::{Files, Operation};
+use crate::call::Call;
 use crate::error::OpError;
+use crate::jobs::{Completion, Execution};
 
 impl Files<'_> {
     /// Moves an item to the trash. Requires DELETE on it and on everything in it.
     pub async fn delete(&self, item: ItemId) -> Result<(), OpError> {
-        self.run(Operation::Delete, self.ops.propose(self.call, Delete { item })).await
+        self.start_delete(item, Completion::Wait).await?.finished()
+    }
+
+    /// Like [`Self::delete`], but need not wait if the permission check becomes a job.
+    pub async fn start_delete(
+        &self,
+        item: ItemId,
+        completion: Completion,
+    ) -> Result<Execution<()>, OpError> {
+        let operation = SubtreeOperation::Delete { item };
+        self.run(Operation::Delete, self.remove(self.call, operation, completion)).await
     }
 
     /// Restores an item from the trash to its folder, or to the share's root if that is gone.
@@ -23,7 +36,17 @@ impl Files<'_> {
 
     /// Deletes an item permanently, whether or not it is in the trash.
     pub async fn purge(&self, item: ItemId) -> Result<(), OpError> {
-        self.run(Operation::Purge, self.ops.propose(self.call, Purge { item })).await
+        self.start_purge(item, Completion::Wait).await?.finished()
+    }
+
+    /// Like [`Self::purge`], but need not wait if the permission check becomes a job.
+    pub async fn start_purge(
+        &self,
+        item: ItemId,
+        completion: Completion,
+    ) -> Result<Execution<()>, OpError> {
+        let operation = SubtreeOperation::Purge { item };
+        self.run(Operation::Purge, self.remove(self.call, operation, completion)).await
     }
 
     /// Deletes an item permanently only if it is in the trash. An item that is restored
@@ -43,6 +66,16 @@ impl Files<'_> {
             query::trash::list(tables, viewer, share, offset, limit)
         });
         self.run(Operation::ListTrash, page).await
+    }
+
+    async fn remove(
+        &self,
+        call: &Call,
+        operation: SubtreeOperation,
+        completion: Completion,
+    ) -> Result<Execution<()>, OpError> {
+        let output = self.ops.propose_subtree(call, operation, completion).await?;
+        Ok(self.ops.complete_subtree(output, completion).await?.map(drop))
     }
 
     async fn purge_unless_restored(&self, item: ItemId) -> Result<(), OpError> {
@@ -65,11 +98,11 @@ impl Files<'_> {
             None if call.remember.is_some() => call.if_revision = Some(Vec::new()),
             None => return Err(not_found.into()),
         }
-        match self.ops.propose(&call, Purge { item }).await {
+        match self.remove(&call, SubtreeOperation::Purge { item }, Completion::Wait).await {
             Err(OpError::Refused(Refusal::PreconditionFailed)) if revision.is_none() => {
                 Err(not_found.into())
             }
-            result => result,
+            result => result?.finished(),
         }
     }
 }

@@ -66,6 +66,11 @@ pub(crate) fn require_verdict(
         }
         .into());
     }
+    if !matches!(permission, Permission::Read | Permission::Share)
+        && query::job::is_locked(step.reader(), step.who()?.0, chain)?
+    {
+        return Err(Refusal::Locked.into());
+    }
     if verdict.is_override(permission) {
         record_pass(step, chain, permission, Extent::Itself)?;
     }

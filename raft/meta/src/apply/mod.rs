@@ -11,6 +11,7 @@ pub(crate) mod content;
 pub(crate) mod feed;
 pub(crate) mod identity;
 pub(crate) mod item;
+pub(crate) mod job;
 mod levels;
 pub mod media_type;
 pub(crate) mod nodes;
@@ -149,6 +150,14 @@ pub fn apply(
     index: u64,
     proposal: &Proposal,
 ) -> Result<Outcome, TableError> {
+    crate::staging::write(tables, |tables| apply_to(tables, index, proposal))
+}
+
+fn apply_to(
+    tables: &mut dyn Writer,
+    index: u64,
+    proposal: &Proposal,
+) -> Result<Outcome, TableError> {
     let now = advance_log_time(tables, proposal.at)?;
     let mut step = Step {
         tables,
@@ -202,6 +211,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Upkeep(command) => upkeep::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
         Command::SystemFeed(command) => system_feed::run(step, command),
+        Command::Job(command) => job::run(step, command),
         Command::Withdraw => Err(Refusal::Withdrawn { at: step.index }.into()),
     }
 }

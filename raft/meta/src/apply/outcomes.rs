@@ -9,7 +9,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Sha256, TenantId, Timestamp, UserId, limits};
 
 use super::Step;
-use crate::caller::{Caller, Proposal, Remember};
+use crate::caller::{Caller, Proposal, Remember, UserCaller};
 use crate::format::{Format, Initial};
 use crate::outcome::{Answer, Invalid, Outcome, Refusal};
 use crate::table::audit::{Answers, KeptAnswer, Outcomes, OutcomesByAge, Remembered};
@@ -72,7 +72,30 @@ pub(crate) fn remember(
     let is_forgotten = outcome.is_ok() && plant::on(Bug::ForgetOutcome);
     let Some((key, remember)) = key(proposal).filter(|_| !is_forgotten) else { return Ok(()) };
     let refused = Err(Refusal::Withdrawn { at: step.index });
-    let outcome = if outcome.is_ok() { outcome } else { &refused };
+    store(step, key, remember, if outcome.is_ok() { outcome } else { &refused })
+}
+
+/// Turns a stored answer into a refusal: the job that it names has not succeeded, so the request
+/// may be tried again under the same key.
+pub(crate) fn withdraw(
+    step: &mut Step<'_>,
+    user: &UserCaller,
+    remember: &Remember,
+    answer: Answer,
+) -> Result<(), TableError> {
+    let key = (user.tenant, user.user, remember.key.clone());
+    if remembered(step.reader(), step.now, &key, remember.request)? != Some(Ok(answer)) {
+        return Ok(());
+    }
+    store(step, key, remember, &Err(Refusal::Withdrawn { at: step.index }))
+}
+
+fn store(
+    step: &mut Step<'_>,
+    key: Key,
+    remember: &Remember,
+    outcome: &Outcome,
+) -> Result<(), TableError> {
     let by_age = |at: Timestamp| (at.after(limits::OUTCOME_KEPT), key.0, key.1, key.2.clone());
     if let Some(old) = table::get::<Outcomes>(step.reader(), &key)? {
         table::delete::<OutcomesByAge>(step.tables, &by_age(old.at))?;

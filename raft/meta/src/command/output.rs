@@ -1,10 +1,11 @@
 //! The typed outputs of commands, converted from the stored [`Answer`].
 
 use node_base::{
-    AceId, ConflictId, DeviceId, Generation, GroupId, InvitationId, NodeId, PartnerId, Sha256,
-    ShareId, TenantId, UserId,
+    AceId, ConflictId, DeviceId, Generation, GroupId, InvitationId, JobId, NodeId, PartnerId,
+    Sha256, ShareId, TenantId, UserId,
 };
 
+use super::LeaseStatus;
 use crate::outcome::{Answer, BatchResult, ItemView, JoinRefusal, SyncResult, UploadAnswer};
 use crate::table::audit::KeptAnswer;
 use crate::table::conflict::Conflict;
@@ -93,6 +94,8 @@ outputs! {
     AceId { Answer::Entry(id) => id }
     DeviceId { Answer::Device(id) => id }
     ConflictId { Answer::Conflict(id) => id }
+    JobId { Answer::Job(id) => id }
+    LeaseStatus { Answer::JobLease(status) => status }
     ItemView { Answer::Item(view) => view }
     UploadAnswer { Answer::Upload(upload) => upload }
     InvitationRef { Answer::Invitation { share, invitation } => Self { share, invitation } }

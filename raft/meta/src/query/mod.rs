@@ -8,6 +8,7 @@ mod denied;
 pub mod directory;
 pub mod feed;
 pub mod item;
+pub mod job;
 pub mod level;
 pub mod outcome;
 pub mod page;

@@ -1,8 +1,8 @@
 //! The list of all tables, and the check that a stored row decodes.
 
 use super::{
-    Table, acl, audit, change, chunk, cluster, conflict, decode, device, identity, item, listing,
-    people, quota, share, system_feed, upload,
+    Table, acl, audit, change, chunk, cluster, conflict, decode, device, identity, item, job,
+    listing, people, quota, share, system_feed, upload,
 };
 use crate::tables::TableError;
 
@@ -18,6 +18,7 @@ const MODULES: &[&[TableInfo]] = &[
     identity::TABLES,
     item::TABLES,
     listing::TABLES,
+    job::TABLES,
     people::TABLES,
     quota::TABLES,
     share::TABLES,

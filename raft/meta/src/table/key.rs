@@ -2,8 +2,8 @@
 
 use node_base::{
     AceId, ChangeId, ConflictId, DeviceId, EventId, FileId, FolderId, Generation, GroupId,
-    InvitationId, PartnerId, QuotaId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId,
-    VersionId,
+    InvitationId, JobId, PartnerId, QuotaId, Sha256, ShareId, TenantId, Timestamp, UploadId,
+    UserId, VersionId,
 };
 
 /// What is left of a key while its parts are read.
@@ -28,6 +28,11 @@ impl<'a> KeyReader<'a> {
         let text = std::str::from_utf8(&self.0[..end]).ok()?.to_owned();
         self.0 = &self.0[end + 1..];
         Some(text)
+    }
+
+    /// All remaining bytes.
+    pub fn rest(&mut self) -> &'a [u8] {
+        std::mem::take(&mut self.0)
     }
 
     pub fn is_done(&self) -> bool {
@@ -69,6 +74,7 @@ ids_are_parts!(
     FolderId,
     GroupId,
     InvitationId,
+    JobId,
     PartnerId,
     QuotaId,
     ShareId,

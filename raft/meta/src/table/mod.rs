@@ -20,6 +20,7 @@ pub mod conflict;
 pub mod device;
 pub mod identity;
 pub mod item;
+pub mod job;
 pub mod listing;
 pub mod people;
 pub mod quota;
@@ -53,7 +54,7 @@ pub trait Table {
     type Format: Format<Value = Self::Row>;
 }
 
-fn key_bytes<T: Table>(parts: &impl Key) -> Vec<u8> {
+pub(crate) fn key_bytes<T: Table>(parts: &impl Key) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(64);
     bytes.push(T::KIND);
     parts.write(&mut bytes);

@@ -6,11 +6,11 @@ use node_base::{FileId, FolderId, Name, Permission};
 
 use super::commit::{bytes, current};
 use super::place::{
-    bottom, change, list_new, live, name as named, new_item, policy, record, require_free,
-    require_room, save, target, text as id_text,
+    bottom, change, folder_of, list, list_new, live, name as named, new_item, parent_of, policy,
+    record, require_free, require_room, save, target, text as id_text,
 };
-use super::relocate::collect;
-use super::subtree::{require_below, too_many};
+use super::relocate::{Transfer, collect};
+use super::subtree::{Descendants, too_many};
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, feed};
 use crate::chain::Chain;
@@ -25,63 +25,114 @@ use crate::tables::TableError;
 /// References that one command takes up.
 const CHUNKS_MAX: usize = 100_000;
 
-/// READ on the item and all that lies below, CREATE on the target.
+/// Makes the checks of a copy: READ on the item and its descendants, CREATE on the target.
+pub(crate) fn plan(
+    step: &mut Step<'_>,
+    id: ItemId,
+    to: ParentRef,
+    text: Option<&str>,
+    descendants: Descendants,
+) -> Result<Transfer, Stop> {
+    let source = live(step, id, Permission::Read)?;
+    super::require_revision(step, &source)?;
+    let target = target(step, to)?;
+    descendants.require(step, &source, Permission::Read)?;
+    let name = named(text.unwrap_or(bottom(&source)?.1.name.as_str()), &target)?;
+    require_free(step, &target, &name, None)?;
+    require_room(step, &target, &name, Some(id))?;
+    Ok(Transfer { source, target, name })
+}
+
+/// Copies an item and its descendants in one command.
 pub(crate) fn item(
     step: &mut Step<'_>,
     id: ItemId,
     to: ParentRef,
     text: Option<&str>,
 ) -> Result<ItemView, Stop> {
-    let chain = live(step, id, Permission::Read)?;
-    super::require_revision(step, &chain)?;
-    let folder = target(step, to)?;
-    require_below(step, &chain, Permission::Read)?;
-    let (tenant, user) = step.who()?;
-    let (_, source) = bottom(&chain)?;
-    let name = match text {
-        Some(text) => named(text, &folder)?,
-        None => named(source.name.as_str(), &folder)?,
-    };
-    require_free(step, &folder, &name, None)?;
-    require_room(step, &folder, &name, Some(id))?;
+    let transfer = plan(step, id, to, text, Descendants::Check)?;
+    let (tenant, _) = step.who()?;
+    let (_, source) = bottom(&transfer.source)?;
     let below = collect(step.reader(), tenant, id, &source)?;
-    let mut copying =
-        Copying { folder: &folder, folders: BTreeMap::new(), sum: Delta::default(), chunks: 0 };
-    let parent = super::place::parent_of(&folder);
-    let (copy, row) = copying.copy(step, id, &source, parent, name)?;
+    let mut copying = Copying::new(&transfer.target);
+    let parent = parent_of(&transfer.target);
+    let (copy, row) = copying.copy(step, id, &source, parent, transfer.name.clone())?;
+    let mut folders = BTreeMap::from([(id, copy)]);
     for (id, source) in below {
-        copying.copy_below(step, id, &source)?;
+        // Trashed items are not copied, and neither are their descendants.
+        let parent = source.parent.and_then(|parent| folders.get(&ItemId::Folder(parent)));
+        if let (ItemState::Live, Some(parent)) = (source.state, parent.copied()) {
+            folders.insert(id, copying.descendant(step, id, &source, folder_of(parent))?);
+        }
     }
-    quota::charge(step, tenant, folder.share_id, user, copying.sum)?;
-    let mut draft = change(copy, &row, ChangeKind::Created);
+    for held in &copying.contents {
+        content::hold(step, tenant, transfer.target.share_id, held)?;
+    }
+    conclude(step, id, (copy, &row), copying.sum)?;
+    super::view(step, copy)
+}
+
+/// Creates the top folder of a copy whose descendants exist already and add up to `sum`.
+pub(crate) fn attach(
+    step: &mut Step<'_>,
+    transfer: &Transfer,
+    copy: FolderId,
+    sum: Delta,
+) -> Result<(), Stop> {
+    let (tenant, _) = step.who()?;
+    let (source, _) = bottom(&transfer.source)?;
+    let copy = ItemId::Folder(copy);
+    let mut row = new_item(step, &transfer.target, transfer.name.clone(), Body::Folder)?;
+    save(step, tenant, copy, &mut row)?;
+    list(step, tenant, copy, &row, policy(&transfer.target))?;
+    conclude(step, source, (copy, &row), Delta { folders: sum.folders + 1, ..sum })
+}
+
+/// Charges the quotas, and records the copy in the change feed and the audit log.
+fn conclude(
+    step: &mut Step<'_>,
+    source: ItemId,
+    (copy, row): (ItemId, &Item),
+    sum: Delta,
+) -> Result<(), Stop> {
+    let (tenant, user) = step.who()?;
+    quota::charge(step, tenant, row.share, user, sum)?;
+    let mut draft = change(copy, row, ChangeKind::Created);
     draft.subtree = matches!(copy, ItemId::Folder(_));
-    feed::append(step, tenant, folder.share_id, draft)?;
+    feed::append(step, tenant, row.share, draft)?;
     let action = match copy {
         ItemId::Folder(_) => "folder.copied",
         ItemId::File(_) => "file.copied",
     };
-    record(step, tenant, action, copy, vec![("source", id_text(id))])?;
-    super::view(step, copy)
+    record(step, tenant, action, copy, vec![("source", id_text(source))])
 }
 
-struct Copying<'a> {
+/// Writes the rows of copied items.
+pub(crate) struct Copying<'a> {
     folder: &'a Chain,
-    /// The copy of each folder.
-    folders: BTreeMap<FolderId, FolderId>,
-    sum: Delta,
+    /// What the copies count against quotas.
+    pub(crate) sum: Delta,
+    /// The copies' contents. The caller takes the references to them.
+    pub(crate) contents: Vec<Content>,
     chunks: usize,
 }
 
-impl Copying<'_> {
-    /// What lies in the trash, or in something that does, is not copied.
-    fn copy_below(&mut self, step: &mut Step<'_>, id: ItemId, source: &Item) -> Result<(), Stop> {
-        let parent = source.parent.and_then(|parent| self.folders.get(&parent)).copied();
-        if let (ItemState::Live, Some(parent)) = (source.state, parent) {
-            let name = Name::new(source.name.as_str(), policy(self.folder))
-                .map_err(|error| Refusal::invalid("name", error))?;
-            self.copy(step, id, source, Some(parent), name)?;
-        }
-        Ok(())
+impl<'a> Copying<'a> {
+    pub(crate) fn new(target: &'a Chain) -> Self {
+        Self { folder: target, sum: Delta::default(), contents: Vec::new(), chunks: 0 }
+    }
+
+    /// Copies one item into the copy of its parent, and returns the new id.
+    pub(crate) fn descendant(
+        &mut self,
+        step: &mut Step<'_>,
+        id: ItemId,
+        source: &Item,
+        parent: Parent,
+    ) -> Result<ItemId, Stop> {
+        let name = Name::new(source.name.as_str(), policy(self.folder))
+            .map_err(|error| Refusal::invalid("name", error))?;
+        Ok(self.copy(step, id, source, parent, name)?.0)
     }
 
     fn copy(
@@ -98,9 +149,8 @@ impl Copying<'_> {
                 let (copy, version) = self.copy_version(step, id, file.version)?;
                 (ItemId::File(copy), Body::File(current(&version, 1)))
             }
-            (ItemId::Folder(id), _) => {
+            (ItemId::Folder(_), _) => {
                 let copy: FolderId = step.new_id();
-                self.folders.insert(id, copy);
                 self.sum.folders += 1;
                 (ItemId::Folder(copy), Body::Folder)
             }
@@ -135,7 +185,7 @@ impl Copying<'_> {
         if self.chunks > CHUNKS_MAX {
             return Err(too_many("or their contents too long").into());
         }
-        content::hold(step, tenant, self.folder.share_id, &row.content)?;
+        self.contents.push(row.content.clone());
         self.sum.files += 1;
         self.sum.bytes = self.sum.bytes.saturating_add(bytes(row.size));
         let copy: FileId = step.new_id();

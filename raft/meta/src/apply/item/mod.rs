@@ -3,14 +3,14 @@
 mod batch;
 pub(crate) mod change;
 pub(crate) mod commit;
-mod copy;
+pub(crate) mod copy;
 pub(crate) mod create;
 mod depth;
 pub(crate) mod index;
 pub(crate) mod place;
-mod purge;
+pub(crate) mod purge;
 pub(crate) mod relocate;
-mod subtree;
+pub(crate) mod subtree;
 mod sweep;
 #[cfg(test)]
 mod tests;
@@ -28,6 +28,7 @@ use crate::tables::TableError;
 pub(crate) use change::Update;
 pub(crate) use commit::{Committed, Prepared, commit};
 pub(crate) use purge::{doom_root, expire_trash, release_purges};
+pub(crate) use relocate::Transfer;
 pub(crate) use sweep::{Sweep, sweep};
 
 pub(crate) fn run(step: &mut Step<'_>, command: &ItemCommand) -> Result<Answer, Stop> {
@@ -54,7 +55,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ItemCommand) -> Result<Answer, 
         }
         ItemCommand::Delete { item } => trash::delete(step, *item).map(|()| Answer::Done),
         ItemCommand::Restore { item } => trash::restore(step, *item).map(Answer::Item),
-        ItemCommand::Purge { item } => purge::item(step, *item).map(|()| Answer::Done),
+        ItemCommand::Purge { item } => {
+            purge::item(step, *item, subtree::Descendants::Check).map(|()| Answer::Done)
+        }
         ItemCommand::RestoreVersion { file, number } => {
             version::restore(step, *file, *number).map(Answer::Item)
         }

@@ -217,10 +217,12 @@ fn recount(
     let row = row.ok_or(TableError::Invariant("a folder is not there"))?;
     let (share, mut seen, mut at) = (row.share, 0, 0);
     let mut found = vec![Found { id: top, name: row.name, above: 0, extent: Extent::default() }];
+    // Giving up would refuse a move that fits, only because the folder is large.
+    let most = if step.level()? >= 2 { usize::MAX } else { ITEMS_MAX };
     while let Some(folder) = found.get(at).map(|folder| folder.id) {
-        for id in contents(step.reader(), tenant, share, Some(folder), ITEMS_MAX)? {
+        for id in contents(step.reader(), tenant, share, Some(folder), most)? {
             seen += 1;
-            if seen > ITEMS_MAX {
+            if seen > most {
                 return Ok(None);
             }
             let Some(item) = table::get::<Items>(step.reader(), &(tenant, id))? else { continue };

@@ -10,11 +10,12 @@ use std::vec;
 use node_base::{Duration, Permission, ShareId, TenantId};
 
 use super::place::{bottom, contents, permitted, record, save, undiscard, unlist};
-use super::subtree::require_below;
+use super::subtree::Descendants;
 use super::sweep::{Sweep, sweep};
 use super::{trash, version};
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, feed, people, permission};
+use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::table;
 use crate::table::acl::Target;
@@ -27,17 +28,24 @@ use crate::tables::{Reader, TableError};
 /// Versions of a file that are removed with the command that removes the file.
 const AT_ONCE_MAX: usize = 64;
 
-/// For good, from the trash or at once: DELETE on it and on all that lies below.
-pub(crate) fn item(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
+/// Makes the checks of a purge that concern the item itself.
+pub(crate) fn plan(step: &mut Step<'_>, id: ItemId) -> Result<Chain, Stop> {
     let chain = permitted(step, id, Permission::Delete)?;
     super::require_revision(step, &chain)?;
+    if chain.item().is_some_and(|item| item.state == ItemState::Live) && chain.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    Ok(chain)
+}
+
+/// Deletes an item permanently, whether or not it is in the trash. Requires DELETE on it and on all
+/// its descendants.
+pub(crate) fn item(step: &mut Step<'_>, id: ItemId, descendants: Descendants) -> Result<(), Stop> {
+    let chain = plan(step, id)?;
+    descendants.require(step, &chain, Permission::Delete)?;
     let (tenant, _) = step.who()?;
     let (_, item) = bottom(&chain)?;
     let was_live = item.state == ItemState::Live;
-    if was_live && chain.is_trashed() {
-        return Err(Refusal::Trashed.into());
-    }
-    require_below(step, &chain, Permission::Delete)?;
     if was_live {
         let draft = trash::deletion(step.reader(), tenant, id, &item)?;
         feed::append(step, tenant, item.share, draft)?;

@@ -1,5 +1,5 @@
-//! Moves. Within a share one row changes; to another share all that lies below goes along, so that
-//! their number is bounded.
+//! Moves. Within a share one row changes. A move to another share rewrites every descendant, so a
+//! large one runs as a [job](crate::apply::job).
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::place::{
     ITEMS_MAX, bottom, change, contents, discard, list, live, name as named, parent_of, policy,
     record, require_free, require_room, save, target, touch, undiscard, unlist,
 };
-use super::subtree::{require_below, too_many};
+use super::subtree::{Descendants, too_many};
 use super::{trash, version};
 use crate::access;
 use crate::apply::quota::{self, Delta};
@@ -29,14 +29,34 @@ use crate::tables::{Reader, TableError};
 /// Chunks whose counts one command moves to another share, and conflicts.
 const CHUNKS_MAX: usize = 100_000;
 
-/// DELETE and READ on the item, READ on all that lies below, CREATE on the target. To another share
-/// DELETE on all that lies below, too: here it is gone then, like what is deleted.
+/// A copy or move that has passed its checks.
+pub(crate) struct Transfer {
+    pub(crate) source: Chain,
+    /// The destination folder or share root.
+    pub(crate) target: Chain,
+    pub(crate) name: Name,
+}
+
+/// Moves an item in one command.
 pub(crate) fn item(
     step: &mut Step<'_>,
     id: ItemId,
     to: ParentRef,
     text: Option<&str>,
 ) -> Result<ItemView, Stop> {
+    let transfer = plan(step, id, to, text, Descendants::Check)?;
+    execute(step, &transfer)
+}
+
+/// Makes the checks of a move: DELETE and READ on the item, READ on its descendants, CREATE on the
+/// target. A move to another share also needs DELETE on the descendants, since they leave this one.
+pub(crate) fn plan(
+    step: &mut Step<'_>,
+    id: ItemId,
+    to: ParentRef,
+    text: Option<&str>,
+    descendants: Descendants,
+) -> Result<Transfer, Stop> {
     let chain = live(step, id, Permission::Delete)?;
     access::require(step, &chain, Permission::Read)?;
     super::require_revision(step, &chain)?;
@@ -52,16 +72,21 @@ pub(crate) fn item(
     if name != item.name {
         access::require(step, &chain, Permission::Write)?;
     }
-    require_below(step, &chain, Permission::Read)?;
+    descendants.require(step, &chain, Permission::Read)?;
     if folder.share_id != item.share {
-        require_below(step, &chain, Permission::Delete)?;
+        descendants.require(step, &chain, Permission::Delete)?;
     }
     require_free(step, &folder, &name, Some(id))?;
     require_room(step, &folder, &name, Some(id))?;
-    if folder.share_id == item.share {
-        within(step, id, item, &folder, name)?;
+    Ok(Transfer { source: chain, target: folder, name })
+}
+
+pub(crate) fn execute(step: &mut Step<'_>, transfer: &Transfer) -> Result<ItemView, Stop> {
+    let (id, item) = bottom(&transfer.source)?;
+    if transfer.target.share_id == item.share {
+        within(step, id, item, &transfer.target, transfer.name.clone())?;
     } else {
-        across(step, id, item, &folder, name)?;
+        across(step, transfer)?;
     }
     super::view(step, id)
 }
@@ -105,38 +130,45 @@ fn action(id: ItemId) -> &'static str {
     }
 }
 
-/// To another share: `deleted` there, `created` here.
-fn across(
-    step: &mut Step<'_>,
-    id: ItemId,
-    item: Item,
-    folder: &Chain,
-    name: Name,
-) -> Result<(), Stop> {
+/// Moves an item and its descendants to another share in one command.
+fn across(step: &mut Step<'_>, transfer: &Transfer) -> Result<(), Stop> {
     let (tenant, _) = step.who()?;
+    let (id, item) = bottom(&transfer.source)?;
     let below = collect(step.reader(), tenant, id, &item)?;
     let deletion = trash::deletion(step.reader(), tenant, id, &item)?;
-    let (from, to) = (item.share, folder.share_id);
-    unlist(step, tenant, id, &item)?;
-    let mut moving = Moving { step, tenant, folder, sums: BTreeMap::new(), chunks: 0 };
-    let mut moved = item.clone();
-    (moved.parent, moved.name) = (parent_of(folder), name);
-    if moved.name != item.name {
-        touch(moving.step, &mut moved)?;
-    }
-    moving.take(id, &mut moved)?;
-    list(moving.step, tenant, id, &moved, policy(folder))?;
+    let mut moving = Moving::new(tenant, transfer);
+    let moved = moving.top(step)?;
+    moving.all_versions(step, id, &item)?;
     for (id, item) in &below {
-        moving.take_below(*id, item)?;
+        moving.descendant(step, *id, item)?;
+        moving.all_versions(step, *id, item)?;
+    }
+    let below: Vec<ItemId> = below.into_iter().map(|(id, _)| id).collect();
+    conclude(step, moving, (id, &moved), deletion, &below)
+}
+
+/// Moves the references and the quota usage that `moving` has collected, and records the move: as
+/// `deleted` in the source's change feed and `created` in the target's.
+pub(crate) fn conclude(
+    step: &mut Step<'_>,
+    moving: Moving<'_>,
+    (id, moved): (ItemId, &Item),
+    deletion: feed::Draft,
+    below: &[ItemId],
+) -> Result<(), Stop> {
+    let (tenant, (from, to)) = (moving.tenant, moving.shares());
+    for held in &moving.contents {
+        content::hold(step, tenant, to, held)?;
+        content::release(step, tenant, from, held)?;
     }
     for (owner, sum) in moving.sums {
         quota::shift(step, tenant, (from, owner), (to, owner), sum)?;
     }
     feed::append(step, tenant, from, deletion)?;
-    let mut draft = change(id, &moved, ChangeKind::Created);
+    let mut draft = change(id, moved, ChangeKind::Created);
     draft.subtree = matches!(id, ItemId::Folder(_));
     feed::append(step, tenant, to, draft)?;
-    feed::note_arrivals(step, tenant, to, below.iter().map(|(id, _)| *id).chain([id]))?;
+    feed::note_arrivals(step, tenant, to, below.iter().copied().chain([id]))?;
     record(step, tenant, action(id), id, vec![("from_share", from.to_string())])
 }
 
@@ -163,116 +195,147 @@ pub(super) fn collect(
     Ok(found)
 }
 
-/// Items on their way to another share.
-struct Moving<'s, 't> {
-    step: &'s mut Step<'t>,
+/// Rewrites the rows of items that move to another share.
+pub(crate) struct Moving<'a> {
     tenant: TenantId,
-    folder: &'s Chain,
-    /// What counts for each owner, to be counted for the new share.
-    sums: BTreeMap<UserId, Delta>,
+    transfer: &'a Transfer,
+    /// The quota usage that changes share, by owner.
+    pub(crate) sums: BTreeMap<UserId, Delta>,
+    /// The contents whose references the caller has to move to the new share.
+    pub(crate) contents: Vec<Content>,
     chunks: usize,
 }
 
-impl Moving<'_, '_> {
-    /// Gives an item that lies below to the new share, under the name it has.
-    fn take_below(&mut self, id: ItemId, old: &Item) -> Result<(), Stop> {
-        let (tenant, policy) = (self.tenant, policy(self.folder));
+impl<'a> Moving<'a> {
+    pub(crate) fn new(tenant: TenantId, transfer: &'a Transfer) -> Self {
+        Self { tenant, transfer, sums: BTreeMap::new(), contents: Vec::new(), chunks: 0 }
+    }
+
+    fn shares(&self) -> (ShareId, ShareId) {
+        (self.transfer.source.share_id, self.transfer.target.share_id)
+    }
+
+    /// Puts the top item into the target folder, without its versions, and returns its new row.
+    pub(crate) fn top(&mut self, step: &mut Step<'_>) -> Result<Item, Stop> {
+        let Transfer { source, target, name } = self.transfer;
+        let (id, item) = bottom(source)?;
+        unlist(step, self.tenant, id, &item)?;
+        let mut moved = Item { parent: parent_of(target), name: name.clone(), ..item.clone() };
+        if moved.name != item.name {
+            touch(step, &mut moved)?;
+        }
+        self.take(step, id, &mut moved)?;
+        list(step, self.tenant, id, &moved, policy(target))?;
+        Ok(moved)
+    }
+
+    /// Gives a descendant to the new share under the same name, without its versions.
+    pub(crate) fn descendant(
+        &mut self,
+        step: &mut Step<'_>,
+        id: ItemId,
+        old: &Item,
+    ) -> Result<(), Stop> {
+        let (tenant, target) = (self.tenant, &self.transfer.target);
         let mut item = old.clone();
-        item.name = Name::new(item.name.as_str(), policy)
+        item.name = Name::new(item.name.as_str(), policy(target))
             .map_err(|error| Refusal::invalid("name", error))?;
         match old.state {
             ItemState::Trashed(trashed) => {
-                undiscard(self.step, tenant, id, old, trashed)?;
-                self.take(id, &mut item)?;
-                discard(self.step, tenant, id, &item, trashed)?;
+                undiscard(step, tenant, id, old, trashed)?;
+                self.take(step, id, &mut item)?;
+                discard(step, tenant, id, &item, trashed)?;
             }
             ItemState::Live | ItemState::Purging => {
-                unlist(self.step, tenant, id, old)?;
-                let place = (tenant, self.folder.share_id, item.parent);
-                let tables = self.step.reader();
-                let taken = children::find(tables, place, &item.name, &self.folder.share, None)?;
-                if taken.is_some() {
+                unlist(step, tenant, id, old)?;
+                let place = (tenant, target.share_id, item.parent);
+                if children::find(step.reader(), place, &item.name, &target.share, None)?.is_some()
+                {
                     return Err(Refusal::NameConflict { item: None }.into());
                 }
-                self.take(id, &mut item)?;
-                list(self.step, tenant, id, &item, policy)?;
+                self.take(step, id, &mut item)?;
+                list(step, tenant, id, &item, policy(target))?;
             }
         }
         Ok(())
     }
 
-    /// Changes the item's share, and the share of all that is counted for it.
-    fn take(&mut self, id: ItemId, item: &mut Item) -> Result<(), Stop> {
-        let (from, to) = (item.share, self.folder.share_id);
+    /// Changes the share of the item, its ACL and its conflicts.
+    fn take(&mut self, step: &mut Step<'_>, id: ItemId, item: &mut Item) -> Result<(), Stop> {
+        let (from, to) = self.shares();
         if item.has_own_entries || !item.inherits {
-            table::delete::<Listed>(self.step.tables, &(self.tenant, from, id))?;
+            table::delete::<Listed>(step.tables, &(self.tenant, from, id))?;
         }
         if item.has_own_entries {
-            item.has_own_entries = permission::spell_out(self.step, self.tenant, id, from)?;
+            item.has_own_entries = permission::spell_out(step, self.tenant, id, from)?;
         }
         if item.has_own_entries || !item.inherits {
-            table::put::<Listed>(self.step.tables, &(self.tenant, to, id), &())?;
+            table::put::<Listed>(step.tables, &(self.tenant, to, id), &())?;
         }
         item.share = to;
-        save(self.step, self.tenant, id, item)?;
-        let mut sum = self.sums.get(&item.owner).copied().unwrap_or_default();
-        match (id, &item.body) {
-            (ItemId::File(id), Body::File(file)) => {
-                sum.files += 1;
-                let versions = table::all::<Versions>(self.step.reader(), &(self.tenant, id))?;
-                for ((_, _, number), row) in versions {
-                    sum.bytes = sum.bytes.saturating_add(bytes(row.size));
-                    if number != file.version {
-                        sum.version_bytes = sum.version_bytes.saturating_add(bytes(row.size));
-                    }
-                    self.take_version(id, number, &row, from)?;
-                }
-            }
-            _ => sum.folders += 1,
+        save(step, self.tenant, id, item)?;
+        let sum = self.sums.entry(item.owner).or_default();
+        match id {
+            ItemId::File(_) => sum.files += 1,
+            ItemId::Folder(_) => sum.folders += 1,
         }
-        self.sums.insert(item.owner, sum);
-        self.take_conflicts(id, from)
+        self.take_conflicts(step, id)
     }
 
-    /// What clients sent and nobody has decided on goes along: its old share may end before.
-    fn take_conflicts(&mut self, id: ItemId, from: ShareId) -> Result<(), Stop> {
-        let (tenant, to) = (self.tenant, self.folder.share_id);
-        let keys = table::some::<ItemConflicts>(self.step.reader(), &(tenant, id), CHUNKS_MAX + 1)?;
+    /// Conflicts follow their item, since the old share may be deleted before they are resolved.
+    fn take_conflicts(&mut self, step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
+        let (tenant, (from, to)) = (self.tenant, self.shares());
+        let keys = table::some::<ItemConflicts>(step.reader(), &(tenant, id), CHUNKS_MAX + 1)?;
         for (_, _, conflict) in keys {
-            let row = table::get::<Conflicts>(self.step.reader(), &(tenant, conflict))?;
+            let row = table::get::<Conflicts>(step.reader(), &(tenant, conflict))?;
             let mut row = row.ok_or(TableError::Invariant("an item's conflict is not there"))?;
             row.share = to;
             self.count(1)?;
             if let Some(version) = &row.content {
-                self.take_content(&version.content, from)?;
+                self.take_content(version.content.clone())?;
                 let sum = self.sums.entry(row.user).or_default();
                 sum.bytes = sum.bytes.saturating_add(bytes(version.size));
             }
-            table::put::<Conflicts>(self.step.tables, &(tenant, conflict), &row)?;
-            table::delete::<ShareConflicts>(self.step.tables, &(tenant, from, conflict))?;
-            table::put::<ShareConflicts>(self.step.tables, &(tenant, to, conflict), &())?;
+            table::put::<Conflicts>(step.tables, &(tenant, conflict), &row)?;
+            table::delete::<ShareConflicts>(step.tables, &(tenant, from, conflict))?;
+            table::put::<ShareConflicts>(step.tables, &(tenant, to, conflict), &())?;
         }
         Ok(())
     }
 
-    fn take_version(
-        &mut self,
-        id: FileId,
-        number: u32,
-        row: &Version,
-        from: ShareId,
-    ) -> Result<(), Stop> {
-        self.take_content(&row.content, from)?;
-        version::rehome(self.step, self.tenant, (from, self.folder.share_id), id, number, row)
+    fn all_versions(&mut self, step: &mut Step<'_>, id: ItemId, item: &Item) -> Result<(), Stop> {
+        let ItemId::File(file) = id else { return Ok(()) };
+        let rows = table::all::<Versions>(step.reader(), &(self.tenant, file))?;
+        self.versions(step, file, item, rows.into_iter().map(|(key, row)| (key.2, row)).collect())
     }
 
-    fn take_content(&mut self, content: &Content, from: ShareId) -> Result<(), Stop> {
-        self.count(match content {
+    /// Gives these versions of a file to the new share.
+    pub(crate) fn versions(
+        &mut self,
+        step: &mut Step<'_>,
+        id: FileId,
+        item: &Item,
+        versions: Vec<(u32, Version)>,
+    ) -> Result<(), Stop> {
+        for (number, row) in versions {
+            let sum = self.sums.entry(item.owner).or_default();
+            sum.bytes = sum.bytes.saturating_add(bytes(row.size));
+            if !matches!(&item.body, Body::File(file) if file.version == number) {
+                sum.version_bytes = sum.version_bytes.saturating_add(bytes(row.size));
+            }
+            version::rehome(step, self.tenant, self.shares(), id, number, &row)?;
+            self.take_content(row.content)?;
+        }
+        Ok(())
+    }
+
+    fn take_content(&mut self, content: Content) -> Result<(), Stop> {
+        self.count(match &content {
             Content::Inline(chunks) => chunks.len(),
             Content::Paged(_) => 1,
         })?;
-        content::hold(self.step, self.tenant, self.folder.share_id, content)?;
-        content::release(self.step, self.tenant, from, content)
+        self.contents.push(content);
+        Ok(())
     }
 
     fn count(&mut self, chunks: usize) -> Result<(), Stop> {

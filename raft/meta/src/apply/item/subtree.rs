@@ -14,17 +14,55 @@ use crate::table::item::{ItemId, ItemState, Items};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
 
-/// Refused unless the caller has the permission on everything below the item; the refusal names
-/// nothing. The item itself is checked elsewhere.
-///
-/// What has no list of its own has what its folder hands down. So it is enough to look at what the
-/// folder hands down, and at the items below that have lists. Only where that is not the same for
-/// everybody's items, they are looked at one by one, a bounded number of them.
-pub(super) fn require_below(
-    step: &mut Step<'_>,
+/// Whether an operation checks the caller's permission on an item's descendants.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Descendants {
+    Check,
+    /// A job checks them in steps of its own.
+    Skip,
+}
+
+impl Descendants {
+    /// Refuses unless the caller has the permission on every descendant of the chain's bottom. The
+    /// refusal names no item.
+    pub(super) fn require(
+        self,
+        step: &Step<'_>,
+        chain: &Chain,
+        permission: Permission,
+    ) -> Result<(), Stop> {
+        let shortcut = match self {
+            Self::Check => shortcut(step, chain, permission)?,
+            Self::Skip => Some(true),
+        };
+        match shortcut {
+            Some(true) => Ok(()),
+            Some(false) => Err(Refusal::PermissionDenied.into()),
+            None => {
+                // Only a device's batch of changes, which cannot become a job, gets this far with a
+                // large subtree.
+                let most = if step.level()? >= 2 { usize::MAX } else { ITEMS_MAX };
+                walk(step.reader(), &step.viewer()?, chain, permission, most)
+            }
+        }
+    }
+}
+
+/// Whether checking the permission means visiting every descendant.
+pub(crate) fn needs_walk(
+    step: &Step<'_>,
     chain: &Chain,
     permission: Permission,
-) -> Result<(), Stop> {
+) -> Result<bool, Stop> {
+    Ok(shortcut(step, chain, permission)?.is_none())
+}
+
+/// Decides whether the caller has the permission on every descendant, without visiting each.
+///
+/// An item without its own ACL has what its folder passes on, so it is enough to look at that and at
+/// the descendants with ACLs. Returns `None` when the result depends on the items' owners, or when
+/// there are too many ACLs.
+fn shortcut(step: &Step<'_>, chain: &Chain, permission: Permission) -> Result<Option<bool>, Stop> {
     let (id, _) = bottom(chain)?;
     let viewer = step.viewer()?;
     let tables = step.reader();
@@ -35,28 +73,28 @@ pub(super) fn require_below(
         }
     };
     if is_empty || viewer.passes_all() {
-        return Ok(());
+        return Ok(Some(true));
     }
     let hands = |chain: &Chain| -> Result<bool, TableError> {
         let filter = FolderFilter::of(tables, &viewer, chain)?;
         Ok(filter.hands().iter().all(|mask| mask.contains(permission)))
     };
     if !hands(chain)? {
-        return walk(tables, &viewer, chain, permission);
+        return Ok(None);
     }
     let Some(below) = listed_below(tables, viewer.tenant(), chain.share_id, id)? else {
-        return walk(tables, &viewer, chain, permission);
+        return Ok(None);
     };
     for id in below {
         let Some(listed) = Chain::of(tables, viewer.tenant(), id)? else { continue };
         if !viewer.mask(tables, &listed)?.contains(permission) {
-            return Err(Refusal::PermissionDenied.into());
+            return Ok(Some(false));
         }
         if matches!(id, ItemId::Folder(_)) && !hands(&listed)? {
-            return walk(tables, &viewer, chain, permission);
+            return Ok(None);
         }
     }
-    Ok(())
+    Ok(Some(true))
 }
 
 /// The items below this one that have lists of their own, or do not inherit; nothing where there is
@@ -152,14 +190,15 @@ fn walk(
     viewer: &Viewer,
     chain: &Chain,
     permission: Permission,
+    most: usize,
 ) -> Result<(), Stop> {
     let (tenant, share) = (viewer.tenant(), chain.share_id);
     let mut open = vec![(parent_of(chain), FolderFilter::of(tables, viewer, chain)?)];
     let mut seen = 0;
     while let Some((folder, filter)) = open.pop() {
-        for id in contents(tables, tenant, share, folder, ITEMS_MAX)? {
+        for id in contents(tables, tenant, share, folder, most)? {
             seen += 1;
-            if seen > ITEMS_MAX {
+            if seen > most {
                 return Err(too_many("to be looked at one by one").into());
             }
             let item = table::get::<Items>(tables, &(tenant, id))?;

@@ -35,7 +35,12 @@ pub(crate) fn sweep(
     let mut done = last;
     let mut worked = 0;
     for share in next(step.reader(), last)? {
-        worked += work(step, share, limit.saturating_sub(worked))?;
+        // Expiry inside a locked subtree would make its job start over.
+        let is_postponed = matches!(kind, Sweep::Trash | Sweep::Versions)
+            && crate::query::job::has_locks(step.reader(), share)?;
+        if !is_postponed {
+            worked += work(step, share, limit.saturating_sub(worked))?;
+        }
         if worked >= limit {
             break;
         }

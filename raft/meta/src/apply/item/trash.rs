@@ -6,7 +6,7 @@ use super::place::{
     bottom, change, contents, discard, folder_of, holder, list, live, permitted, policy, record,
     require_room, save, touch, undiscard, unlist,
 };
-use super::subtree::{listed_below, require_below};
+use super::subtree::{Descendants, listed_below};
 use crate::access;
 use crate::apply::feed::{self, Draft};
 use crate::apply::permission::{self, Like};
@@ -24,9 +24,23 @@ const NAMES_TRIED: u32 = 1_000;
 
 /// To the trash: DELETE on it and on all that lies below.
 pub(crate) fn delete(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
+    delete_with(step, id, Descendants::Check)
+}
+
+/// Makes the checks of a deletion that concern the item itself.
+pub(crate) fn plan(step: &mut Step<'_>, id: ItemId) -> Result<Chain, Stop> {
     let chain = live(step, id, Permission::Delete)?;
     super::require_revision(step, &chain)?;
-    require_below(step, &chain, Permission::Delete)?;
+    Ok(chain)
+}
+
+pub(crate) fn delete_with(
+    step: &mut Step<'_>,
+    id: ItemId,
+    descendants: Descendants,
+) -> Result<(), Stop> {
+    let chain = plan(step, id)?;
+    descendants.require(step, &chain, Permission::Delete)?;
     let (tenant, user) = step.who()?;
     let (_, mut item) = bottom(&chain)?;
     let trashed = Trashed { at: step.now, by: user };
@@ -45,7 +59,7 @@ pub(crate) fn delete(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
 
 /// The change row of something that goes from where it is: with what tells, when its own row is
 /// gone, who could see it.
-pub(super) fn deletion(
+pub(crate) fn deletion(
     tables: &dyn Reader,
     tenant: TenantId,
     id: ItemId,

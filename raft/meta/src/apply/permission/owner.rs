@@ -31,6 +31,9 @@ pub(super) fn transfer(
     if chain.is_trashed() {
         return Err(Refusal::Trashed.into());
     }
+    if crate::query::job::is_locked(step.reader(), tenant, &chain)? {
+        return Err(Refusal::Locked.into());
+    }
     let revision = chain.item().map_or(chain.share.revision, |item| item.revision);
     access::require_revision(step, revision)?;
     require_known(step.reader(), tenant, new_owner)?;

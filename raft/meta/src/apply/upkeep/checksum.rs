@@ -45,6 +45,13 @@ pub(super) fn set(
         body.checksum = version.checksum;
         item.revision = step.index;
         index::put(step, tenant, key.1, &item)?;
+        // A job that is moving the file has staged its row, and need not start over for this.
+        let (checksum, revision) = (version.checksum, step.index);
+        crate::staging::amend::<Items>(step.tables, &key, |staged| {
+            if let Body::File(body) = &mut staged.body {
+                (body.checksum, staged.revision) = (checksum, revision);
+            }
+        })?;
     }
     Ok(1)
 }

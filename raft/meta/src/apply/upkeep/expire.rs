@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use node_base::{TenantId, Timestamp, UploadId, limits};
 
 use super::{count, hold};
-use crate::apply::{Step, Stop, feed, item, share, upload};
+use crate::apply::{Step, Stop, feed, item, job, share, upload};
 use crate::table::audit::{Answers, Outcomes, OutcomesByAge};
 use crate::table::identity::{Grants, GrantsByAge};
 use crate::table::upload::{UploadState, Uploads, UploadsDue};
@@ -18,6 +18,7 @@ pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     worked += outcomes(step, limit)?;
     worked += grants(step, limit)?;
     worked += hold::expire(step)?;
+    worked += job::expire(step, limit)?;
     worked += item::expire_trash(step, limit)?;
     worked += item::version::prune_expired(step, limit)?;
     worked += feed::trim(step, limit)?;

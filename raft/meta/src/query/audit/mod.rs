@@ -21,9 +21,14 @@ use crate::tables::{Reader, TableError};
 
 /// What a full recount of a tenant finds to be other than it is kept.
 pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
+    crate::staging::read(tables, |tables| compare(tables, tenant))
+}
+
+fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
     let mut books = Books::default();
     bytes::manifests(tables, tenant, &mut books)?;
     trees::contents(tables, tenant, &mut books)?;
+    trees::job_references(tables, tenant, &mut books)?;
     trees::indexes(tables, tenant, &mut books)?;
     listing::index(tables, tenant, &mut books)?;
     people::named(tables, tenant, &mut books)?;

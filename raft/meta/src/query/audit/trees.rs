@@ -11,6 +11,7 @@ use crate::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use crate::table::item::{
     Body, Children, Content, Item, ItemId, ItemState, Items, Trash, Version, Versions,
 };
+use crate::table::job::{StagedReferences, SubtreeJobs};
 use crate::table::people::Principal;
 use crate::table::quota::{QuotaTarget, Usage, Usages};
 use crate::table::share::{Members, PrincipalShares, Shares};
@@ -74,7 +75,7 @@ pub(super) fn contents(
         match files.get(&id) {
             Some(file) => {
                 let is_old = number != file.current;
-                content(books, file.share, &version);
+                content(books, file.share, &version.content);
                 account.count(books, file.share, file.owner, &bytes(&version, is_old));
             }
             None => books.stored(Subject::Version(id, number), 1),
@@ -85,7 +86,7 @@ pub(super) fn contents(
         books.counted(Subject::ShareConflict(conflict.share, id), 1);
         books.counted(Subject::ItemConflict(conflict.item, id), 1);
         if let Some(version) = &conflict.content {
-            content(books, conflict.share, version);
+            content(books, conflict.share, &version.content);
             account.count(books, conflict.share, conflict.user, &bytes(version, false));
         }
         ControlFlow::Continue(())
@@ -97,8 +98,25 @@ fn bytes(version: &Version, is_old: bool) -> Usage {
     Usage { used_bytes: version.size, version_bytes, ..Usage::default() }
 }
 
-fn content(books: &mut Books, share: ShareId, version: &Version) {
-    match &version.content {
+/// Counts the references that copy and move jobs hold.
+pub(super) fn job_references(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    books: &mut Books,
+) -> Result<(), TableError> {
+    for (id, job) in table::all::<SubtreeJobs>(tables, &())? {
+        if let Some(share) = job.references_share.filter(|_| job.caller.tenant == tenant) {
+            table::scan::<StagedReferences>(tables, &id, &mut |_, contents| {
+                contents.iter().for_each(|held| content(books, share, held));
+                ControlFlow::Continue(())
+            })?;
+        }
+    }
+    Ok(())
+}
+
+fn content(books: &mut Books, share: ShareId, content: &Content) {
+    match content {
         Content::Inline(chunks) => {
             for chunk in chunks {
                 books.counted(Subject::References(chunk.hash), 1);

@@ -1,0 +1,192 @@
+//! Claims jobs and runs their workers.
+//!
+//! Only the leader claims, but a holder keeps its jobs when leadership moves. Without active jobs
+//! the runner only reads the local metadata and proposes nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use node_base::{Duration, JobId};
+use node_world::{Instant, Task};
+use raft_meta::command::job::{Claim, Start};
+use raft_meta::command::{JobLease, JobReport, LeaseStatus};
+use raft_meta::table::job::Job;
+use raft_meta::{Refusal, query};
+
+use super::STEP_ROWS_MAX;
+use super::worker::{self, HeldJob, Worker};
+use crate::background::BackgroundSettings;
+use crate::call::Ops;
+use crate::error::OpError;
+
+/// Jobs that one node runs at the same time. Others stay queued.
+const HELD_MAX: usize = 16;
+/// The shortest time between two scans for jobs, however many commands are applied.
+const SCAN_PAUSE: Duration = Duration::from_millis(50);
+/// The wait before a step is repeated while the cluster is unavailable.
+const UNAVAILABLE_PAUSE: Duration = Duration::from_millis(250);
+/// A system job that failed or was cancelled is not started again sooner than this.
+const RESTART_PAUSE: Duration = Duration::from_secs(60);
+
+/// A node's job runner. Dropping it stops all work; another node then takes the jobs over.
+pub struct JobRunner {
+    _task: AbortOnDrop,
+}
+
+impl JobRunner {
+    /// Starts running the built-in kinds of job, and those of `more` workers.
+    pub fn start(ops: &Ops, settings: &BackgroundSettings, more: Vec<Arc<dyn Worker>>) -> Self {
+        ops.set_job_step_rows(settings.rows_per_command.clamp(1, STEP_ROWS_MAX));
+        let scheduler = Scheduler {
+            ops: ops.clone(),
+            workers: worker::built_in().into_iter().chain(more).collect(),
+            held: BTreeMap::new(),
+            observed: BTreeMap::new(),
+            started: BTreeMap::new(),
+        };
+        let round = Duration::from_millis(settings.round_ms);
+        Self { _task: AbortOnDrop(ops.world.spawn(scheduler.run(round))) }
+    }
+}
+
+struct AbortOnDrop(Task<()>);
+
+impl Drop for AbortOnDrop {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+/// A job that this node is running.
+struct Running {
+    _task: AbortOnDrop,
+    has_ended: Arc<AtomicBool>,
+}
+
+struct Scheduler {
+    ops: Ops,
+    workers: Vec<Arc<dyn Worker>>,
+    held: BTreeMap<JobId, Running>,
+    /// Each active job's revision, and when this node first saw it.
+    observed: BTreeMap<JobId, (u64, Instant)>,
+    /// When this node last started a system job of each kind.
+    started: BTreeMap<&'static str, Instant>,
+}
+
+impl Scheduler {
+    async fn run(mut self, round: Duration) {
+        loop {
+            let applied = self.ops.raft.applied();
+            if !self.ops.raft.status().leads {
+                self.ops.world.sleep(round).await;
+                continue;
+            }
+            if let Err(error) = self.scan().await {
+                tracing::debug!(%error, "scanning for jobs failed");
+            }
+            // A new job arrives with a command; an expired lease or backoff only with time.
+            let _ = self.ops.world.within(round, self.ops.raft.applied_after(applied)).await;
+            self.ops.world.sleep(SCAN_PAUSE).await;
+        }
+    }
+
+    async fn scan(&mut self) -> Result<(), OpError> {
+        self.held.retain(|_, running| !running.has_ended.load(Ordering::Relaxed));
+        let workers = self.workers.clone();
+        let read = self.ops.read_local(move |tables| {
+            let mut wanted = Vec::new();
+            if query::level::agreed(tables)? >= 2 {
+                for worker in &workers {
+                    wanted.extend(worker.is_wanted(tables)?.then(|| worker.kind()));
+                }
+            }
+            Ok((query::job::active(tables)?, wanted))
+        });
+        let (active, wanted) = read.await?;
+        self.observed.retain(|id, _| active.iter().any(|(other, _)| other == id));
+        for (id, job) in &active {
+            match self.claim(*id, job).await {
+                Ok(()) | Err(OpError::Refused(Refusal::LeaseLost)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        for kind in wanted {
+            let now = self.ops.world.now();
+            if active.iter().all(|(_, job)| job.kind != kind)
+                && self.started.get(kind).is_none_or(|at| now.since(*at) >= RESTART_PAUSE)
+            {
+                let start = Start { kind: kind.to_owned(), tenant: None, checkpoint: Vec::new() };
+                self.ops.propose_as_node(start).await?;
+                self.started.insert(kind, now);
+            }
+        }
+        Ok(())
+    }
+
+    /// Claims the job and starts its worker, if the job is due and this node has capacity.
+    async fn claim(&mut self, id: JobId, job: &Job) -> Result<(), OpError> {
+        let now = self.ops.world.now();
+        let observed = self.observed.entry(id).or_insert((job.revision, now));
+        if observed.0 != job.revision {
+            *observed = (job.revision, now);
+        }
+        let is_stalled = now.since(observed.1) >= job.claimable_at.since(job.updated_at);
+        let is_due = is_stalled
+            || job.holder == Some(self.ops.node)
+            || self.ops.world.wall() >= job.claimable_at;
+        if !is_due || self.held.contains_key(&id) || self.held.len() >= HELD_MAX {
+            return Ok(());
+        }
+        let Some(worker) = self.workers.iter().find(|worker| worker.kind() == job.kind) else {
+            return Ok(());
+        };
+        let stalled_at = is_stalled.then_some(job.revision);
+        let fence = self.ops.propose_as_node(Claim { job: id, stalled_at }).await?;
+        tracing::info!(job = %id, kind = job.kind, fence, "claimed a job");
+        let held = HeldJob { ops: self.ops.clone(), lease: JobLease { job: id, fence } };
+        let has_ended = Arc::new(AtomicBool::new(false));
+        let (worker, ended) = (Arc::clone(worker), Arc::clone(&has_ended));
+        let task = self.ops.world.spawn(async move {
+            hold(&*worker, &held).await;
+            ended.store(true, Ordering::Relaxed);
+        });
+        self.held.insert(id, Running { _task: AbortOnDrop(task), has_ended });
+        Ok(())
+    }
+}
+
+/// Runs a job's steps until its lease is released or lost.
+async fn hold(worker: &dyn Worker, job: &HeldJob) {
+    loop {
+        let result = tokio::select! {
+            biased;
+            result = worker.step(job) => result,
+            () = renew(job) => return,
+        };
+        match result {
+            Ok(LeaseStatus::Held) => {}
+            Ok(LeaseStatus::Released) | Err(OpError::Refused(Refusal::LeaseLost)) => return,
+            Err(OpError::Unavailable { .. } | OpError::Unknown) => {
+                job.ops.world.sleep(UNAVAILABLE_PAUSE).await;
+            }
+            Err(error) => {
+                tracing::warn!(job = %job.lease.job, kind = worker.kind(), %error, "a job step failed");
+                let failed = JobReport::Failed { message: error.to_string(), is_retryable: true };
+                // Without the report the job is claimed again, only without a backoff.
+                let _ = job.report(failed).await;
+                return;
+            }
+        }
+    }
+}
+
+/// Renews the lease during a long step. Returns when the lease is lost.
+async fn renew(job: &HeldJob) {
+    loop {
+        job.ops.world.sleep(JobLease::DURATION / 3).await;
+        if let Err(OpError::Refused(Refusal::LeaseLost)) = job.report(JobReport::Alive).await {
+            return;
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The code behind each kind of job.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use raft_meta::command::job::{LISTING_INDEX, Report, Step};
+use raft_meta::command::{JobLease, JobReport, LeaseStatus, SubtreeOperation};
+use raft_meta::table::job::Job;
+use raft_meta::{Reader, Refusal, TableError, query};
+use tokio::sync::Semaphore;
+
+use crate::call::Ops;
+use crate::error::OpError;
+
+/// Runs the jobs of one kind.
+pub trait Worker: Send + Sync {
+    /// The kind of its jobs, as the API and the log show it.
+    fn kind(&self) -> &'static str;
+
+    /// Whether the system should start a cluster-wide job of this kind. The leader calls this once
+    /// per round, so it must be cheap.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    fn is_wanted(&self, _tables: &dyn Reader) -> Result<bool, TableError> {
+        Ok(false)
+    }
+
+    /// Does a bounded amount of work and commits it under the job's lease, which the runner renews
+    /// meanwhile. An error queues the job for a retry.
+    ///
+    /// A step may run again after a takeover, so its effects outside the cluster must be idempotent.
+    fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>>;
+}
+
+/// A job whose lease this node has claimed. Its commands fail with `LeaseLost` after a takeover.
+pub struct HeldJob {
+    pub ops: Ops,
+    pub lease: JobLease,
+}
+
+impl HeldJob {
+    /// Returns the job with its latest checkpoint.
+    ///
+    /// # Errors
+    /// If the cluster is unavailable or the job no longer exists.
+    pub async fn read(&self) -> Result<Job, OpError> {
+        let id = self.lease.job;
+        let row = self.ops.read_linearizable(move |tables| query::job::row(tables, id)).await?;
+        Ok(row.ok_or(Refusal::LeaseLost)?)
+    }
+
+    /// Commits a checkpoint, the job's end or a failure.
+    ///
+    /// # Errors
+    /// If the cluster is unavailable or the lease is lost.
+    pub async fn report(&self, report: JobReport) -> Result<LeaseStatus, OpError> {
+        self.ops.propose_as_node(Report { lease: self.lease, report }).await
+    }
+}
+
+/// Drives a job whose steps run inside apply.
+struct MetadataWorker {
+    kind: &'static str,
+    is_wanted: fn(&dyn Reader) -> Result<bool, TableError>,
+    /// One permit for all these workers, so that another write waits for at most one step.
+    turn: Arc<Semaphore>,
+}
+
+impl Worker for MetadataWorker {
+    fn kind(&self) -> &'static str {
+        self.kind
+    }
+
+    fn is_wanted(&self, tables: &dyn Reader) -> Result<bool, TableError> {
+        (self.is_wanted)(tables)
+    }
+
+    fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
+        Box::pin(async move {
+            let _turn = self.turn.acquire().await;
+            job.ops.propose_as_node(Step { lease: job.lease, rows: job.ops.job_step_rows() }).await
+        })
+    }
+}
+
+/// Returns the workers of all kinds of job that the server has.
+pub(super) fn built_in() -> Vec<Arc<dyn Worker>> {
+    let turn = Arc::new(Semaphore::new(1));
+    let worker = |kind, is_wanted: fn(&dyn Reader) -> Result<bool, TableError>| {
+        Arc::new(MetadataWorker { kind, is_wanted, turn: Arc::clone(&turn) }) as Arc<dyn Worker>
+    };
+    let mut workers = Vec::from(SubtreeOperation::KINDS.map(|kind| worker(kind, |_| Ok(false))));
+    workers.push(worker(LISTING_INDEX, |tables| Ok(!query::children::is_index_complete(tables)?)));
+    workers
+}

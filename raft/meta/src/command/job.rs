@@ -1,0 +1,133 @@
+//! Commands for replicated jobs.
+
+use node_base::{Duration, JobId, TenantId};
+use serde::{Deserialize, Serialize};
+
+use super::{CommandOutput, ParentRef, commands};
+use crate::caller::Remember;
+use crate::outcome::{Answer, ItemView};
+use crate::table::item::ItemId;
+use crate::table::job::Progress;
+
+/// The kind of the system job that adds existing items to the listing index.
+pub const LISTING_INDEX: &str = "listing_index";
+
+commands! {
+    /// Starting, running and cancelling jobs. A holder's commands renew its lease.
+    pub enum JobCommand in Command::Job {
+        /// Runs the operation at once if it touches at most `rows` rows, otherwise starts a job.
+        Subtree {
+            operation: SubtreeOperation,
+            rows: u32,
+            /// The idempotency key to release if the job does not succeed.
+            remember: Option<Remember>,
+        } -> SubtreeOutput, level 2, by User;
+        /// Starts a system job, or returns the unfinished one of this kind and tenant.
+        Start { kind: String, tenant: Option<TenantId>, checkpoint: Vec<u8> }
+            -> JobId, level 2, by Node;
+        /// Takes the lease and returns its fence.
+        Claim {
+            job: JobId,
+            /// The job's revision, if the node has seen it unchanged for as long as the lease or
+            /// backoff lasts. Log time stands still after a clock was ahead, and this allows the
+            /// takeover regardless.
+            stalled_at: Option<u64>,
+        } -> u64, level 2, by Node;
+        /// Does about `rows` rows of the work of a job that runs inside apply.
+        Step { lease: JobLease, rows: u32 } -> LeaseStatus, level 2, by Node;
+        /// Records what a holder did outside apply.
+        Report { lease: JobLease, report: JobReport } -> LeaseStatus, level 2, by Node;
+        Cancel { job: JobId } -> (), level 2, by User;
+    }
+}
+
+/// An operation on an item and all its descendants.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum SubtreeOperation {
+    Copy { item: ItemId, to: ParentRef, name: Option<String> },
+    Move { item: ItemId, to: ParentRef, name: Option<String> },
+    Delete { item: ItemId },
+    Purge { item: ItemId },
+}
+
+impl SubtreeOperation {
+    /// The job kinds of all operations.
+    pub const KINDS: [&'static str; 4] = ["copy", "move", "delete", "purge"];
+
+    /// Returns the kind of the job that runs it.
+    pub const fn kind(&self) -> &'static str {
+        let [copy, relocate, delete, purge] = Self::KINDS;
+        match self {
+            Self::Copy { .. } => copy,
+            Self::Move { .. } => relocate,
+            Self::Delete { .. } => delete,
+            Self::Purge { .. } => purge,
+        }
+    }
+
+    /// Returns the top of the subtree.
+    pub const fn item(&self) -> ItemId {
+        match self {
+            Self::Copy { item, .. }
+            | Self::Move { item, .. }
+            | Self::Delete { item }
+            | Self::Purge { item } => *item,
+        }
+    }
+}
+
+/// A node's right to work on a job, until another claim replaces it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobLease {
+    pub job: JobId,
+    pub fence: u64,
+}
+
+impl JobLease {
+    /// Log time after the holder's last command at which another node may take over.
+    pub const DURATION: Duration = Duration::from_secs(10);
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JobReport {
+    /// Only renews the lease.
+    Alive,
+    /// The next step starts from this checkpoint, on whichever node holds the job then.
+    Checkpoint {
+        checkpoint: Vec<u8>,
+        progress: Progress,
+    },
+    Succeeded,
+    /// A retryable failure queues the job again after a backoff.
+    Failed {
+        message: String,
+        is_retryable: bool,
+    },
+}
+
+/// Whether the holder still has the lease after its command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LeaseStatus {
+    Held,
+    /// The job is finished, or waits for its next attempt.
+    Released,
+}
+
+/// How a subtree operation was carried out.
+#[derive(Debug, Clone, PartialEq)]
+pub enum SubtreeOutput {
+    /// At once. A copy or move returns its item.
+    Done(Option<Box<ItemView>>),
+    Started(JobId),
+}
+
+impl CommandOutput for SubtreeOutput {
+    fn from_answer(answer: Answer) -> Option<Self> {
+        match answer {
+            Answer::Done => Some(Self::Done(None)),
+            Answer::Item(view) => Some(Self::Done(Some(Box::new(view)))),
+            Answer::Job(job) => Some(Self::Started(job)),
+            _ => None,
+        }
+    }
+}
