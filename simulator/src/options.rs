@@ -185,6 +185,9 @@ pub(crate) struct Workload {
     pub(crate) signers: u64,
     /// Whether somebody makes backups.
     pub(crate) savers: u64,
+    /// Whether a client copies and moves a folder, and another competes for the leases of jobs.
+    #[serde(default)]
+    pub(crate) jobs: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -207,7 +210,7 @@ impl Options {
             network: Network::draw(&chance),
             faults: Rates::draw(&chance),
             damages: pick(&chance, &[Damages::Promised, Damages::Promised, Damages::Beyond]),
-            workload: Workload::draw(&chance),
+            workload: Workload::draw(&chance, &Chance::new(seed, "jobs")),
             expires: chance.happens(0.3),
         }
     }
@@ -310,7 +313,7 @@ impl Rates {
 }
 
 impl Workload {
-    fn draw(chance: &Chance) -> Self {
+    fn draw(chance: &Chance, jobs: &Chance) -> Self {
         Self {
             users: chance.range(2..5),
             shares: chance.range(1..4),
@@ -326,6 +329,7 @@ impl Workload {
             visitors: u64::from(chance.happens(0.35)),
             signers: u64::from(chance.happens(0.1)),
             savers: u64::from(chance.happens(0.1)),
+            jobs: jobs.happens(0.4),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

@@ -57,12 +57,9 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::AcknowledgeBeforeSync | Bug::ResumeAsLeader | Bug::ReuseGeneration => {
             options.faults.crash_ms = Some(5_000);
         }
+        Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
-        Bug::ReadWithoutIndex
-        | Bug::CollectPinned
-        | Bug::CountOnce
-        | Bug::SkipChange
-        | Bug::StaleJobHolder => {}
+        Bug::ReadWithoutIndex | Bug::CollectPinned | Bug::CountOnce | Bug::SkipChange => {}
     }
     Run { bug: Some(bug), ..Run::of(options) }
 }

@@ -192,6 +192,9 @@ impl Client {
         if let Some(key) = &request.key {
             built = built.header("idempotency-key", key);
         }
+        if request.is_async {
+            built = built.header("prefer", "respond-async");
+        }
         if let Some(cookie) = &request.cookie {
             built = built.header(header::COOKIE, cookie);
         }

@@ -27,6 +27,8 @@ pub(crate) struct Request {
     /// Whether to be told that one is nobody is an answer: a token of a node whose clock is fast is
     /// good at no other node for a while.
     pub(crate) may_be_nobody: bool,
+    /// Whether it has `Prefer: respond-async`.
+    pub(crate) is_async: bool,
     /// Below what the path lies.
     pub(crate) root: &'static str,
 }
@@ -41,6 +43,7 @@ impl Request {
             key: None,
             cookie: None,
             may_be_nobody: false,
+            is_async: false,
             root: "/api/v1",
         }
     }

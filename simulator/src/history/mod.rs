@@ -11,6 +11,7 @@ use api_types::v1::error::ErrorCode;
 use node_base::{
     ConflictId, Duration, FileId, NodeId, Sha256, ShareId, UploadId, UserId, VersionId,
 };
+use raft_meta::command::JobLease;
 use raft_meta::table::item::{ItemId, Parent};
 
 use crate::client::Person;
@@ -37,6 +38,18 @@ pub(crate) struct History {
     pub(crate) settings: Vec<Setting>,
     /// Answers that nobody could read.
     pub(crate) garbled: Vec<String>,
+    pub(crate) jobs: Vec<JobEvent>,
+}
+
+/// What the job workload did or saw.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum JobEvent {
+    /// A claim was acknowledged.
+    Claimed(JobLease),
+    /// A holder's command was accepted.
+    Committed(JobLease),
+    /// A share's snapshot had `found` items.
+    Counted { share: String, found: usize, allowed: Vec<usize> },
 }
 
 /// One thing that a user wanted done, however often it was sent.

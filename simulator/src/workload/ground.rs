@@ -13,7 +13,7 @@ use raft_meta::table::item::{ItemId, Parent};
 use crate::client::content::{Content, Piece};
 use crate::client::{Client, Patience};
 use crate::history::record::Recorder;
-use crate::history::{Answer, Ask, Seen, Told};
+use crate::history::{Answer, Ask, JobEvent, Seen, Told};
 
 /// What may happen in a share.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,6 +70,7 @@ pub(crate) struct Ground {
     stopping: AtomicBool,
     names: AtomicU64,
     rumours: Mutex<Rumours>,
+    job_events: Mutex<Vec<JobEvent>>,
 }
 
 #[derive(Default)]
@@ -95,6 +96,14 @@ impl Ground {
 
     fn lock(&self) -> MutexGuard<'_, Rumours> {
         self.rumours.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn note_job(&self, event: JobEvent) {
+        self.job_events.lock().unwrap_or_else(PoisonError::into_inner).push(event);
+    }
+
+    pub(crate) fn take_job_events(&self) -> Vec<JobEvent> {
+        std::mem::take(&mut self.job_events.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn stop(&self) {

@@ -10,6 +10,7 @@
 //! | [`mingler`] | sends what others changed meanwhile, settles conflicts, moves between shares |
 //! | [`filler`] | fills a share to its quota, and makes room |
 //! | [`host`] | batches, rules, permissions, invitations, hand-overs, shares' ends |
+//! | [`jobs`] | copies and moves a folder as a job; takes jobs over and uses stale leases |
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
@@ -22,6 +23,7 @@ mod desk;
 mod filler;
 pub(crate) mod ground;
 mod host;
+mod jobs;
 mod mingler;
 mod mover;
 mod permitter;
@@ -80,7 +82,8 @@ impl Running {
         let admin = Some(crew.admin.clone());
         let replicas = Box::pin(crew.finish()).await;
         let (operations, settings, garbled) = self.ground.recorder.take();
-        History { admin, people, sites, operations, replicas, settings, garbled }
+        let jobs = self.ground.take_job_events();
+        History { admin, people, sites, operations, replicas, settings, garbled, jobs }
     }
 }
 
@@ -224,6 +227,10 @@ impl Crew {
         if workload.savers > 0 {
             let may_lose = self.cluster.may_lose_bytes();
             workers.push(cluster.spawn(saver::run(self.actor(0), may_lose)));
+        }
+        if workload.jobs {
+            workers.push(cluster.spawn(jobs::transfer(Desk::new(self.actor(1)))));
+            workers.push(cluster.spawn(jobs::compete(self.actor(0))));
         }
         if workload.hosts > 0 {
             let guest = self.people[0].clone();
