@@ -57,6 +57,30 @@ impl Api {
         answered(request.send().await).await
     }
 
+    /// Posts an operation with `Prefer: respond-async`.
+    pub async fn start_job(&self, path: &str, body: &Value) -> Sent {
+        let request = self.request(Method::POST, path).header("prefer", "respond-async");
+        let request = request.header("content-type", "application/json").body(body.to_string());
+        answered(request.send().await).await
+    }
+
+    /// Uploads small files, each a path and its content, in one request.
+    pub async fn upload_batch(&self, share: &str, files: &[(String, String)]) -> Sent {
+        let boundary = "a-boundary-that-is-in-no-content";
+        let part = |name: &str, content: &str| {
+            let head = format!("content-disposition: form-data; name=\"{name}\"");
+            format!("--{boundary}\r\n{head}\r\n\r\n{content}\r\n")
+        };
+        let items = files.iter().map(|(path, _)| json!({ "client_ref": path, "path": path }));
+        let mut body = part("items", &items.collect::<Value>().to_string());
+        body.extend(files.iter().map(|(_, content)| part("content", content)));
+        let request = self
+            .request(Method::POST, &format!("/files/batch?share_id={share}"))
+            .header("content-type", format!("multipart/form-data; boundary={boundary}"))
+            .body(format!("{body}--{boundary}--\r\n"));
+        answered(request.send().await).await
+    }
+
     /// Makes a share of the user's.
     ///
     /// # Panics

@@ -14,6 +14,7 @@ mod cluster;
 mod deployment;
 mod failover;
 mod https;
+mod jobs;
 mod kills;
 mod losses;
 mod manual;
