@@ -32,7 +32,7 @@ const HEAD: &str = "\
 ";
 
 /// In the order of the file. A key without a dot stands before the first table.
-const LINES: [Line; 45] = [
+const LINES: [Line; 46] = [
     line("data_dirs", "Each is a drive; the first also holds the tables and the log."),
     line("listen", "Where people and programs connect. Port 0 picks a free one."),
     line("cluster_listen", "Where other nodes connect, by TCP and UDP."),
