@@ -2,11 +2,12 @@
 
 use api_ops::meta::outcome::ItemView;
 use api_ops::meta::table::item::{Body, Checksum, File as FileRow, Item as Row, ItemId};
+use api_ops::meta::table::share::Share;
 use api_types::v1::files::{ChecksumStatus, File};
-use api_types::v1::folders::Folder;
+use api_types::v1::folders::{Folder, ROOT};
 use api_types::v1::{Item, ResourceType};
 use api_types::{Hash, Time};
-use node_base::TenantId;
+use node_base::{ShareId, TenantId};
 
 /// What stands in a path for a name that the caller may not read.
 const HIDDEN: &str = "…";
@@ -60,6 +61,23 @@ pub fn item(tenant: TenantId, view: &ItemView) -> Option<Item> {
         Body::Folder => Item::Folder(folder(tenant, view, row)),
         Body::File(body) => Item::File(file(tenant, view, row, body)),
     })
+}
+
+/// A share's root, presented as a folder with the share's name and owner.
+pub fn root_folder(tenant: TenantId, id: ShareId, share: &Share) -> Folder {
+    Folder {
+        id: ROOT.to_owned(),
+        tenant_id: tenant.to_string(),
+        share_id: id.to_string(),
+        parent_id: None,
+        name: share.name.clone(),
+        path: path(&[]),
+        owner_id: super::people::principal_id(share.owner),
+        created_by: share.created_by.to_string(),
+        created_at: Time(share.created_at),
+        modified_at: Time(share.modified_at),
+        is_deleted: false,
+    }
 }
 
 fn folder(tenant: TenantId, view: &ItemView, row: &Row) -> Folder {

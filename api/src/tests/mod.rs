@@ -12,6 +12,7 @@ mod jobs;
 mod json;
 mod keys;
 mod late;
+mod listing;
 mod media_types;
 mod messages;
 mod operations;

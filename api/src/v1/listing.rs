@@ -1,9 +1,15 @@
-//! Folder listings.
+//! Folder listings and path lookup.
 
+use api_ops::OpError;
 use api_ops::files::{FolderRef, ListOptions};
+use api_ops::meta::Refusal;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::children::Sort as RowSort;
+use api_ops::meta::query::path::Resolved;
+use api_types::v1::Item;
+use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{Children, ChildrenQuery, Order, ROOT, Sort};
+use api_types::v1::listing::{ChildrenPage, CursorQuery, PathQuery};
 use axum::Json;
 use axum::extract::{Path, State};
 use node_base::limits;
@@ -12,11 +18,11 @@ use utoipa_axum::routes;
 
 use crate::error::ApiError;
 use crate::extract::{Authenticated, Query, bounds, id, path_id};
-use crate::present::item::{item, path};
+use crate::present::item::{item, path, root_folder};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(children))
+    OpenApiRouter::new().routes(routes!(children)).routes(routes!(lookup))
 }
 
 /// Parses a folder id in the path. `root` needs the id of its share.
@@ -30,21 +36,38 @@ fn folder_ref(text: &str, share: Option<&str>) -> Result<FolderRef, ApiError> {
     id("query", "share_id", share).map(FolderRef::Root)
 }
 
+/// Converts an operation's error for a request whose values are all in the query string.
+fn query_error(error: OpError) -> ApiError {
+    match error {
+        OpError::Refused(Refusal::Invalid { field, reason }) => {
+            let field: Vec<&str> = field.iter().map(String::as_str).collect();
+            ApiError::invalid("query", &field, reason.to_string())
+        }
+        other => ApiError::from(other).reword(
+            ErrorCode::CursorExpired,
+            "The server was restored from a backup. List the folder again without a cursor.",
+        ),
+    }
+}
+
 /// List a folder's children
 ///
 /// The id `root` means the root of the share given in `share_id`. Only items that the caller can
-/// read are listed and counted.
+/// read are listed and counted. To page through a large folder, pass each page's `next_cursor` as
+/// `cursor`: unlike `offset`, it takes the same time on every page, and changes to the folder do
+/// not make it skip or repeat other items.
 #[utoipa::path(
     get, path = "/folders/{id}/children", operation_id = "list_children", tag = "folders",
-    params(("id" = String, Path), ChildrenQuery),
-    responses((status = 200, description = "A page of files and folders.", body = Children)),
+    params(("id" = String, Path), ChildrenQuery, CursorQuery),
+    responses((status = 200, description = "A page of files and folders.", body = ChildrenPage)),
 )]
 async fn children(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
     Query(query): Query<ChildrenQuery>,
-) -> Result<Json<Children>, ApiError> {
+    Query(CursorQuery { cursor }): Query<CursorQuery>,
+) -> Result<Json<ChildrenPage>, ApiError> {
     let folder = folder_ref(&text, query.share_id.as_deref())?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::CHILDREN_PAGE_MAX)?;
     let options = ListOptions {
@@ -55,13 +78,39 @@ async fn children(
             Sort::Size => RowSort::Size,
         },
         descending: query.order == Order::Desc,
+        cursor,
         offset,
         limit,
     };
-    let page = state.ops.files(&call).list(folder, options).await?;
-    Ok(Json(Children {
+    let page = state.ops.files(&call).list(folder, options).await.map_err(query_error)?;
+    let children = Children {
         items: page.items.iter().filter_map(|view| item(call.tenant(), view)).collect(),
         path: path(&page.path),
         total: page.total,
-    }))
+    };
+    Ok(Json(ChildrenPage::new(children, page.next_cursor)))
+}
+
+/// Look up a file or folder by path
+///
+/// Names are matched by the share's name policy. An item that the caller cannot read is reported as
+/// not found. The path `/` returns the share's root as a folder with the id `root`.
+#[utoipa::path(
+    get, path = "/shares/{id}/items", operation_id = "get_item_by_path", tag = "folders",
+    params(("id" = String, Path), PathQuery),
+    responses((status = 200, description = "The file or folder.", body = Item)),
+)]
+async fn lookup(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+    Query(query): Query<PathQuery>,
+) -> Result<Json<Item>, ApiError> {
+    let share = path_id(&text, Noun::Share)?;
+    let found =
+        match state.ops.files(&call).resolve(share, &query.path).await.map_err(query_error)? {
+            Resolved::Root(row) => Some(Item::Folder(root_folder(call.tenant(), share, &row))),
+            Resolved::Item(view) => item(call.tenant(), &view),
+        };
+    found.map(Json).ok_or_else(|| ApiError::not_found(Noun::Path))
 }
