@@ -10,6 +10,7 @@
 mod backup;
 mod chaos;
 mod check;
+mod client;
 mod cluster;
 mod deployment;
 mod failover;

@@ -1,4 +1,4 @@
-//! Section 20: what monitors ask.
+//! Health and readiness checks.
 
 use api_types::v1::service::{Health, Ready};
 

@@ -1,4 +1,4 @@
-//! Section 3: signing in, renewing the token.
+//! Signing in, renewing the token.
 
 use std::sync::atomic::Ordering;
 

@@ -4,22 +4,28 @@ use api_types::v1::auth::TokenRefusal;
 use api_types::v1::error::{ErrorBody, ErrorCode};
 use node_base::Duration;
 
+use crate::tls::TlsProblem;
+
+/// How the server's message for an unknown route starts, in version 0.1.0 and in later versions.
+/// The error code is the same as for a missing item.
+const UNKNOWN_ROUTE: [&str; 2] = ["There is nothing at this address", "No endpoint matches"];
+
 /// Why a client cannot be made.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
-    #[error("no address of a server is given")]
+    #[error("no server URL was given")]
     NoAddress,
-    #[error("'{text}' is not the address of a server, such as https://drive.example.com")]
+    #[error("'{text}' is not a server URL such as https://drive.example.com")]
     Address {
         text: String,
         #[source]
         source: Option<url::ParseError>,
     },
-    #[error("a certificate to trust cannot be read")]
+    #[error("cannot parse a trusted certificate")]
     Certificate(#[source] reqwest::Error),
-    #[error("TLS cannot be set up")]
+    #[error("cannot set up TLS")]
     Protocol(#[source] rustls::Error),
-    #[error("the certificates of this machine cannot be loaded")]
+    #[error("cannot load this machine's trusted certificates")]
     Tls(#[source] reqwest::Error),
 }
 
@@ -46,7 +52,7 @@ impl std::fmt::Display for Refusal {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.body {
             Some(body) => f.write_str(&body.sentence()),
-            None => write!(f, "the server answered with status {}", self.status),
+            None => write!(f, "the server responded with HTTP status {}", self.status),
         }
     }
 }
@@ -56,21 +62,21 @@ impl std::fmt::Display for Refusal {
 pub enum CallError {
     #[error("{0}")]
     Refused(Box<Refusal>),
-    #[error("the server at {address} cannot be reached")]
+    #[error("cannot connect to {address}")]
     Unreachable { address: String, source: reqwest::Error },
-    #[error("the server takes nothing and says nothing any more")]
+    #[error("timed out waiting for the server to respond")]
     Silent,
-    #[error("the sign-in could not be renewed")]
+    #[error("could not renew the access token")]
     NotRenewed,
-    #[error("the connection to the server broke in the middle of an answer")]
+    #[error("the connection to the server was lost during a response")]
     Interrupted(#[source] reqwest::Error),
-    #[error("'{url}' is not an address that can be asked")]
+    #[error("'{url}' is not an HTTP or HTTPS URL")]
     Elsewhere { url: String },
-    #[error("the answer of the server to {call} is not what the contract says")]
+    #[error("cannot parse the server's response to {call}")]
     Unreadable { call: String, source: serde_json::Error },
-    #[error("the answer of the server to {call} ends before its last line")]
+    #[error("the server's response to {call} is truncated")]
     Truncated { call: String },
-    #[error("the request for {call} cannot be written")]
+    #[error("cannot encode the request {call}")]
     Unwritable { call: String, source: serde_json::Error },
 }
 
@@ -103,6 +109,20 @@ impl CallError {
             | Self::Truncated { .. }
             | Self::Unwritable { .. } => None,
         }
+    }
+
+    /// Why the TLS handshake failed, if that is the cause.
+    pub fn tls_problem(&self) -> Option<TlsProblem> {
+        let Self::Unreachable { source, .. } = self else { return None };
+        TlsProblem::of(source)
+    }
+
+    /// Whether the server is too old to have the route, or a proxy does not forward it.
+    pub fn is_unknown_route(&self) -> bool {
+        let Self::Refused(refusal) = self else { return false };
+        let is_about_route =
+            |body: &ErrorBody| UNKNOWN_ROUTE.iter().any(|start| body.sentence().starts_with(start));
+        refusal.status == 404 && refusal.body.as_ref().is_none_or(is_about_route)
     }
 
     /// Whether trying again later may help: nobody was there, or the server asks for it.

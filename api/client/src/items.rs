@@ -1,4 +1,4 @@
-//! Sections 7, 8 and 10: folders, files, versions, trash.
+//! Folders, files, versions, trash.
 
 use std::ops::Range;
 
@@ -6,8 +6,8 @@ use api_types::v1::files::{File, Manifest, PatchFile, VersionQuery};
 use api_types::v1::folders::{
     Children, ChildrenQuery, CreateFolder, Folder, FolderQuery, PatchFolder, Target,
 };
-use api_types::v1::versions::{TrashQuery, Version, VersionList};
-use api_types::v1::{DeleteQuery, Item, ItemList, ItemType, PageQuery};
+use api_types::v1::versions::{TrashEntry, TrashList, TrashQuery, Version, VersionList};
+use api_types::v1::{DeleteQuery, Item, ItemType, PageQuery};
 
 use crate::Client;
 use crate::answer::Download;
@@ -15,7 +15,7 @@ use crate::call::Call;
 use crate::error::CallError;
 
 /// The collection that items of a kind are in.
-fn collection(kind: ItemType) -> &'static str {
+pub(crate) fn collection(kind: ItemType) -> &'static str {
     match kind {
         ItemType::File => "files",
         ItemType::Folder => "folders",
@@ -174,10 +174,18 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn trash(&self, share: &str) -> Result<Vec<Item>, CallError> {
+        Ok(self.trash_entries(share).await?.into_iter().map(|entry| entry.item).collect())
+    }
+
+    /// The same, with when and by whom each item was deleted.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn trash_entries(&self, share: &str) -> Result<Vec<TrashEntry>, CallError> {
         let call = |PageQuery { limit, offset }| {
             Call::get(&["trash"]).query(&TrashQuery { share_id: share.to_owned(), limit, offset })
         };
-        self.all_pages(call, |page: ItemList| (page.items, page.total)).await
+        self.all_pages(call, |page: TrashList| (page.items, page.total)).await
     }
 
     /// # Errors

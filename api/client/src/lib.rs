@@ -12,13 +12,18 @@ mod auth;
 mod call;
 mod error;
 mod items;
+mod jobs;
+mod listing;
 mod pages;
+mod permissions;
+mod quotas;
 mod retry;
 mod send;
 mod shares;
 mod silence;
 mod sync;
 mod tls;
+mod trust;
 mod uploads;
 
 #[cfg(test)]
@@ -27,7 +32,7 @@ mod fake;
 mod tests;
 
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use api_types::v1::auth::Tokens;
@@ -38,8 +43,11 @@ pub use answer::Download;
 pub use auth::TokenAnswer;
 pub use call::{Call, Payload};
 pub use error::{BuildError, CallError, Refusal};
+pub use jobs::Started;
+pub use listing::Lookup;
 pub use retry::Patience;
 pub use sync::SnapshotLines;
+pub use tls::{TlsProblem, has_certificate};
 pub use uploads::ChunkFrame;
 
 /// What the client asks of the machine it runs on.
@@ -90,7 +98,7 @@ pub struct Settings {
     pub addresses: Vec<String>,
     pub credentials: Credentials,
     pub patience: Patience,
-    /// Certificates in PEM that are trusted beside those of the machine.
+    /// Certificates in PEM that are trusted beside those of the machine: CAs, or the server's own.
     pub extra_roots_pem: Vec<Vec<u8>>,
     /// What the client calls itself.
     pub user_agent: String,
@@ -119,6 +127,8 @@ struct Inner {
     renewing: tokio::sync::Mutex<Option<String>>,
     /// How often nobody could renew it.
     not_renewed: AtomicUsize,
+    /// The server has no path lookup.
+    lacks_lookup: AtomicBool,
     patience: Patience,
     machine: Box<dyn Machine>,
     counters: Arc<Counters>,
@@ -142,6 +152,7 @@ impl Client {
             credentials: RwLock::new(settings.credentials),
             renewing: tokio::sync::Mutex::new(None),
             not_renewed: AtomicUsize::new(0),
+            lacks_lookup: AtomicBool::new(false),
             patience: settings.patience,
             machine: Box::new(machine),
             counters: Arc::default(),

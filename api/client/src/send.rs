@@ -55,12 +55,17 @@ impl Client {
 
     /// Deletes: what a repeated attempt finds gone, an earlier one deleted.
     pub(crate) async fn remove(&self, call: Call) -> Result<(), CallError> {
+        self.remove_with_body(call).await.map(drop)
+    }
+
+    /// The same, returning the response body. It is empty if an earlier attempt deleted the item.
+    pub(crate) async fn remove_with_body(&self, call: Call) -> Result<Vec<u8>, CallError> {
         let mut sending = self.begin(call);
         match self.whole(&mut sending).await {
             Err(error) if sending.attempts > 1 && matches!(error.status(), Some(404 | 410)) => {
-                Ok(())
+                Ok(Vec::new())
             }
-            other => other.map(drop),
+            other => other,
         }
     }
 
@@ -123,9 +128,13 @@ impl Client {
         if call.brief && matches!(failure, Failure::Refused(by) if by.code().is_some()) {
             patience.attempts = patience.attempts.min(BRIEF_MAX);
         }
+        // A wrong certificate or protocol does not go away, so each address is tried only once.
+        if error.tls_problem().is_some() {
+            patience.attempts = 1;
+        }
         let next = patience.after(*attempts, &failure, call.harmless, addresses, jitter);
         let Next::Again { pause, elsewhere } = next else { return Err(error) };
-        debug!(call = call.name(), %error, ?pause, "asking again");
+        debug!(call = call.name(), %error, ?pause, "retrying");
         if elsewhere {
             // Whoever saw the failure first moves everyone on; the others find it done.
             let _ = self.0.current.compare_exchange(

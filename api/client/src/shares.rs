@@ -1,4 +1,4 @@
-//! Section 5: shares.
+//! Shares.
 
 use api_types::v1::DeleteQuery;
 use api_types::v1::shares::{

@@ -1,4 +1,4 @@
-//! Section 11: devices, cursors, changes.
+//! Devices, cursors, changes.
 
 use api_types::v1::Item;
 use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};

@@ -1,4 +1,4 @@
-//! Section 9: uploads and batches.
+//! Uploads and batches.
 
 use api_types::Hash;
 use api_types::v1::uploads::{

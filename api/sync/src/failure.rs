@@ -4,8 +4,8 @@ use std::error::Error;
 use std::io::{self, ErrorKind::StorageFull};
 use std::path::Path;
 
-use api_client::CallError;
-use api_types::v1::error::ErrorCode;
+use api_client::{CallError, Refusal, TlsProblem};
+use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
 
 use crate::state::StateError;
 
@@ -21,8 +21,9 @@ pub(crate) enum Exit {
     Quota = 7,
 }
 
-/// What helps where there is no room.
-pub(crate) const QUOTA_HINT: &str = "make room, or ask an administrator for a larger quota";
+/// The hint for an exceeded quota. Deleting a file does not free any space by itself.
+pub(crate) const QUOTA_HINT: &str = "the trash and old versions count too (see scaidrive quota); \
+    free space with scaidrive trash SHARE --purge PATH, or ask an administrator for a larger quota";
 
 /// A failure, ready to be shown.
 #[derive(Debug, Clone)]
@@ -49,6 +50,14 @@ impl Failure {
         Self::new(Exit::NotFound, message)
     }
 
+    /// An error that the server reported inside a successful response, such as a batch or a job.
+    pub(crate) fn refused(code: ErrorCode, detail: String) -> Self {
+        let (detail, error) = (Detail::Sentence(detail), ErrorInfo::new(code, String::new()));
+        let body = Some(ErrorBody { detail, error });
+        let refusal = Refusal { status: code.status(), body, oauth: None, retry_after: None };
+        CallError::Refused(Box::new(refusal)).into()
+    }
+
     #[must_use]
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
@@ -72,7 +81,12 @@ impl Failure {
 
     /// The same, of one thing among many: it names the thing.
     pub(crate) fn about(mut self, path: &str) -> Self {
-        if !self.message.contains(path) {
+        // A short name also occurs inside other words.
+        let is_named = self.message.match_indices(path).any(|(at, _)| {
+            let (before, after) = (&self.message[..at], &self.message[at + path.len()..]);
+            !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+        });
+        if !is_named {
             self.message = format!("{path}: {}", self.message);
         }
         self
@@ -90,20 +104,16 @@ impl Failure {
 
 impl From<CallError> for Failure {
     fn from(error: CallError) -> Self {
+        if let Some(failure) = tls_failure(&error) {
+            return failure;
+        }
         let exit = exit_of(&error);
         let mut failure = Self::new(exit, error.to_string());
         // Without a code it is what a proxy says while the server is away.
         failure.needs_a_person = error.code().is_some()
             && matches!(exit, Exit::NotAllowed | Exit::NotFound | Exit::Usage);
-        if let Some(source) = error.source() {
-            failure = failure.caused_by(source);
-        }
-        if failure.causes.iter().any(|cause| cause.contains("invalid peer certificate")) {
-            failure.exit = Exit::Failed;
-            // One that has expired, or is another server's, is no better for being trusted.
-            let is_unknown = failure.causes.iter().any(|cause| cause.contains("UnknownIssuer"));
-            let hint = "name the certificate to trust in SCAIDRIVE_CA_CERT, or with --ca-cert FILE";
-            return if is_unknown { failure.hint(hint) } else { failure };
+        if let Some(cause) = root_cause(&error) {
+            failure = failure.caused_by(cause);
         }
         match hint_for(&error, exit) {
             Some(hint) => failure.hint(hint),
@@ -158,15 +168,68 @@ fn exit_of_refusal(code: Option<ErrorCode>, status: u16) -> Exit {
     }
 }
 
+fn tls_failure(error: &CallError) -> Option<Failure> {
+    let CallError::Unreachable { address, .. } = error else { return None };
+    let (message, hint) = match error.tls_problem()? {
+        TlsProblem::NotTls => {
+            let plain = address.replacen("https://", "http://", 1);
+            let hint = format!("if the server is meant to be unencrypted, use {plain}");
+            return Some(
+                Failure::new(Exit::Failed, format!("{address} does not use TLS")).hint(hint),
+            );
+        }
+        TlsProblem::Untrusted => (
+            "is self-signed or from an unknown CA",
+            "to trust it, give the certificate or its CA with --ca-cert FILE or SCAIDRIVE_CA_CERT",
+        ),
+        TlsProblem::WrongHost => (
+            "is for another host name",
+            "use a name from the certificate, or reissue it with this host in subjectAltName",
+        ),
+        TlsProblem::OutsideValidity => (
+            "has expired or is not valid yet",
+            "check this machine's clock, or ask the administrator to renew the certificate",
+        ),
+        _ => ("is invalid", "ask the administrator to check the server's certificate"),
+    };
+    let mut failure = Failure::new(Exit::Failed, format!("the certificate of {address} {message}"));
+    if error.tls_problem() == Some(TlsProblem::InvalidCertificate) {
+        failure.causes.extend(root_cause(error).map(ToString::to_string));
+    }
+    Some(failure.hint(hint))
+}
+
+/// Returns the innermost cause. The layers in between only repeat that a request failed.
+fn root_cause(error: &CallError) -> Option<&(dyn Error + 'static)> {
+    std::iter::successors(error.source(), |&cause| cause.source()).last()
+}
+
+/// A TLS alert is not a valid HTTP response.
+fn is_plain_http_to_tls(error: &CallError) -> bool {
+    matches!(error, CallError::Unreachable { address, .. } if address.starts_with("http://"))
+        && root_cause(error).is_some_and(|cause| cause.to_string().contains("invalid HTTP version"))
+}
+
 fn hint_for(error: &CallError, exit: Exit) -> Option<String> {
     let hint = match (error.code(), exit) {
         (Some(ErrorCode::AuthTokenInvalid), _) => {
-            "sign in again, scaidrive login URL, or give another token where you gave one"
+            "sign in again with scaidrive login URL, or replace the token in --token or \
+             SCAIDRIVE_TOKEN"
         }
-        (Some(ErrorCode::ScopeMissing), _) => "sign in with a token that has the scope",
-        (Some(ErrorCode::Trashed), _) => "restore it first: scaidrive restore SHARE:/path",
-        (Some(ErrorCode::NameConflict), _) => "take another name, or move what has this one",
-        (_, Exit::Unavailable) => "try again in a moment; what is done stays done",
+        (Some(ErrorCode::ScopeMissing), _) => {
+            "use a token with that scope; only administrators get administrative scopes"
+        }
+        (Some(ErrorCode::Trashed), _) => "restore it first: scaidrive restore SHARE:/PATH",
+        (Some(ErrorCode::NameConflict), _) => "choose another name, or move the existing item",
+        (Some(ErrorCode::AlreadyRunning), _) => "wait for the job to end: scaidrive jobs",
+        _ if is_plain_http_to_tls(error) => {
+            "this port may use TLS; try https:// instead of http://"
+        }
+        _ if matches!(error, CallError::Unreachable { .. }) => {
+            "check the URL and that the server is running, then run the command again"
+        }
+        _ if error.is_unknown_route() => "check that the URL is that of a ScaiDrive server",
+        (_, Exit::Unavailable) => "run the command again shortly; finished transfers are kept",
         (_, Exit::Quota) => QUOTA_HINT,
         _ => return None,
     };

@@ -27,8 +27,8 @@ use node_os::RealWorld;
 use tracing_subscriber::EnvFilter;
 
 use crate::cli::args::Arguments;
-use crate::cli::commands;
 use crate::cli::output::Output;
+use crate::cli::{commands, input};
 use crate::failure::{Exit, Failure};
 
 fn main() -> ExitCode {
@@ -45,6 +45,10 @@ fn main() -> ExitCode {
         .log_internal_errors(false)
         .init();
     let output = Output { json: arguments.global.json };
+    let names = std::env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
+    for warning in names.filter_map(|name| input::unknown_variable(&name)) {
+        output.message(&warning);
+    }
     match run(arguments, output) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -56,7 +60,7 @@ fn main() -> ExitCode {
 
 fn run(arguments: Arguments, output: Output) -> Result<(), Failure> {
     let runtime = node_os::runtime("scaidrive").map_err(|error| {
-        Failure::new(Exit::Failed, format!("the runtime cannot be started: {error}"))
+        Failure::new(Exit::Failed, format!("cannot start the async runtime: {error}"))
     })?;
     let world = RealWorld::client(runtime.handle());
     runtime.block_on(commands::run(world, arguments, output))

@@ -1,263 +1,418 @@
-//! What people type.
+//! The command line. Doc comments here are the help text, the man pages and the reference.
 
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap_complete::Shell;
 
+use crate::cli::acl_args::AclCommand;
+use crate::cli::input;
 use crate::cli::sync_args::{ConflictCommand, SyncArguments};
 
-/// Files on a ScaiDrive server, from the command line.
+/// Sync and manage files on a ScaiDrive server
 #[derive(Debug, Parser)]
 #[command(
     name = "scaidrive",
     version,
     arg_required_else_help = true,
-    after_help = "Example:\n  scaidrive login https://drive.example.com\n  \
-                  scaidrive share create Team\n  mkdir team\n  \
-                  scaidrive sync team Team\n\n\
-                  Exit codes: 0 done, 1 failed, 2 wrong usage, 3 not signed in or not allowed,\n\
-                  4 not found, 5 conflict or already exists, 6 unavailable, 7 quota or budget"
+    max_term_width = 100,
+    after_help = "\
+Examples:
+  scaidrive login https://drive.example.com
+  scaidrive share create Team
+  mkdir team
+  scaidrive sync team Team
+
+Paths on the server are written SHARE:/PATH, such as Team:/reports/may.pdf. SHARE is a share's \
+name or id.
+
+Exit codes: 0 success, 1 failure, 2 wrong usage, 3 not signed in or permission denied, 4 not \
+found, 5 conflict or already exists, 6 server unavailable, 7 quota or budget exceeded."
 )]
 pub(crate) struct Arguments {
-    #[command(flatten)]
-    pub(crate) global: Global,
     #[command(subcommand)]
     pub(crate) command: Command,
+    #[command(flatten)]
+    pub(crate) global: Global,
 }
 
 #[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Global options", next_display_order = 100)]
 pub(crate) struct Global {
-    /// The server; several addresses of one cluster are separated by commas
-    #[arg(long, global = true, env = "SCAIDRIVE_URL", value_delimiter = ',', value_name = "URL")]
+    /// Server URL; separate several nodes of one cluster with commas
+    #[arg(long, global = true, value_delimiter = ',', value_name = "URL")]
+    #[arg(env = "SCAIDRIVE_URL", hide_env_values = true)]
     pub(crate) server: Vec<String>,
-    /// An access token, instead of the one that login keeps
+    /// Access token to use instead of the saved sign-in
     #[arg(long, global = true, env = "SCAIDRIVE_TOKEN", hide_env_values = true)]
     pub(crate) token: Option<String>,
-    /// A file of certificates in PEM that are trusted beside those of this machine
-    #[arg(long, global = true, env = "SCAIDRIVE_CA_CERT", value_name = "FILE")]
+    /// PEM file with a CA or self-signed certificate to trust
+    #[arg(long, global = true, value_name = "FILE", value_parser = input::local_path())]
+    #[arg(env = "SCAIDRIVE_CA_CERT", hide_env_values = true)]
     pub(crate) ca_cert: Option<PathBuf>,
-    /// One JSON document, or one a line, on standard output
+    /// Print JSON: one document, or one per line
     #[arg(long, global = true)]
     pub(crate) json: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Sign in to a server, in a browser, by a code, or with --token
-    #[command(after_help = "Example:\n  scaidrive login http://127.0.0.1:8000\n  \
-                            scaidrive login https://a.example.com https://b.example.com")]
+    /// Sign in with a browser, a device code or --token
+    #[command(after_help = "\
+Examples:
+  scaidrive login drive.example.com
+  scaidrive login localhost:8000 --token \"$TOKEN\"
+  scaidrive login https://a.example.com https://b.example.com
+
+A URL without a scheme means https. On localhost, plain http is used if the port has no TLS.")]
     Login {
-        /// The server; with the addresses of several nodes of one cluster, another is asked where
-        /// one does not answer
+        /// Server URL; with several nodes of one cluster, the client fails over between them
         #[arg(value_name = "URL", required = true, value_delimiter = ',')]
         urls: Vec<String>,
-        /// Show a code to be entered in a browser elsewhere
+        /// Show a code to enter in a browser on another device
         #[arg(long)]
         device: bool,
     },
-    /// Forget the server and its token
+    /// Remove the saved server and token from this machine
     #[command(after_help = "Example:\n  scaidrive logout")]
     Logout,
-    /// Who is signed in, and where
+    /// Show the signed-in user and the server
     #[command(after_help = "Example:\n  scaidrive whoami --json")]
     Whoami,
-    /// List the shares you are a member of
-    #[command(after_help = "Example:\n  scaidrive shares")]
+    /// Show your quota and the space that each share uses
+    #[command(after_help = "\
+Example:
+  scaidrive quota
+
+Old versions and the trash count as used space.")]
+    Quota,
+    /// Keep a local folder and a share in sync, in both directions
+    #[command(after_help = "\
+Examples:
+  scaidrive sync ./team Team --exclude target
+  scaidrive sync ./team Team --once")]
+    Sync(SyncArguments),
+    /// List or resolve sync conflicts
+    #[command(after_help = "\
+Examples:
+  scaidrive conflicts
+  scaidrive conflicts resolve cfl_01MAJTHNB9BHY7F74PFE6EVBZH keep-both")]
+    Conflicts {
+        #[command(subcommand)]
+        command: Option<ConflictCommand>,
+    },
+    /// List the shares that you are a member of
+    #[command(after_help = "\
+Example:
+  scaidrive shares
+
+A share's size includes old versions and the trash; `scaidrive quota` shows them separately.")]
     Shares,
-    /// Make and change shares
-    #[command(after_help = "Example:\n  scaidrive share create Team")]
+    /// Create and delete shares, and manage their members
+    #[command(after_help = "\
+Examples:
+  scaidrive share create Team
+  scaidrive share add Team bob@example.com")]
     Share {
         #[command(subcommand)]
         command: ShareCommand,
     },
+    /// Show, change and explain permissions on files and folders
+    #[command(after_help = "\
+Examples:
+  scaidrive acl list Team:/reports
+  scaidrive acl set Team:/reports bob@example.com write,delete --deny
+  scaidrive acl explain Team:/reports bob@example.com")]
+    Acl {
+        #[command(subcommand)]
+        command: AclCommand,
+    },
     /// List a folder
-    #[command(after_help = "Example:\n  scaidrive ls Team:/reports")]
+    #[command(after_help = "Example:\n  scaidrive ls -l Team:/reports")]
     Ls {
+        /// Share, folder or file to list
         #[arg(value_name = "SHARE[:/PATH]")]
         place: String,
-        /// With sizes and times
+        /// Show sizes and modification times
         #[arg(short, long)]
         long: bool,
     },
-    /// Show all that is known of a file or folder
+    /// Show the details of a file, folder or share
     #[command(after_help = "Example:\n  scaidrive stat Team:/reports/may.pdf")]
     Stat {
+        /// Share, folder or file to show
         #[arg(value_name = "SHARE[:/PATH]")]
         place: String,
     },
-    /// Make a folder
+    /// Create a folder
     #[command(after_help = "Example:\n  scaidrive mkdir -p Team:/reports/2026")]
     Mkdir {
+        /// Folder to create
         #[arg(value_name = "SHARE:/PATH")]
         place: String,
-        /// Make the folders above it too; that it is there already is as good
+        /// Create missing parent folders, and succeed if the folder already exists
         #[arg(short, long)]
         parents: bool,
     },
-    /// Move a file or folder to the trash
+    /// Move files or folders to the trash
     #[command(after_help = "Example:\n  scaidrive rm -r Team:/old")]
     Rm {
+        /// Files or folders to delete
         #[arg(value_name = "SHARE:/PATH", required = true)]
         places: Vec<String>,
-        /// Folders too, with all that is in them
+        /// Delete folders and their contents
         #[arg(short, long)]
         recursive: bool,
-        /// For good, past the trash
+        /// Delete permanently instead of moving to the trash
         #[arg(long)]
         permanent: bool,
     },
-    /// Move or rename
-    #[command(after_help = "Example:\n  scaidrive mv Team:/draft.txt Team:/final/")]
+    /// Move or rename a file or folder
+    #[command(after_help = "\
+Examples:
+  scaidrive mv Team:/draft.txt Team:/final/
+  scaidrive mv Team:/2025 Archive:/
+
+A large move to another share runs as a job on the server and continues if you interrupt this \
+command. See `scaidrive jobs`.")]
     Mv {
-        #[arg(value_name = "SHARE:/PATH")]
+        /// File or folder to move, as SHARE:/PATH
+        #[arg(value_name = "SOURCE")]
         from: String,
-        #[arg(value_name = "SHARE:/PATH")]
+        /// Existing folder to move it into, or its new path, as SHARE:/PATH
+        #[arg(value_name = "TARGET")]
         to: String,
     },
-    /// Copy; no bytes move
-    #[command(after_help = "Example:\n  scaidrive cp Team:/form.txt Other:/")]
+    /// Copy a file or folder on the server, without transferring its content
+    #[command(after_help = "\
+Example:
+  scaidrive cp Team:/form.txt Other:/
+
+A large copy runs as a job on the server and continues if you interrupt this command. See \
+`scaidrive jobs`.")]
     Cp {
-        #[arg(value_name = "SHARE:/PATH")]
+        /// File or folder to copy, as SHARE:/PATH
+        #[arg(value_name = "SOURCE")]
         from: String,
-        #[arg(value_name = "SHARE:/PATH")]
+        /// Existing folder to copy it into, or the path of the copy, as SHARE:/PATH
+        #[arg(value_name = "TARGET")]
         to: String,
     },
     /// Write a file's content to standard output
     #[command(after_help = "Example:\n  scaidrive cat Team:/notes.txt")]
     Cat {
+        /// File to print
         #[arg(value_name = "SHARE:/PATH")]
         place: String,
-        /// An old version
+        /// Print this version instead of the current one
         #[arg(long, value_name = "N")]
         version: Option<u32>,
     },
-    /// Upload files; only what the server lacks travels
-    #[command(after_help = "Example:\n  scaidrive put disk.img Team:/images/\n  \
-                            scaidrive put -r ./photos Team:/\n\n\
-                            A folder goes into a folder that is there, under its own name. One \
-                            that has its name already is brought up to date, unless the place \
-                            ends with a slash. What is there is not sent again.")]
+    /// Upload files, sending only the data that the server does not have
+    #[command(after_help = "\
+Examples:
+  scaidrive put disk.img Team:/images/      uploads to Team:/images/disk.img
+  scaidrive put disk.img Team:/a/b.img      uploads to Team:/a/b.img
+  scaidrive put -r photos Team:/            creates or updates Team:/photos
+  scaidrive put -r photos Team:/photos      the same, because the names match
+  scaidrive put -r photos Team:/photos/     creates Team:/photos/photos, if Team:/photos exists
+
+Missing folders are created. To upload into a new folder, end its path with a slash.")]
     Put {
-        #[arg(value_name = "FILE", required = true)]
+        /// Local files or folders to upload
+        #[arg(value_name = "FILE", required = true, value_parser = input::local_path())]
         files: Vec<PathBuf>,
+        /// Folder to upload into, or the path of the uploaded file
         #[arg(value_name = "SHARE:/PATH")]
         place: String,
-        /// Folders too, with all that is in them
+        /// Upload folders and their contents
         #[arg(short, long)]
         recursive: bool,
     },
-    /// Download a file or folder; only what is not here travels
-    #[command(after_help = "Example:\n  scaidrive get Team:/images/disk.img\n  \
-                            scaidrive get -r Team:/photos ./photos\n\n\
-                            A folder goes into a folder that is there, under its own name. One \
-                            that has its name already is brought up to date, unless the target \
-                            ends with a slash.")]
+    /// Download a file or folder, fetching only the data that is missing locally
+    #[command(after_help = "\
+Examples:
+  scaidrive get Team:/images/disk.img       downloads to ./disk.img
+  scaidrive get -r Team:/photos             creates or updates ./photos
+  scaidrive get -r Team:/photos backup      creates backup/photos, or ./backup if that is missing
+  scaidrive get -r Team:/photos old/photos  updates old/photos, because the names match")]
     Get {
+        /// File or folder to download
         #[arg(value_name = "SHARE:/PATH")]
         place: String,
-        #[arg(value_name = "FILE")]
+        /// Local file or folder to write to [default: the current folder]
+        #[arg(value_name = "FILE", value_parser = input::local_path())]
         target: Option<PathBuf>,
-        /// Folders too, with all that is in them
+        /// Download a folder and its contents
         #[arg(short, long)]
         recursive: bool,
-        /// An old version
+        /// Download this version instead of the current one
         #[arg(long, value_name = "N", conflicts_with = "recursive")]
         version: Option<u32>,
     },
     /// List a file's versions
     #[command(after_help = "Example:\n  scaidrive versions Team:/report.txt")]
     Versions {
+        /// File whose versions to list
         #[arg(value_name = "SHARE:/PATH")]
         place: String,
     },
-    /// Bring back an old version, or something from the trash
-    #[command(after_help = "Example:\n  scaidrive restore Team:/report.txt --version 3\n  \
-                            scaidrive restore Team:/deleted.txt\n  \
-                            scaidrive restore shr_01MAJTHNB9BHY7F74PFE6EVBZH")]
+    /// Restore an old version, or a file, folder or share from the trash
+    #[command(after_help = "\
+Examples:
+  scaidrive restore Team:/report.txt --version 3
+  scaidrive restore Team:/deleted.txt
+  scaidrive restore shr_01MAJTHNB9BHY7F74PFE6EVBZH")]
     Restore {
+        /// File or folder to restore, or the id of a deleted share
         #[arg(value_name = "SHARE:/PATH")]
         place: String,
-        /// The version whose content becomes the newest
+        /// Make this version's content the current content
         #[arg(long, value_name = "N")]
         version: Option<u32>,
     },
-    /// List what was deleted
-    #[command(after_help = "Example:\n  scaidrive trash Team")]
+    /// List a share's trash, or permanently delete an item in it
+    #[command(after_help = "\
+Examples:
+  scaidrive trash Team
+  scaidrive trash Team --purge /old/report.txt")]
     Trash {
+        /// Name or id of the share
         #[arg(value_name = "SHARE")]
         share: String,
-        /// Delete this for good
-        #[arg(long, value_name = "ID")]
+        /// Permanently delete the item with this id or path from the trash
+        #[arg(long, value_name = "ID|PATH")]
         purge: Option<String>,
     },
-    /// List conflicts that wait for somebody, or settle one
-    #[command(after_help = "Example:\n  scaidrive conflicts\n  \
-                            scaidrive conflicts resolve cfl_01MAJTHNB9BHY7F74PFE6EVBZH keep-both")]
-    Conflicts {
+    /// List or cancel large copies, moves and deletions that run on the server
+    #[command(after_help = "\
+Examples:
+  scaidrive jobs
+  scaidrive jobs cancel job_01MAJTHNB9BHY7F74PFE6EVBZH")]
+    Jobs {
         #[command(subcommand)]
-        command: Option<ConflictCommand>,
+        command: Option<JobCommand>,
+        /// Whose jobs to list; tenant and cluster are for administrators
+        #[arg(long, value_enum, default_value = "own")]
+        scope: ScopeArgument,
     },
-    /// Keep a folder and a share in step, both ways
-    #[command(after_help = "Example:\n  scaidrive sync ./team Team --exclude target\n  \
-                            scaidrive sync ./team Team --once")]
-    Sync(SyncArguments),
+    /// Print a shell completion script
+    #[command(after_help = "\
+Examples:
+  scaidrive completions bash > ~/.local/share/bash-completion/completions/scaidrive
+  scaidrive completions fish > ~/.config/fish/completions/scaidrive.fish")]
+    Completions {
+        /// Shell to generate the script for
+        #[arg(value_enum)]
+        shell: Shell,
+    },
+    /// Write a man page for each command
+    #[command(hide = true, after_help = "Example:\n  scaidrive man ./man1")]
+    Man {
+        /// Folder to write to; it is created if it is missing
+        #[arg(value_name = "DIR", value_parser = input::local_path())]
+        folder: PathBuf,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ShareCommand {
-    /// Make a share
-    #[command(after_help = "Example:\n  scaidrive share create Team --name-policy any")]
-    Create {
-        name: String,
-        /// central: one that only administrators can make
-        #[arg(long = "type", value_enum, default_value = "project")]
-        share_type: TypeArgument,
-        /// A user's or group's id; you, if it is left out
-        #[arg(long)]
-        owner: Option<String>,
-        /// What it is for
-        #[arg(long)]
-        description: Option<String>,
-        /// How much it may hold
-        #[arg(long, value_name = "BYTES")]
-        quota: Option<u64>,
-        /// portable: names that Windows, macOS and Linux can all hold; any: names byte for byte
-        #[arg(long, value_enum, default_value = "portable")]
-        name_policy: PolicyArgument,
-    },
+    /// Create a share
+    #[command(after_help = "Example:\n  scaidrive share create Team --quota 10GB")]
+    Create(NewShare),
     /// Move a share to the trash
     #[command(after_help = "Example:\n  scaidrive share delete Team")]
     Delete {
+        /// Name or id of the share
         #[arg(value_name = "SHARE")]
         share: String,
     },
-    /// List who is a member
+    /// List a share's members
     #[command(after_help = "Example:\n  scaidrive share members Team")]
     Members {
+        /// Name or id of the share
         #[arg(value_name = "SHARE")]
         share: String,
     },
-    /// Make a user or a group a member, or give a member another role
+    /// Add a user or group to a share, or change a member's role
     #[command(after_help = "Example:\n  scaidrive share add Team bob@example.com --role reader")]
     Add {
+        /// Name or id of the share
         #[arg(value_name = "SHARE")]
         share: String,
-        /// A whole address, name or id
+        /// E-mail address, full name or id of a user or group
         #[arg(value_name = "WHO")]
         who: String,
-        /// reader: look and fetch; contributor: change files, too; admin: members and rights, too
+        /// A reader reads files, a contributor also changes them, and an admin also manages members
+        /// and permissions
         #[arg(long, value_enum, default_value = "contributor")]
         role: RoleArgument,
     },
-    /// End a membership
+    /// Remove a member from a share
     #[command(after_help = "Example:\n  scaidrive share remove Team bob@example.com")]
     Remove {
+        /// Name or id of the share
         #[arg(value_name = "SHARE")]
         share: String,
-        /// A whole address, name or id
+        /// E-mail address, full name or id of a user or group
         #[arg(value_name = "WHO")]
         who: String,
     },
+    /// Give a share a new owner; the old owner becomes an admin of the share
+    #[command(after_help = "Example:\n  scaidrive share transfer Team bob@example.com")]
+    Transfer {
+        /// Name or id of the share
+        #[arg(value_name = "SHARE")]
+        share: String,
+        /// E-mail address, full name or id of the new owner, a user or group
+        #[arg(value_name = "WHO")]
+        who: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct NewShare {
+    /// Name of the new share
+    pub(crate) name: String,
+    /// Kind of share; only administrators can create central shares
+    #[arg(long = "type", value_name = "TYPE", value_enum, default_value = "project")]
+    pub(crate) share_type: TypeArgument,
+    /// E-mail address, full name or id of the owning user or group [default: you]
+    #[arg(long, value_name = "WHO")]
+    pub(crate) owner: Option<String>,
+    /// What the share is for
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) description: Option<String>,
+    /// Size limit, in bytes or with a unit: 500MB, 10GB, 1.5TiB
+    #[arg(long, value_name = "SIZE", value_parser = input::size)]
+    pub(crate) quota: Option<u64>,
+    /// portable allows only names that are valid on Windows, macOS and Linux, and ignores case; any
+    /// keeps names byte for byte
+    #[arg(long, value_name = "POLICY", value_enum, default_value = "portable")]
+    pub(crate) name_policy: PolicyArgument,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum JobCommand {
+    /// Cancel a job
+    #[command(after_help = "Example:\n  scaidrive jobs cancel job_01MAJTHNB9BHY7F74PFE6EVBZH")]
+    Cancel {
+        /// Job id, from `scaidrive jobs`
+        id: String,
+    },
+    /// Show a job's progress until it ends, and fail if the job fails
+    #[command(after_help = "Example:\n  scaidrive jobs wait job_01MAJTHNB9BHY7F74PFE6EVBZH")]
+    Wait {
+        /// Job id, from `scaidrive jobs`
+        id: String,
+    },
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum ScopeArgument {
+    Own,
+    Tenant,
+    Cluster,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]

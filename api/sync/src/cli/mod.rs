@@ -1,8 +1,13 @@
 //! The command line: arguments, commands and output.
 
+pub(crate) mod acl_args;
 pub(crate) mod args;
 pub(crate) mod commands;
+pub(crate) mod input;
 pub(crate) mod output;
 pub(crate) mod place;
+pub(crate) mod principal;
+pub(crate) mod server_url;
 pub(crate) mod session;
 pub(crate) mod sync_args;
+pub(crate) mod table;

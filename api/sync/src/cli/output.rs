@@ -3,9 +3,13 @@
 use std::io::{self, IsTerminal, Write};
 
 use api_sync_core::Step;
+use api_types::Time;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
+use time::macros::format_description;
+use time::{OffsetDateTime, UtcOffset};
 
+use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
 use crate::transfer::engine::Figures;
 
@@ -33,7 +37,7 @@ impl Output {
 
     /// A line of data.
     pub(crate) fn line(self, line: &str) -> Result<(), Failure> {
-        let line = if io::stdout().is_terminal() { harmless(line) } else { line.to_owned() };
+        let line = if self.is_terminal() { harmless(line) } else { line.to_owned() };
         self.bytes((line + "\n").as_bytes()).map(drop)
     }
 
@@ -54,6 +58,37 @@ impl Output {
             return self.document(value);
         }
         lines().iter().try_for_each(|line| self.line(line))
+    }
+
+    /// Whether a person reads standard output. Piped output keeps a stable form for scripts.
+    pub(crate) fn is_terminal(self) -> bool {
+        io::stdout().is_terminal()
+    }
+
+    /// A line that only a terminal gets.
+    pub(crate) fn note(self, line: &str) -> Result<(), Failure> {
+        if self.is_terminal() { self.line(line) } else { Ok(()) }
+    }
+
+    /// A terminal gets aligned columns with headings, or the line `empty`. A pipe gets the rows
+    /// alone, separated by tabs.
+    pub(crate) fn table(self, table: &Table, empty: &str) -> Result<(), Failure> {
+        if table.is_empty() {
+            return self.note(empty);
+        }
+        let lines = if self.is_terminal() { table.aligned() } else { table.tab_separated() };
+        lines.iter().try_for_each(|line| self.line(line))
+    }
+
+    /// Local time on a terminal, RFC 3339 in UTC otherwise.
+    pub(crate) fn time(self, time: Time) -> String {
+        let local = self.is_terminal().then(|| local_time(time)).flatten();
+        local.unwrap_or_else(|| time.0.to_string())
+    }
+
+    /// The word for "created". Scripts may match the one that piped output has.
+    pub(crate) fn created(self) -> &'static str {
+        if self.is_terminal() { "created" } else { "made" }
     }
 
     /// A message.
@@ -83,11 +118,21 @@ impl Output {
 
     /// A bar with rate and time left, on a terminal.
     pub(crate) fn bar(self) -> ProgressBar {
+        self.styled_bar(
+            "{bar:30} {decimal_bytes}/{decimal_total_bytes} {decimal_bytes_per_sec}, {eta} left",
+        )
+    }
+
+    /// The same for a number of files and folders.
+    pub(crate) fn item_bar(self) -> ProgressBar {
+        self.styled_bar("{bar:30} {human_pos}/{human_len} items, {eta} left")
+    }
+
+    fn styled_bar(self, template: &str) -> ProgressBar {
         if self.json || !io::stderr().is_terminal() {
             return ProgressBar::hidden();
         }
         let bar = ProgressBar::with_draw_target(Some(0), ProgressDrawTarget::stderr_with_hz(8));
-        let template = "{bar:30} {bytes}/{total_bytes} {binary_bytes_per_sec}, {eta} left";
         match ProgressStyle::with_template(template) {
             Ok(style) => bar.with_style(style),
             Err(_) => bar,
@@ -109,7 +154,7 @@ impl Output {
 }
 
 /// What a terminal may be sent: names are other people's, and some shares let them hold anything.
-fn harmless(text: &str) -> String {
+pub(crate) fn harmless(text: &str) -> String {
     let shown = |c: char| if c.is_control() && c != '\n' { char::REPLACEMENT_CHARACTER } else { c };
     text.chars().map(shown).collect()
 }
@@ -127,8 +172,7 @@ fn told(figures: &Figures) -> String {
     );
     if figures.conflicts > 0 {
         let noun = if figures.conflicts == 1 { "conflict" } else { "conflicts" };
-        let count = figures.conflicts;
-        line.push_str(&format!("; {count} {noun}, yours kept as `NAME (conflict of …)`"));
+        line.push_str(&format!("; {} {noun}", figures.conflicts));
     }
     line.push_str(&format!("; {:.2} s", figures.seconds));
     line
@@ -156,9 +200,16 @@ fn told_step(step: &Step) -> Option<String> {
     })
 }
 
-/// Bytes for people.
+fn local_time(time: Time) -> Option<String> {
+    let utc = OffsetDateTime::from_unix_timestamp(time.0.millis().div_euclid(1_000)).ok()?;
+    let local = utc.checked_to_offset(UtcOffset::local_offset_at(utc).ok()?)?;
+    local.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]")).ok()
+}
+
+/// A size in decimal units, which the progress bar uses too.
 pub(crate) fn size(bytes: u64) -> String {
-    let units = [("GB", 1_000_000_000), ("MB", 1_000_000), ("kB", 1_000)];
+    let units =
+        [("TB", 1_000_000_000_000), ("GB", 1_000_000_000), ("MB", 1_000_000), ("kB", 1_000)];
     match units.iter().find(|(_, unit)| bytes >= *unit) {
         Some((name, unit)) => format!("{:.1} {name}", bytes as f64 / *unit as f64),
         None => format!("{bytes} B"),

@@ -1,11 +1,12 @@
 //! `SHARE[:/path]`: what people write, and what it stands for on the server.
 
-use api_client::Client;
+use api_client::{Client, Lookup};
 use api_types::v1::Item;
-use api_types::v1::folders::{ChildrenQuery, ROOT};
+use api_types::v1::folders::ROOT;
 use api_types::v1::shares::{NamePolicyName, Share};
 use node_base::{Name, NameKey, NamePolicy};
 
+use crate::cli::input;
 use crate::failure::{Exit, Failure};
 
 /// A share, and a way down into it.
@@ -56,10 +57,11 @@ impl Place {
         let names: Vec<String> =
             path.split('/').filter(|name| !name.is_empty()).map(str::to_owned).collect();
         if let Some(name) = names.iter().find(|name| *name == "." || *name == "..") {
-            return Err(Failure::usage(format!("'{name}' means nothing in {text}")));
+            return Err(Failure::usage(format!("{text} contains '{name}'"))
+                .hint("write the full path from the share's root, without '.' and '..'"));
         }
         let is_folder = path.is_empty() || path.ends_with('/');
-        Ok(Self { share: find_share(client, share).await?, names, is_folder })
+        Ok(Self { share: find_share(client, share, text).await?, names, is_folder })
     }
 
     pub(crate) fn policy(&self) -> NamePolicy {
@@ -95,10 +97,24 @@ impl Place {
 
     /// What is there; nothing if nothing is.
     pub(crate) async fn look(&self, client: &Client) -> Result<Option<Found>, Failure> {
+        if self.names.is_empty() {
+            return Ok(Some(Found::Root));
+        }
+        match client.lookup(&self.share.id, &format!("/{}", self.names.join("/"))).await? {
+            Lookup::Found(item) => Ok(Some(Found::Item(*item))),
+            Lookup::Missing => Ok(None),
+            Lookup::Unsupported => self.walk(client).await,
+        }
+    }
+
+    /// Finds the path by listing each folder along it.
+    async fn walk(&self, client: &Client) -> Result<Option<Found>, Failure> {
         let mut at = Found::Root;
         for name in &self.names {
             let Some(folder) = at.folder_id() else { return Ok(None) };
-            match self.child(client, folder, name).await? {
+            let wanted = self.key(name);
+            let items = client.all_children(&self.share.id, folder).await?;
+            match items.into_iter().find(|item| self.key(item.name()) == wanted) {
                 Some(item) => at = Found::Item(item),
                 None => return Ok(None),
             }
@@ -109,7 +125,7 @@ impl Place {
     /// What is there.
     pub(crate) async fn find(&self, client: &Client) -> Result<Found, Failure> {
         let found = self.look(client).await?;
-        found.ok_or_else(|| Failure::not_found(format!("there is nothing at {}", self.shown())))
+        found.ok_or_else(|| Failure::not_found(format!("{}: no such file or folder", self.shown())))
     }
 
     /// The file or folder that is there, but not the root.
@@ -117,7 +133,8 @@ impl Place {
         match self.find(client).await? {
             Found::Item(item) => Ok(item),
             Found::Root => {
-                Err(Failure::usage(format!("{} is a share, not something in it", self.shown())))
+                Err(Failure::usage(format!("{} is a share, not a file or folder", self.shown()))
+                    .hint("add a path, or manage the share with scaidrive share"))
             }
         }
     }
@@ -130,96 +147,91 @@ impl Place {
         match self.find(client).await? {
             Found::Item(Item::File(file)) => Ok(file),
             Found::Item(Item::Folder(_)) | Found::Root => {
-                Err(Failure::usage(format!("{} is a folder", self.shown())))
+                Err(Failure::usage(format!("{} is a folder, not a file", self.shown())))
             }
         }
     }
 
     /// The id of the folder that is there.
     pub(crate) async fn find_folder(&self, client: &Client) -> Result<String, Failure> {
-        let found = self.find(client).await?;
+        self.folder_id(&self.find(client).await?)
+    }
+
+    /// The id of `found`, which was found here and must be a folder.
+    pub(crate) fn folder_id(&self, found: &Found) -> Result<String, Failure> {
         let id = found.folder_id().map(str::to_owned);
         id.ok_or_else(|| {
             Failure::new(Exit::Conflict, format!("{} is a file, not a folder", self.shown()))
         })
     }
-
-    async fn child(
-        &self,
-        client: &Client,
-        folder: &str,
-        name: &str,
-    ) -> Result<Option<Item>, Failure> {
-        let key = |name: &str| self.key(name);
-        let wanted = key(name);
-        let mut offset = 0;
-        loop {
-            let page = client.children(folder, &page(&self.share.id, offset)).await?;
-            offset += u32::try_from(page.items.len()).unwrap_or(u32::MAX);
-            let done = page.items.is_empty() || u64::from(offset) >= page.total;
-            let found = page.items.into_iter().find(|item| key(item.name()) == wanted);
-            if found.is_some() || done {
-                return Ok(found);
-            }
-        }
-    }
 }
 
-/// A page of the largest size.
-fn page(share_id: &str, offset: u32) -> ChildrenQuery {
-    ChildrenQuery {
-        share_id: Some(share_id.to_owned()),
-        limit: Some(node_base::limits::CHILDREN_PAGE_MAX),
-        offset: Some(offset),
-        ..ChildrenQuery::default()
-    }
-}
-
-/// All that is in a folder.
-pub(crate) async fn children(
-    client: &Client,
-    share_id: &str,
-    folder: &str,
-) -> Result<Vec<Item>, Failure> {
-    let mut all = Vec::new();
-    loop {
-        let offset = u32::try_from(all.len()).unwrap_or(u32::MAX);
-        let answer = client.children(folder, &page(share_id, offset)).await?;
-        let done = answer.items.is_empty();
-        all.extend(answer.items);
-        if done || all.len() as u64 >= answer.total {
-            return Ok(all);
-        }
-    }
-}
-
-async fn find_share(client: &Client, text: &str) -> Result<Share, Failure> {
-    if text.starts_with("shr_") {
-        return Ok(client.share(text).await?);
+/// Finds a share by id or name. `typed` is the whole argument, for a suggestion.
+async fn find_share(client: &Client, text: &str, typed: &str) -> Result<Share, Failure> {
+    if text.starts_with("shr_") && !text.contains([':', '/']) {
+        return client.share(text).await.map_err(|error| Failure::from(error).about(text));
     }
     let mine = client.my_shares().await?.shares;
-    let ids: Vec<String> =
-        mine.into_iter().filter(|share| share.name == text).map(|share| share.id).collect();
-    let ids = if ids.is_empty() { visible(client, text).await? } else { ids };
+    let mut known: Vec<(String, String)> = mine.into_iter().map(|one| (one.name, one.id)).collect();
+    // Administrators also see shares that they are not members of.
+    if known.iter().all(|(name, _)| name != text) {
+        let visible = client.shares().await?.into_iter().filter(|share| !share.is_deleted);
+        known.extend(visible.map(|share| (share.name, share.id)));
+    }
+    let ids: Vec<&str> =
+        known.iter().filter(|(name, _)| name == text).map(|(_, id)| id.as_str()).collect();
     match ids.as_slice() {
         [id] => Ok(client.share(id).await?),
-        [] => Err(Failure::not_found(format!("there is no share '{text}'"))
-            .hint("see which there are: scaidrive shares")),
-        _ => Err(Failure::new(Exit::Conflict, format!("several shares are called '{text}'"))
-            .hint(format!("name one by its id: {}", ids.join(", ")))),
+        [] => {
+            let names: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
+            let hint = match suggestion(typed, &names) {
+                Some(meant) => format!("did you mean {meant}?"),
+                None => "list your shares: scaidrive shares".to_owned(),
+            };
+            Err(Failure::not_found(format!("share '{text}' not found")).hint(hint))
+        }
+        _ => Err(Failure::new(Exit::Conflict, format!("several shares are named '{text}'"))
+            .hint(format!("use an id instead of the name: {}", ids.join(", ")))),
     }
 }
 
-/// Administrators see shares that they are no members of.
-async fn visible(client: &Client, name: &str) -> Result<Vec<String>, Failure> {
-    let shares = client.shares().await?;
-    let named = shares.into_iter().filter(|share| share.name == name && !share.is_deleted);
-    Ok(named.map(|share| share.id).collect())
+/// Corrects the case or spelling of a share's name, and the separator between it and the path.
+fn suggestion(typed: &str, shares: &[&str]) -> Option<String> {
+    let typed = typed.trim().replace('\\', "/");
+    let closest = |name: &str| input::closest(name, shares.iter().copied());
+    let (name, path) = match typed.trim_start_matches('/').split_once([':', '/']) {
+        Some((name, path)) if closest(name).is_some() || name.starts_with("shr_") => (name, path),
+        _ => split(typed.trim_start_matches('/')),
+    };
+    let share = closest(name).or(name.starts_with("shr_").then_some(name))?;
+    Some(match path.trim_start_matches('/') {
+        "" if !typed.ends_with([':', '/']) => share.to_owned(),
+        path => format!("{share}:/{path}"),
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{is_place, split};
+    use super::{is_place, split, suggestion};
+
+    #[test]
+    fn a_mistyped_share_or_separator_gets_a_suggestion() {
+        let cases = [
+            ("team", Some("Team")),
+            ("Taem:/a", Some("Team:/a")),
+            ("Team/deploy", Some("Team:/deploy")),
+            ("/Team/deploy/", Some("Team:/deploy/")),
+            ("Team:deploy/manual", Some("Team:/deploy/manual")),
+            ("Team:\\deploy", Some("Team:/deploy")),
+            ("shr_1/a", Some("shr_1:/a")),
+            ("a:b:/c", Some("A:B:/c")),
+            ("Other", None),
+            ("", None),
+        ];
+        for (typed, meant) in cases {
+            assert_eq!(suggestion(typed, &["Team", "A:B"]).as_deref(), meant, "{typed}");
+        }
+    }
 
     #[test]
     fn what_people_write() {

@@ -11,6 +11,7 @@ use node_world::World;
 use serde::{Deserialize, Serialize};
 
 use crate::cli::args::Global;
+use crate::cli::{input, server_url};
 use crate::failure::{Exit, Failure};
 use crate::local::disk;
 use crate::transfer::engine::WorldMachine;
@@ -35,9 +36,16 @@ pub(crate) struct Saved {
     pub(crate) user_id: Option<String>,
 }
 
+impl Saved {
+    fn is_for(&self, url: &str) -> bool {
+        self.addresses.iter().any(|saved| server_url::is_same(saved, url))
+    }
+}
+
 fn folders() -> Result<ProjectDirs, Failure> {
-    ProjectDirs::from("", "", "scaidrive")
-        .ok_or_else(|| Failure::new(Exit::Failed, "this user has no home folder"))
+    ProjectDirs::from("", "", "scaidrive").ok_or_else(|| {
+        Failure::new(Exit::Failed, "cannot find the home folder").hint("set the HOME variable")
+    })
 }
 
 fn file() -> Result<PathBuf, Failure> {
@@ -47,7 +55,7 @@ fn file() -> Result<PathBuf, Failure> {
 /// Where the state of folders that are kept in step is.
 pub(crate) fn state_folder() -> Result<PathBuf, Failure> {
     let folder = state_path(&folders()?);
-    disk::make_folders(&folder).map_err(|error| Failure::file("making", &folder, &error))?;
+    disk::make_folders(&folder).map_err(|error| Failure::file("creating", &folder, &error))?;
     Ok(folder)
 }
 
@@ -74,8 +82,11 @@ pub(crate) fn load() -> Result<Option<Saved>, Failure> {
         .map_err(|error| Failure::file("reading", &path, &error))?
         .unwrap_or_default();
     serde_json::from_slice(&bytes).map(Some).map_err(|error| {
-        Failure::new(Exit::Failed, format!("{} cannot be read: {error}", path.display()))
-            .hint("sign in again: scaidrive login URL")
+        Failure::new(
+            Exit::Failed,
+            format!("the saved sign-in {} is corrupt: {error}", path.display()),
+        )
+        .hint("sign in again: scaidrive login URL")
     })
 }
 
@@ -96,31 +107,29 @@ pub(crate) fn forget() -> Result<(), Failure> {
     disk::remove_private(&path).map_err(|error| Failure::file("removing", &path, &error))
 }
 
+/// Returns the server URLs from the flag, the environment or the last login.
+pub(crate) fn servers(global: &Global) -> Result<Vec<String>, Failure> {
+    if !global.server.is_empty() {
+        return Ok(global.server.clone());
+    }
+    load()?.map(|saved| saved.addresses).ok_or_else(|| {
+        Failure::new(Exit::NotAllowed, "you are not signed in").hint("run scaidrive login URL")
+    })
+}
+
 /// A client of the server that flags, environment or the last login name.
 pub(crate) fn client(world: &World, global: &Global) -> Result<Client, Failure> {
-    let saved = load()?;
-    let addresses = match (&saved, global.server.is_empty()) {
-        (_, false) => global.server.clone(),
-        (Some(saved), true) => saved.addresses.clone(),
-        (None, true) => {
-            return Err(Failure::new(Exit::NotAllowed, "nobody is signed in")
-                .hint("sign in first: scaidrive login URL"));
-        }
-    };
+    let (addresses, saved) = (servers(global)?, load()?);
     let credentials = match (&global.token, saved) {
         (Some(token), _) => {
-            // From a file it may come with a line's end.
-            let access_token = Some(token.trim().to_owned());
-            Credentials { access_token, ..Credentials::default() }
+            Credentials { access_token: Some(input::token(token)), ..Credentials::default() }
         }
         // A kept token goes to the server it is of, and to no other.
-        (None, Some(saved)) if addresses.iter().all(|to| saved.addresses.contains(to)) => {
-            kept(world, saved)
-        }
+        (None, Some(saved)) if addresses.iter().all(|url| saved.is_for(url)) => kept(world, saved),
         (None, _) => {
-            let text = format!("there is no token for {}", addresses.join(", "));
+            let text = format!("you are not signed in to {}", addresses.join(", "));
             return Err(Failure::new(Exit::NotAllowed, text)
-                .hint("sign in there: scaidrive login URL, or give --token"));
+                .hint("run scaidrive login URL, or give --token"));
         }
     };
     build(world, global, addresses, credentials)
@@ -163,7 +172,7 @@ impl Keeper for SessionFile {
             match self.world.blocking(lock).await {
                 Ok(lock) => Box::new(lock) as Box<dyn Send>,
                 Err(failure) => {
-                    tracing::debug!(reason = failure.line(), "the session cannot be locked");
+                    tracing::debug!(reason = failure.line(), "cannot lock the saved sign-in");
                     Box::new(())
                 }
             }
@@ -179,7 +188,7 @@ impl Keeper for SessionFile {
         let Some(saved) = self.now() else { return };
         let saved = Saved { renewal_key: Some(renewal_key.to_owned()), ..saved };
         if let Err(failure) = save(&saved) {
-            tracing::debug!(reason = failure.line(), "the renewal is this run's alone");
+            tracing::debug!(reason = failure.line(), "cannot save the renewal key");
         }
     }
 
@@ -192,7 +201,10 @@ impl Keeper for SessionFile {
             saved.refresh_token.clone_from(&tokens.refresh_token);
         }
         if let Err(failure) = save(&saved) {
-            tracing::warn!(reason = failure.line(), "the renewed token was not kept");
+            tracing::warn!(
+                reason = failure.line(),
+                "cannot save the renewed token; you may have to sign in again"
+            );
         }
     }
 }
@@ -204,16 +216,39 @@ pub(crate) fn build(
     addresses: Vec<String>,
     credentials: Credentials,
 ) -> Result<Client, Failure> {
-    let mut extra_roots_pem = Vec::new();
-    if let Some(path) = &global.ca_cert {
-        let pem = disk::read_small(path, FILE_MAX)
-            .map_err(|error| Failure::file("reading", path, &error))?;
-        extra_roots_pem.push(pem.unwrap_or_default());
-    }
+    build_with(world, global, addresses, credentials, Patience::default())
+}
+
+fn read_certificates(path: &Path) -> Result<Vec<u8>, Failure> {
+    let pem = disk::read_small(path, FILE_MAX)
+        .map_err(|error| Failure::file("reading the --ca-cert file", path, &error))?;
+    let (problem, hint) = match pem {
+        Some(pem) if api_client::has_certificate(&pem) => return Ok(pem),
+        Some(_) => (
+            "contains no valid PEM certificate",
+            "it needs a complete BEGIN CERTIFICATE block; convert a binary (DER) file with \
+             openssl x509 -inform der -in FILE",
+        ),
+        None => ("is larger than 1 MiB", "give only the server's certificate or its CA"),
+    };
+    let message = format!("the --ca-cert file {} {problem}", path.display());
+    Err(Failure::new(Exit::Failed, message).hint(hint))
+}
+
+/// The same, with another retry policy.
+pub(crate) fn build_with(
+    world: &World,
+    global: &Global,
+    addresses: Vec<String>,
+    credentials: Credentials,
+    patience: Patience,
+) -> Result<Client, Failure> {
+    let extra_roots_pem = global.ca_cert.as_deref().map(read_certificates).transpose()?;
+    let extra_roots_pem = extra_roots_pem.into_iter().collect();
     let settings = Settings {
         addresses,
         credentials,
-        patience: Patience::default(),
+        patience,
         extra_roots_pem,
         user_agent: format!("scaidrive/{}", env!("CARGO_PKG_VERSION")),
     };
@@ -224,7 +259,8 @@ pub(crate) fn build(
                 Exit::Failed
             }
         };
-        Failure::new(exit, error.to_string())
+        let cause = std::error::Error::source(&error).map(ToString::to_string);
+        Failure { causes: cause.into_iter().collect(), ..Failure::new(exit, error.to_string()) }
     })
 }
 

@@ -7,8 +7,9 @@ use clap::{Args, Subcommand, ValueEnum};
 #[derive(Debug, Args)]
 pub(crate) struct SyncArguments {
     /// The folder here; it has to be there
-    #[arg(value_name = "DIR")]
+    #[arg(value_name = "DIR", value_parser = crate::cli::input::local_path())]
     pub(crate) folder: PathBuf,
+    /// Share, or folder in a share, to sync with
     #[arg(value_name = "SHARE[:/PATH]")]
     pub(crate) place: String,
     /// Once, and no more; without it changes are taken over as they come, until Ctrl-C
@@ -34,8 +35,10 @@ pub(crate) enum ConflictCommand {
     #[command(after_help = "Example:\n  \
                             scaidrive conflicts resolve cfl_01MAJTHNB9BHY7F74PFE6EVBZH keep-both")]
     Resolve {
+        /// Conflict id, from `scaidrive conflicts`
         #[arg(value_name = "ID")]
         id: String,
+        /// Which side to keep
         #[arg(value_enum)]
         strategy: StrategyArgument,
     },

@@ -24,6 +24,8 @@ struct Server {
     /// The paths of its folders. The id of one is its path with dots for slashes.
     folders: BTreeSet<String>,
     devices: Vec<Value>,
+    /// The states that the one job goes through, one for each response.
+    job_states: Vec<&'static str>,
     /// Every request, as `METHOD path`.
     asked: Vec<String>,
 }
@@ -73,6 +75,13 @@ impl Server {
         let words: Vec<&str> = line.split([' ', '/']).collect();
         let (status, answer) = match words.as_slice() {
             ["GET", "shares", _] => (200, share()),
+            ["GET", "shares", _, "items"] => {
+                let wanted = query.replace("%2F", "/").replace("path=/", "");
+                match self.folders.get(&wanted) {
+                    Some(path) => (200, folder(path)),
+                    None => refusal(404, "NOT_FOUND"),
+                }
+            }
             ["GET", "folders", id, "children"] => {
                 let above = path(id);
                 let within = self.folders.iter().filter(|path| split(path).0 == above);
@@ -87,7 +96,13 @@ impl Server {
                 }
             }
             ["DELETE", "folders", "closed"] => refusal(403, "PERMISSION_DENIED"),
-            ["DELETE", "folders", id] => (200, json!(self.folders.remove(&path(id)))),
+            ["DELETE", "folders", id] => {
+                self.folders.remove(&path(id));
+                return (204, Vec::new());
+            }
+            ["POST", "folders", _, "copy"] => (202, self.job()),
+            ["GET", "jobs", "job_1"] => (200, self.job()),
+            ["GET", "folders", id] => (200, folder(&path(id))),
             ["GET", "sync", "snapshot"] => {
                 let top = path(query.rsplit('=').next().unwrap_or_default());
                 let below = format!("{top}/");
@@ -110,6 +125,18 @@ impl Server {
             _ => refusal(404, "NOT_FOUND"),
         };
         (status, vec![answer])
+    }
+
+    fn job(&mut self) -> Value {
+        let status = self.job_states.remove(0);
+        let result = json!({ "resource_type": "folder", "resource_id": "copy" });
+        let error = json!({ "code": "QUOTA_EXCEEDED", "message": "Full." });
+        json!({
+            "id": "job_1", "kind": "copy", "status": status, "failed_attempts": 0,
+            "progress": { "done": 1, "total": 2 }, "created_at": TIME, "updated_at": TIME,
+            "result": (status == "succeeded").then_some(result),
+            "error": (status == "failed").then_some(error),
+        })
     }
 
     /// Makes a folder, or finds the one that has the name; why it does not.
@@ -218,7 +245,7 @@ async fn a_tree_of_many_folders_is_put_with_few_requests() {
     assert!(asked.len() < 10, "{asked:?}");
     run(&address, &words).await.expect("all is there");
     let (_, asked) = look(&server);
-    assert_eq!(asked, ["GET shares/shr_1", "GET folders/root/children", "GET sync/snapshot"]);
+    assert_eq!(asked, ["GET shares/shr_1", "GET shares/shr_1/items", "GET sync/snapshot"]);
 }
 
 #[cfg(target_os = "linux")]
@@ -232,7 +259,10 @@ async fn what_is_below_a_folder_that_cannot_be_made_is_left_out_and_all_else_is_
     }
     let words = ["put", "-r", tree.to_str().expect("UTF-8"), "shr_1:/"];
     let failure = run(&address, &words).await.expect_err("two folders are refused");
-    assert_eq!((failure.exit, failure.message.as_str()), (Exit::Usage, "2 things were not moved"));
+    assert_eq!(
+        (failure.exit, failure.message.as_str()),
+        (Exit::Usage, "2 items were not transferred")
+    );
     let (folders, _) = look(&server);
     assert_eq!(folders.iter().collect::<Vec<_>>(), ["tree", "tree/A", "tree/A/x", "tree/b"]);
 }
@@ -245,4 +275,19 @@ async fn what_cannot_be_deleted_keeps_nothing_else_from_going() {
     assert_eq!(failure.exit, Exit::NotFound);
     let (folders, _) = look(&server);
     assert_eq!(folders.iter().collect::<Vec<_>>(), ["closed"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copy_that_becomes_a_job_ends_as_the_job_does() {
+    let cases =
+        [("succeeded", None), ("failed", Some(Exit::Quota)), ("cancelled", Some(Exit::Failed))];
+    for (last, expected) in cases {
+        let (address, server) = serve(&["big"]).await;
+        server.lock().expect("not poisoned").job_states = vec!["queued", "running", last];
+        let ended = run(&address, &["cp", "shr_1:/big", "shr_1:/copy"]).await;
+        assert_eq!(ended.err().map(|failure| failure.exit), expected);
+        let (_, asked) = look(&server);
+        assert_eq!(asked.iter().filter(|line| *line == "GET jobs/job_1").count(), 2);
+        assert_eq!(asked.contains(&"GET folders/copy".to_owned()), expected.is_none());
+    }
 }

@@ -1,12 +1,12 @@
 //! Changing the tree.
 
-use api_client::Client;
+use api_client::{Client, Started};
 use api_types::Patch;
 use api_types::v1::files::PatchFile;
-use api_types::v1::folders::{CreateFolder, Folder, PatchFolder, ROOT, Target};
+use api_types::v1::folders::{CreateFolder, Folder, FolderQuery, PatchFolder, ROOT, Target};
 use api_types::v1::{Item, ItemType};
 
-use crate::cli::commands::Desk;
+use crate::cli::commands::{Desk, jobs};
 use crate::cli::place::{Found, Place};
 use crate::failure::{Exit, Failure};
 
@@ -20,40 +20,49 @@ pub(crate) fn kind(item: &Item) -> ItemType {
 pub(crate) async fn mkdir(desk: &Desk, text: &str, parents: bool) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, text).await?;
-    let Some((above, name)) = place.split_last() else {
-        return Err(Failure::usage(format!("{} is a share: it is there", place.shown())));
-    };
     if parents {
-        make_all(&client, &place).await?;
-        return Ok(());
+        return make_all(&client, &place).await.map(drop);
     }
-    let parent = above.find_folder(&client).await?;
-    let folder = make(&client, &place.share.id, &parent, name).await?;
-    desk.output.show(&Item::Folder(folder.clone()), || vec![format!("made {}", place.shown())])
+    let Some((above, name)) = place.split_last() else {
+        return Err(Failure::usage(format!("{} is a share and already exists", place.shown()))
+            .hint("name the folder to create, as SHARE:/PATH"));
+    };
+    let parent = above.find_folder(&client).await.map_err(|failure| match failure.exit {
+        Exit::NotFound => failure.hint("add -p to create missing parent folders"),
+        _ => failure,
+    })?;
+    let folder = make(&client, &place, &parent, name).await?;
+    let line = format!("{} {}", desk.output.created(), place.shown());
+    desk.output.show(&Item::Folder(folder), || vec![line])
 }
 
-async fn make(
-    client: &Client,
-    share_id: &str,
-    parent: &str,
-    name: &str,
-) -> Result<Folder, Failure> {
-    let (name, share_id) = (name.to_owned(), share_id.to_owned());
+/// Creates the folder at `place`, which is `name` in `parent`.
+async fn make(client: &Client, place: &Place, parent: &str, name: &str) -> Result<Folder, Failure> {
+    let (name, share_id) = (name.to_owned(), place.share.id.clone());
     let parent_id = Some(parent.to_owned()).filter(|id| id != ROOT);
-    Ok(client.create_folder(&CreateFolder { name, share_id, parent_id }).await?)
+    let created = client.create_folder(&CreateFolder { name, share_id, parent_id }).await;
+    created.map_err(|error| Failure::from(error).about(&format!("cannot create {}", place.shown())))
 }
 
-/// Makes a folder and those above it, as far as they are missing; its id.
+/// Returns the id of the folder at `place`, creating it and its parents where they are missing.
 pub(crate) async fn make_all(client: &Client, place: &Place) -> Result<String, Failure> {
-    let mut at = Place { names: Vec::new(), is_folder: true, ..place.clone() };
-    let mut id = ROOT.to_owned();
-    for name in &place.names {
+    // Upwards first, because a user may have access to a folder and not to its parents.
+    let mut at = place.clone();
+    let mut id = loop {
+        match at.look(client).await? {
+            Some(found) => break at.folder_id(&found)?,
+            None => drop(at.names.pop()),
+        }
+    };
+    for name in &place.names[at.names.len()..] {
         at = at.join(name);
-        id = match at.look(client).await? {
-            Some(found) => found.folder_id().map(str::to_owned).ok_or_else(|| {
-                Failure::new(Exit::Conflict, format!("{} is a file, not a folder", at.shown()))
-            })?,
-            None => make(client, &place.share.id, &id, name).await?.id,
+        id = match make(client, &at, &id, name).await {
+            Ok(folder) => folder.id,
+            // Another client may have created it in the meantime.
+            Err(failure) if failure.exit == Exit::Conflict => {
+                at.folder_id(&at.look(client).await?.ok_or(failure)?)?
+            }
+            Err(failure) => return Err(failure),
         };
     }
     Ok(id)
@@ -68,7 +77,7 @@ pub(crate) async fn rm(
     let client = desk.client()?;
     let mut problems: Vec<Failure> = Vec::new();
     for text in texts {
-        problems.extend(remove(&client, text, recursive, permanent).await.err());
+        problems.extend(remove(desk, &client, text, recursive, permanent).await.err());
         // All others would meet the same.
         if problems.last().is_some_and(|problem| problem.exit == Exit::Unavailable) {
             break;
@@ -79,11 +88,12 @@ pub(crate) async fn rm(
     }
     desk.output.some_of(problems.iter().map(|problem| format!("error: {}", problem.line())));
     let first = problems.swap_remove(0);
-    let message = "not all of it was deleted".to_owned();
+    let message = format!("{} items were not deleted", problems.len() + 1);
     Err(Failure { message, causes: Vec::new(), ..first })
 }
 
 async fn remove(
+    desk: &Desk,
     client: &Client,
     text: &str,
     recursive: bool,
@@ -93,9 +103,13 @@ async fn remove(
     let item = place.find_item(client).await?;
     if matches!(item, Item::Folder(_)) && !recursive {
         return Err(Failure::usage(format!("{} is a folder", place.shown()))
-            .hint("delete it with all that is in it: scaidrive rm -r"));
+            .hint("add -r to delete the folder and its contents"));
     }
-    Ok(client.delete_item(kind(&item), item.id(), permanent).await?)
+    let started = client.start_delete(kind(&item), item.id(), permanent).await;
+    match started.map_err(|error| Failure::from(error).about(&place.shown()))? {
+        Started::Job(job) => jobs::wait(desk, client, *job).await.map(drop),
+        Started::Done(()) => Ok(()),
+    }
 }
 
 /// Where something goes: into a folder under its own name, or to a name of its own.
@@ -122,16 +136,16 @@ async fn goal(client: &Client, to: &Place, old_name: &str) -> Result<Goal, Failu
     match to.look(client).await? {
         Some(found) => match found.folder_id() {
             Some(id) => Ok(Goal { folder: id.to_owned(), share_id, name: old_name.to_owned() }),
-            None => Err(Failure::new(Exit::Conflict, format!("{} is there already", to.shown()))
-                .hint("delete it first, or take another name")),
+            None => Err(Failure::new(Exit::Conflict, format!("{} already exists", to.shown()))
+                .hint("delete it first, or choose another name")),
         },
         None if to.is_folder => {
-            Err(Failure::not_found(format!("there is no folder {}", to.shown()))
-                .hint("make it first: scaidrive mkdir -p"))
+            Err(Failure::not_found(format!("the folder {} does not exist", to.shown()))
+                .hint("create it first with scaidrive mkdir -p"))
         }
         None => {
             let Some((above, name)) = to.split_last() else {
-                return Err(Failure::not_found(format!("there is nothing at {}", to.shown())));
+                return Err(Failure::not_found(format!("{}: no such file or folder", to.shown())));
             };
             let folder = above.find_folder(client).await?;
             Ok(Goal { folder, share_id, name: name.to_owned() })
@@ -150,8 +164,26 @@ pub(crate) async fn mv(desk: &Desk, from: &str, to: &str) -> Result<(), Failure>
         return rename(&client, &target, &item).await;
     }
     let goal = goal(&client, &target, item.name()).await?;
-    let moved = client.move_item(kind(&item), item.id(), &goal.target(item.name())).await?;
-    if desk.output.json { desk.output.document(&moved) } else { Ok(()) }
+    let started = client.start_move(kind(&item), item.id(), &goal.target(item.name())).await;
+    let about = format!("cannot move {} to {}", source.shown(), target.shown());
+    complete(desk, &client, started.map_err(|error| Failure::from(error).about(&about))?).await
+}
+
+/// Waits for a copy or move that became a job. `--json` prints the resulting item either way.
+async fn complete(desk: &Desk, client: &Client, started: Started<Item>) -> Result<(), Failure> {
+    let item = match started {
+        Started::Done(item) => item,
+        Started::Job(job) => {
+            let result = jobs::wait(desk, client, *job).await?.result;
+            let Some(result) = result.filter(|_| desk.output.json) else { return Ok(()) };
+            let id = &result.resource_id;
+            match result.resource_type {
+                ItemType::File => Item::File(client.file(id).await?),
+                ItemType::Folder => Item::Folder(client.folder(id, &FolderQuery::default()).await?),
+            }
+        }
+    };
+    if desk.output.json { desk.output.document(&item) } else { Ok(()) }
 }
 
 async fn is_itself(client: &Client, target: &Place, item: &Item) -> Result<bool, Failure> {
@@ -181,6 +213,7 @@ pub(crate) async fn cp(desk: &Desk, from: &str, to: &str) -> Result<(), Failure>
     let target = Place::read(&client, to).await?;
     let item = source.find_item(&client).await?;
     let goal = goal(&client, &target, item.name()).await?;
-    let copied = client.copy_item(kind(&item), item.id(), &goal.target(item.name())).await?;
-    if desk.output.json { desk.output.document(&copied) } else { Ok(()) }
+    let started = client.start_copy(kind(&item), item.id(), &goal.target(item.name())).await;
+    let about = format!("cannot copy {} to {}", source.shown(), target.shown());
+    complete(desk, &client, started.map_err(|error| Failure::from(error).about(&about))?).await
 }

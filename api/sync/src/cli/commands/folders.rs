@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_client::{CallError, Client, Refusal};
+use api_client::{CallError, Client};
 use api_sync_core::Local;
 use api_types::v1::conflicts::Strategy;
-use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo, ItemError};
+use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
 use api_types::v1::sync::{
     Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice, SnapshotLine,
@@ -164,22 +164,12 @@ fn made(path: &str, result: ApplyResult) -> Result<String, Failure> {
     match (result.status, result.resource) {
         (ApplyStatus::Applied, Some(folder)) => Ok(folder.id().to_owned()),
         (ApplyStatus::Applied, None) => Err(TransferError::Unseen(path.to_owned()).into()),
-        (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => {
-            Err(result.error.map_or_else(name_taken, refused))
-        }
+        (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => Err(result
+            .error
+            .map_or_else(name_taken, |error| Failure::refused(error.code, error.detail))),
     }
 }
 
 fn name_taken() -> Failure {
-    let detail = "Something of this name is there already.".to_owned();
-    refused(ItemError { code: ErrorCode::NameConflict, detail })
-}
-
-/// What is said where a request about one thing alone is refused.
-fn refused(error: ItemError) -> Failure {
-    let ItemError { code, detail } = error;
-    let (detail, error) = (Detail::Sentence(detail), ErrorInfo::new(code, String::new()));
-    let body = Some(ErrorBody { detail, error });
-    let refusal = Refusal { status: code.status(), body, oauth: None, retry_after: None };
-    CallError::Refused(Box::new(refusal)).into()
+    Failure::refused(ErrorCode::NameConflict, "An item with this name already exists.".to_owned())
 }

@@ -45,7 +45,7 @@ pub(crate) async fn get(
         found @ (Found::Root | Found::Item(Item::Folder(_))) => {
             if !recursive {
                 return Err(Failure::usage(format!("{} is a folder", place.shown()))
-                    .hint("download it with all that is in it: scaidrive get -r"));
+                    .hint("add -r to download the folder and its contents"));
             }
             let name = place.names.last().unwrap_or(&place.share.name).clone();
             let target = match target {
@@ -75,7 +75,9 @@ fn goes_into(target: &Path, name: &str) -> bool {
 fn checked(name: &str) -> Result<&str, Failure> {
     match Name::new(name, NamePolicy::Any) {
         Ok(_) => Ok(name),
-        Err(error) => Err(Failure::new(Exit::Failed, format!("the name '{name}': {error}"))),
+        Err(error) => {
+            Err(Failure::new(Exit::Failed, format!("invalid file name '{name}': {error}")))
+        }
     }
 }
 
@@ -87,10 +89,10 @@ fn file_target(target: Option<PathBuf>, file: &File) -> Result<PathBuf, Failure>
     match disk::look(&led) {
         Ok(Some(Kind::Folder { .. })) => Ok(target.join(name)),
         Ok(None) if target.to_string_lossy().ends_with('/') => {
-            Err(Failure::not_found(format!("there is no folder {}", target.display())))
+            Err(Failure::not_found(format!("the local folder {} does not exist", target.display())))
         }
         Ok(_) => Ok(target),
-        Err(error) => Err(Failure::file("looking at", &target, &error)),
+        Err(error) => Err(Failure::file("reading", &target, &error)),
     }
 }
 
@@ -122,7 +124,8 @@ async fn old(
     let versions = engine.client.versions(&file.id).await?;
     let Some(version) = versions.into_iter().find(|version| version.version_number == number)
     else {
-        return Err(Failure::not_found(format!("{} has no version {number}", file.path)));
+        return Err(Failure::not_found(format!("{} has no version {number}", file.path))
+            .hint("list its versions: scaidrive versions SHARE:/PATH"));
     };
     Ok(Wanted {
         part: target.with_file_name(scan::part_name(&file.name, &version.id)),
@@ -146,7 +149,7 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
     let there = disk::look(&target).map_err(&failed)?;
     if matches!(there, Some(Kind::Folder { .. } | Kind::Other)) {
         let path = target.display().to_string();
-        let detail = "a link, a folder or a special file has this name here".to_owned();
+        let detail = "a local link, folder or special file has this name".to_owned();
         return Err(TransferError::Rejected { path, detail, exit: Exit::Conflict });
     }
     if let Some(Kind::File { seen, .. }) = there {
@@ -154,7 +157,7 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
             let (modified, executable) = (wanted.modified, wanted.executable);
             let date = move || disk::date(&target, modified, executable);
             engine.world.blocking(date).await.map_err(|source| TransferError::File {
-                doing: "marking",
+                doing: "setting the time and mode of",
                 path: wanted.target.display().to_string(),
                 source,
             })?;
@@ -196,7 +199,7 @@ async fn fetch_folder(
     problems: &mut Vec<Failure>,
 ) -> Result<(), Failure> {
     let make = |path: &Path| {
-        disk::make_folders(path).map_err(|error| Failure::file("making", path, &error))
+        disk::make_folders(path).map_err(|error| Failure::file("creating", path, &error))
     };
     make(target)?;
     let query = SnapshotQuery { share_id: place.share.id.clone(), folder_id: folder_id.clone() };
@@ -211,7 +214,7 @@ async fn fetch_folder(
                 let made = checked(&folder.name).and_then(|name| {
                     let path = above.join(name);
                     let made = disk::make_folder(&path);
-                    made.map_err(|error| Failure::file("making", &path, &error)).map(|()| path)
+                    made.map_err(|error| Failure::file("creating", &path, &error)).map(|()| path)
                 });
                 match made {
                     Ok(path) => drop(folders.insert(Some(folder.id), path)),

@@ -1,16 +1,32 @@
 //! Versions and trash.
 
+use api_client::Client;
 use api_types::v1::Item;
+use api_types::v1::versions::TrashEntry;
 
-use crate::cli::commands::{Desk, change};
+use crate::cli::commands::{Desk, change, look};
 use crate::cli::output;
 use crate::cli::place::Place;
-use crate::failure::Failure;
+use crate::cli::principal::Names;
+use crate::cli::table::Table;
+use crate::failure::{Exit, Failure};
 
 pub(crate) async fn versions(desk: &Desk, text: &str) -> Result<(), Failure> {
     let client = desk.client()?;
     let file = Place::read(&client, text).await?.find_file(&client).await?;
-    for version in &client.versions(&file.id).await? {
+    let versions = client.versions(&file.id).await?;
+    if desk.output.is_terminal() && !desk.output.json {
+        let authors = versions.iter().map(|version| version.created_by.as_str()).collect();
+        let names = Names::load(&client, &file.share_id, authors).await;
+        let mut table = Table::new(&["VERSION", "SIZE", "CREATED", "AUTHOR"]).right(&[0, 1]);
+        for version in &versions {
+            let (number, size) = (version.version_number.to_string(), output::size(version.size));
+            let created = desk.output.time(version.created_at);
+            table.row(&[&number, &size, &created, names.of(&version.created_by)]);
+        }
+        return desk.output.table(&table, "No versions.");
+    }
+    for version in &versions {
         if desk.output.json {
             desk.output.document(version)?;
         } else {
@@ -29,7 +45,8 @@ pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Re
     if version.is_none() && place.names.is_empty() {
         if !place.share.is_deleted {
             let text = format!("the share {} is not in the trash", place.share.name);
-            let hint = "name a deleted share by its id; for what was deleted in one: trash SHARE";
+            let hint =
+                "give a deleted share by its id; list deleted files with scaidrive trash SHARE";
             return Err(Failure::not_found(text).hint(hint));
         }
         let share = client.restore_share(&place.share.id).await?;
@@ -50,7 +67,7 @@ pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Re
             let item = exact.or_else(|| all.iter().find(|item| keys(path_of(item)) == wanted));
             let item = item.ok_or_else(|| {
                 Failure::not_found(format!("{} is not in the trash", place.shown()))
-                    .hint("see what is: scaidrive trash SHARE")
+                    .hint("list the trash: scaidrive trash SHARE")
             })?;
             client.restore_item(change::kind(item), item.id()).await?
         }
@@ -68,19 +85,48 @@ fn path_of(item: &Item) -> &str {
 pub(crate) async fn trash(desk: &Desk, share: &str, purge: Option<String>) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, share).await?;
-    let all = client.trash(&place.share.id).await?;
-    if let Some(id) = purge {
-        let item = all.iter().find(|item| item.id() == id).ok_or_else(|| {
-            Failure::not_found(format!("{id} is not in the trash of {}", place.share.name))
-        })?;
-        return Ok(client.purge_item(change::kind(item), item.id()).await?);
+    let all = client.trash_entries(&place.share.id).await?;
+    if let Some(wanted) = purge {
+        return purge_one(&client, &place, &all, &wanted).await;
     }
-    for item in &all {
-        if desk.output.json {
-            desk.output.document(item)?;
-        } else {
-            desk.output.line(&format!("{}  {}", item.id(), path_of(item)))?;
+    if desk.output.json {
+        return all.iter().try_for_each(|entry| desk.output.document(entry));
+    }
+    if !desk.output.is_terminal() {
+        let line =
+            |TrashEntry { item, .. }: &TrashEntry| format!("{}  {}", item.id(), path_of(item));
+        return all.iter().try_for_each(|entry| desk.output.line(&line(entry)));
+    }
+    let users = all.iter().filter_map(|entry| entry.deleted_by.as_deref()).collect();
+    let names = Names::load(&client, &place.share.id, users).await;
+    let mut table = Table::new(&["DELETED", "BY", "SIZE", "PATH", "ID"]).right(&[2]);
+    for TrashEntry { item, deleted_at, deleted_by } in &all {
+        let deleted = deleted_at.map_or_else(|| "-".to_owned(), |time| desk.output.time(time));
+        let by = deleted_by.as_deref().map_or("-", |id| names.of(id));
+        table.row(&[&deleted, by, &look::size(item), path_of(item), item.id()]);
+    }
+    desk.output.table(&table, &format!("The trash of {} is empty.", place.share.name))
+}
+
+/// Permanently deletes the one item with this id or exact path.
+async fn purge_one(
+    client: &Client,
+    place: &Place,
+    trash: &[TrashEntry],
+    wanted: &str,
+) -> Result<(), Failure> {
+    let share = &place.share.name;
+    let path = wanted.strip_prefix(&format!("{share}:")).unwrap_or(wanted).trim_matches('/');
+    let is_wanted = |item: &&Item| item.id() == wanted || path_of(item).trim_matches('/') == path;
+    let items: Vec<&Item> = trash.iter().map(|entry| &entry.item).filter(is_wanted).collect();
+    match items.as_slice() {
+        [item] => Ok(client.purge_item(change::kind(item), item.id()).await?),
+        [] => Err(Failure::not_found(format!("{wanted} is not in the trash of {share}"))
+            .hint("list the trash: scaidrive trash SHARE")),
+        _ => {
+            let ids: Vec<&str> = items.iter().map(|item| item.id()).collect();
+            let text = format!("{} items in the trash have the path {wanted}", ids.len());
+            Err(Failure::new(Exit::Conflict, text).hint(format!("use an id: {}", ids.join(", "))))
         }
     }
-    Ok(())
 }

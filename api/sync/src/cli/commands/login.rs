@@ -5,7 +5,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use api_client::{Client, Credentials, TokenAnswer};
+use api_client::{CallError, Client, Credentials, TokenAnswer};
 use api_types::v1::auth::{AuthConfig, DeviceAuthorizationRequest, TokenRequest, Tokens};
 use api_types::v1::users::Me;
 use base64::Engine as _;
@@ -19,6 +19,7 @@ use url::Url;
 
 use crate::cli::commands::Desk;
 use crate::cli::session::{self, Saved};
+use crate::cli::{input, server_url};
 use crate::failure::{Exit, Failure};
 
 const SCOPE: &str = "openid profile email offline_access";
@@ -33,11 +34,12 @@ pub(crate) async fn login(
     addresses: Vec<String>,
     device: bool,
 ) -> Result<(), Failure> {
+    let addresses = server_url::resolve(&desk.world, &desk.global, &addresses).await?;
     let urls = addresses.join(", ");
     let mut saved = match &desk.global.token {
         Some(token) => Saved {
             addresses,
-            access_token: token.trim().to_owned(),
+            access_token: input::token(token),
             refresh_token: None,
             client_id: None,
             renewal_key: None,
@@ -45,7 +47,7 @@ pub(crate) async fn login(
         },
         None => {
             let client = client(desk, &addresses, None)?;
-            let config = client.auth_config().await?;
+            let config = client.auth_config().await.map_err(|error| wrong_server(error, &urls))?;
             let tokens = match device {
                 true => by_code(desk, &client, &config).await?,
                 false => in_browser(desk, &client, &config).await?,
@@ -60,10 +62,20 @@ pub(crate) async fn login(
             }
         }
     };
-    let me = client(desk, &saved.addresses, Some(&saved.access_token))?.me().await?;
+    let me = client(desk, &saved.addresses, Some(&saved.access_token))?.me().await;
+    let me = me.map_err(|error| wrong_server(error, &urls))?;
     saved.user_id = Some(me.id.clone());
     session::save(&saved)?;
     desk.output.show(&me, || vec![format!("signed in to {urls} as {}", shown(&me))])
+}
+
+/// Every server has the routes that signing in starts with, so a 404 means that the URL is wrong.
+fn wrong_server(error: CallError, urls: &str) -> Failure {
+    if error.status() != Some(404) {
+        return error.into();
+    }
+    Failure::not_found(format!("no ScaiDrive API was found at {urls}"))
+        .hint("give the server's base URL, such as https://drive.example.com")
 }
 
 fn client(desk: &Desk, addresses: &[String], token: Option<&str>) -> Result<Client, Failure> {
@@ -72,7 +84,7 @@ fn client(desk: &Desk, addresses: &[String], token: Option<&str>) -> Result<Clie
     session::build(&desk.world, &desk.global, addresses.to_vec(), credentials)
 }
 
-fn shown(me: &Me) -> String {
+pub(super) fn shown(me: &Me) -> String {
     me.email.clone().or_else(|| me.name.clone()).unwrap_or_else(|| me.id.clone())
 }
 
@@ -84,12 +96,14 @@ pub(crate) fn logout(desk: &Desk) -> Result<(), Failure> {
 
 pub(crate) async fn whoami(desk: &Desk) -> Result<(), Failure> {
     let me = desk.client()?.me().await?;
+    let servers = session::servers(&desk.global)?.join(", ");
     desk.output.show(&me, || {
         let scopes = me.scopes.join(" ");
         vec![
             format!("user      {} ({})", shown(&me), me.id),
             format!("tenant    {}", me.tenant_id),
             format!("scopes    {scopes}"),
+            format!("server    {servers}"),
         ]
     })
 }
@@ -102,8 +116,8 @@ fn secret(desk: &Desk) -> String {
 }
 
 fn unusable(what: &str) -> Failure {
-    Failure::new(Exit::Failed, format!("the server's sign-in cannot be used: {what}"))
-        .hint("sign in elsewhere by a code, scaidrive login URL --device, or with --token TOKEN")
+    Failure::new(Exit::Failed, format!("cannot sign in: {what}"))
+        .hint("try again, or use another method: a browser, --device or --token TOKEN")
 }
 
 async fn in_browser(desk: &Desk, client: &Client, config: &AuthConfig) -> Result<Tokens, Failure> {
@@ -111,14 +125,14 @@ async fn in_browser(desk: &Desk, client: &Client, config: &AuthConfig) -> Result
         .map_err(|error| unusable(&error.to_string()))?;
     let port = listener.address().map_err(|error| unusable(&error.to_string()))?.port();
     let mut redirect = Url::parse(&config.desktop_callback_url)
-        .map_err(|_| unusable("its callback is no address"))?;
-    redirect.set_port(Some(port)).map_err(|()| unusable("its callback is no address"))?;
+        .map_err(|_| unusable("the server's callback URL is invalid"))?;
+    redirect.set_port(Some(port)).map_err(|()| unusable("the server's callback URL is invalid"))?;
     let (state, verifier) = (secret(desk), secret(desk));
     let mut address = Url::parse(&config.authorize_url)
-        .map_err(|_| unusable("the place to sign in is no address"))?;
+        .map_err(|_| unusable("the server's authorization URL is invalid"))?;
     // Whatever it is, the desktop would open it.
     if !matches!(address.scheme(), "http" | "https") {
-        return Err(unusable("the place to sign in is no web page"));
+        return Err(unusable("the server's authorization URL is not HTTP or HTTPS"));
     }
     let challenge = URL_SAFE_NO_PAD.encode(sha256(verifier.as_bytes()).0);
     address
@@ -130,13 +144,14 @@ async fn in_browser(desk: &Desk, client: &Client, config: &AuthConfig) -> Result
         .append_pair("state", &state)
         .append_pair("code_challenge", &challenge)
         .append_pair("code_challenge_method", "S256");
-    desk.output.message(&format!("open this in a browser on this machine:\n  {address}"));
+    desk.output.message(&format!("open this URL in a browser on this machine:\n  {address}"));
     if config.device_authorization_url.is_some() {
-        desk.output.message("to sign in with a browser elsewhere: scaidrive login URL --device");
+        desk.output.message("to use a browser on another device: scaidrive login URL --device");
     }
     open_browser(address.as_str());
     let answered = desk.world.within(PATIENCE, callback(&listener, &redirect, &state)).await;
-    let code = answered.map_err(|_| unusable("nobody signed in within ten minutes"))??;
+    let code =
+        answered.map_err(|_| unusable("the browser did not respond within ten minutes"))??;
     let request = TokenRequest {
         grant_type: "authorization_code".to_owned(),
         client_id: Some(config.client_id.clone()),
@@ -206,9 +221,11 @@ async fn visit(
     }
     let code = code_in(&String::from_utf8_lossy(&request), redirect, state);
     let (status, text) = match &code {
-        Some(Ok(_)) => ("200 OK", "You are signed in. This page can be closed."),
-        Some(Err(_)) => ("403 Forbidden", "You are not signed in."),
-        None => ("404 Not Found", "There is nothing here."),
+        Some(Ok(_)) => {
+            ("200 OK", "Return to the terminal to finish signing in. You can close this page.")
+        }
+        Some(Err(_)) => ("403 Forbidden", "Sign-in failed. The terminal shows the reason."),
+        None => ("404 Not Found", "Not found."),
     };
     let answer = format!(
         "HTTP/1.1 {status}\r\nContent-Type: text/plain; charset=utf-8\r\n\
@@ -243,7 +260,7 @@ fn code_in(request: &str, redirect: &Url, state: &str) -> Option<Result<String, 
 
 async fn by_code(desk: &Desk, client: &Client, config: &AuthConfig) -> Result<Tokens, Failure> {
     let url = config.device_authorization_url.as_deref();
-    let url = url.ok_or_else(|| unusable("it knows no device codes"))?;
+    let url = url.ok_or_else(|| unusable("the server does not support device codes"))?;
     let request = DeviceAuthorizationRequest {
         client_id: config.client_id.clone(),
         scope: Some(config.scope.clone().unwrap_or_else(|| SCOPE.to_owned())),
@@ -280,7 +297,7 @@ async fn by_code(desk: &Desk, client: &Client, config: &AuthConfig) -> Result<To
             }
         }
     }
-    Err(unusable("the code ran out"))
+    Err(unusable("the device code expired"))
 }
 
 #[cfg(test)]

@@ -2,36 +2,15 @@
 
 use api_client::Client;
 use api_types::Patch;
-use api_types::v1::shares::{
-    AddMember, Member, MemberType, PatchMember, PrincipalsQuery, RoleName,
-};
+use api_types::v1::ResourceType;
+use api_types::v1::shares::{AddMember, Member, MemberType, PatchMember, RoleName};
 
 use crate::cli::args::RoleArgument;
 use crate::cli::commands::Desk;
 use crate::cli::place::Place;
+use crate::cli::principal::Principal;
+use crate::cli::table::Table;
 use crate::failure::Failure;
-
-/// So many are asked for, and shown, where a name is not clear.
-const FOUND_MAX: u32 = 50;
-
-/// Somebody who is or may become a member.
-struct Principal {
-    principal_type: MemberType,
-    id: String,
-    /// What people call it; an address comes first.
-    names: Vec<String>,
-}
-
-impl Principal {
-    fn shown(&self) -> &str {
-        self.names.first().unwrap_or(&self.id)
-    }
-
-    fn is_called(&self, who: &str) -> bool {
-        let is_same = |name: &String| name.to_lowercase() == who.to_lowercase();
-        self.names.iter().any(is_same)
-    }
-}
 
 pub(crate) fn role(role: RoleName) -> &'static str {
     match role {
@@ -45,6 +24,17 @@ pub(crate) fn role(role: RoleName) -> &'static str {
 pub(crate) async fn list(desk: &Desk, client: &Client, share: &str) -> Result<(), Failure> {
     let place = Place::read(client, share).await?;
     let members = client.members(&place.share.id).await?;
+    if desk.output.is_terminal() && !desk.output.json {
+        let mut table = Table::new(&["NAME", "TYPE", "ROLE", "EXPIRES", "ID"]);
+        for member in &members.members {
+            let kind = if member.principal_type == MemberType::Group { "group" } else { "user" };
+            let expires = member.expires_at.map(|time| desk.output.time(time));
+            let name = member.principal_name.as_deref().unwrap_or("-");
+            let expires = expires.as_deref().unwrap_or("never");
+            table.row(&[name, kind, role(member.role), expires, &member.principal_id]);
+        }
+        return desk.output.table(&table, "No members.");
+    }
     desk.output.show(&members, || {
         let line = |member: &Member| {
             let name = member.principal_name.as_deref().unwrap_or_default();
@@ -62,7 +52,7 @@ pub(crate) async fn add(
     new: RoleArgument,
 ) -> Result<(), Failure> {
     let share = Place::read(client, share).await?.share;
-    let principal = find(client, who).await?;
+    let principal = Principal::find(client, who).await?;
     let new = match new {
         RoleArgument::Reader => RoleName::Reader,
         RoleArgument::Contributor => RoleName::Contributor,
@@ -96,54 +86,62 @@ pub(crate) async fn remove(
     let share = Place::read(client, share).await?.share;
     // Who may not sign in any more is not found by their address.
     let members = client.members(&share.id).await?.members;
-    let principal = match members.iter().find(|member| member.principal_id == who) {
+    let principal = match members.iter().find(|member| member.principal_id == who.trim()) {
         Some(member) => Principal {
             principal_type: member.principal_type,
             id: member.principal_id.clone(),
             names: member.principal_name.iter().cloned().collect(),
         },
-        None => find(client, who).await?,
+        None => Principal::find(client, who).await?,
     };
+    if principal.id == share.owner_id {
+        let text = format!("{} owns {} and cannot be removed", principal.shown(), share.name);
+        return Err(Failure::usage(text)
+            .hint("give the share another owner first: scaidrive share transfer SHARE WHO"));
+    }
     if members.iter().all(|member| member.principal_id != principal.id) {
-        let text = format!("{} is no member of {}", principal.shown(), share.name);
-        return Err(Failure::not_found(text).hint("some are by a group: scaidrive share members"));
+        let text = format!("{} is not a direct member of {}", principal.shown(), share.name);
+        return Err(Failure::not_found(text)
+            .hint("list its users and groups: scaidrive share members SHARE"));
     }
     client.remove_member(&share.id, &principal.id).await?;
-    desk.output.message(&format!("{} is no member of {} now", principal.shown(), share.name));
+    desk.output.message(&format!("removed {} from {}", principal.shown(), share.name));
     Ok(())
 }
 
-/// The one who is called so. A part of a name is not enough: rights are given by it.
-async fn find(client: &Client, who: &str) -> Result<Principal, Failure> {
-    let by_id = [("usr_", MemberType::User), ("grp_", MemberType::Group)];
-    if let Some((_, principal_type)) = by_id.into_iter().find(|(kind, _)| who.starts_with(kind)) {
-        return Ok(Principal { principal_type, id: who.to_owned(), names: Vec::new() });
+pub(crate) async fn transfer(
+    desk: &Desk,
+    client: &Client,
+    share: &str,
+    who: &str,
+) -> Result<(), Failure> {
+    let place = Place::read(client, share).await?;
+    if !place.names.is_empty() {
+        return Err(Failure::usage(format!("{} is a path, not a share", place.shown()))
+            .hint("give only the name of the share"));
     }
-    let query = PrincipalsQuery { q: who.to_owned(), principal_type: None, limit: Some(FOUND_MAX) };
-    let found = client.principals(&query).await?;
-    let users = found.users.into_iter().map(|user| Principal {
-        principal_type: MemberType::User,
-        id: user.id,
-        names: user.email.into_iter().chain(user.display_name).collect(),
-    });
-    let groups = found.groups.into_iter().map(|group| Principal {
-        principal_type: MemberType::Group,
-        id: group.id,
-        names: vec![group.name],
-    });
-    let (mut called, others): (Vec<_>, Vec<_>) =
-        users.chain(groups).partition(|principal| principal.is_called(who));
-    match called.len() {
-        1 => Ok(called.remove(0)),
-        0 if others.is_empty() => Err(Failure::not_found(format!("nobody here is called '{who}'"))),
-        count => {
-            let text = match count {
-                0 => format!("nobody here is called just '{who}'"),
-                _ => format!("{count} are called '{who}'"),
-            };
-            let shown = |principal: &Principal| format!("{} ({})", principal.shown(), principal.id);
-            let all: Vec<String> = called.iter().chain(&others).map(shown).collect();
-            Err(Failure::not_found(text).hint(format!("name one of them: {}", all.join(", "))))
-        }
-    }
+    let (mut share, owner) = (place.share, Principal::find(client, who).await?);
+    client.transfer_ownership(ResourceType::Share, &share.id, &owner.id).await?;
+    share.owner_id.clone_from(&owner.id);
+    desk.output.show(&share, || vec![format!("{} now owns {}", owner.shown(), share.name)])
+}
+
+/// Adds the caller's role in the share to a "permission denied" failure, if it can be found.
+pub(super) async fn with_role_hint(desk: &Desk, target: &str, failure: Failure) -> Failure {
+    let hint = async {
+        let client = desk.client().ok()?;
+        let share = Place::read(&client, target).await.ok()?.share;
+        let mine = client.my_shares().await.ok()?.shares;
+        let name = &share.name;
+        Some(match mine.iter().find(|mine| mine.id == share.id)?.role {
+            RoleName::Reader => format!(
+                "your role in {name} is reader; ask an admin of the share for the contributor role"
+            ),
+            other => format!(
+                "your role in {name} is {}; for details: scaidrive acl explain SHARE:/PATH",
+                role(other)
+            ),
+        })
+    };
+    Failure { hint: hint.await, ..failure }
 }

@@ -1,14 +1,18 @@
 //! One function for each command.
 
+mod acl;
 mod change;
 mod conflicts;
+mod docs;
 mod folders;
 mod get;
 mod history;
+mod jobs;
 mod login;
 mod look;
 mod members;
 mod put;
+mod quota;
 mod shares;
 mod stay;
 mod sync;
@@ -19,8 +23,8 @@ use node_world::World;
 
 use crate::cli::args::{Arguments, Command, Global};
 use crate::cli::output::Output;
-use crate::cli::session;
-use crate::failure::Failure;
+use crate::cli::{server_url, session};
+use crate::failure::{Exit, Failure};
 use crate::transfer::engine::{Engine, TransferError};
 
 /// What every command has at hand.
@@ -39,12 +43,15 @@ impl Desk {
 /// Ends a command that moved many files: what was moved is told also where something was not.
 fn finish(desk: &Desk, engine: &Engine, mut problems: Vec<Failure>) -> Result<(), Failure> {
     engine.bar.finish_and_clear();
-    desk.output.figures(&engine.figures())?;
+    let figures = engine.figures();
+    if desk.output.json || figures.files > 0 || problems.is_empty() {
+        desk.output.figures(&figures)?;
+    }
     if problems.len() < 2 {
         return problems.pop().map_or(Ok(()), Err);
     }
     desk.output.some_of(problems.iter().map(|problem| format!("error: {}", problem.line())));
-    let text = format!("{} things were not moved", problems.len());
+    let text = format!("{} items were not transferred", problems.len());
     let first = problems.swap_remove(0);
     let failure = Failure::new(first.exit, text);
     Err(match first.hint {
@@ -72,36 +79,74 @@ async fn gather(
 
 /// Does what was asked.
 pub(crate) async fn run(world: World, arguments: Arguments, output: Output) -> Result<(), Failure> {
-    let desk = Desk { world, global: arguments.global, output };
-    // Boxed: the command with the largest future must not make every future that large.
-    match arguments.command {
-        Command::Login { urls, device } => Box::pin(login::login(&desk, urls, device)).await,
-        Command::Logout => login::logout(&desk),
-        Command::Whoami => Box::pin(login::whoami(&desk)).await,
-        Command::Shares => Box::pin(shares::list(&desk)).await,
-        Command::Share { command } => Box::pin(shares::run(&desk, command)).await,
-        Command::Ls { place, long } => Box::pin(look::ls(&desk, &place, long)).await,
-        Command::Stat { place } => Box::pin(look::stat(&desk, &place)).await,
-        Command::Cat { place, version } => Box::pin(look::cat(&desk, &place, version)).await,
-        Command::Mkdir { place, parents } => Box::pin(change::mkdir(&desk, &place, parents)).await,
-        Command::Rm { places, recursive, permanent } => {
-            Box::pin(change::rm(&desk, &places, recursive, permanent)).await
+    let Arguments { command, mut global } = arguments;
+    let is_offline = matches!(
+        command,
+        Command::Login { .. } | Command::Logout | Command::Completions { .. } | Command::Man { .. }
+    );
+    if !is_offline {
+        global.server = Box::pin(server_url::resolve(&world, &global, &global.server)).await?;
+    }
+    let desk = Desk { world, global, output };
+    let target = target(&command).cloned();
+    match (dispatch(&desk, command).await, target) {
+        (Err(failure), Some(target))
+            if failure.exit == Exit::NotAllowed && failure.hint.is_none() =>
+        {
+            Err(Box::pin(members::with_role_hint(&desk, &target, failure)).await)
         }
-        Command::Mv { from, to } => Box::pin(change::mv(&desk, &from, &to)).await,
-        Command::Cp { from, to } => Box::pin(change::cp(&desk, &from, &to)).await,
+        (result, _) => result,
+    }
+}
+
+/// The path on the server that a command writes to.
+fn target(command: &Command) -> Option<&String> {
+    match command {
+        Command::Put { place, .. }
+        | Command::Mkdir { place, .. }
+        | Command::Restore { place, .. }
+        | Command::Mv { to: place, .. }
+        | Command::Cp { to: place, .. } => Some(place),
+        Command::Rm { places, .. } if places.len() == 1 => places.first(),
+        _ => None,
+    }
+}
+
+async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
+    // Boxed: the command with the largest future must not make every future that large.
+    match command {
+        Command::Login { urls, device } => Box::pin(login::login(desk, urls, device)).await,
+        Command::Logout => login::logout(desk),
+        Command::Whoami => Box::pin(login::whoami(desk)).await,
+        Command::Quota => Box::pin(quota::quota(desk)).await,
+        Command::Acl { command } => Box::pin(acl::run(desk, command)).await,
+        Command::Jobs { command, scope } => Box::pin(jobs::run(desk, command, scope)).await,
+        Command::Completions { shell } => docs::completions(desk.output, shell),
+        Command::Man { folder } => docs::man(&folder),
+        Command::Shares => Box::pin(shares::list(desk)).await,
+        Command::Share { command } => Box::pin(shares::run(desk, command)).await,
+        Command::Ls { place, long } => Box::pin(look::ls(desk, &place, long)).await,
+        Command::Stat { place } => Box::pin(look::stat(desk, &place)).await,
+        Command::Cat { place, version } => Box::pin(look::cat(desk, &place, version)).await,
+        Command::Mkdir { place, parents } => Box::pin(change::mkdir(desk, &place, parents)).await,
+        Command::Rm { places, recursive, permanent } => {
+            Box::pin(change::rm(desk, &places, recursive, permanent)).await
+        }
+        Command::Mv { from, to } => Box::pin(change::mv(desk, &from, &to)).await,
+        Command::Cp { from, to } => Box::pin(change::cp(desk, &from, &to)).await,
         Command::Put { files, place, recursive } => {
-            Box::pin(put::put(&desk, &files, &place, recursive)).await
+            Box::pin(put::put(desk, &files, &place, recursive)).await
         }
         Command::Get { place, target, recursive, version } => {
-            Box::pin(get::get(&desk, &place, target, recursive, version)).await
+            Box::pin(get::get(desk, &place, target, recursive, version)).await
         }
-        Command::Versions { place } => Box::pin(history::versions(&desk, &place)).await,
+        Command::Versions { place } => Box::pin(history::versions(desk, &place)).await,
         Command::Restore { place, version } => {
-            Box::pin(history::restore(&desk, &place, version)).await
+            Box::pin(history::restore(desk, &place, version)).await
         }
-        Command::Trash { share, purge } => Box::pin(history::trash(&desk, &share, purge)).await,
-        Command::Conflicts { command } => Box::pin(conflicts::run(&desk, command)).await,
-        Command::Sync(arguments) => Box::pin(sync::sync(&desk, arguments)).await,
+        Command::Trash { share, purge } => Box::pin(history::trash(desk, &share, purge)).await,
+        Command::Conflicts { command } => Box::pin(conflicts::run(desk, command)).await,
+        Command::Sync(arguments) => Box::pin(sync::sync(desk, arguments)).await,
     }
 }
 

@@ -12,7 +12,7 @@ use futures_util::{StreamExt, stream};
 use crate::cli::commands::folders::{Listed, all_below, place_folders, split};
 use crate::cli::commands::{Desk, change, finish, gather};
 use crate::cli::place::{self, Found, Place};
-use crate::cli::session;
+use crate::cli::{output, session};
 use crate::failure::{Exit, Failure};
 use crate::local::disk::{self, Kind};
 use crate::local::scan::{self, LeftAlone, Selection};
@@ -51,14 +51,20 @@ pub(crate) async fn put(
     recursive: bool,
 ) -> Result<(), Failure> {
     if !place::is_place(text) {
-        return Err(Failure::usage(format!("'{text}' is no place on a server"))
-            .hint("write it as SHARE:/path, such as Team:/reports/"));
+        let (share, path) = text.split_once([':', '/']).unwrap_or((text, ""));
+        let example = match share {
+            "" | "." | ".." | "~" => "Team:/reports/".to_owned(),
+            _ => format!("{share}:/{path}"),
+        };
+        return Err(Failure::usage(format!("'{text}' is not a path on the server"))
+            .hint(format!("write the last argument as SHARE:/PATH, such as {example}")));
     }
     let client = desk.client()?;
     let target = Place::read(&client, text).await?;
     let engine = Engine::new(client, desk.world.clone(), desk.output.bar());
     let found = target.look(&engine.client).await?;
-    let mut target = Target { place: target, found, several: files.len() > 1, items: None };
+    let several = files.len() > 1;
+    let mut target = Target { place: target, found, several, items: None, created: None };
     let mut plan = Plan::default();
     for file in files {
         let planned = plan_one(&engine, &mut target, file, recursive, &mut plan).await;
@@ -67,10 +73,24 @@ pub(crate) async fn put(
     let Plan { work, left_alone, lacking, mut problems } = plan;
     desk.output.some_of(left_alone.iter().map(LeftAlone::to_string));
     engine.bar.inc_length(work.iter().map(|work| work.source.stamp.size).sum());
+    let sizes = work.iter().map(|work| (work.source.path.clone(), work.source.stamp.size));
+    let sizes: BTreeMap<String, u64> = sizes.collect();
     send_all(&engine, &target.place, work, &mut problems).await;
+    for problem in problems.iter_mut().filter(|problem| problem.exit == Exit::Quota) {
+        add_size(problem, &sizes);
+    }
     // Last: the first problem says how the command ends.
     problems.extend(lacking);
     finish(desk, &engine, problems)
+}
+
+/// Adds the file's size to a message that starts with its path.
+fn add_size(problem: &mut Failure, sizes: &BTreeMap<String, u64>) {
+    let message = &problem.message;
+    let mut ends = message.rmatch_indices([':', ' ']).map(|(end, _)| end);
+    if let Some((end, bytes)) = ends.find_map(|end| Some((end, *sizes.get(&message[..end])?))) {
+        problem.message.insert_str(end, &format!(" ({})", output::size(bytes)));
+    }
 }
 
 /// Where all goes that was named.
@@ -81,17 +101,19 @@ struct Target {
     several: bool,
     /// What is in it, once that was asked.
     items: Option<Listed>,
+    /// Its id, if this command created it.
+    created: Option<String>,
 }
 
 impl Target {
     fn is_missing(&self) -> Failure {
-        Failure::not_found(format!("there is no folder {}", self.place.shown()))
-            .hint("make it first: scaidrive mkdir -p")
+        Failure::not_found(format!("{} is not an existing folder", self.place.shown()))
+            .hint("to create a folder, use a new name and end the path with a slash")
     }
 }
 
 async fn listed(engine: &Engine, place: &Place, folder: &str) -> Result<Listed, Failure> {
-    let items = place::children(&engine.client, &place.share.id, folder).await?;
+    let items = engine.client.all_children(&place.share.id, folder).await?;
     Ok(items.into_iter().map(|item| (place.key(item.name()), item)).collect())
 }
 
@@ -106,14 +128,14 @@ struct Plan {
 }
 
 /// Sessions of earlier runs. While another run has them, or where nothing can be written, uploads
-/// begin anew.
+/// start over.
 fn open_transfers() -> Option<Arc<State>> {
     let folder = session::state_folder();
     let opened = folder.and_then(|folder| Ok(State::open(&folder.join("transfers.redb"))?));
     match opened {
         Ok(state) => Some(Arc::new(state)),
         Err(failure) => {
-            tracing::debug!(reason = failure.line(), "an upload that breaks off begins anew");
+            tracing::debug!(reason = failure.line(), "interrupted uploads cannot be resumed");
             None
         }
     }
@@ -131,7 +153,7 @@ async fn plan_one(
     // Of a link, its own.
     let name =
         file.file_name().or_else(|| whole.file_name()).and_then(|name| name.to_str()).ok_or_else(
-            || Failure::usage(format!("{} has no name that is UTF-8", file.display())),
+            || Failure::usage(format!("the name of {} is not valid UTF-8", file.display())),
         )?;
     match kind {
         Some(Kind::File { seen, executable }) => {
@@ -147,6 +169,7 @@ async fn plan_one(
                 && !place.is_folder
                 && place.names.last().is_some_and(|last| place.key(last) == place.key(name));
             let place = match found {
+                None if *several && place.is_folder => place.join(name),
                 None if *several => return Err(target.is_missing()),
                 Some(_) if !again => place.join(name),
                 Some(_) | None => place.clone(),
@@ -154,9 +177,9 @@ async fn plan_one(
             plan_folder(engine, &place, &whole, plan).await
         }
         Some(Kind::Folder { .. }) => Err(Failure::usage(format!("{} is a folder", file.display()))
-            .hint("upload it with all that is in it: scaidrive put -r")),
+            .hint("add -r to upload the folder and its contents")),
         Some(Kind::Other) | None => {
-            Err(Failure::usage(format!("{} is neither file nor folder", file.display())))
+            Err(Failure::usage(format!("{} is not a regular file or folder", file.display())))
         }
     }
 }
@@ -178,7 +201,11 @@ async fn place_file(
     if let Some(folder) = target.found.as_ref().and_then(Found::folder_id) {
         let items = match target.items.take() {
             Some(items) => items,
-            None => listed(engine, &target.place, folder).await?,
+            None if target.several => listed(engine, &target.place, folder).await?,
+            None => match target.place.join(name).look(&engine.client).await? {
+                Some(Found::Item(item)) => Listed::from([(target.place.key(name), item)]),
+                Some(Found::Root) | None => Listed::new(),
+            },
         };
         let there = match items.get(&target.place.key(name)) {
             Some(Item::File(file)) => Some(file.clone()),
@@ -187,9 +214,17 @@ async fn place_file(
         target.items = Some(items);
         return Ok(Work { source, folder: folder.to_owned(), name: name.to_owned(), there });
     }
+    if target.found.is_none() && target.place.is_folder {
+        let folder = match target.created.take() {
+            Some(folder) => folder,
+            None => change::make_all(&engine.client, &target.place).await?,
+        };
+        target.created = Some(folder.clone());
+        return Ok(Work { source, folder, name: name.to_owned(), there: None });
+    }
     match target.place.split_last() {
         Some((above, last)) if !target.several && !target.place.is_folder => {
-            let folder = above.find_folder(&engine.client).await?;
+            let folder = change::make_all(&engine.client, &above).await?;
             let there = match &target.found {
                 Some(Found::Item(Item::File(file))) => Some(file.clone()),
                 Some(_) | None => None,
@@ -210,7 +245,7 @@ async fn plan_folder(
     let (at, policy) = (disk_root.to_owned(), place.policy());
     let selection = Selection::default().without(session::own_folders()?);
     let scanned = engine.world.blocking(move || scan::scan(&at, policy, &selection, None)).await;
-    let mut scan = scanned.map_err(|error| Failure::file("looking into", disk_root, &error))?;
+    let mut scan = scanned.map_err(|error| Failure::file("scanning", disk_root, &error))?;
     plan.problems.append(&mut scan.problems);
     // Who asks for all of a folder may delete it here afterwards.
     let (lacking, left_alone): (Vec<_>, Vec<_>) =
@@ -356,7 +391,7 @@ async fn send_large(
     let keep = |resume| {
         let kept = state.map(|state| state.write(&[Edit::Upload { path: key.clone(), resume }]));
         if let Some(Err(error)) = kept {
-            tracing::debug!(%error, "the upload begins anew if it breaks off");
+            tracing::debug!(%error, "this upload cannot be resumed if it is interrupted");
         }
         Ok(())
     };

@@ -1,69 +1,55 @@
-//! Shares.
+//! Lists, creates and deletes shares.
 
+use api_client::Client;
 use api_types::Patch;
+use api_types::v1::error::ErrorCode;
 use api_types::v1::shares::{CreateShare, NamePolicyName, PatchShareSettings, Share, ShareType};
+use api_types::v1::users::MyShare;
 
-use crate::cli::args::{PolicyArgument, ShareCommand, TypeArgument};
+use crate::cli::args::{NewShare, PolicyArgument, ShareCommand, TypeArgument};
 use crate::cli::commands::{Desk, members};
-use crate::cli::output;
+use crate::cli::output::size;
 use crate::cli::place::Place;
+use crate::cli::principal::Principal;
+use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
 
 pub(crate) async fn list(desk: &Desk) -> Result<(), Failure> {
     let shares = desk.client()?.my_shares().await?;
-    desk.output.show(&shares, || {
-        let line = |share: &api_types::v1::users::MyShare| {
-            let role = members::role(share.role);
-            let used = output::size(share.used_bytes);
+    if desk.output.json || !desk.output.is_terminal() {
+        let line = |share: &MyShare| {
+            let (role, used) = (members::role(share.role), size(share.used_bytes));
             format!("{}  {role:<11}  {used:>10}  {}", share.id, share.name)
         };
-        shares.shares.iter().map(line).collect()
-    })
+        return desk.output.show(&shares, || shares.shares.iter().map(line).collect());
+    }
+    if shares.shares.is_empty() {
+        return desk.output.line("No shares. Create one with: scaidrive share create NAME");
+    }
+    let mut table = Table::new(&["NAME", "ROLE", "USED", "QUOTA", "ID"]).right(&[2, 3]);
+    for share in &shares.shares {
+        let quota = share.quota_bytes.map_or_else(|| "none".to_owned(), size);
+        let role = members::role(share.role);
+        table.row(&[&share.name, role, &size(share.used_bytes), &quota, &share.id]);
+    }
+    desk.output.table(&table, "")?;
+    desk.output.line("\nUSED includes old versions and the trash; see scaidrive quota.")
 }
 
 pub(crate) async fn run(desk: &Desk, command: ShareCommand) -> Result<(), Failure> {
     let client = desk.client()?;
     match command {
-        ShareCommand::Create { name, share_type, owner, description, quota, name_policy } => {
-            // The server bears two of one name, and people could name neither.
-            if client.my_shares().await?.shares.iter().any(|share| share.name == name) {
-                let text = format!("there is a share '{name}' already");
-                return Err(Failure::new(Exit::Conflict, text).hint("take another name"));
-            }
-            let owner_id = match owner {
-                Some(owner) => owner,
-                None => client.me().await?.id,
-            };
-            let name_policy = match name_policy {
-                PolicyArgument::Portable => NamePolicyName::Portable,
-                PolicyArgument::Any => NamePolicyName::Any,
-            };
-            let settings = PatchShareSettings {
-                name_policy: Patch::Set(name_policy),
-                ..PatchShareSettings::default()
-            };
-            let share = client
-                .create_share(&CreateShare {
-                    name,
-                    share_type: match share_type {
-                        TypeArgument::Project => ShareType::Project,
-                        TypeArgument::Central => ShareType::Central,
-                    },
-                    owner_id,
-                    description,
-                    quota_bytes: quota,
-                    is_public: false,
-                    settings: Some(settings),
-                })
-                .await?;
-            desk.output.show(&share, || vec![format!("made {} ({})", share.name, share.id)])
-        }
+        ShareCommand::Create(new) => create(desk, &client, new).await,
         ShareCommand::Delete { share } => {
             let place = Place::read(&client, &share).await?;
+            if !place.names.is_empty() {
+                return Err(Failure::usage(format!("{} is a path, not a share", place.shown()))
+                    .hint("delete files and folders with scaidrive rm"));
+            }
             client.delete_share(&place.share.id, false).await?;
             let Share { name, id, .. } = &place.share;
             desk.output
-                .message(&format!("{name} is in the trash; back with: scaidrive restore {id}"));
+                .message(&format!("moved {name} to the trash; to undo: scaidrive restore {id}"));
             Ok(())
         }
         ShareCommand::Members { share } => members::list(desk, &client, &share).await,
@@ -71,5 +57,47 @@ pub(crate) async fn run(desk: &Desk, command: ShareCommand) -> Result<(), Failur
             members::add(desk, &client, &share, &who, role).await
         }
         ShareCommand::Remove { share, who } => members::remove(desk, &client, &share, &who).await,
+        ShareCommand::Transfer { share, who } => {
+            members::transfer(desk, &client, &share, &who).await
+        }
     }
+}
+
+async fn create(desk: &Desk, client: &Client, new: NewShare) -> Result<(), Failure> {
+    let NewShare { name, share_type, owner, description, quota, name_policy } = new;
+    // The server allows two shares with one name, but neither could then be used by name.
+    if client.my_shares().await?.shares.iter().any(|share| share.name == name) {
+        let text = format!("a share named '{name}' already exists");
+        return Err(Failure::new(Exit::Conflict, text).hint("choose another name"));
+    }
+    let owner_id = match owner {
+        Some(owner) => Principal::find(client, &owner).await?.id,
+        None => client.me().await?.id,
+    };
+    let name_policy = Patch::Set(match name_policy {
+        PolicyArgument::Portable => NamePolicyName::Portable,
+        PolicyArgument::Any => NamePolicyName::Any,
+    });
+    let share_type = match share_type {
+        TypeArgument::Project => ShareType::Project,
+        TypeArgument::Central => ShareType::Central,
+    };
+    let request = CreateShare {
+        name,
+        share_type,
+        owner_id,
+        description,
+        quota_bytes: quota,
+        is_public: false,
+        settings: Some(PatchShareSettings { name_policy, ..PatchShareSettings::default() }),
+    };
+    let share = client.create_share(&request).await.map_err(|error| {
+        if share_type == ShareType::Central && error.code() == Some(ErrorCode::ScopeMissing) {
+            return Failure::new(Exit::NotAllowed, "only administrators can create central shares")
+                .hint("leave out --type, or use an administrator's token with scope tenant:admin");
+        }
+        Failure::from(error)
+    })?;
+    let line = format!("{} {} ({})", desk.output.created(), share.name, share.id);
+    desk.output.show(&share, || vec![line])
 }

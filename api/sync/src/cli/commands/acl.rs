@@ -1,0 +1,340 @@
+//! Shows, changes and explains permissions.
+
+use std::collections::BTreeMap;
+
+use api_client::Client;
+use api_types::v1::folders::FolderQuery;
+use api_types::v1::permissions::{
+    AceType, AclEntry, AddAclEntry, AppliesTo, EffectiveQuery, Explained, PermissionName,
+    PrincipalType, Reason, RemoveAclEntry, SetInheritance,
+};
+use api_types::v1::shares::MemberType;
+use api_types::v1::{Item, ResourceType};
+
+use crate::cli::acl_args::{AclCommand, AppliesToArgument, NewEntry, PermissionArgument, Switch};
+use crate::cli::commands::Desk;
+use crate::cli::place::{Found, Place};
+use crate::cli::principal::{Names, Principal};
+use crate::cli::table::Table;
+use crate::failure::{Exit, Failure};
+
+const ALL: [PermissionName; 6] = [
+    PermissionName::Read,
+    PermissionName::Write,
+    PermissionName::Delete,
+    PermissionName::Create,
+    PermissionName::Share,
+    PermissionName::ManagePermissions,
+];
+/// The prefix of the id of an entry that stands for a membership of the share.
+const MEMBERSHIP: &str = "member:";
+
+/// A share, folder or file.
+struct Resource {
+    place: Place,
+    kind: ResourceType,
+    id: String,
+}
+
+impl Resource {
+    async fn find(client: &Client, text: &str) -> Result<Self, Failure> {
+        let place = Place::read(client, text).await?;
+        let (kind, id) = match place.find(client).await? {
+            Found::Root => (ResourceType::Share, place.share.id.clone()),
+            Found::Item(Item::Folder(folder)) => (ResourceType::Folder, folder.id),
+            Found::Item(Item::File(file)) => (ResourceType::File, file.id),
+        };
+        Ok(Self { place, kind, id })
+    }
+
+    /// Returns the paths of this resource or its ancestors. An unreadable one keeps its id.
+    async fn paths<'a>(&self, client: &Client, ids: Vec<&'a str>) -> BTreeMap<&'a str, String> {
+        let mut paths = BTreeMap::new();
+        for id in ids {
+            if paths.contains_key(id) {
+                continue;
+            }
+            let share = &self.place.share;
+            let path = if id == self.id {
+                self.place.shown()
+            } else if id == share.id {
+                format!("{}:/", share.name)
+            } else {
+                let folder = client.folder(id, &FolderQuery::default()).await;
+                folder.map_or_else(|_| id.to_owned(), |at| format!("{}:{}", share.name, at.path))
+            };
+            paths.insert(id, path);
+        }
+        paths
+    }
+}
+
+/// Whom an entry applies to.
+struct Trustee {
+    kind: PrincipalType,
+    id: Option<String>,
+    name: String,
+}
+
+impl Trustee {
+    async fn find(client: &Client, who: &str) -> Result<Self, Failure> {
+        let name = who.trim().to_lowercase();
+        let kind = match name.as_str() {
+            "everyone" => PrincipalType::Everyone,
+            "creator-owner" | "creator_owner" => PrincipalType::CreatorOwner,
+            _ => {
+                let found = Principal::find(client, who).await?;
+                let kind = match found.principal_type {
+                    MemberType::User => PrincipalType::User,
+                    MemberType::Group => PrincipalType::Group,
+                };
+                return Ok(Self { kind, name: found.shown().to_owned(), id: Some(found.id) });
+            }
+        };
+        Ok(Self { kind, id: None, name })
+    }
+}
+
+pub(crate) async fn run(desk: &Desk, command: AclCommand) -> Result<(), Failure> {
+    let client = desk.client()?;
+    let result = match command {
+        AclCommand::List { place } => list(desk, &client, &place).await,
+        AclCommand::Set(entry) => set(desk, &client, entry).await,
+        AclCommand::Remove { place, who, allow, deny } => {
+            let only = allow.then_some(AceType::Allow).or(deny.then_some(AceType::Deny));
+            remove(desk, &client, &place, &who, only).await
+        }
+        AclCommand::Explain { place, who } => explain(desk, &client, &place, who.as_deref()).await,
+        AclCommand::Inherit { place, state, copy } => {
+            inherit(desk, &client, &place, state == Switch::On, copy).await
+        }
+    };
+    result.map_err(|failure| match (failure.exit, &failure.hint) {
+        (Exit::NotAllowed, None) => failure
+            .hint("this needs manage-permissions on the item; ask the share's owner or an admin"),
+        _ => failure,
+    })
+}
+
+async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    let acl = client.acl(resource.kind, &resource.id).await?;
+    if desk.output.json {
+        return desk.output.document(&acl);
+    }
+    let ancestors = acl.entries.iter().filter_map(|entry| entry.inherited_from.as_deref());
+    let paths = resource.paths(client, ancestors.collect()).await;
+    let mut table = Table::new(&["TYPE", "WHO", "PERMISSIONS", "APPLIES TO", "SOURCE"]);
+    for entry in &acl.entries {
+        let source = match entry.inherited_from.as_deref() {
+            _ if entry.id.starts_with(MEMBERSHIP) => "share membership".to_owned(),
+            Some(id) => format!("inherited from {}", paths[id]),
+            None if entry.layer > 0 => "copied here".to_owned(),
+            None => "set here".to_owned(),
+        };
+        let name = entry.principal_name.as_deref().or(entry.principal_id.as_deref());
+        let who = trustee_name(entry.principal_type, name.unwrap_or_default());
+        let (permissions, scope) = (permission_list(&entry.permissions), scope(entry.applies_to));
+        table.row(&[effect(entry.ace_type), &who, &permissions, scope, &source]);
+    }
+    desk.output.table(&table, "No permission entries.")?;
+    if !acl.inherit_from_parent && resource.kind != ResourceType::Share {
+        desk.output.note("Inheritance is off: the entries of parent folders do not apply.")?;
+    }
+    Ok(())
+}
+
+async fn set(desk: &Desk, client: &Client, new: NewEntry) -> Result<(), Failure> {
+    let resource = Resource::find(client, &new.place).await?;
+    let trustee = Trustee::find(client, &new.who).await?;
+    let is_named = |name: &PermissionName| new.permissions.iter().any(|one| includes(*one, *name));
+    let entry = AddAclEntry {
+        principal_type: trustee.kind,
+        principal_id: trustee.id,
+        permissions: ALL.into_iter().filter(is_named).collect(),
+        ace_type: if new.deny { AceType::Deny } else { AceType::Allow },
+        applies_to: Some(match new.applies_to {
+            AppliesToArgument::ThisAndChildren => AppliesTo::ThisAndChildren,
+            AppliesToArgument::ThisOnly => AppliesTo::ThisOnly,
+            AppliesToArgument::ChildrenOnly => AppliesTo::ChildrenOnly,
+        }),
+        inherit_to_children: None,
+    };
+    let entry = client.add_acl_entry(resource.kind, &resource.id, &entry).await?;
+    desk.output.show(&entry, || {
+        let verb = if new.deny { "denied" } else { "allowed" };
+        let permissions = permission_list(&entry.permissions);
+        vec![format!("{verb} {permissions} for {} on {}", trustee.name, resource.place.shown())]
+    })
+}
+
+fn includes(argument: PermissionArgument, name: PermissionName) -> bool {
+    name == match argument {
+        PermissionArgument::Read => PermissionName::Read,
+        PermissionArgument::Write => PermissionName::Write,
+        PermissionArgument::Delete => PermissionName::Delete,
+        PermissionArgument::Create => PermissionName::Create,
+        PermissionArgument::Share => PermissionName::Share,
+        PermissionArgument::ManagePermissions => PermissionName::ManagePermissions,
+        PermissionArgument::All => return true,
+    }
+}
+
+async fn remove(
+    desk: &Desk,
+    client: &Client,
+    text: &str,
+    who: &str,
+    only: Option<AceType>,
+) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    let trustee = Trustee::find(client, who).await?;
+    let mut entries: Vec<AclEntry> = client.acl(resource.kind, &resource.id).await?.entries;
+    entries.retain(|entry| {
+        (entry.principal_type, &entry.principal_id) == (trustee.kind, &trustee.id)
+            && only.is_none_or(|only| only == entry.ace_type)
+            && entry.inherited_from.is_none()
+            && !entry.id.starts_with(MEMBERSHIP)
+    });
+    let (name, path) = (&trustee.name, resource.place.shown());
+    if entries.is_empty() {
+        return Err(Failure::not_found(format!("{path} has no such entry of its own for {name}"))
+            .hint(
+                "remove an inherited entry where it is set (scaidrive acl list), and a member with \
+                 scaidrive share remove",
+            ));
+    }
+    // Deny entries come first, so removing the caller's own access is the last step.
+    for entry in &entries {
+        let id = Some(entry.id.clone());
+        let filter =
+            RemoveAclEntry { id, principal_type: None, principal_id: None, ace_type: None };
+        client.remove_acl_entries(resource.kind, &resource.id, &filter).await?;
+    }
+    let noun = if entries.len() == 1 { "entry" } else { "entries" };
+    let line = format!("removed {} {noun} for {name} from {path}", entries.len());
+    desk.output.show(&entries, || vec![line])
+}
+
+async fn explain(
+    desk: &Desk,
+    client: &Client,
+    text: &str,
+    who: Option<&str>,
+) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    let user = match who {
+        Some(who) => Some(Trustee::find(client, who).await?),
+        None => None,
+    };
+    if let Some(other) = user.as_ref().filter(|user| user.kind != PrincipalType::User) {
+        return Err(Failure::usage(format!("{} is not a user", other.name))
+            .hint("name one user, or list all entries with scaidrive acl list"));
+    }
+    let query = EffectiveQuery {
+        resource_type: resource.kind,
+        resource_id: resource.id.clone(),
+        principal_id: user.and_then(|user| user.id),
+    };
+    let effective = client.effective_permissions(&query).await?;
+    if desk.output.json {
+        return desk.output.document(&effective);
+    }
+    let rows = &effective.explain;
+    let holders = rows.iter().filter_map(|row| row.resource_id.as_deref()).collect();
+    let paths = resource.paths(client, holders).await;
+    let ids = rows.iter().filter_map(|row| row.principal_id.as_deref()).collect();
+    let names = Names::load(client, &resource.place.share.id, ids).await;
+    let mut table = Table::new(&["PERMISSION", "RESULT", "REASON"]);
+    for row in rows {
+        let result = if row.allowed { "allowed" } else { "denied" };
+        table.row(&[permission(row.permission), result, &reason(row, &names, &paths)]);
+    }
+    desk.output.table(&table, "No permissions.")
+}
+
+fn reason(row: &Explained, names: &Names, paths: &BTreeMap<&str, String>) -> String {
+    match row.reason {
+        Reason::NoEntry => "no entry allows it".to_owned(),
+        Reason::Administrator => "administrator of the tenant".to_owned(),
+        Reason::Owner => "owner of the item, or owner or admin of the share".to_owned(),
+        Reason::Scope => "outside the scopes of the access token".to_owned(),
+        Reason::Entry => {
+            let name = names.of(row.principal_id.as_deref().unwrap_or_default());
+            let who = row.principal_type.map(|kind| trustee_name(kind, name));
+            let path = row.resource_id.as_deref().and_then(|id| paths.get(id));
+            let (who, path) = (who.unwrap_or_default(), path.map_or("a parent", String::as_str));
+            match row.ace_id.as_deref().filter(|id| !id.starts_with(MEMBERSHIP)) {
+                Some(_) => {
+                    let kind = if row.allowed { AceType::Allow } else { AceType::Deny };
+                    format!("{} entry for {who} on {path}", effect(kind))
+                }
+                None => format!("share membership of {who}"),
+            }
+        }
+    }
+}
+
+async fn inherit(
+    desk: &Desk,
+    client: &Client,
+    text: &str,
+    on: bool,
+    copy: bool,
+) -> Result<(), Failure> {
+    if on && copy {
+        return Err(Failure::usage("--copy applies only when inheritance is turned off"));
+    }
+    let resource = Resource::find(client, text).await?;
+    let path = resource.place.shown();
+    if resource.kind == ResourceType::Share {
+        return Err(Failure::usage(format!("{path} is a share and has no parent to inherit from")));
+    }
+    let change =
+        SetInheritance { inherit_from_parent: on, copy_inherited: copy, keep_caller: true };
+    let change = client.set_inheritance(resource.kind, &resource.id, &change).await?;
+    let state = if on { "on" } else { "off" };
+    desk.output.show(&change, || vec![format!("inheritance is {state} for {path}")])
+}
+
+fn trustee_name(kind: PrincipalType, name: &str) -> String {
+    match kind {
+        PrincipalType::User => name.to_owned(),
+        PrincipalType::Group => format!("{name} (group)"),
+        PrincipalType::Everyone => "everyone".to_owned(),
+        PrincipalType::CreatorOwner => "creator-owner".to_owned(),
+    }
+}
+
+fn permission_list(names: &[PermissionName]) -> String {
+    if names.len() == ALL.len() {
+        return "all".to_owned();
+    }
+    names.iter().copied().map(permission).collect::<Vec<_>>().join(",")
+}
+
+fn permission(name: PermissionName) -> &'static str {
+    match name {
+        PermissionName::Read => "read",
+        PermissionName::Write => "write",
+        PermissionName::Delete => "delete",
+        PermissionName::Create => "create",
+        PermissionName::Share => "share",
+        PermissionName::ManagePermissions => "manage-permissions",
+    }
+}
+
+fn effect(kind: AceType) -> &'static str {
+    match kind {
+        AceType::Allow => "allow",
+        AceType::Deny => "deny",
+    }
+}
+
+fn scope(applies_to: AppliesTo) -> &'static str {
+    match applies_to {
+        AppliesTo::ThisAndChildren => "this-and-children",
+        AppliesTo::ThisOnly => "this-only",
+        AppliesTo::ChildrenOnly => "children-only",
+    }
+}

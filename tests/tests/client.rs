@@ -1,0 +1,186 @@
+//! The client's commands, messages and tolerance for input, against a real server.
+
+use std::fs;
+
+use tests::{Client, Ran, Server, Start};
+
+use crate::random_bytes;
+
+/// From plain `openssl req -x509 -subj /O=Test/CN=localhost`: a CA without alternative names.
+const CERTIFICATE: &str = "\
+-----BEGIN CERTIFICATE-----\n\
+MIIBXTCCAQ+gAwIBAgIUaB6nwPZb69f4CvSRcjYfSPj/36swBQYDK2VwMCMxDTAL\n\
+BgNVBAoMBFRlc3QxEjAQBgNVBAMMCWxvY2FsaG9zdDAgFw0yNjEyMjYxNzUyMjVa\n\
+GA8yMTI2MTIwMjE3NTIyNVowIzENMAsGA1UECgwEVGVzdDESMBAGA1UEAwwJbG9j\n\
+YWxob3N0MCowBQYDK2VwAyEAPFjG6hc+SafsXc5vDT6s51cJQI4smGc8qFBqBnlc\n\
+U7WjUzBRMB0GA1UdDgQWBBSxCPzDe+SKwBdB638xuilzw1ghNzAfBgNVHSMEGDAW\n\
+gBSxCPzDe+SKwBdB638xuilzw1ghNzAPBgNVHRMBAf8EBTADAQH/MAUGAytlcANB\n\
+AIcECfKquH8BDQKfsOLTcJZdQdU8O8yp9Ou8391QtM5CHsK6Gs1wC/1V+oQi1Nyy\n\
+CzebHc+9TfmKWDoFI41M2Qc=\n\
+-----END CERTIFICATE-----\n\
+";
+const KEY: &str = "\
+-----BEGIN PRIVATE KEY-----\n\
+MC4CAQAwBQYDK2VwBCIEIOQAGh+IkS/QDzDJAHhUKN3nyqWx8W5eAmz/TsIub6mh\n\
+-----END PRIVATE KEY-----\n\
+";
+
+/// A server with the share Team, owned by ann, who has the local file `note`.
+fn team() -> (tempfile::TempDir, Server, Client) {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = Start::at(&home.path().join("data")).ready();
+    let ann = Client::new(&server, "ann@example.com");
+    ann.run(&["share", "create", "Team", "--quota", "3MB"]);
+    fs::write(ann.path("note"), b"hello").expect("writable");
+    (home, server, ann)
+}
+
+fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+#[track_caller]
+fn fails(client: &Client, line: &str, code: i32, message: &str) -> Ran {
+    let ran = client.try_run(&words(line));
+    assert!(ran.code == Some(code) && ran.errors.contains(message), "{line}: {ran:?}");
+    ran
+}
+
+#[track_caller]
+fn prints(client: &Client, line: &str, text: &str) {
+    let output = client.run(&words(line)).output;
+    assert!(output.contains(text), "{line}: {output}");
+}
+
+#[test]
+fn permissions_are_set_explained_and_removed() {
+    let (_home, server, ann) = team();
+    let bob = Client::new(&server, "bob@example.com");
+    fs::write(bob.path("note"), b"from bob").expect("writable");
+    ann.run(&words("mkdir -p Team:/hr/2026"));
+    ann.run(&["share", "add", "Team", " bob@example.com ", "--role", "reader"]);
+    fails(&bob, "put note Team:/hr/2026/", 3, "your role in Team is reader");
+
+    ann.run(&words("acl set Team:/hr bob@example.com create,write"));
+    bob.run(&words("put note Team:/hr/2026/"));
+    prints(
+        &ann,
+        "acl list Team:/hr/2026",
+        "write,create\tthis-and-children\tinherited from Team:/hr",
+    );
+    prints(&bob, "acl explain Team:/hr/2026", "read\tallowed\tshare membership of ");
+    ann.run(&words("acl set Team:/hr/2026 everyone write --deny"));
+    let denied = "write\tdenied\tdeny entry for everyone on Team:/hr/2026";
+    prints(&ann, "acl explain Team:/hr/2026/note bob@example.com", denied);
+    fails(&ann, "acl remove Team:/hr/2026 bob@example.com", 4, "no such entry");
+    ann.run(&words("acl remove Team:/hr bob@example.com"));
+    fails(&bob, "mkdir Team:/hr/new", 3, "cannot create Team:/hr/new");
+
+    ann.run(&words("acl inherit Team:/hr off"));
+    assert_eq!(bob.run(&words("ls Team")).output, "");
+    ann.run(&words("acl inherit Team:/hr on"));
+    assert_eq!(bob.run(&words("ls Team")).output, "hr/\n");
+
+    fails(&ann, "share remove Team ann@example.com", 2, "ann@example.com owns Team");
+    ann.run(&words("share transfer Team bob@example.com"));
+    prints(&bob, "share members Team", "owner        bob@example.com");
+    prints(&ann, "share members Team", "admin        ann@example.com");
+}
+
+#[test]
+fn a_full_quota_is_explained_and_freed_by_purging_the_trash() {
+    let (_home, _server, ann) = team();
+    for name in ["q1", "q2"] {
+        fs::write(ann.path(name), random_bytes(2_000_000)).expect("writable");
+    }
+    ann.run(&words("put q1 Team:/"));
+    ann.run(&words("rm Team:/q1"));
+    let ran = fails(&ann, "put q2 Team:/", 7, "q2 (2.0 MB)");
+    assert!(ran.errors.contains("the trash and old versions count"), "{}", ran.errors);
+    assert_eq!(ran.output, "", "nothing was transferred, so there is no summary");
+    prints(&ann, "quota", "Team\t1\t2.0 MB\t0 B\t2.0 MB\t3.0 MB");
+    ann.run(&words("trash Team --purge /q1"));
+    ann.run(&words("put q2 Team:/"));
+    assert_eq!(ann.json(&["quota"])["shares"][0]["trash_bytes"], 0);
+}
+
+#[test]
+fn put_creates_missing_folders_and_mistakes_get_a_next_step() {
+    let (_home, _server, ann) = team();
+    ann.run(&words("put ~/note Team:/a/b/c.txt"));
+    fs::write(ann.path("other"), b"").expect("writable");
+    ann.run(&words("put note other Team:/a/new/"));
+    assert_eq!(ann.run(&words("cat Team:/A/b/c.txt")).output, "hello");
+    assert_eq!(ann.run(&words("ls Team:/a/new")).output, "note\nother\n");
+    let cases = [
+        ("put missing Team:/x/y/", 4, "missing"),
+        ("stat Team:/x", 4, "Team:/x: no such file or folder"),
+        ("put note Team:/a/b/c.txt/d/e", 5, "Team:/a/b/c.txt is a file"),
+        ("mkdir Team:/x/y", 4, "add -p"),
+        ("ls team", 4, "did you mean Team?"),
+        ("ls Team/a", 4, "did you mean Team:/a?"),
+        ("ls Team:/a/../b", 2, "contains '..'"),
+        ("put note Team/a", 2, "such as Team:/a"),
+        ("share delete Team:/a", 2, "is a path, not a share"),
+        ("share create C --type central", 3, "only administrators can create central shares"),
+        ("share create Q --quota lots", 2, "such as 1000000, 500MB"),
+        ("jobs cancel job_01MAJTHNB9BHY7F74PFE6EVBZH", 4, "not found"),
+    ];
+    for (line, code, message) in cases {
+        fails(&ann, line, code, message);
+    }
+    assert_eq!(ann.run(&["jobs"]).output, "");
+}
+
+#[test]
+fn a_server_is_found_however_its_url_is_typed() {
+    let (_home, server, mut ann) = team();
+    let bare = server.url.trim_start_matches("http://");
+    for typed in [bare, &format!("{}/api/v1/", server.url)] {
+        prints(&ann, &format!("login {typed}"), &format!("signed in to {} as", server.url));
+        ann.turn_to_any(&[typed]);
+        prints(&ann, "whoami", &format!("server    {}\n", server.url));
+    }
+    let ran = fails(&ann, &format!("login https://{bare}"), 1, "does not use TLS");
+    assert!(ran.errors.contains(&server.url), "{}", ran.errors);
+}
+
+#[test]
+fn a_self_signed_certificate_is_trusted_only_when_it_is_named() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let mut start = Start::at(&home.path().join("data"));
+    for (flag, pem) in [("--tls-cert", CERTIFICATE), ("--tls-key", KEY)] {
+        let path = home.path().join(flag);
+        fs::write(&path, pem).expect("writable");
+        start.flags.extend([flag.to_owned(), path.display().to_string()]);
+    }
+    let server = start.ready();
+    let mut ann = Client::new(&server, "ann@example.com");
+    let saved = format!("\u{FEFF}{}", CERTIFICATE.replace('\n', "\r\n"));
+    fs::write(ann.path("server.pem"), saved).expect("writable");
+    fs::write(ann.path("key.pem"), KEY).expect("writable");
+    fails(&ann, "whoami --ca-cert server.pem", 1, "is for another host name");
+    ann.turn_to_any(&[&server.url.replace("https://127.0.0.1", "localhost")]);
+    prints(&ann, "whoami --ca-cert=~/server.pem", "server    https://localhost:");
+    fails(&ann, "whoami --ca-cert key.pem", 1, "key.pem contains no valid PEM certificate");
+    fails(&ann, "whoami", 1, "--ca-cert FILE");
+}
+
+#[test]
+fn completions_and_man_pages_cover_the_subcommands() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let run = |arguments: &[&str]| {
+        let mut command = std::process::Command::new(tests::binary("scaidrive"));
+        Ran::of(command.args(arguments).current_dir(&home).env("SCAIDRIVE_TOEKN", "x"))
+    };
+    for shell in ["bash", "zsh", "fish"] {
+        let ran = run(&["completions", shell]);
+        assert!(ran.code == Some(0) && ran.output.contains("applies-to"), "{shell}");
+        assert!(ran.errors.contains("did you mean SCAIDRIVE_TOKEN?"), "{}", ran.errors);
+    }
+    assert_eq!(run(&["man", "man1"]).code, Some(0));
+    for page in ["scaidrive.1", "scaidrive-put.1", "scaidrive-share-create.1"] {
+        let text = fs::read_to_string(home.path().join("man1").join(page)).expect(page);
+        assert!(text.contains("SYNOPSIS") && text.contains("Example"), "{page}");
+    }
+}
