@@ -43,7 +43,7 @@ impl Default for Settings {
 
 /// A setting that is out of bounds.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{setting} is from {least} to {most}, not {value}")]
+#[error("{setting} must be between {least} and {most}, not {value}")]
 pub struct SettingsError {
     pub setting: &'static str,
     pub least: u64,
@@ -87,6 +87,9 @@ mod tests {
             told,
             SettingsError { setting: "in_flight_bytes", least: 16 << 20, most: 1 << 30, value: 5 }
         );
-        assert_eq!(told.to_string(), "in_flight_bytes is from 16777216 to 1073741824, not 5");
+        assert_eq!(
+            told.to_string(),
+            "in_flight_bytes must be between 16777216 and 1073741824, not 5"
+        );
     }
 }

@@ -26,9 +26,9 @@ const NAMED_MAX: usize = 20;
 pub enum CheckError {
     #[error(transparent)]
     Folder(#[from] FolderError),
-    #[error("{} is no node's", path.display())]
+    #[error("{} contains no node data", path.display())]
     Nobody { path: PathBuf },
-    #[error("only tables of the engine redb are checked")]
+    #[error("only the redb engine can be checked")]
     Engine,
     #[error(transparent)]
     Level(Misfit),
@@ -66,7 +66,8 @@ impl Checked {
         let (Ok(log), Ok(tables)) = (&self.log, &self.tables) else { return None };
         let missing = log.purged.filter(|purged| tables.applied < Some(*purged))?;
         Some(format!(
-            "the log is purged up to entry {missing}, and the tables have applied none behind {}",
+            "the Raft log is purged up to entry {missing}, but the last entry applied to the \
+             metadata store is {}",
             tables.applied.map_or("nothing".to_owned(), |entry| entry.to_string()),
         ))
     }
@@ -117,9 +118,8 @@ pub async fn check(
         let log = log::look(&inner, &path.join("log"), settings.log());
         // The engine asserts of some damage that it cannot be.
         let look = AssertUnwindSafe(|| look_at_tables(&inner, &path, &settings, levels));
-        let looked = catch_unwind(look).unwrap_or(Err(TableError::Invariant(
-            "their file is damaged so that the engine does not open it",
-        )));
+        let looked = catch_unwind(look)
+            .unwrap_or(Err(TableError::Invariant("the metadata file is too corrupt to open")));
         let (tables, engine) = match looked {
             Ok((found, engine)) => (Ok(found), Some(engine)),
             Err(TableError::Level(misfit)) => return Err(CheckError::Level(misfit)),

@@ -107,15 +107,15 @@ impl Moment {
 /// Bytes that are no copy of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CopyError {
-    #[error("they do not begin like a copy of tables")]
+    #[error("the data is not a metadata snapshot")]
     NotOurs,
-    #[error("they are of format {found}, and this version knows up to {VERSION}")]
+    #[error("the snapshot has format {found}, but this version supports formats up to {VERSION}")]
     Newer { found: u32 },
-    #[error("a row is longer than any can be")]
+    #[error("a row exceeds the maximum length")]
     TooLong,
-    #[error("they end before the copy does")]
+    #[error("the snapshot is truncated")]
     Short,
-    #[error("there is something behind the end of the copy, or rows are missing")]
+    #[error("the snapshot has trailing data or missing rows")]
     Count,
 }
 
@@ -203,11 +203,11 @@ fn parse_head(head: &[u8]) -> Result<u64, CopyError> {
 pub enum RestoreError {
     #[error(transparent)]
     Folder(#[from] FolderError),
-    #[error("{} is node {node}'s of a cluster already", path.display())]
+    #[error("{} already belongs to node {node} of a cluster", path.display())]
     Taken { path: PathBuf, node: NodeId },
     #[error(transparent)]
     Log(#[from] LogError),
-    #[error("writing the tables")]
+    #[error("cannot write the metadata store")]
     Tables(#[from] TableError),
 }
 

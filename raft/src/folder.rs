@@ -28,14 +28,16 @@ pub enum FolderError {
     Disk { action: &'static str, path: PathBuf, source: io::Error },
     #[error("{} is in use by another process", path.display())]
     InUse { path: PathBuf },
-    #[error("{} holds something that is not the agreed data of a node", path.display())]
+    #[error("{} does not contain a node's Raft data", path.display())]
     NotOurs { path: PathBuf },
-    #[error("{} is of format {found}, written by a newer version; this one knows up to {known}",
+    #[error("{} has format {found}, written by a newer version; this version supports formats up \
+             to {known}",
         path.display())]
     Newer { path: PathBuf, found: u32, known: u32 },
     #[error("{} belongs to node {found}, not to node {asked}", path.display())]
     OtherNode { path: PathBuf, found: NodeId, asked: NodeId },
-    #[error("{} is half recovered: give the same command again that was cut off", path.display())]
+    #[error("{} contains an unfinished recovery; run the interrupted `scaidrived recover` command \
+             again", path.display())]
     HalfRecovered { path: PathBuf, half: Half },
 }
 

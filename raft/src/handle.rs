@@ -43,38 +43,38 @@ pub enum OpenError {
     Folder(#[from] FolderError),
     #[error(transparent)]
     Log(#[from] LogError),
-    #[error("the tables in {} cannot be opened", folder.display())]
+    #[error("cannot open the metadata store in {}", folder.display())]
     Tables { folder: PathBuf, source: TableError },
     /// Nothing was changed: another version can take it up.
     #[error(transparent)]
     Level(Misfit),
-    #[error("the settings of the agreement contradict themselves")]
+    #[error("the [raft] settings are inconsistent")]
     Settings(#[source] Cause),
-    #[error("this node cannot show who it is")]
+    #[error("cannot load this node's cluster certificate")]
     Proof(#[from] ProofError),
     #[error(
-        "node {node} runs already, at {address}: {} is a copy of its data. Let one of the two go, \
-         or have this machine join as another node with an empty directory", folder.display()
+        "node {node} is already running at {address}, so {} is a copy of its data; stop one of the \
+         two, or join this machine as a new node with an empty directory", folder.display()
     )]
     Twin { node: NodeId, address: String, folder: PathBuf },
-    #[error("the agreement cannot be taken up")]
+    #[error("cannot start Raft")]
     Start(#[source] Cause),
 }
 
 /// Why a cluster cannot be founded.
 #[derive(Debug, thiserror::Error)]
 pub enum FoundError {
-    #[error("this node is of a cluster already")]
+    #[error("this node already belongs to a cluster")]
     Already,
     #[error(transparent)]
     Folder(#[from] FolderError),
-    #[error("this node has left the agreement: {0}")]
+    #[error("this node has stopped replicating: {0}")]
     Stopped(String),
 }
 
 /// This node has left the agreement and will not come back by itself: the process should end.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("this node has left the agreement: {0}")]
+#[error("this node has stopped replicating: {0}")]
 pub struct Dead(pub String);
 
 /// How a node stands.
@@ -179,7 +179,7 @@ impl Raft {
         })?;
         let mut metrics = group.raft.metrics();
         let leads = metrics.wait_for(|now| now.state == ServerState::Leader);
-        leads.await.map_err(|_| FoundError::Stopped("its core ended".to_owned()))?;
+        leads.await.map_err(|_| FoundError::Stopped("the Raft task ended".to_owned()))?;
         group.found_proof().await;
         Ok(())
     }
@@ -356,9 +356,9 @@ impl Raft {
                 match metrics.wait_for(|now| now.running_state.is_err()).await {
                     Ok(now) => match &now.running_state {
                         Err(error) => misfit.get().map_or(error.to_string(), Misfit::to_string),
-                        Ok(()) => "its core ended".to_owned(),
+                        Ok(()) => "the Raft task ended".to_owned(),
                     },
-                    Err(_) => "its core ended".to_owned(),
+                    Err(_) => "the Raft task ended".to_owned(),
                 }
             };
             let outside = async {
@@ -402,7 +402,7 @@ impl Raft {
         }
         group.room.close();
         if group.raft.shutdown().await.is_err() {
-            tracing::warn!("the core of the agreement had ended before");
+            tracing::warn!("the Raft task had already ended at shutdown");
         }
         // A snapshot that waits for them would keep the tables open.
         group.machine.behind().send_replace(BTreeSet::new());
@@ -412,7 +412,7 @@ impl Raft {
         // Closing tables writes to them.
         world.blocking(move || drop(group)).await;
         if world.within(CLOSED_WITHIN, closed).await.is_err() {
-            tracing::warn!("the tables are still being read");
+            tracing::warn!("the metadata store was still being read at shutdown");
         }
         drop(folder);
         synced

@@ -49,17 +49,19 @@ pub struct JoinRequest {
 pub enum JoinError {
     #[error(transparent)]
     Folder(#[from] FolderError),
-    #[error("no address of a node of the cluster is given")]
+    #[error("no address of a cluster node was given")]
     NoAddress,
     #[error(transparent)]
     Refused(#[from] JoinRefusal),
-    #[error("{address} answered, but not as a node of the cluster: {why}")]
+    #[error("{address} responded, but is not a node of the cluster: {why}")]
     NoMember { address: String, why: String },
-    #[error("the join token is cut off or mistyped: it has two parts of hexadecimal digits")]
+    #[error(
+        "the join token is truncated or mistyped: expected two hexadecimal parts separated by a dot"
+    )]
     Token,
     #[error(transparent)]
     Credentials(#[from] CredentialError),
-    #[error("no node of the cluster could be asked: {0}")]
+    #[error("no cluster node could be reached: {0}")]
     Unavailable(String),
 }
 
@@ -200,7 +202,7 @@ async fn ask_one(world: &World, address: &str, message: Bytes) -> Result<Joined,
                 Ok(Joined { node: NodeId(node), cluster, certificate, authority })
             }
             Ok(ControlReply::NotJoined(refusal)) => Err(refusal.into()),
-            Ok(_) => Err(JoinError::Unavailable("it found no leader".to_owned())),
+            Ok(_) => Err(JoinError::Unavailable("the cluster has no leader".to_owned())),
             Err(error) => Err(stranger(error.to_string())),
         },
         Err(NetError::Refused(refusal)) => Err(stranger(refusal.0)),
@@ -246,7 +248,7 @@ impl Group {
                     }
                     // It asks again, with the same nonce.
                     Err(error) => {
-                        tracing::warn!(%node, %error, "a node that joins cannot be certified");
+                        tracing::warn!(%node, %error, "cannot issue a certificate to a joining node");
                         ControlReply::Uncertain
                     }
                 }

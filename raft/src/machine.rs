@@ -50,7 +50,7 @@ fn apply_proposal(
 ) -> Result<Vec<u8>, TableError> {
     // It was checked when it was proposed: a replica that skipped it would part from the others.
     let proposal = Proposal::decode(proposal)
-        .map_err(|_| TableError::Invariant("a proposal of the log cannot be decoded"))?;
+        .map_err(|_| TableError::Invariant("cannot decode a proposal in the Raft log"))?;
     let outcome: Outcome = raft_meta::apply(tables, number, &proposal)?;
     Ok(encode(&outcome))
 }
@@ -84,7 +84,7 @@ impl Durable {
         let is_over = |kept: &Self| kept.entry >= entry || kept.failure.is_some();
         match kept.clone().wait_for(is_over).await {
             Ok(kept) => kept.failure.clone().map_or(Ok(()), Err),
-            Err(_) => Err("they were closed".to_owned()),
+            Err(_) => Err("the metadata store is closed".to_owned()),
         }
     }
 }
@@ -278,12 +278,14 @@ impl Machine {
                 }
                 found = Some(look(rows)?);
                 // What fails is not kept.
-                Err(TableError::Invariant("it was only looked at"))
+                Err(TableError::Invariant("the metadata store is open read-only"))
             };
             let written = tables.write(&mut work, false);
             match (found, written) {
                 (None, Err(error)) => Err(error),
-                (found, _) => found.ok_or(TableError::Invariant("the tables were not looked at")),
+                (found, _) => {
+                    found.ok_or(TableError::Invariant("the read of the metadata store did not run"))
+                }
             }
         };
         self.on_tables(write).await
@@ -313,7 +315,7 @@ impl Machine {
         };
         let (tables, note) = self.0.world.blocking(fill).await?;
         if note.applied != meta.last_log_id {
-            return Err(TableError::Invariant("a snapshot is not of the entry it is said to be"));
+            return Err(TableError::Invariant("a snapshot does not match its log position"));
         }
         let old = {
             let mut current = self.0.tables.write().unwrap_or_else(PoisonError::into_inner);
@@ -344,7 +346,7 @@ fn apply_entry(
             Ok(Vec::new())
         }
         EntryPayload::Normal(batch) => batch::split(batch.clone())
-            .map_err(|_| TableError::Invariant("an entry of the log is no batch of proposals"))?
+            .map_err(|_| TableError::Invariant("a Raft log entry is not a batch of proposals"))?
             .iter()
             .map(|proposal| {
                 note.commands += 1;

@@ -133,9 +133,9 @@ impl Group {
         for row in rows.iter().filter(|row| row.seat != Seat::Removed) {
             let (node, is_up) = (row.id, up(row.id.0));
             if !is_up && watch.down.insert(node.0) {
-                tracing::warn!(%node, address = row.address, "a node does not answer");
+                tracing::warn!(%node, address = row.address, "a node is not responding");
             } else if is_up && watch.down.remove(&node.0) {
-                tracing::info!(%node, address = row.address, "a node answers again");
+                tracing::info!(%node, address = row.address, "a node is responding again");
             }
         }
         let mine = metrics.last_applied.map_or(0, |id| id.index);
@@ -199,9 +199,11 @@ impl Group {
                 continue;
             }
             if is_out {
-                tracing::warn!(node = %row.id, "a node is silent for too long, and is out");
+                tracing::warn!(node = %row.id, "a node has not responded for raft.out_after_ms: \
+                                                marking it out and rebuilding its shards on the \
+                                                other nodes");
             } else {
-                tracing::info!(node = %row.id, "a node answers again, and is in");
+                tracing::info!(node = %row.id, "a node that was marked out is responding again: marking it in");
             }
             self.agree_now_or_later(ClusterCommand::SetOut { node: row.id, is_out }).await;
         }
@@ -215,7 +217,7 @@ impl Group {
     }
 
     async fn change(&self, change: Change) {
-        tracing::info!(?change, "the members of the group change");
+        tracing::info!(?change, "changing the Raft membership");
         let (raft, limit) = (self.raft.clone(), self.settings.patience());
         let changing = self.world.spawn(async move { raft.change_membership(change, true).await });
         match self.world.within(limit, changing).await {

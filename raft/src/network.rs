@@ -104,15 +104,17 @@ enum CallError {
     Net(#[from] NetError),
     #[error(transparent)]
     Wire(#[from] WireError),
-    #[error("the reply does not answer the question")]
+    #[error("the reply does not match the request")]
     Unasked,
-    #[error("the node does not know of the pieces before this one")]
+    #[error("the node is missing earlier parts of the snapshot")]
     Interrupted,
-    #[error("the log of this node cannot be written: {0}")]
+    #[error("cannot write this node's Raft log: {0}")]
     Log(String),
     #[error("this node is stopping")]
     Stopping,
-    #[error("the node lacks what it had acknowledged: its data directory is an older copy")]
+    #[error(
+        "the node is missing entries that it acknowledged: its data directory is an older copy"
+    )]
     Older,
 }
 
@@ -394,7 +396,7 @@ impl RaftNetwork<Types> for Way {
         option: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
         let SnapshotData::Reading(tables) = *snapshot.snapshot else {
-            let error = TableError::Invariant("only tables of this node are sent");
+            let error = TableError::Invariant("only local snapshots can be sent");
             return Err(SendError::Tables(error).into());
         };
         let upto = snapshot.meta.last_log_id.map_or(0, |id| id.index);

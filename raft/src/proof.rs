@@ -52,9 +52,9 @@ impl Certified {
 pub enum ProofError {
     #[error(transparent)]
     Credentials(#[from] CredentialError),
-    #[error("reading the authority")]
+    #[error("cannot read the cluster CA")]
     Tables(#[from] TableError),
-    #[error("the certificate that the node joined with")]
+    #[error("cannot use the certificate that the node received when it joined")]
     File(#[from] io::Error),
 }
 
@@ -128,7 +128,9 @@ impl Group {
         match self.try_keep_proof(leads).await {
             Ok(true) => *certified = Some(now),
             Ok(false) => {}
-            Err(error) => tracing::error!(%error, "this node cannot be certified"),
+            Err(error) => {
+                tracing::error!(%error, "cannot issue a cluster certificate for this node")
+            }
         }
     }
 
@@ -178,7 +180,7 @@ impl Group {
     ) -> Result<(Vec<u8>, Vec<u8>), ProofError> {
         let Some(own) = self.world.net().credentials() else { return Ok(Default::default()) };
         let by = authority(&self.machine).await?;
-        let by = by.ok_or_else(|| CredentialError("there is no authority yet".to_owned()))?;
+        let by = by.ok_or_else(|| CredentialError("the cluster has no CA yet".to_owned()))?;
         let certificate = own.certify(&by, whom, public_key, self.world.wall())?;
         Ok((certificate, by.certificate))
     }

@@ -25,13 +25,13 @@ pub enum ProposeError {
     #[error("a command of {size} bytes is over the limit of {max}")]
     TooLarge { size: usize, max: usize },
     /// Nothing happened; try again after a while.
-    #[error("the cluster has no leader that can be reached")]
+    #[error("the cluster has no reachable leader")]
     Unavailable { retry_after: Duration },
     /// It may have happened, or may yet happen.
-    #[error("whether the command was applied is not known")]
+    #[error("it is unknown whether the command was applied")]
     Uncertain { retry_after: Duration },
     /// Nothing happened.
-    #[error("this node has left the agreement: {0}")]
+    #[error("this node has stopped replicating: {0}")]
     Stopped(String),
 }
 

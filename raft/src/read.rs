@@ -26,7 +26,7 @@ pub enum Consistency {
 /// Why there is nothing to read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    #[error("the cluster has no leader that can be reached")]
+    #[error("the cluster has no reachable leader")]
     Unavailable { retry_after: Duration },
     #[error(transparent)]
     Tables(#[from] TableError),
@@ -40,7 +40,7 @@ pub(crate) type Asking = oneshot::Sender<Result<Option<u64>, NoLeader>>;
 
 /// Nobody could be asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("no leader answered")]
+#[error("no leader responded")]
 pub(crate) struct NoLeader;
 
 impl Group {

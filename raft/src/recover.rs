@@ -65,7 +65,7 @@ impl fmt::Display for Place {
 
 /// A text that is no place of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a place in a log is three numbers with hyphens between them")]
+#[error("a log position is three numbers separated by hyphens")]
 pub struct PlaceError;
 
 impl FromStr for Place {
@@ -85,23 +85,25 @@ impl FromStr for Place {
 pub enum RecoverError {
     #[error(transparent)]
     Folder(#[from] FolderError),
-    #[error("{} is no node's of a cluster", path.display())]
+    #[error("{} contains no node data", path.display())]
     Nobody { path: PathBuf },
     #[error(transparent)]
     Log(#[from] LogError),
-    #[error("the tables in {}", path.display())]
+    #[error("cannot open the metadata store in {}", path.display())]
     Open { path: PathBuf, source: TableError },
-    #[error("reading or writing the tables")]
+    #[error("cannot read or write the metadata store")]
     Tables(#[from] TableError),
-    #[error("the log is purged up to entry {purged}, which the tables have not applied")]
+    #[error(
+        "the Raft log is purged up to entry {purged}, which the metadata store has not applied"
+    )]
     Gap { purged: u64 },
-    #[error("the node has no tables of its cluster yet")]
+    #[error("the node has not received the cluster's metadata yet")]
     Empty,
-    #[error("its tables and its log do not know node {node} yet: recover another one")]
+    #[error("node {node} is not yet in its own metadata or log; recover another node")]
     Unknown { node: NodeId },
-    #[error("node {node} is the only one that votes: it goes on by itself when it is started")]
+    #[error("node {node} is the only voter and needs no recovery; start it normally")]
     Alone { node: NodeId },
-    #[error("making the authority of the recovered cluster")]
+    #[error("cannot create the CA of the recovered cluster")]
     Authority(#[from] CredentialError),
 }
 
@@ -112,11 +114,11 @@ pub enum FollowError {
     Look(#[from] RecoverError),
     #[error(transparent)]
     Join(#[from] JoinError),
-    #[error("its log ends at {own}, and that of the node that was recovered ended at {recovered}")]
+    #[error("this node's log ends at {own}, later than the survivor's, which ended at {recovered}")]
     Further { own: Place, recovered: Place },
-    #[error("the token does not say how far the log of the other nodes goes")]
+    #[error("the token does not contain the survivor's log position")]
     Unknown,
-    #[error("it is node {node} of that cluster already; remove node {new}, which is nobody's")]
+    #[error("this is already node {node} of the recovered cluster; remove the unused node {new}")]
     Already { node: NodeId, new: NodeId },
 }
 

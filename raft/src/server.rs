@@ -192,7 +192,7 @@ impl Group {
             return Ok(self.take_in(asked).await);
         }
         if from == NodeId::default() {
-            return Err(refuse("a stranger can ask to join and nothing else"));
+            return Err(refuse("an unauthenticated peer may only send join requests"));
         }
         self.check_cluster(cluster)?;
         if self.is_removed(from) {
@@ -213,7 +213,7 @@ impl Group {
             },
             Control::Watch => self.watched(from).await,
             Control::Probe => ControlReply::Applied(self.machine.progress().borrow().entry),
-            Control::Join { .. } => return Err(refuse("the node is of a cluster already")),
+            Control::Join { .. } => return Err(refuse("the node already belongs to a cluster")),
         })
     }
 
@@ -221,8 +221,8 @@ impl Group {
     fn check_cluster(&self, theirs: Option<u128>) -> Result<(), Refusal> {
         match *self.cluster.borrow() {
             Some(ours) if theirs == Some(ours) => Ok(()),
-            Some(_) => Err(refuse("the message is of another cluster")),
-            None => Err(refuse("this node is of no cluster yet")),
+            Some(_) => Err(refuse("the message is from another cluster")),
+            None => Err(refuse("this node does not belong to a cluster yet")),
         }
     }
 }

@@ -73,7 +73,7 @@ pub(crate) async fn run(weak: Weak<Group>) {
         let Some(group) = weak.upgrade() else { return };
         match ended {
             Ended::TakeOver => {
-                tracing::info!("the leader stops, and hands over to this node");
+                tracing::info!("the leader is stopping and transfers leadership to this node");
                 group.elect().await;
                 // The old leader says the same until it hears of the new one.
                 drop(group);
@@ -162,7 +162,7 @@ impl Group {
         self.world.sleep(lease + STAGGER / 4 + stagger).await;
         let is_unheard = *self.heard.borrow() <= since;
         if is_unheard && metrics.borrow().vote == vote {
-            tracing::info!(leader = %node, "the leader's process has ended: another is elected");
+            tracing::info!(leader = %node, "the leader's process has ended; starting an election");
             self.elect().await;
         }
         true
@@ -202,7 +202,9 @@ impl Group {
             self.pass_on(|_| true).await;
         };
         if self.world.within(HAND_OVER_MAX, handing_over).await.is_err() {
-            tracing::warn!("nobody took over the leadership in time; the others will elect one");
+            tracing::warn!(
+                "the leadership transfer timed out; the other nodes will elect a leader"
+            );
         }
     }
 
@@ -213,7 +215,7 @@ impl Group {
         }
         let handing_over = self.pass_on(|node| voters.contains(&node));
         if self.world.within(HAND_OVER_MAX, handing_over).await.is_err() {
-            tracing::warn!("nobody took over the leadership in time; it will be tried again");
+            tracing::warn!("the leadership transfer timed out and will be retried");
         }
         self.raft.runtime_config().heartbeat(true);
         self.successor.send_replace(Successor::None);
@@ -236,7 +238,7 @@ impl Group {
         let lease = Duration::from_millis(self.settings.election_max_ms);
         self.world.sleep(lease + STAGGER / 4).await;
         let Some(next) = self.next(&may) else { return };
-        tracing::info!(%next, "this node hands over, and another leads");
+        tracing::info!(%next, "transferred leadership to another node");
         self.successor.send_replace(Successor::Chosen(next));
         let other = |now: &Option<u64>| now.is_some_and(|now| now != self.node.0);
         let _ = metrics.wait_for(|now| other(&now.current_leader)).await;

@@ -47,7 +47,7 @@ impl Voters {
     }
 }
 
-/// `1, 2, 3`; while they change, `1 before, and 1, 2, 3 next: most of each are needed`.
+/// `1, 2, 3`; while they change, `1 before, and 1, 2, 3 next: a majority of each is needed`.
 impl fmt::Display for Voters {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = |set: &BTreeSet<NodeId>| {
@@ -55,7 +55,7 @@ impl fmt::Display for Voters {
         };
         let sets: Vec<String> = self.0.iter().map(names).collect();
         f.write_str(&sets.join(" before, and "))?;
-        f.write_str(if self.is_changing() { " next: most of each are needed" } else { "" })
+        f.write_str(if self.is_changing() { " next: a majority of each is needed" } else { "" })
     }
 }
 
@@ -86,7 +86,7 @@ mod tests {
         assert_eq!(voters(&[&[1, 2, 3]]).to_string(), "1, 2, 3");
         assert_eq!(
             voters(&[&[1], &[1, 2, 3]]).to_string(),
-            "1 before, and 1, 2, 3 next: most of each are needed"
+            "1 before, and 1, 2, 3 next: a majority of each is needed"
         );
     }
 }

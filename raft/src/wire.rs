@@ -20,9 +20,9 @@ const HEAD: usize = 17;
 /// Why bytes are no message that this node takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum WireError {
-    #[error("the message is cut off")]
+    #[error("the message is truncated")]
     Short,
-    #[error("the message has version {0}, and only version {VERSION} is known here")]
+    #[error("the message has version {0}, but this node supports only version {VERSION}")]
     Version(u8),
     #[error("the message cannot be read by this version")]
     Unknown,
@@ -370,11 +370,11 @@ mod tests {
         assert_eq!(
             [told(&later), told(&later[..1]), told(&kind), told(&longer), told(&bytes[..9])],
             [
-                "the message has version 2, and only version 1 is known here",
-                "the message has version 2, and only version 1 is known here",
+                "the message has version 2, but this node supports only version 1",
+                "the message has version 2, but this node supports only version 1",
                 "the message cannot be read by this version",
                 "the message cannot be read by this version",
-                "the message is cut off",
+                "the message is truncated",
             ]
         );
         let reply = unpack_reply::<ControlReply>(&[100]);

@@ -136,7 +136,7 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
     lossy.ready();
     // Nothing runs on what is half there; the same again, of a mended backup, goes on.
     let (_, said) = start.try_ready().err().expect("it does not start");
-    assert!(said.contains("was being filled from a backup"), "{said}");
+    assert!(said.contains("contains an unfinished restore"), "{said}");
     bytes[1_000] ^= 1;
     fs::write(&pack, &bytes).expect("writable");
     succeeded(&restore(&start, &backups));

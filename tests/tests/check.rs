@@ -110,7 +110,7 @@ fn what_is_on_a_drive_that_was_not_named_is_not_called_lost() {
     assert_eq!(start.form(&["check"]).code, Some(0));
     let one = check(&folders[0], false);
     assert_eq!(one.code, Some(4), "{} {}", one.output, one.errors);
-    assert!(one.errors.contains("nothing was checked: the node had"), "{}", one.errors);
+    assert!(one.errors.contains("which the node used before"), "{}", one.errors);
     let mistyped = home.path().join("drive");
     let mut more = start;
     more.data_dirs.push(mistyped.clone());

@@ -233,7 +233,7 @@ fn who_cannot_join_is_told_why_and_the_cluster_goes_on() {
     let nowhere = ["join", "--via", &joining.cluster_listen, "--token", &token];
     refused(&joining.form(&nowhere), 2, "is no address for this node");
     refused(&joining.form(&["serve"]), 5, "has not joined");
-    refused(&join(&joining, &at, secret), 2, "cut off or mistyped");
+    refused(&join(&joining, &at, secret), 2, "truncated or mistyped");
     let forged = format!("{}.{authority}", secret.replace(['1', '2', '3'], "0"));
     refused(&join(&joining, &at, &forged), 3, "not one of this cluster");
     let foreign = format!("{secret}.{}", "0f".repeat(32));
@@ -244,7 +244,7 @@ fn who_cannot_join_is_told_why_and_the_cluster_goes_on() {
     refused(&form(&at.cluster_listen, &["--node", "1"]), 5, "the number 1");
     let http = server.ready["listen"].as_str().expect("an address").to_owned();
     refused(&form(&http, &[]), 1, "TLS");
-    refused(&form(&noisy(), &[]), 1, "does not speak TLS");
+    refused(&form(&noisy(), &[]), 1, "does not use TLS");
     let nobody = "127.0.0.99:9: the node cannot be reached: connecting: Connection refused";
     refused(&form("127.0.0.99:9", &[]), 6, nobody);
     assert_eq!(form(&at.cluster_listen, &[]).code, Some(0), "the token is still good");
@@ -257,7 +257,7 @@ fn who_cannot_join_is_told_why_and_the_cluster_goes_on() {
     let mut stream = TcpStream::connect(&at.cluster_listen).expect("it listens");
     std::io::Write::write_all(&mut stream, b"GET / HTTP/1.1\r\n\r\n").expect("sent");
     let _ = std::io::Read::read_to_end(&mut stream, &mut Vec::new());
-    wait("the stranger is logged", || server.log().contains("it does not speak TLS"));
+    wait("the stranger is logged", || server.log().contains("does not use TLS"));
     // The second node has not started: alone, the first one still leads.
     assert_eq!(server.token("ann@example.com").split('.').count(), 3);
     assert_eq!(server.stop(), Some(0));

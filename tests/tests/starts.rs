@@ -44,7 +44,7 @@ fn a_copy_of_a_nodes_data_does_not_start_beside_the_original() {
     assert_eq!(server.stop(), Some(0));
     copy(&data, &copied);
     let server = start.ready();
-    refused(&Start::at(&copied), "runs already");
+    refused(&Start::at(&copied), "is already running");
     assert_eq!(server.stop(), Some(0));
     // Moved for good, it is the node.
     assert_eq!(Start::at(&copied).ready().stop(), Some(0));
@@ -68,7 +68,7 @@ fn copy(from: &Path, to: &Path) {
 fn a_folder_of_somebody_else_is_left_alone() {
     let home = tempfile::tempdir().expect("a temporary folder");
     fs::write(home.path().join("thesis.txt"), b"years of work").expect("writable");
-    refused(&Start::at(home.path()), "other things");
+    refused(&Start::at(home.path()), "is not a ScaiDrive data directory");
     let left: Vec<_> = fs::read_dir(home.path()).expect("a folder").collect();
     assert_eq!(left.len(), 1);
 }

@@ -158,7 +158,7 @@ pub(crate) async fn tell(ops: &Ops, standings: &[(ChunkKey, Standing)]) -> Resul
     tracing::error!(
         chunks = lost.len(),
         first = %first.hash,
-        "chunks are lost: too few of their shards are left"
+        "chunks are lost: too few of their shards remain"
     );
     Ok(())
 }

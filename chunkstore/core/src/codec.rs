@@ -15,11 +15,11 @@ const PIECE: usize = 64 << 10;
 /// Why shards could not be coded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
-    #[error("no code has {0} shards")]
+    #[error("no erasure code has {0} shards")]
     Profile(Profile),
-    #[error("shards of one stripe differ in number or length from what their profile says")]
+    #[error("the number or length of a stripe's shards does not match its profile")]
     Shape,
-    #[error("fewer shards are left than the profile needs")]
+    #[error("too few shards remain to decode the chunk")]
     TooFew,
 }
 

@@ -114,7 +114,7 @@ impl<'a> Run<'a> {
 
 /// Written bytes could not be made durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the drive did not make durable what was written")]
+#[error("the drive failed to sync written data")]
 pub(crate) struct SyncFailed;
 
 /// Records that are written; durable once the drive says so.
@@ -305,7 +305,7 @@ impl Appender {
             return Err(SyncFailed);
         }
         self.file.sync_data().map_err(|error| {
-            tracing::warn!(pack = self.pack, %error, "a pack could not be made durable");
+            tracing::warn!(pack = self.pack, %error, "cannot sync a pack file to the drive");
             SyncFailed
         })?;
         self.hints.write(seal, self.pack, self.end);
@@ -332,7 +332,7 @@ impl Appender {
     /// The sync has come back.
     pub(super) fn end_sync(&mut self, seal: &Seal, syncing: Syncing, result: io::Result<()>) {
         let durable = result.map_err(|error| {
-            tracing::warn!(pack = syncing.pack, %error, "a pack could not be made durable");
+            tracing::warn!(pack = syncing.pack, %error, "cannot sync a pack file to the drive");
             SyncFailed
         });
         if self.pack == syncing.pack {

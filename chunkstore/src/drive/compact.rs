@@ -51,11 +51,11 @@ impl Compaction {
 /// Why a pack was not compacted.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CompactError {
-    #[error("reading or removing a pack")]
+    #[error("cannot read or remove a pack file")]
     Io(#[from] io::Error),
-    #[error("copying what lives in a pack")]
+    #[error("cannot copy the live shards of a pack file")]
     Append(#[from] AppendError),
-    #[error("copying what lives in a pack")]
+    #[error("cannot copy the live shards of a pack file")]
     Sync(#[from] SyncFailed),
 }
 
@@ -117,7 +117,7 @@ impl Drive {
                 Ok(Some(next)) => from = next,
                 Ok(None) => break,
                 Err(CompactError::Io(error)) => {
-                    tracing::warn!(drive = %self.id, pack, %error, "a pack cannot be read");
+                    tracing::warn!(drive = %self.id, pack, %error, "cannot read a pack file");
                     return Ok(false);
                 }
                 Err(error) => return Err(error),
@@ -125,7 +125,7 @@ impl Drive {
         }
         let is_empty = held(&self.index).live_in(pack) == 0;
         if !is_empty {
-            tracing::warn!(drive = %self.id, pack, "a pack holds shards that cannot be read");
+            tracing::warn!(drive = %self.id, pack, "a pack file contains unreadable shards");
         }
         Ok(is_empty)
     }

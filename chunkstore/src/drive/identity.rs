@@ -27,15 +27,15 @@ pub enum OpenError {
     Format { path: PathBuf, version: u32 },
     #[error("the drive at {} belongs to another cluster", path.display())]
     OtherCluster { path: PathBuf },
-    #[error("the folder {} holds {found}, which is not a drive's", path.display())]
+    #[error("the drive directory {} contains the unexpected entry {found}", path.display())]
     NotADrive { path: PathBuf, found: String },
-    #[error("the drive at {} has packs but its identity is missing or damaged", path.display())]
+    #[error("the drive at {} has pack files, but its identity file is missing or corrupt", path.display())]
     NoIdentity { path: PathBuf },
-    #[error("the drives at {} and {} are copies of one", first.display(), second.display())]
+    #[error("the drives at {} and {} are copies of the same drive; use only one of them", first.display(), second.display())]
     Twice { first: PathBuf, second: PathBuf },
-    #[error("reading or writing the drive at {}", path.display())]
+    #[error("cannot read or write the drive at {}", path.display())]
     Io { path: PathBuf, source: io::Error },
-    #[error("no drives are given")]
+    #[error("no drives are configured")]
     None,
     #[error(transparent)]
     Settings(#[from] SettingsError),

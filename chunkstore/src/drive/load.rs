@@ -96,7 +96,11 @@ fn load(
     let file = world.disk().open(&pack_path(folder, last), OpenMode::Write)?;
     if open.len > open.end {
         // What was being written when the power went: never acknowledged.
-        tracing::info!(pack = last, bytes = open.len - open.end, "a torn tail is cut off");
+        tracing::info!(
+            pack = last,
+            bytes = open.len - open.end,
+            "truncated an incomplete write at the end of a pack file"
+        );
         file.set_len(open.end)?;
     }
     // What the last incarnation wrote and did not sync is in the index from here on.

@@ -85,7 +85,7 @@ pub(crate) struct Held {
 pub(crate) enum ReadError {
     #[error("the shard cannot be read")]
     Io(#[source] io::Error),
-    #[error("what lies there is not the shard")]
+    #[error("the stored shard is corrupt")]
     Rotten,
 }
 
@@ -133,7 +133,7 @@ impl Drive {
         }
         let result = self.append_now(records, len);
         if let Err(AppendError::Io(error)) = &result {
-            tracing::warn!(drive = %self.id, %error, "a write failed");
+            tracing::warn!(drive = %self.id, %error, "a write to a drive failed");
             self.suspect();
         }
         result
@@ -191,7 +191,7 @@ impl Drive {
     /// need not read it; blocks.
     pub(crate) fn close(&self) {
         if let Err(error) = held(&self.appender).close(&self.seal) {
-            tracing::warn!(drive = %self.id, %error, "the next start reads the last pack");
+            tracing::warn!(drive = %self.id, %error, "cannot close the last pack file; the next start scans it");
         }
     }
 
@@ -292,7 +292,7 @@ impl Drive {
     pub(crate) fn mark_rotten(&self, print: Print, slot: Slot) -> bool {
         let is_new = held(&self.index).mark_rotten(print, slot);
         if is_new {
-            tracing::warn!(drive = %self.id, pack = slot.pack, "a shard is rotten");
+            tracing::warn!(drive = %self.id, pack = slot.pack, "found a corrupt shard");
         }
         is_new
     }
@@ -366,8 +366,8 @@ impl Drive {
             tracing::error!(
                 drive = %self.id,
                 folder = %self.folder.display(),
-                "the drive did not make durable what was written; it gives nothing back that is \
-                 deleted until the node is started again"
+                "the drive failed to sync written data and reclaims no space until the node \
+                 restarts; check the drive"
             );
         }
     }

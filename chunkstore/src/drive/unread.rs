@@ -34,12 +34,12 @@ impl Drive {
         for pack in packs {
             match self.read_again(pack) {
                 Ok(shards) => {
-                    tracing::info!(drive = %self.id, pack, shards, "a pack can be read again");
+                    tracing::info!(drive = %self.id, pack, shards, "a pack file is readable again");
                     held(&self.compacting).unread.remove(&pack);
                     found += shards;
                 }
                 Err(error) => {
-                    tracing::warn!(drive = %self.id, pack, %error, "a pack still cannot be read");
+                    tracing::warn!(drive = %self.id, pack, %error, "a pack file is still unreadable");
                 }
             }
         }

@@ -47,7 +47,7 @@ pub(crate) enum AskError {
     NoAddress,
     #[error(transparent)]
     Net(#[from] NetError),
-    #[error("reading the node's reply")]
+    #[error("cannot read the node's reply")]
     Wire(#[from] wire::WireError),
 }
 

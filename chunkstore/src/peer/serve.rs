@@ -59,7 +59,7 @@ impl Inner {
     fn read_request(&self, from: NodeId, message: Bytes) -> Result<(Request, Vec<Shard>), Refusal> {
         wire::request(self.settings.cluster, message).map_err(|error| {
             stats::add(&self.counts.refused_messages, 1);
-            tracing::warn!(node = %from, %error, "a message about shards is refused");
+            tracing::warn!(node = %from, %error, "rejected a shard message from another node");
             Refusal(error.to_string())
         })
     }

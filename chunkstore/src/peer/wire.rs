@@ -33,15 +33,15 @@ const OF_CHUNK_MAX: usize = 255;
 /// Why bytes are no message that this node takes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum WireError {
-    #[error("the message is cut off")]
+    #[error("the message is truncated")]
     Short,
-    #[error("the message has version {0}, and only version 1 is known here")]
+    #[error("the message has version {0}, but this node supports only version 1")]
     Version(u8),
-    #[error("the message is of another cluster")]
+    #[error("the message is from another cluster")]
     OtherCluster,
-    #[error("the message's head cannot be read")]
+    #[error("the message header is invalid")]
     Head,
-    #[error("the message asks for more than one may")]
+    #[error("the request exceeds the limits of the shard protocol")]
     TooMuch,
     #[error(transparent)]
     Shard(#[from] HeaderError),
@@ -347,16 +347,16 @@ mod tests {
                 told(encode(CLUSTER, &asked, &shards[..1])),
             ],
             [
-                "the message is of another cluster",
-                "the message has version 2, and only version 1 is known here",
-                "the message has version 2, and only version 1 is known here",
-                "the message is cut off",
+                "the message is from another cluster",
+                "the message has version 2, but this node supports only version 1",
+                "the message has version 2, but this node supports only version 1",
+                "the message is truncated",
                 "a shard header is 96 bytes and starts with SDsh",
-                "the message asks for more than one may",
-                "the message asks for more than one may",
+                "the request exceeds the limits of the shard protocol",
+                "the request exceeds the limits of the shard protocol",
             ]
         );
-        assert_eq!(WireError::Head.to_string(), "the message's head cannot be read");
+        assert_eq!(WireError::Head.to_string(), "the message header is invalid");
     }
 
     /// Nodes of two versions speak to one another: what was sent once is read for good.

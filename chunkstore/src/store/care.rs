@@ -166,7 +166,7 @@ impl Store {
                     }
                     Ok(None) => break,
                     Err(error) => {
-                        tracing::warn!(drive = %drive.id, %error, "a pack was not compacted");
+                        tracing::warn!(drive = %drive.id, %error, "cannot compact a pack file");
                         break;
                     }
                 }
@@ -376,10 +376,10 @@ impl Inner {
             left -= 1;
         }
         if done.mended_chunks > 0 {
-            tracing::info!(chunks = done.mended_chunks, "chunks were mended");
+            tracing::info!(chunks = done.mended_chunks, "repaired chunks");
         }
         if let Some(last) = obstacle {
-            tracing::info!(chunks = done.postponed_chunks, %last, "chunks are not mended yet");
+            tracing::info!(chunks = done.postponed_chunks, %last, "repair of some chunks is postponed");
         }
         done.postponed_chunks += left;
         *report = report.and(done);
@@ -395,7 +395,7 @@ impl Inner {
             let header = match read().or_else(|_| read()) {
                 Ok(header) => header,
                 Err(error) => {
-                    tracing::warn!(drive = %drive.id, %error, "a shard's head cannot be read");
+                    tracing::warn!(drive = %drive.id, %error, "cannot read a shard header");
                     self.note_nameless(drive, held);
                     found.unread += 1;
                     continue;

@@ -117,7 +117,7 @@ impl Inner {
         for pack in drive.pack_numbers() {
             report.packs += 1;
             if let Err(error) = self.walk(drive, pack, &mut told) {
-                tracing::error!(drive = %drive.id, pack, %error, "a pack cannot be read");
+                tracing::error!(drive = %drive.id, pack, %error, "cannot read a pack file");
                 report.unread_packs += 1;
             }
         }

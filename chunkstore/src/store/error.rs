@@ -14,27 +14,27 @@ pub enum PutError {
     Checksum { expected: Sha256, actual: Sha256 },
     #[error("the drives are full")]
     Full,
-    #[error("the chunk became durable in {durable} places, and that is too few")]
+    #[error("only {durable} drives stored the chunk, which is too few")]
     /// Places are nodes, where several have drives, else drives.
     NotDurable { durable: usize },
-    #[error("coding the chunk")]
+    #[error("cannot erasure-code the chunk")]
     Codec(#[from] CodecError),
-    #[error("making a compressor")]
+    #[error("cannot create a compressor")]
     Compressor(#[source] io::Error),
 }
 
 /// Why a chunk was not handed out.
 #[derive(Debug, thiserror::Error)]
 pub enum GetError {
-    #[error("no shard of the chunk is there")]
+    #[error("no shard of the chunk was found")]
     NotFound,
-    #[error("{sound} sound shards of the chunk were found, and {needed} are needed")]
+    #[error("found {sound} intact shards of the chunk, but {needed} are needed")]
     Damaged { sound: usize, needed: usize },
-    #[error("{silent} nodes did not answer; {sound} sound shards of the chunk were found")]
+    #[error("{silent} nodes did not respond; found {sound} intact shards of the chunk")]
     Unanswered { silent: usize, sound: usize, needed: Option<usize> },
-    #[error("the chunk's shards give other bytes than its hash says")]
+    #[error("the decoded chunk does not match its hash")]
     Checksum,
-    #[error("reading the chunk's shards")]
+    #[error("cannot read the chunk's shards")]
     Io(#[source] io::Error),
 }
 
@@ -52,15 +52,15 @@ impl GetError {
 /// Why a chunk was not deleted, restored or purged everywhere. Doing it again is harmless.
 #[derive(Debug, thiserror::Error)]
 pub enum DeleteError {
-    #[error("the drives are full to the last byte")]
+    #[error("the drives are completely full")]
     Full,
     #[error("a drive cannot be written")]
     Io(#[source] io::Error),
-    #[error("a drive did not make the deletion durable")]
+    #[error("a drive failed to sync the deletion")]
     NotDurable,
 }
 
 /// Why shards were not listed.
 #[derive(Debug, thiserror::Error)]
-#[error("reading the head of a shard")]
+#[error("cannot read a shard header")]
 pub struct ListError(#[source] pub io::Error);

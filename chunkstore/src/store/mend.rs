@@ -48,21 +48,21 @@ pub(crate) enum Mended {
 /// Why a chunk could not be mended now.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MendError {
-    #[error("noting that a shard is gone")]
+    #[error("cannot record the removal of a shard")]
     Append(#[from] AppendError),
-    #[error("noting that a shard is gone")]
+    #[error("cannot record the removal of a shard")]
     Sync(#[from] SyncFailed),
-    #[error("a drive or node with shards of it does not answer")]
+    #[error("a drive or node that holds its shards does not respond")]
     Unread,
-    #[error("it is being written, or was just now")]
+    #[error("the chunk is being written or was written a moment ago")]
     Unfinished,
-    #[error("the drive where a shard belongs does not take it")]
+    #[error("the target drive of a shard does not accept writes")]
     NotTaken,
-    #[error("a drive refused a shard that was made for it")]
+    #[error("the target drive rejected a rebuilt shard")]
     Refused,
-    #[error("the drive where a shard belongs does not vouch for it")]
+    #[error("the target drive has not confirmed that it stores the shard")]
     NotVouched,
-    #[error("another node has yet to make a shard of it")]
+    #[error("another node must first rebuild one of its shards")]
     Lacking,
 }
 
@@ -125,7 +125,7 @@ impl Inner {
             Ok(Mended::Lost) => {
                 if self.note_lost(key) {
                     // Or its write broke off. Who knows finds out: see `Store::lost`.
-                    tracing::info!(%hash, generation, "too few shards of a chunk are left");
+                    tracing::info!(%hash, generation, "too few shards remain to rebuild a chunk");
                 }
             }
             Err(error) => tracing::debug!(%hash, generation, %error, "a chunk is not mended yet"),

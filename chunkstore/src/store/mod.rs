@@ -207,7 +207,7 @@ fn open_drives(
             }
             Err(error @ (OpenError::Io { .. } | OpenError::NoIdentity { .. })) => {
                 let cause = std::error::Error::source(&error).map(ToString::to_string);
-                tracing::error!(%error, cause, "a drive is left out");
+                tracing::error!(%error, cause, "cannot open a drive; the node runs without it");
                 failed = Some(error);
             }
             Err(error) => return Err(error),

@@ -16,9 +16,9 @@ use super::{Store, stats};
 /// Why a chunk was not coded anew.
 #[derive(Debug, thiserror::Error)]
 pub enum RecodeError {
-    #[error("reading the chunk")]
+    #[error("cannot read the chunk")]
     Get(#[from] GetError),
-    #[error("writing the chunk")]
+    #[error("cannot write the chunk")]
     Put(#[from] PutError),
 }
 

@@ -215,7 +215,7 @@ impl Inner {
         for (at, drive) in self.drives.iter().enumerate() {
             let found = self.read_progress(drive);
             if let Err(error) = &found {
-                tracing::info!(drive = %drive.id, %error, "the scrub begins anew");
+                tracing::info!(drive = %drive.id, %error, "the scrub restarts from the beginning");
             }
             let (progress, rotten) = found.unwrap_or_default();
             let progress = Progress { seen: self.world.now(), ..progress };

@@ -26,7 +26,7 @@ fn what_is_not_our_drive_is_refused_and_told_why() {
         let world = sim.world(NODE);
         let here = world.clone();
         on(&world, async move {
-            assert_eq!(refused(&here, vec![], settings()).await, "no drives are given");
+            assert_eq!(refused(&here, vec![], settings()).await, "no drives are configured");
             let store = open(&here, 1).await;
             assert_eq!(
                 refused(&here, folders(1), settings()).await,
@@ -42,7 +42,7 @@ fn what_is_not_our_drive_is_refused_and_told_why() {
             write(&here, "/photos/cat.jpg", b"meow", 0);
             assert_eq!(
                 refused(&here, vec!["/photos".into()], settings()).await,
-                "the folder /photos holds cat.jpg, which is not a drive's"
+                "the drive directory /photos contains the unexpected entry cat.jpg"
             );
             let small = Settings { pack_bytes: 1, ..settings() };
             assert!(refused(&here, folders(1), small).await.starts_with("pack_bytes is from"));
@@ -58,7 +58,8 @@ fn what_is_not_our_drive_is_refused_and_told_why() {
                 "the drive at /drive-0 has format 3, and this version reads format 2"
             );
             write(&here, "/drive-0/drive", &[77], 8);
-            let damaged = "the drive at /drive-0 has packs but its identity is missing or damaged";
+            let damaged =
+                "the drive at /drive-0 has pack files, but its identity file is missing or corrupt";
             assert_eq!(refused(&here, folders(1), settings()).await, damaged);
             here.disk().remove(Path::new("/drive-0/drive")).expect("it is there");
             assert_eq!(refused(&here, folders(1), settings()).await, damaged);

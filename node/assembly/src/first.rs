@@ -84,7 +84,7 @@ pub(crate) async fn cluster(
     if !identity.has_joined && !raft.status().is_member {
         match raft.found(&addresses.cluster).await {
             // Or a drive is not mounted, and this is its empty place.
-            Ok(()) => tracing::info!("the data directory was empty: a new cluster is founded"),
+            Ok(()) => tracing::info!("the data directory was empty: created a new cluster"),
             // The members may be in the log and not yet applied.
             Err(raft::FoundError::Already) => {}
             Err(error) => return Err(error.into()),
@@ -128,7 +128,8 @@ fn say_what_is_awaited(raft: &Raft) {
     tracing::warn!(
         node = %status.node,
         others = others.join(", "),
-        "the node serves nobody yet: it waits until most of the voting nodes run and reach it"
+        "waiting for a quorum: the node serves requests once a majority of the voters is running \
+         and reachable"
     );
 }
 

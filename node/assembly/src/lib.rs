@@ -46,12 +46,13 @@ pub enum StartError {
     #[error("no data directory is set")]
     NoFolder,
     #[error(
-        "{} holds other things than a node's data; choose an empty folder, or one of a node",
+        "{} is not empty and is not a ScaiDrive data directory; choose an empty directory or an \
+         existing data directory",
         path.display()
     )]
     NotOurs { path: PathBuf },
     #[error(
-        "{} was being filled from a backup; restore that again, or empty the folder",
+        "{} contains an unfinished restore; run `scaidrived restore` again, or empty the directory",
         path.display()
     )]
     HalfRestored { path: PathBuf },
@@ -65,10 +66,10 @@ pub enum StartError {
     Found(#[from] raft::FoundError),
     #[error(transparent)]
     RaftFolder(#[from] raft::FolderError),
-    #[error("the node does not join")]
+    #[error("cannot join the cluster")]
     Join(#[from] raft::JoinError),
     #[error(
-        "{} belongs to node {found}, and this process runs as node {bears}", path.display()
+        "{} belongs to node {found}, but this process runs as node {bears}", path.display()
     )]
     OtherNode { path: PathBuf, found: NodeId, bears: NodeId },
     #[error(transparent)]
@@ -77,14 +78,14 @@ pub enum StartError {
     Drives(#[from] chunkstore::OpenError),
     #[error(transparent)]
     Op(#[from] OpError),
-    #[error("the agreement refused the node's first words: {0}")]
+    #[error("the cluster rejected this node's registration: {0}")]
     Refused(raft_meta::Refusal),
     /// It asked before it heard so from the others.
     #[error("this node was removed from the cluster")]
     Removed,
-    #[error("the agreement cannot be asked")]
+    #[error("cannot commit a change to the cluster")]
     Propose(#[from] raft::ProposeError),
-    #[error("the agreement cannot be read")]
+    #[error("cannot read the cluster's metadata")]
     Read(#[from] raft::ReadError),
     #[error(transparent)]
     Password(#[from] api::issuer::password::PasswordError),
@@ -287,7 +288,10 @@ impl Node {
             }
             world.sleep(STOP_PAUSE).await;
         }
-        tracing::warn!("requests still run; the next start applies the end of the log again");
+        tracing::warn!(
+            "requests were still running at shutdown; the next start replays the end of \
+                        the Raft log"
+        );
         Ok(())
     }
 }

@@ -16,9 +16,12 @@ use crate::{JoinSettings, Settings};
 pub enum RecoverError {
     #[error("no data directory is set")]
     NoFolder,
-    #[error("the node had {} that are in none of the data directories", drives(missing))]
+    #[error(
+        "none of the data directories contains {}, which the node used before",
+        drives(missing)
+    )]
     Drives { missing: Vec<DriveId> },
-    #[error("nobody knows any more where others reach this node")]
+    #[error("the cluster address of this node is unknown")]
     NoAddress,
     #[error(transparent)]
     Agreement(#[from] raft::RecoverError),

@@ -12,11 +12,11 @@ use tokio::net::{TcpSocket, TcpStream};
 pub enum ListenError {
     #[error("{0} is in use by another program")]
     InUse(SocketAddr),
-    #[error("listening on {0} is not permitted to this user")]
+    #[error("this user is not permitted to listen on {0}")]
     NotPermitted(SocketAddr),
-    #[error("{0} is no address of this machine")]
+    #[error("{0} is not an address of this machine")]
     NotHere(SocketAddr),
-    #[error("listening on {address}")]
+    #[error("cannot listen on {address}")]
     Other { address: SocketAddr, source: io::Error },
 }
 
@@ -124,7 +124,7 @@ impl Listener {
                     tracing::debug!(%error, "a connection ended before it was taken");
                 }
                 Err(error) => {
-                    tracing::error!(%error, "taking a connection");
+                    tracing::error!(%error, "cannot accept a connection");
                     pause().await;
                 }
             }

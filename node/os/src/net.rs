@@ -62,7 +62,8 @@ impl Shared {
     ) -> Result<Bytes, NetError> {
         let handler = self.handlers().get(&class).map(Arc::clone);
         let Some(handler) = handler else {
-            let nobody = Refusal(format!("nobody serves {} messages here", class.name()));
+            let nobody =
+                Refusal(format!("this node does not handle {} messages yet", class.name()));
             return Err(NetError::Refused(nobody));
         };
         let reply = handler.handle(from, request).await.map_err(NetError::Refused)?;
@@ -80,7 +81,7 @@ impl Shared {
     ) -> Result<(), NetError> {
         let refuse = |why: Refused| {
             self.keychain.refusals.note(&format_args!("node {from}"), why);
-            NetError::Refused(Refusal(format!("{why}, says node {}", self.node)))
+            NetError::Refused(Refusal(format!("{why} (reported by node {})", self.node)))
         };
         if from == NodeId::default() && class != Class::Control {
             return Err(refuse(Refused::NoCertificate));
@@ -177,7 +178,7 @@ impl Net for RealNet {
                     Class::ShardForeground | Class::ShardBackground => match quic {
                         Some(quic) => quic.call(to, class, request, limit).await,
                         None => {
-                            let why = "this process takes no part in a cluster".to_owned();
+                            let why = "this process is not a cluster member".to_owned();
                             Err(NetError::Unreachable(why))
                         }
                     },

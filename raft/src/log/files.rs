@@ -291,9 +291,9 @@ impl Replay {
         };
         if torn {
             if !is_last || scan.was_synced(at)? {
-                return Err(damaged(at, "a record is not what was written"));
+                return Err(damaged(at, "a record fails its checksum"));
             }
-            tracing::warn!(path = %path.display(), offset = at, "cut an unsynced tail of the log");
+            tracing::warn!(path = %path.display(), offset = at, "truncated an incomplete write at the end of the Raft log");
             segment.file.set_len(at).map_err(|source| LogError::disk("cut", &path, source))?;
         }
         if is_last {
@@ -367,7 +367,7 @@ pub(super) fn read(place: &Place) -> Result<bytes::Bytes, LogError> {
     let good = super::frame::Head::parse(&frame).is_some_and(|head| head.fits(&frame));
     if !good {
         let (path, offset) = (place.path.to_path_buf(), place.offset);
-        return Err(LogError::Damaged { path, offset, why: "a record is not what was written" });
+        return Err(LogError::Damaged { path, offset, why: "a record fails its checksum" });
     }
     Ok(bytes::Bytes::from(frame).slice(HEAD..))
 }

@@ -86,15 +86,15 @@ pub(crate) fn look(
 /// Why the log cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    #[error("the log cannot {action} {}", path.display())]
+    #[error("the Raft log cannot {action} {}", path.display())]
     Disk { action: &'static str, path: PathBuf, source: io::Error },
-    #[error("{} is damaged at byte {offset}: {why}", path.display())]
+    #[error("{} is corrupt at byte {offset}: {why}", path.display())]
     Damaged { path: PathBuf, offset: u64, why: &'static str },
-    #[error("{} is of format {found}, and this version knows up to {known}", path.display())]
+    #[error("{} has format {found}, but this version supports formats up to {known}", path.display())]
     Newer { path: PathBuf, found: u32, known: u32 },
-    #[error("segment {number} of the log is missing in {}", folder.display())]
+    #[error("segment {number} of the Raft log is missing in {}", folder.display())]
     Missing { folder: PathBuf, number: u64 },
-    #[error("the log stopped after a failure: {0}")]
+    #[error("the Raft log stopped after a failure: {0}")]
     Stopped(String),
 }
 

@@ -102,7 +102,7 @@ impl Segment {
         if bytes == header(number, first) {
             return Ok(Some(Self { number, first, path, file, len }));
         }
-        if len <= START { Ok(None) } else { Err(damaged("its header is not one")) }
+        if len <= START { Ok(None) } else { Err(damaged("its header is invalid")) }
     }
 }
 

@@ -93,7 +93,7 @@ impl Slots {
             return Ok((Self { path, file, count }, facts));
         }
         if !log_is_new {
-            let why = "no copy of the vote is whole";
+            let why = "every copy of the vote is corrupt";
             return Err(LogError::Damaged { path, offset: 0, why });
         }
         let mut slots = Self { path, file, count: 0 };

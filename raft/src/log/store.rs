@@ -254,7 +254,7 @@ impl LogStore {
     /// neither the log nor the tables would have those entries, and the node never start again.
     pub(super) async fn purge_durably(&self, upto: LogId) -> Result<(), LogError> {
         let kept = Durable::reach(&self.tables, Some(upto.index)).await;
-        kept.map_err(|why| LogError::Stopped(format!("the tables cannot be written: {why}")))?;
+        kept.map_err(|why| LogError::Stopped(format!("cannot write the metadata store: {why}")))?;
         let files = self.files().await;
         if files.facts.purged.map(LogId::from) >= Some(upto) {
             return Ok(());

@@ -251,7 +251,7 @@ fn a_leader_whose_drive_fails_leaves_the_agreement_at_once() {
         let proposing = Arc::clone(raft);
         drop(world.spawn(async move { proposing.propose_bytes(key(8, 0)).await }));
         let why = dead.await.expect("it ends").to_string();
-        assert!(why.contains("the log cannot write"), "{why}");
+        assert!(why.contains("the Raft log cannot write"), "{why}");
         let took = sim.elapsed() - begun;
         assert!(took < Duration::from_millis(100), "{took:?}");
     });

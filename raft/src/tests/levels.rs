@@ -94,7 +94,7 @@ fn a_version_that_does_not_know_the_level_ends_with_the_reason_and_the_next_one_
             replace(&mut cluster, 2, LEVELS).await.expect("it has not heard of the level yet");
             let (world, old) = cluster.nodes[2].clone();
             let why = on(&world, old.dead()).await.to_string();
-            assert_eq!(why, format!("this node has left the agreement: {MISFIT}"));
+            assert_eq!(why, format!("this node has stopped replicating: {MISFIT}"));
             drop(old);
             replace(&mut cluster, 2, NEXT).await.expect("nothing was harmed");
             assert_eq!(cluster.rows(2).await, cluster.rows(0).await);

@@ -188,8 +188,8 @@ fn a_node_whose_drive_fails_leaves_the_agreement_and_says_so() {
         let proposing = Arc::clone(&raft);
         let proposed = world.spawn(async move { proposing.propose_bytes(key(0, 0)).await });
         let why = dead.await.expect("it ends").to_string();
-        assert!(why.starts_with("this node has left the agreement: "), "{why}");
-        assert!(why.contains("the log cannot write"), "{why}");
+        assert!(why.starts_with("this node has stopped replicating: "), "{why}");
+        assert!(why.contains("the Raft log cannot write"), "{why}");
         assert!(proposed.await.expect("it ends").is_err());
         let again = world.spawn(async move { raft.propose_bytes(key(0, 1)).await });
         assert!(again.await.expect("it ends").is_err());

@@ -39,9 +39,9 @@ pub(super) enum DialError {
     Connect(#[source] io::Error),
     #[error("{0}")]
     Refused(Refused),
-    #[error("waiting for it to say who it is")]
+    #[error("the TLS handshake did not complete")]
     Tls(#[source] io::Error),
-    #[error("this node is not certified by its cluster yet")]
+    #[error("this node has no cluster certificate yet")]
     NotCertified,
 }
 
@@ -55,7 +55,7 @@ pub(super) fn meaning(error: &(dyn Error + 'static)) -> Option<NetError> {
     let refused = |why: String| Some(NetError::Refused(Refusal(why)));
     let mut of_tls = causes(error).filter_map(|cause| tls_reason(cause.downcast_ref()?));
     if let Some(rustls::Error::AlertReceived(alert)) = of_tls.next() {
-        return refused(format!("the other end refuses this node's certificate ({alert:?})"));
+        return refused(format!("the peer rejected this node's certificate ({alert:?})"));
     }
     match causes(error).find_map(|cause| cause.downcast_ref::<DialError>())? {
         DialError::Refused(why) => refused(why.to_string()),

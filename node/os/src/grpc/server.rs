@@ -64,7 +64,7 @@ pub(crate) fn serve(shared: &Arc<Shared>, listener: Listener) -> oneshot::Sender
     tokio::spawn(async move {
         let ended = async move { drop(ended.await) };
         if let Err(error) = server.serve_with_incoming_shutdown(connections, ended).await {
-            tracing::error!(%error, "taking messages from other nodes ended");
+            tracing::error!(%error, "the cluster listener stopped; restart the node");
         }
     });
     serving
@@ -121,7 +121,7 @@ impl Service<http::Request<Body>> for Messages {
         let From { node: from, questions } =
             request.extensions().get().cloned().unwrap_or_default();
         let Ok(asking) = questions.map(Semaphore::try_acquire_owned).transpose() else {
-            let why = "too much is asked at once without a certificate";
+            let why = "too many concurrent requests from peers without a certificate";
             return Box::pin(ready(Ok(Status::resource_exhausted(why).into_http())));
         };
         Box::pin(async move {
@@ -210,7 +210,7 @@ fn status(error: NetError) -> Status {
             status
         }
         NetError::Removed => Status::permission_denied("the node was removed from the cluster"),
-        NetError::Elapsed => Status::deadline_exceeded("no reply within the time for it"),
+        NetError::Elapsed => Status::deadline_exceeded("the request timed out"),
         NetError::Unreachable(why) | NetError::Broken(why) => Status::unavailable(why),
     }
 }

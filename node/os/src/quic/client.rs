@@ -272,7 +272,7 @@ async fn make(
         }
     };
     let connection = within(CONNECT_MAX, made).await.unwrap_or_else(|| {
-        Err(NetError::Unreachable(format!("nothing answers at {} over UDP", to.address)))
+        Err(NetError::Unreachable(format!("no response from {} over UDP", to.address)))
     })?;
     Ok(Open { connection, made: clock() })
 }
@@ -302,14 +302,17 @@ async fn connect(
     class: Class,
 ) -> Result<Connection, NetError> {
     let unreachable = |why: String| NetError::Unreachable(why);
-    let not_certified = || unreachable("this node is not certified by its cluster yet".to_owned());
+    let not_certified = || unreachable("this node has no cluster certificate yet".to_owned());
     let shown = shared.keychain.shown().ok_or_else(not_certified)?;
     let name = shown.name_of(to.node).ok_or_else(not_certified)?;
     let mut config = ClientConfig::new(shown.quic_client.clone());
     let found = resolve(endpoint, &to.address).await?;
     // The network of the first one may be down.
     let share = CONNECT_MAX / found.len().max(1) as u32;
-    let mut last = unreachable(format!("'{}': it has no address of this kind", to.address));
+    let mut last = unreachable(format!(
+        "'{}' does not resolve to an address of this node's IP version",
+        to.address
+    ));
     for address in found {
         config.transport_config(settings::transport(class, address.ip()));
         let connecting = endpoint
@@ -318,7 +321,7 @@ async fn connect(
         match within(share, connecting).await {
             Some(Ok(connection)) => return Ok(connection),
             Some(Err(error)) => last = failure(&error),
-            None => last = unreachable(format!("nothing answers at {address} over UDP")),
+            None => last = unreachable(format!("no response from {address} over UDP")),
         }
     }
     Err(last)
@@ -340,7 +343,7 @@ fn failure(error: &ConnectionError) -> NetError {
             NetError::Refused(Refusal(format!("the connection is refused: {error}")))
         }
         ConnectionError::ConnectionClosed(close) => {
-            NetError::Refused(Refusal(format!("the other end refuses the connection: {close}")))
+            NetError::Refused(Refusal(format!("the peer refused the connection: {close}")))
         }
         ConnectionError::ApplicationClosed(close) if close.error_code == REFUSED => {
             NetError::Refused(Refusal(String::from_utf8_lossy(&close.reason).into_owned()))

@@ -38,19 +38,19 @@ pub(super) struct Request {
 /// Why a stream gives no message.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FrameError {
-    #[error("the stream ends early")]
+    #[error("the stream ended early")]
     Short(#[from] ReadExactError),
-    #[error("reading the stream")]
+    #[error("cannot read the stream")]
     Read(#[from] ReadError),
-    #[error("writing the stream")]
+    #[error("cannot write the stream")]
     Write(#[from] WriteError),
-    #[error("the message has version {0}, and only version {VERSION} is known here")]
+    #[error("the message has version {0}, but this node supports only version {VERSION}")]
     Version(u8),
-    #[error("the message is of a kind that is not known here")]
+    #[error("the message type is unknown")]
     Unknown,
     #[error("the message is too long")]
     TooLong,
-    #[error("the stream brings nothing")]
+    #[error("the stream is idle")]
     Silent,
 }
 
@@ -215,7 +215,7 @@ mod tests {
             refused.map(|refused| refused.to_string())
         };
         let version = "the message has version 2, and only version 1 is known here";
-        let kind = "the message is of a kind that is not known here";
+        let kind = "the message type is unknown";
         let said = |why: &str| Some(format!("the node refused the message: {why}"));
         assert_eq!((told([2, 0]), told([1, 9])), (said(version), said(kind)));
         let cut = FrameError::Short(quinn::ReadExactError::FinishedEarly(1));

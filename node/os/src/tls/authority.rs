@@ -110,7 +110,7 @@ pub(super) fn found(cluster: u128, at: Timestamp) -> Result<Authority, Credentia
         let certificate = authority_params(cluster, at)?.self_signed(&key)?;
         Ok(Authority { certificate: certificate.der().to_vec(), key: key.serialize_der() })
     };
-    make().map_err(|error| failed("making an authority", &error))
+    make().map_err(|error| failed("creating the cluster CA", &error))
 }
 
 pub(super) fn certify(
@@ -120,7 +120,7 @@ pub(super) fn certify(
     at: Timestamp,
 ) -> Result<Vec<u8>, CredentialError> {
     if public_key.len() != KEY_LEN {
-        return Err(CredentialError("the public key is not of the kind that nodes have".into()));
+        return Err(CredentialError("the public key has an unsupported type".into()));
     }
     let key = decode(&by.key)?;
     let sign = || {
@@ -133,7 +133,7 @@ pub(super) fn certify(
         let certificate = params.signed_by(&PublicKey(public_key), &issuer)?;
         Ok(certificate.der().to_vec())
     };
-    sign().map_err(|error| failed("certifying a node", &error))
+    sign().map_err(|error| failed("issuing a node certificate", &error))
 }
 
 /// Who a certificate says that its owner is. It is for others to say whether to believe it.

@@ -146,7 +146,7 @@ fn show(
     };
     let itself = members(true)?.check(&chain[0], UnixTime::now(), KeyUsage::client_auth());
     if itself.map_err(|why| wrong(&why))? != whom.node {
-        return Err(CredentialError("the certificate is of another node".to_owned()));
+        return Err(CredentialError("the certificate belongs to another node".to_owned()));
     }
     let private = || PrivatePkcs8KeyDer::from(key.encode()).into();
     let server = |callers_are_nodes, protocol: &[u8]| {
@@ -209,7 +209,11 @@ impl Credentials for Keychain {
     ) -> Result<(), CredentialError> {
         let shown = match &self.state().key {
             Some(key) => show(whom, certificate, authority, key, &self.refusals)?,
-            None => return Err(CredentialError("the machine has no entropy".to_owned())),
+            None => {
+                return Err(CredentialError(
+                    "the system's random number generator failed".to_owned(),
+                ));
+            }
         };
         self.set(shown, None);
         Ok(())
@@ -241,7 +245,7 @@ impl Credentials for Keychain {
 
     fn load(&self, whom: Subject, saved: &[u8]) -> Result<(), CredentialError> {
         let saved = Saved::decode(saved)
-            .ok_or_else(|| CredentialError("the saved certificate is damaged".to_owned()))?;
+            .ok_or_else(|| CredentialError("the saved node certificate is corrupt".to_owned()))?;
         let [key, certificate, authority] = saved.0;
         let key = OwnKey::decode(&key)?;
         let shown = show(whom, &certificate, &authority, &key, &self.refusals)?;

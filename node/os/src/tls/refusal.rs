@@ -10,33 +10,37 @@ use node_base::{Duration, NodeId};
 /// Why the other end of a connection is refused.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Refused {
-    #[error("it does not speak TLS, as nodes of a cluster do")]
+    #[error("the peer does not use TLS, so it is not a cluster node")]
     NotTls,
-    #[error("it did not finish saying who it is in time")]
+    #[error("the TLS handshake timed out")]
     Silent,
-    #[error("it shows no certificate of a node, and may ask to join and nothing else")]
+    #[error("the peer has no node certificate and may only send join requests")]
     NoCertificate,
-    #[error("its certificate is not of this cluster's authority")]
+    #[error("the peer's certificate was not issued by this cluster's CA")]
     Stranger,
-    #[error("it is a node of another cluster")]
+    #[error("the peer belongs to another cluster")]
     OtherCluster,
-    #[error("it is node {0}, and another was meant")]
+    #[error("the peer is node {0}, not the expected node")]
     OtherNode(NodeId),
-    #[error("its certificate has expired, or the clock of one of the two machines is wrong")]
+    #[error("the peer's certificate has expired, or the clock of one of the two machines is wrong")]
     Expired,
-    #[error("its certificate is not valid yet: the clock of one of the two machines is wrong")]
+    #[error(
+        "the peer's certificate is not valid yet: the clock of one of the two machines is wrong"
+    )]
     NotYet,
-    #[error("it was removed from the cluster")]
+    #[error("the peer was removed from the cluster")]
     Removed,
-    #[error("its clock differs by {0} seconds: set the clock of its machine, or of this one")]
+    #[error("the peer's clock differs by {0} seconds: synchronize the clocks of both machines")]
     Clock(i64),
-    #[error("it does not do TLS 1.3 as nodes of a cluster do")]
+    #[error("the peer does not support the cluster's TLS 1.3 parameters")]
     Handshake,
-    #[error("it does not believe this node, and hung up")]
+    #[error("the peer does not trust this node and closed the connection")]
     NotBelieved,
-    #[error("too many connections are being made at once, from there or in all")]
+    #[error("too many TLS handshakes are pending, from this peer or in total")]
     Crowd,
-    #[error("what it says cannot be read here: one of the two is newer, or damages what it sends")]
+    #[error(
+        "the peer's message is unreadable: the versions are incompatible or the data is corrupt"
+    )]
     Unreadable,
 }
 
@@ -107,7 +111,7 @@ impl Refusals {
         if last.is_none_or(|at| now.duration_since(at) >= LOGGED_EVERY) {
             *last = Some(now);
             let reason = REASONS[why.place()];
-            tracing::warn!(%whom, reason, total, "another end is refused: {why}");
+            tracing::warn!(%whom, reason, total, "rejected a cluster connection: {why}");
         }
     }
 

@@ -90,7 +90,7 @@ impl Members {
     fn refuse(&self, certificate: &CertificateDer<'_>, why: Refused) -> Error {
         match authority::subject(certificate) {
             Some(claimed) => self.refusals.note(&authority::name(claimed), why),
-            None => self.refusals.note(&"somebody without a node's name", why),
+            None => self.refusals.note(&"a peer without a node name", why),
         }
         tls_error(why)
     }

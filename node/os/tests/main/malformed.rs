@@ -61,11 +61,11 @@ async fn a_frame_that_no_node_would_send_is_refused_with_a_reason_and_counted() 
     let frames = [
         (
             Head { version: 2, ..good },
-            "the message has version 2, and only version 1 is known here",
+            "the message has version 2, but this node supports only version 1",
         ),
-        (Head { class: 9, ..good }, "the message is of a kind that is not known here"),
+        (Head { class: 9, ..good }, "the message type is unknown"),
         // The agreement has its own way.
-        (Head { class: 0, ..good }, "of a kind that is not known here"),
+        (Head { class: 0, ..good }, "type is unknown"),
         (Head { len: u32::MAX, ..good }, "too long"),
         (Head { len: 0, ..good }, ""),
         (Head { len: 9, ..good }, "ends early"),
