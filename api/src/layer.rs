@@ -46,6 +46,7 @@ pub async fn around(State(state): State<ApiState>, mut request: Request, next: N
     let id = request_id(&request, &state.world);
     let (method, started) = (request.method().clone(), state.world.now());
     let path = request.extensions().get::<MatchedPath>().map(|path| path.as_str().to_owned());
+    let is_admin_call = request.extensions().get::<crate::socket::AdminCall>().is_some();
     let whose = Whose::default();
     request.extensions_mut().insert(RequestId(id.clone()));
     request.extensions_mut().insert(whose.clone());
@@ -78,11 +79,17 @@ pub async fn around(State(state): State<ApiState>, mut request: Request, next: N
     let response = Box::pin(repeat::settle(&state, &keyed, response)).await;
     let response = insist(response, &method, wanted.as_ref());
     let response = spare(response, &method, known.as_ref());
+    let code = response.extensions().get::<ApiError>().map(|error| error.code);
+    state.metrics.quota_rejections.inc_by(u64::from(code == Some(ErrorCode::QuotaExceeded)));
     let mut response = render(response, &method, &id, whose.0.get().copied());
     finish_head(&mut response, &id);
     let path = path.unwrap_or_else(|| "unmatched".to_owned());
     let took = state.world.now().since(started);
-    state.metrics.request(&method, &path, response.status(), took);
+    if is_admin_call {
+        state.metrics.admin_request(&method, &path, response.status());
+    } else {
+        state.metrics.request(&method, &path, response.status(), took);
+    }
     tracing::debug!(%method, path, status = response.status().as_u16(), request_id = %id, ?took);
     response
 }

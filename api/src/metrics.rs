@@ -1,11 +1,12 @@
-//! What is counted, for Prometheus.
+//! Prometheus metrics.
 //!
-//! Names are those of the contract. Labels come from closed sets: a path is the route's pattern,
-//! never what a client typed, so that nobody can fill the memory with series.
+//! Labels come from closed sets: a path is the route's pattern, never what a client sent, so that
+//! clients cannot fill the memory with series.
 
-use std::fmt::Write;
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 
+use api_ops::meta::Refusal;
 use axum::Router;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
@@ -20,10 +21,12 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
+use crate::issuer::password::SignInError;
 use crate::state::ApiState;
 
+mod gauges;
 mod operations;
-mod standing;
+mod page;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct RequestLabels {
@@ -48,11 +51,38 @@ struct DimensionLabel {
     dimension: &'static str,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ResultLabel {
+    result: &'static str,
+}
+
+/// The resource use of the node's process.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct ProcessStats {
+    pub cpu_seconds: f64,
+    pub resident_bytes: u64,
+    pub virtual_bytes: u64,
+    pub threads: u64,
+    pub open_fds: u64,
+    /// `None` if there is no limit.
+    pub max_fds: Option<u64>,
+    pub start_time_seconds: i64,
+}
+
+type ProcessSource = Box<dyn Fn() -> Option<ProcessStats> + Send + Sync>;
+
 /// Counts of one node since its start.
 pub struct Metrics {
     registry: Registry,
     requests: Family<RequestLabels, Counter>,
     durations: Family<RouteLabels, Histogram>,
+    admin_requests: Family<RequestLabels, Counter>,
+    sign_ins: Family<ResultLabel, Counter>,
+    process_source: OnceLock<ProcessSource>,
+    /// Requests and batch items rejected because of a quota.
+    pub quota_rejections: Counter,
+    /// Unix time of the last complete backup made through this node, or 0.
+    pub last_backup_at: Gauge,
     rate_limited: Family<DimensionLabel, Counter>,
     conflicts: Family<TypeLabel, Counter>,
     /// Changes handed out to followers.
@@ -90,6 +120,11 @@ impl Metrics {
             registry: Registry::default(),
             requests: Family::default(),
             durations: Family::new_with_constructor(durations),
+            admin_requests: Family::default(),
+            sign_ins: Family::default(),
+            process_source: OnceLock::new(),
+            quota_rejections: Counter::default(),
+            last_backup_at: Gauge::default(),
             rate_limited: Family::default(),
             conflicts: Family::default(),
             changes_fetched: Counter::default(),
@@ -101,29 +136,82 @@ impl Metrics {
             operations: operations::OperationMetrics::default(),
         };
         metrics.register();
+        metrics.register_administration();
         metrics
     }
 
     /// The library adds `_total` to the names of counters.
     fn register(&mut self) {
         let to = self.registry.sub_registry_with_prefix("scaidrive");
-        to.register("requests", "Requests answered", self.requests.clone());
-        let help = "Time from a request's head to its answer's";
+        to.register("requests", "HTTP API requests, by route pattern", self.requests.clone());
+        let help = "Time from a request's headers to the response's headers";
         to.register("request_duration_seconds", help, self.durations.clone());
-        let help = "Requests refused for a rate limit";
+        let help = "Requests rejected by a rate limit";
         to.register("rate_limit_rejections", help, self.rate_limited.clone());
-        let help = "Changes handed out to followers";
+        let help = "Change feed entries sent to clients";
         to.register("sync_changes_fetched", help, self.changes_fetched.clone());
-        to.register("sync_conflicts", "Conflicts raised", self.conflicts.clone());
-        to.register("sync_websocket_connections", "Open WebSockets", self.websockets.clone());
-        let help = "Age of the oldest change in the last answer to a follower";
+        to.register("sync_conflicts", "Sync conflicts, by type", self.conflicts.clone());
+        to.register(
+            "sync_websocket_connections",
+            "Open WebSocket connections",
+            self.websockets.clone(),
+        );
+        let help = "Age of the oldest entry in the latest change feed response";
         to.register("sync_cursor_lag_seconds", help, self.cursor_lag_seconds.clone());
-        to.register("uploads_bytes", "Bytes of content that came in", self.uploaded_bytes.clone());
-        let help = "Bytes of content that went out";
+        to.register("uploads_bytes", "File content uploaded", self.uploaded_bytes.clone());
+        let help = "File content downloaded";
         to.register("downloads_bytes", help, self.downloaded_bytes.clone());
-        let help = "Chunks that came and were here already";
+        let help = "Uploaded chunks that were already stored";
         to.register("chunks_deduplicated", help, self.chunks_deduplicated.clone());
         self.operations.register(to);
+    }
+
+    fn register_administration(&mut self) {
+        // A series that starts at 1 has no rate, so the first failure would go unnoticed.
+        for result in ["success", "failure", "throttled", "suspended"] {
+            self.sign_ins.get_or_create(&ResultLabel { result }).inc_by(0);
+        }
+        let to = self.registry.sub_registry_with_prefix("scaidrive");
+        let help = "Calls of scaidrived commands on the private socket";
+        to.register("admin_requests", help, self.admin_requests.clone());
+        let help = "Password sign-ins by result: success, failure, throttled or suspended";
+        to.register("sign_ins", help, self.sign_ins.clone());
+        let help = "Requests and batch items rejected because of a quota";
+        to.register("quota_rejections", help, self.quota_rejections.clone());
+        let help = "Unix time of the last complete backup made through this node, or 0";
+        to.register("last_backup_timestamp_seconds", help, self.last_backup_at.clone());
+    }
+
+    /// Sets where the `process_*` metrics come from. Only the first call has an effect.
+    pub fn set_process_source(
+        &self,
+        source: impl Fn() -> Option<ProcessStats> + Send + Sync + 'static,
+    ) {
+        self.process_source.get_or_init(|| Box::new(source));
+    }
+
+    /// Counts the rejection of one item of a batch, whose request succeeds as a whole.
+    pub(crate) fn item_rejected(&self, refusal: &Refusal) {
+        self.quota_rejections.inc_by(u64::from(matches!(refusal, Refusal::QuotaExceeded { .. })));
+    }
+
+    /// Counts a call on the private socket.
+    pub fn admin_request(&self, method: &Method, path: &str, status: StatusCode) {
+        let (method, path, status) = (known(method), path.to_owned(), status.as_u16());
+        self.admin_requests.get_or_create(&RequestLabels { method, path, status }).inc();
+    }
+
+    /// Counts the outcome of a password sign-in, and returns it.
+    pub(crate) fn sign_in<T>(&self, outcome: Result<T, SignInError>) -> Result<T, SignInError> {
+        let result = match outcome {
+            Ok(_) => "success",
+            Err(SignInError::Wrong) => "failure",
+            Err(SignInError::Wait { .. }) => "throttled",
+            Err(SignInError::Suspended) => "suspended",
+            Err(SignInError::Op(_)) => return outcome,
+        };
+        self.sign_ins.get_or_create(&ResultLabel { result }).inc();
+        outcome
     }
 
     /// A request was answered.
@@ -176,83 +264,15 @@ const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset
 
 async fn metrics(State(state): State<ApiState>) -> Response {
     state.metrics.copy_totals(&state.ops);
-    let nodes = standing::nodes(&state.ops).await;
-    let wrong = state.ops.coding().await.map(|(_, wrong)| wrong);
-    let committed = state.ops.committed_entry().await;
-    let counted = state.metrics.text().and_then(|mut text| {
-        let end = text.trim_end().strip_suffix("# EOF").map_or(text.len(), str::len);
-        text.truncate(end);
-        cluster(&mut text, &state, committed)?;
-        standing::write(&mut text, &state, nodes.ok())?;
-        if let Ok(wrong) = wrong {
-            gauge(&mut text, "chunks_to_recode", "Chunks to be coded anew, anywhere", wrong)?;
-        }
-        text.push_str("# EOF\n");
-        Ok(text)
-    });
-    match counted {
-        Ok(text) => ([(header::CONTENT_TYPE, OPEN_METRICS)], text).into_response(),
+    let mut text = match state.metrics.text() {
+        Ok(text) => text,
         Err(error) => {
-            tracing::error!(%error, "metrics cannot be written");
-            StatusCode::INTERNAL_SERVER_ERROR.into_response()
+            tracing::error!(%error, "cannot encode the metrics");
+            return StatusCode::INTERNAL_SERVER_ERROR.into_response();
         }
-    }
-}
-
-fn gauge(text: &mut String, name: &str, help: &str, value: u64) -> std::fmt::Result {
-    writeln!(text, "# HELP scaidrive_{name} {help}.")?;
-    writeln!(text, "# TYPE scaidrive_{name} gauge")?;
-    writeln!(text, "scaidrive_{name} {value}")
-}
-
-/// Connections and messages of others that this node would not have, by the reason.
-fn refusals(text: &mut String, state: &ApiState) -> std::fmt::Result {
-    let Some(credentials) = state.world.net().credentials() else { return Ok(()) };
-    writeln!(text, "# HELP scaidrive_cluster_refused Other ends that nodes' port refused.")?;
-    writeln!(text, "# TYPE scaidrive_cluster_refused counter")?;
-    for (reason, count) in credentials.refusals() {
-        writeln!(text, "scaidrive_cluster_refused_total{{reason=\"{reason}\"}} {count}")?;
-    }
-    Ok(())
-}
-
-/// What the node's parts say of themselves, asked at each reading.
-fn cluster(text: &mut String, state: &ApiState, committed: Option<u64>) -> std::fmt::Result {
-    let raft = state.ops.raft_status();
-    gauge(text, "raft_term", "Term of the agreement", raft.term)?;
-    let leads = raft.leads && raft.leader.is_some();
-    gauge(text, "raft_is_leader", "Whether this node leads, and is heard", u64::from(leads))?;
-    gauge(text, "raft_leader", "The node that leads; 0: none", raft.leader.map_or(0, |n| n.0))?;
-    let committed = committed.unwrap_or(0);
-    gauge(text, "raft_commit_index", "Last entry this node knows to be agreed on", committed)?;
-    gauge(text, "raft_log_index", "Last entry of this node's log", raft.last_entry.unwrap_or(0))?;
-    let applied = raft.applied_entry.unwrap_or(0);
-    gauge(text, "raft_apply_index", "Last entry applied on this node", applied)?;
-    gauge(text, "raft_log_bytes", "Size of the log on the drive", raft.log_bytes)?;
-    refusals(text, state)?;
-    let stats = state.ops.storage_stats();
-    let sum = |of: fn(&(u64, u64, u64, u64)) -> u64, all: &[(u64, u64, u64, u64)]| {
-        all.iter().map(of).sum::<u64>()
     };
-    let drives: Vec<(u64, u64, u64, u64)> = stats
-        .drives
-        .iter()
-        .map(|d| (d.shards, d.live_bytes, d.pack_bytes, d.rotten_shards))
-        .collect();
-    writeln!(text, "# HELP scaidrive_storage_bytes Bytes on this node's drives.")?;
-    writeln!(text, "# TYPE scaidrive_storage_bytes gauge")?;
-    writeln!(text, "scaidrive_storage_bytes{{type=\"live\"}} {}", sum(|d| d.1, &drives))?;
-    writeln!(text, "scaidrive_storage_bytes{{type=\"packs\"}} {}", sum(|d| d.2, &drives))?;
-    let space = |of: fn(Option<u64>, Option<u64>) -> Option<u64>| {
-        stats.drives.iter().filter_map(|d| of(d.total_bytes, d.free_bytes)).sum::<u64>()
-    };
-    writeln!(text, "scaidrive_storage_bytes{{type=\"total\"}} {}", space(|total, _| total))?;
-    writeln!(text, "scaidrive_storage_bytes{{type=\"free\"}} {}", space(|_, free| free))?;
-    gauge(text, "shards", "Shards on this node's drives", sum(|d| d.0, &drives))?;
-    gauge(text, "shards_rotten", "Shards found unreadable, not mended", sum(|d| d.3, &drives))?;
-    gauge(text, "shards_mended", "Shards written anew since the start", stats.mended_shards)?;
-    gauge(text, "chunks_recoded", "Chunks coded anew since the start", stats.recoded_chunks)?;
-    gauge(text, "compacted_bytes", "Bytes given back by compaction", stats.compacted_bytes)?;
-    let scrubbed = stats.drives.iter().map(|drive| drive.scrubbed_bytes).sum();
-    gauge(text, "scrubbed_bytes", "Of the scrub cycle under way", scrubbed)
+    text.truncate(text.trim_end().strip_suffix("# EOF").map_or(text.len(), str::len));
+    let mut page = page::Page::after(text);
+    Box::pin(gauges::write(&mut page, &state)).await;
+    ([(header::CONTENT_TYPE, OPEN_METRICS)], page.text + "# EOF\n").into_response()
 }

@@ -18,6 +18,8 @@
 //! | `POST /cluster/join-token` | [`TokenWish`] | [`JoinToken`] |
 //! | `POST /cluster/seat` | [`SeatOrder`] | the same |
 //! | `POST /cluster/repair-rate` | [`RepairOrder`] | the same |
+//! | `POST /quotas/show` | kind, name, tenant | [`QuotaList`] |
+//! | `POST /quotas/set`, `/quotas/remove` | a target, and a limit to set | [`QuotaLine`] |
 //! | `POST /scrub` | [`ScrubOrder`] | [`ScrubStep`]; asked again until nothing is left |
 //! | `POST /backup/hold` | [`HoldOrder`] | [`Held`] |
 //! | `GET /backup/tables` | | bytes, see `raft`'s copy of the tables |
@@ -32,13 +34,15 @@ mod backup;
 pub(crate) mod cluster;
 mod order;
 mod people;
+mod quota;
 mod scrub;
 mod status;
 
-use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::{get, post};
+use axum::{Extension, Router};
 
+pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use backup::{ChunksWanted, GONE, Held, HoldOrder, LOST};
 pub use cluster::{ClusterLine, JoinToken, NodeLine, RepairOrder, SeatOrder, TokenWish};
 pub use order::{Token, TokenOrder};
@@ -46,11 +50,16 @@ pub use people::{
     Made, MadePerson, NewPartner, NewPassword, NewPerson, NewRole, NewTenant, PartnerLine,
     Partners, Person, SetPassword, TenantLine, Tenants, Users,
 };
+pub use quota::{QuotaLine, QuotaList};
 pub use scrub::{ScrubOrder, ScrubStep};
-pub use status::{DriveLine, Member, Status};
+pub use status::{DriveLine, JobTotals, Member, Status};
 
 use crate::layer;
 use crate::state::ApiState;
+
+/// Marks a request that came through the private socket.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AdminCall;
 
 /// The routes of the private socket; binding it is the binary's.
 pub fn router(state: ApiState) -> Router {
@@ -65,11 +74,15 @@ pub fn router(state: ApiState) -> Router {
         .route("/cluster/join-token", post(cluster::join_token))
         .route("/cluster/seat", post(cluster::set_seat))
         .route("/cluster/repair-rate", post(cluster::set_repair_rate))
+        .route("/quotas/show", post(quota::show))
+        .route("/quotas/set", post(quota::set))
+        .route("/quotas/remove", post(quota::remove))
         .route("/scrub", post(scrub::scrub))
         .route("/backup/hold", post(backup::hold))
         .route("/backup/tables", get(backup::tables))
         .route("/backup/chunks", post(backup::chunks))
         .route("/keys/rotate", post(order::rotate))
         .layer(from_fn_with_state(state.clone(), layer::around))
+        .layer(Extension(AdminCall))
         .with_state(state)
 }

@@ -3,18 +3,18 @@
 #   docker compose --file deploy/container/compose.yaml up --build --detach
 #   docker compose --file deploy/container/compose.yaml exec node1 cat data/first-sign-in
 #
-# Then `scaidrive login http://127.0.0.1:8000`; nodes 2 and 3 answer at 8010 and 8020. node1 creates
-# the cluster, `token` puts a join token for two nodes and an hour into a volume that nothing else
-# sees, and node2 and node3 join with it. A node with data skips these steps. Backups go to
-# /mnt/backup, which is one volume for all: deploy/manual/admin/backup.md.
+# Then run `scaidrive login http://127.0.0.1:8000`; nodes 2 and 3 listen on 8010 and 8020. node1
+# creates the cluster, `token` writes a join token (two uses, one hour) to a private volume, and
+# node2 and node3 join with it. A node that already has data skips these steps. Backups go to
+# /mnt/backup, a volume that all nodes share; see deploy/manual/admin/backup.md.
 name: scaidrive
 
 x-node: &node
   image: scaidrive:local
-  # What `serve` prints may be secret: the first password, which data/first-sign-in holds too.
+  # The output of `serve` may contain the initial password (also in data/first-sign-in).
   command: ["scaidrive-enter", "sh", "-c", "exec scaidrived serve >/dev/null"]
   restart: unless-stopped
-  # More than http.stop_seconds: running requests are let finish.
+  # Longer than http.stop_seconds, so that running requests can finish.
   stop_grace_period: 45s
   read_only: true
   cap_drop: [ALL]
@@ -22,7 +22,7 @@ x-node: &node
   ulimits:
     nofile: 65536
   healthcheck:
-    # Asks the private socket, which is there when the node serves.
+    # Uses the private socket, which exists once the node is serving.
     test: ["CMD", "scaidrived", "status", "--json"]
     interval: 10s
     timeout: 5s
@@ -30,7 +30,7 @@ x-node: &node
     start_interval: 1s
 
 x-environment: &environment
-  # The same on all nodes: it names the issuer of tokens.
+  # The same on all nodes: it is the issuer named in tokens.
   SCAIDRIVE_PUBLIC_URL: ${SCAIDRIVE_PUBLIC_URL:-http://127.0.0.1:8000}
   # Off by default when the node listens beyond loopback.
   SCAIDRIVE_IDENTITY_BUILT_IN: "true"
@@ -69,8 +69,8 @@ services:
     ports: ["127.0.0.1:8020:8000", "127.0.0.1:8022:8002"]
     volumes: ["node3:/var/lib/scaidrive", "join:/join:ro", "backup:/mnt/backup"]
 
-  # Only nodes without data wait for it, so that a stopped cluster starts again
-  # without it: node1 is healthy only when most of the nodes run.
+  # Only nodes without data wait for this service. Otherwise a stopped cluster could not restart,
+  # because node1 becomes healthy only with a quorum.
   token:
     image: scaidrive:local
     command:

@@ -1,26 +1,26 @@
 #!/bin/sh
-# Makes the data directory a node's, once. On a node's data it changes nothing, so that it may run
-# before every start.
+# Creates or joins a cluster, once. It changes nothing in an existing node's data directory, so it
+# can run before every start.
 #
-#   scaidrive-enter          enters a cluster, and ends
-#   scaidrive-enter COMMAND  enters, and becomes the command
+#   scaidrive-enter          creates or joins a cluster, then exits
+#   scaidrive-enter COMMAND  does the same, then executes the command
 #
-# A join token in ENTER_TOKEN_FILE says that there is a cluster: then it joins, by the addresses in
-# ENTER_VIA (host:port, with spaces between). Without one it creates a cluster where ENTER_FOUND is
-# yes, and waits for a token everywhere else. So a first node that lost its data joins as any other
-# node does, and does not create a second cluster; nor where the file is there, and still empty.
+# If ENTER_TOKEN_FILE contains a join token, the node joins through the addresses in ENTER_VIA
+# (host:port, separated by spaces). If that file does not exist and ENTER_FOUND is yes, it creates a
+# cluster. Otherwise it waits for a token. So a first node that has lost its data rejoins like any
+# other node and does not create a second cluster.
 #
-# While there is a file ENTER_HOLD_FILE it does nothing but wait: so the container runs and its node
-# does not, for commands that want the data directory for themselves.
+# While the file ENTER_HOLD_FILE exists, the script only waits. The container then runs without its
+# node, for commands that need exclusive access to the data directory.
 set -eu
-# The first process of a container ends by no signal that it does not listen for.
+# A container's first process ignores signals that it has no handler for.
 trap 'exit 143' TERM
 
-conflict=5 # the exit code for a data directory that is a node's already
+conflict=5 # the exit code for a data directory that already belongs to a node
 token_file=${ENTER_TOKEN_FILE:-/join/token}
 hold_file=${ENTER_HOLD_FILE:-/var/lib/scaidrive/hold}
 
-# Asked of `join` with a token that is none: it looks at the data directory first.
+# `join` checks the data directory before the token, so a dummy token is enough.
 is_a_node() {
   code=0
   SCAIDRIVE_JOIN_TOKEN=none scaidrived join --via nobody:1 >/dev/null 2>&1 || code=$?
@@ -32,7 +32,7 @@ join() {
   for address in ${ENTER_VIA:-}; do
     set -- "$@" --via "$address"
   done
-  # The token in the environment, since everybody may read the arguments of a process.
+  # The token goes in the environment, because every user can read a process's arguments.
   SCAIDRIVE_JOIN_TOKEN=$(cat "$token_file") scaidrived join "$@"
 }
 
@@ -46,7 +46,7 @@ until is_a_node; do
   if [ -s "$token_file" ]; then
     join
   elif [ "${ENTER_FOUND:-no}" = yes ] && [ ! -e "$token_file" ]; then
-    # What it prints is secret: the password stays in the file first-sign-in.
+    # The output has the initial password, which is also saved in the file first-sign-in.
     scaidrived init >/dev/null
   else
     [ -n "$said_so" ] || echo "waiting for a join token in $token_file" >&2

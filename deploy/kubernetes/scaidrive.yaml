@@ -12,7 +12,7 @@ metadata:
   namespace: scaidrive
 automountServiceAccountToken: false
 ---
-# Nodes find one another by name before they are ready: a node is ready when most of them agree.
+# Nodes must resolve each other before they are ready, because readiness needs a quorum.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,7 +28,7 @@ spec:
     - {name: shards, port: 8001, targetPort: shards, protocol: UDP}
     - {name: metrics, port: 8002, targetPort: metrics, protocol: TCP}
 ---
-# People and programs: any node that is ready. Encrypt in front of it.
+# Client traffic goes to any ready node. Terminate TLS in front of this service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -40,7 +40,7 @@ spec:
   ports:
     - {name: http, port: 80, targetPort: http, protocol: TCP}
 ---
-# One node at a time: two of three have to agree.
+# Evict one node at a time: a quorum is two of three.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -51,7 +51,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: scaidrive}
 ---
-# The port between nodes is for nodes. What speaks to it is asked for a certificate besides.
+# Only nodes may reach the cluster port. It also requires a node certificate.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -81,8 +81,8 @@ metadata:
 spec:
   serviceName: scaidrive-nodes
   replicas: 3
-  # All at once: a node becomes ready only when most of the nodes run, so none may wait for
-  # another. An update still goes one by one, each when the one before is ready.
+  # Start all pods at once, because none becomes ready without a quorum. Updates still replace one
+  # pod at a time, each after the previous one is ready.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
@@ -100,7 +100,7 @@ spec:
       automountServiceAccountToken: false
       # Variables named after services would look like settings.
       enableServiceLinks: false
-      # http.stop_seconds, the pause below, and time to flush the metadata store.
+      # http.stop_seconds, the pause below, and time to sync the metadata store.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -122,8 +122,8 @@ spec:
                 labelSelector:
                   matchLabels: {app.kubernetes.io/name: scaidrive}
       initContainers:
-        # Creates the cluster on the first pod if there is no join token; otherwise joins.
-        # Where the volume is a node's already it changes nothing.
+        # The first pod creates the cluster while there is no join token; the others join.
+        # A volume that already belongs to a node is left unchanged.
         - name: enter
           image: scaidrive:0.1.0
           command:
@@ -137,13 +137,13 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: SCAIDRIVE_CLUSTER_LISTEN
               value: 0.0.0.0:8001
-            # Once for all: by this name the others call the node from then on.
+            # Keep this stable: the other nodes connect to this name.
             - name: SCAIDRIVE_ADVERTISE
               value: $(POD_NAME).scaidrive-nodes.scaidrive.svc:8001
-            # The same on all nodes: it names the issuer of tokens. Put your own here.
+            # Set your own URL, the same on all nodes: it is the issuer named in tokens.
             - name: SCAIDRIVE_PUBLIC_URL
               value: https://files.example.com
-            # Off by default beyond loopback. Not needed with an identity provider.
+            # Off by default beyond loopback. Not needed with an external identity provider.
             - name: SCAIDRIVE_IDENTITY_BUILT_IN
               value: "true"
             - name: ENTER_VIA
@@ -157,7 +157,7 @@ spec:
             capabilities: {drop: [ALL]}
           resources:
             requests: {cpu: 100m, memory: 256Mi}
-            # A restore is typed here, and remembers each chunk.
+            # A restore runs in this container and keeps a list of all chunks in memory.
             limits: {memory: 4Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/scaidrive}
@@ -166,7 +166,7 @@ spec:
       containers:
         - name: node
           image: scaidrive:0.1.0
-          # What it prints may be secret: the first password, which data/first-sign-in holds too.
+          # The output may contain the initial password (also in data/first-sign-in).
           command: [sh, -c, "exec scaidrived serve >/dev/null"]
           env: *environment
           ports:
@@ -174,19 +174,19 @@ spec:
             - {name: agreement, containerPort: 8001, protocol: TCP}
             - {name: shards, containerPort: 8001, protocol: UDP}
             - {name: metrics, containerPort: 8002, protocol: TCP}
-          # A start waits for most of the nodes, which may take their time.
+          # A start waits for a quorum, which can take a while.
           startupProbe:
             httpGet: {path: /health, port: http}
             periodSeconds: 5
             timeoutSeconds: 2
             failureThreshold: 720
-          # Only the process: starting it again brings no other node back.
+          # Checks only the process: a restart does not restore a lost quorum.
           livenessProbe:
             httpGet: {path: /health, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Checks Raft, the drives and the token issuer, each for at most two seconds.
+          # Checks Raft, the drives and the identity provider, each for at most two seconds.
           readinessProbe:
             httpGet: {path: /api/v1/ready, port: http}
             periodSeconds: 5
@@ -194,7 +194,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Waits until the Service stops routing requests here.
+              # Wait until the service stops routing requests to this pod.
               exec: {command: [sleep, "5"]}
           securityContext: *locked
           resources:
@@ -207,7 +207,7 @@ spec:
         - name: join
           secret:
             secretName: scaidrive-join
-            # It is made when the first node runs.
+            # Created after the first node is running.
             optional: true
             defaultMode: 0440
   volumeClaimTemplates:
@@ -218,8 +218,8 @@ spec:
         resources:
           requests:
             storage: 100Gi
-    # A backup has everything that the cluster has, once. Each pod has a volume for its own, since
-    # few kinds of volumes can be written to from several machines.
+    # A backup holds one full copy of the data. Each pod has its own volume, because few storage
+    # classes allow writes from several machines.
     - metadata:
         name: backup
       spec:

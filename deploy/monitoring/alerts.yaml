@@ -1,5 +1,5 @@
-# Rules for Prometheus. They expect the nodes to be scraped as job "scaidrive"; each names the
-# runbook that tells what to do, by its path in this project.
+# Prometheus alerting rules. They expect the nodes to be scraped as job "scaidrive". Each names its
+# runbook by its path in this repository.
 groups:
   - name: scaidrive-nodes
     rules:
@@ -8,16 +8,16 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: After ten minutes the others make anew what it held.
+          summary: "{{ $labels.instance }} is not responding"
+          description: After raft.out_after_ms (ten minutes) its data is rebuilt on the other nodes.
           runbook: deploy/runbooks/lost-node.md
       - alert: ScaiDriveNodeOut
         expr: max(scaidrive_cluster_nodes{state="out"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} nodes are counted out"
-          description: What they held is made anew. Bring them back, or remove them.
+          summary: "{{ $value }} nodes are marked out"
+          description: Their data is rebuilt on the other nodes. Start them again, or remove them.
           runbook: deploy/runbooks/lost-node.md#replace-a-dead-node
       - alert: ScaiDriveNodeRefused
         expr: >-
@@ -27,16 +27,17 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses another node: {{ $labels.reason }}"
-          description: A clock is wrong, a node was removed and still runs, or founded its own cluster.
+          summary: "{{ $labels.instance }} rejects another node: {{ $labels.reason }}"
+          description: A clock is wrong, or the other node was removed or belongs to another cluster.
           runbook: deploy/runbooks/lost-node.md#node-rejected
       - alert: ScaiDriveNodeLags
-        expr: scalar(max(scaidrive_raft_commit_index)) - scaidrive_raft_apply_index > 5000
+        # Measured by the leader. Indexes of different nodes are scraped at different times.
+        expr: max by (node) (scaidrive_raft_node_lag_entries) > 5000
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value }} entries behind"
-          description: It answers late. Its drive or its network is too slow, or it catches up.
+          summary: "Node {{ $labels.node }} is {{ $value }} log entries behind the leader"
+          description: Its drive or network is too slow, or it is catching up after a restart.
           runbook: deploy/runbooks/lost-node.md#node-lags
       - alert: ScaiDriveVersionsDiffer
         expr: count(count by (version) (scaidrive_node_info)) > 1
@@ -44,7 +45,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: Nodes have run different versions for a day
-          description: An upgrade was begun and not finished.
+          description: A rolling upgrade is unfinished.
           runbook: deploy/runbooks/upgrade.md
 
   - name: scaidrive-agreement
@@ -56,24 +57,24 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Half of the voting nodes or more do not answer
-          description: Nothing can be written, and reads fail.
+          summary: "Quorum lost: at least half of the voters are not responding"
+          description: Reads and writes fail.
           runbook: deploy/runbooks/lost-quorum.md
       - alert: ScaiDriveNoLeader
-        # One that leads and cannot be scraped is named by the others.
+        # A leader that cannot be scraped is still reported by the other nodes.
         expr: max(scaidrive_raft_is_leader) == 0 and min(scaidrive_raft_leader) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: No node leads
-          description: Nothing can be written, and reads fail.
+          summary: The cluster has no leader
+          description: Reads and writes fail.
           runbook: deploy/runbooks/lost-quorum.md
       - alert: ScaiDriveElections
         expr: max(changes(scaidrive_raft_term[30m])) > 10
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Another node is elected again and again
+          summary: Leader elections are frequent
           description: The network between the nodes or a drive is too slow.
           runbook: deploy/runbooks/lost-quorum.md#frequent-elections
       - alert: ScaiDriveRequestsFail
@@ -94,16 +95,16 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} is full within three days"
-          description: Add drives or nodes before it is.
+          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} will be full in three days"
+          description: Add drives or nodes.
           runbook: deploy/runbooks/full-disk.md
       - alert: ScaiDriveDriveNearlyFull
         expr: scaidrive_drive_free_bytes / scaidrive_drive_total_bytes < 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} is full to nine tenths"
-          description: Chunks that it does not take go to other nodes, as long as those have room.
+          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} is 90% full"
+          description: Once it is full, new shards go to other nodes while those have free space.
           runbook: deploy/runbooks/full-disk.md
       - alert: ScaiDriveDriveFull
         expr: >-
@@ -113,15 +114,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} is full"
-          description: It takes no chunks. The first drive of a node also holds tables and log.
+          description: It accepts no new shards. A node's first drive also holds its metadata.
           runbook: deploy/runbooks/full-disk.md
       - alert: ScaiDriveLogLarge
         expr: scaidrive_raft_log_bytes > 2147483648
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "The log of {{ $labels.instance }} has {{ $value | humanize1024 }}B"
-          description: It is purged by size; that it is not is a sign of a drive that fails.
+          summary: "The Raft log of {{ $labels.instance }} is {{ $value | humanize1024 }}B"
+          description: The log is not being purged, which suggests a failing drive.
           runbook: deploy/runbooks/full-disk.md#raft-log-grows
       - alert: ScaiDriveDriveFails
         expr: scaidrive_drives{state=~"suspect|silent"} > 0
@@ -129,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} drives of {{ $labels.instance }} are {{ $labels.state }}"
-          description: A drive fails or does not answer.
+          description: A drive has I/O errors (suspect) or is unresponsive (silent).
           runbook: deploy/runbooks/lost-node.md#drive-failure
       - alert: ScaiDriveDriveMissing
         expr: >-
@@ -138,16 +139,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has fewer drives than it had lately"
-          description: One was left out at the last start, as the log says, or taken away.
+          summary: "{{ $labels.instance }} has fewer drives than in the last week"
+          description: A drive could not be opened at the last start (see the log), or was removed.
           runbook: deploy/runbooks/lost-node.md#drive-failure
       - alert: ScaiDriveShardsRotten
         expr: scaidrive_shards_rotten > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} shards of {{ $labels.instance }} are unreadable and not yet mended"
-          description: They are mended from other nodes, if enough of those answer.
+          summary: "{{ $value }} corrupt shards on {{ $labels.instance }} are not yet repaired"
+          description: They are rebuilt from other nodes when enough of those respond.
           runbook: deploy/runbooks/lost-node.md#drive-failure
 
   - name: scaidrive-redundancy
@@ -156,32 +157,51 @@ groups:
         expr: max(scaidrive_chunks_lost) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} chunks cannot be read any more"
-          description: Files are cut off until nodes or drives come back, or somebody uploads them again.
+          summary: "{{ $value }} chunks are lost"
+          description: Affected files are unreadable until drives return or they are uploaded again.
           runbook: deploy/runbooks/restore.md
       - alert: ScaiDriveRepairStalls
         expr: >-
           sum(scaidrive_shards_to_repair) > 0
-          and sum(delta(scaidrive_shards_mended[1h])) <= 0
+          and sum(increase(scaidrive_shards_repaired_total[1h])) == 0
         for: 2h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} shards are to be made anew, and none are"
-          description: Too few nodes answer, or they have no room.
+          summary: "{{ $value }} shards need rebuilding, and repair makes no progress"
+          description: Too few nodes respond, or they have no free space.
           runbook: deploy/runbooks/lost-node.md#repair-stalls
       - alert: ScaiDriveLayoutMoves
         expr: max(scaidrive_cluster_maps) > 1
         for: 2d
         labels: {severity: info}
         annotations:
-          summary: Shards have been moving home for two days
-          description: A drain or a join has not come to its end.
+          summary: Rebalancing has been running for two days
+          description: A drain or a join has not finished.
           runbook: deploy/runbooks/lost-node.md#repair-stalls
       - alert: ScaiDriveScrubLate
         expr: scaidrive_drive_scrub_seconds > 30 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} was not read for a month"
-          description: Every byte is read within a fortnight; this drive is too slow for it.
+          summary: "Drive {{ $labels.drive }} of {{ $labels.instance }} has a scrub backlog"
+          description: A scrub cycle should take two weeks; this one has run for a month.
           runbook: deploy/runbooks/lost-node.md#drive-failure
+      - alert: ScaiDriveBackupOld
+        # Silent until the first backup has been made.
+        expr: time() - max(scaidrive_last_backup_timestamp_seconds > 0) > 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The last complete backup is {{ $value | humanizeDuration }} old"
+          description: The scheduled backup fails or no longer runs.
+          runbook: deploy/manual/admin/backup.md#make-a-backup
+
+  - name: scaidrive-jobs
+    rules:
+      - alert: ScaiDriveJobsFail
+        expr: max(scaidrive_jobs{state="failed"}) > max(scaidrive_jobs{state="failed"} offset 1h)
+        labels: {severity: info}
+        annotations:
+          summary: A job failed in the last hour
+          description: A large copy, move or deletion did not finish. The job shows the error.
+          runbook: deploy/manual/admin/monitoring.md

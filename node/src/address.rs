@@ -26,11 +26,10 @@ pub(crate) fn has_host_and_port(address: &str) -> bool {
 pub(crate) fn advertised(settings: &Settings) -> Result<String, Failure> {
     let address = settings.cluster_listen;
     if settings.advertise.is_none() && address.port() == 0 {
-        let message = format!(
-            "cluster_listen = {address} has no port at which other nodes could find this one"
-        );
+        let message =
+            format!("cluster_listen = {address} has no fixed port for other nodes to connect to");
         return Err(Failure::new(Exit::Usage, message)
-            .hint("give --cluster-listen with a port of its own, or --advertise"));
+            .hint("give --cluster-listen a fixed port, or set --advertise"));
     }
     advertised_by(settings, address)
 }
@@ -42,10 +41,11 @@ pub(crate) fn advertised_by(settings: &Settings, listens: SocketAddr) -> Result<
         None => ("cluster_listen", listens.to_string()),
     };
     if address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified()) {
-        let message = format!("{setting} = {address} is no address that other nodes could call");
+        let message =
+            format!("{setting} = {address} is not an address that other nodes can connect to");
         return Err(Failure::new(Exit::Usage, message).hint(
-            "give --advertise or SCAIDRIVE_ADVERTISE an address of this machine that they can \
-             call, such as a.lan:8001",
+            "set --advertise or SCAIDRIVE_ADVERTISE to a reachable address of this machine, \
+                   such as a.lan:8001",
         ));
     }
     Ok(address)
@@ -55,17 +55,17 @@ pub(crate) fn advertised_by(settings: &Settings, listens: SocketAddr) -> Result<
 /// can call would be of the cluster, and never heard of.
 pub(crate) fn advertised_to(via: &[String], settings: &Settings) -> Result<String, Failure> {
     let address = advertised(settings)?;
-    let hint = "give --cluster-listen or --advertise an address of this machine that the others \
-                can call, and the same to `scaidrived serve`";
+    let hint = "set --cluster-listen or --advertise to an address of this machine that other nodes \
+                can reach, here and for `scaidrived serve`";
     let wrong = |what: &str| {
-        Err(Failure::new(Exit::Usage, format!("{address} is no address for this node: {what}"))
+        Err(Failure::new(Exit::Usage, format!("{address} cannot be this node's address: {what}"))
             .hint(hint))
     };
     if !via.is_empty() && via.iter().all(|other| *other == address) {
-        return wrong("it is the one at which another node is asked");
+        return wrong("it is also the --via address");
     }
     if is_loopback(&address) && !via.is_empty() && !via.iter().any(|other| is_loopback(other)) {
-        return wrong("it leads every other machine to itself");
+        return wrong("other machines cannot reach a loopback address");
     }
     Ok(address)
 }
@@ -86,7 +86,10 @@ pub(crate) fn keep(world: &World, settings: &Settings, address: &str) {
         file.sync_data()
     };
     if let Err(error) = write() {
-        tracing::warn!(%error, "the node's address is not kept: a wrong one is not noticed");
+        tracing::warn!(
+            %error,
+            "cannot save the node's address; a wrong address at the next start may go unnoticed"
+        );
     }
 }
 
@@ -121,9 +124,9 @@ pub(crate) async fn check_known(world: &World, settings: &Settings) -> Result<()
         }
     }
     let Some(known) = known.filter(|known| !is_loopback(known)) else { return Ok(()) };
-    let message = format!("{address} leads every other node of the cluster to itself");
+    let message = format!("{address} is a loopback address, which the other nodes cannot reach");
     Err(Failure::new(Exit::Usage, message).hint(format!(
-        "they know this node at {known}: give the same --cluster-listen or --advertise as before"
+        "they know this node at {known}; give the same --cluster-listen or --advertise as before"
     )))
 }
 
@@ -147,10 +150,10 @@ pub(crate) async fn check_not_sought(settings: &Settings) -> Result<(), Failure>
     };
     let folder = home(settings).display().to_string();
     let message =
-        format!("{by} looks for node {node} of its cluster here, and {folder} has no node");
+        format!("{by} expects node {node} of its cluster at this address, but {folder} is empty");
     Err(Failure::new(Exit::Conflict, message).hint(format!(
-        "mount its drive; where that is lost, `scaidrived join` has this machine filled again, and \
-         `scaidrived remove {node}` ends the old number. `scaidrived init` founds another cluster"
+        "mount the node's drive. If its data is lost, run `scaidrived join`, then `scaidrived \
+         remove {node}`. To create a separate cluster, run `scaidrived init`"
     )))
 }
 

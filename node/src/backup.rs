@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use clap::Args;
 use node_assembly::backup::{self, BackupError, Needed, RestoreError, Restored, Source, Writing};
+use node_assembly::socket::Held;
 use node_assembly::{FIRST_NODE, Settings};
 use node_base::{Duration, LEVELS};
 use node_os::RealWorld;
@@ -14,43 +15,38 @@ use serde_json::json;
 
 use crate::address::advertised;
 use crate::cluster::runtime;
+use crate::input::path_parser;
 use crate::outcome::{Exit, Failure, warn};
+use crate::output::{count, print_json, print_line, size, time};
 use crate::progress::Progress;
-use crate::report::size;
 use crate::serve::start_log;
-use crate::socket::{At, print_json, print_line};
+use crate::socket::At;
 
-/// `scaidrived backup`
 #[derive(Debug, Args)]
-#[command(after_help = "Example:\n  scaidrived backup --to /mnt/backup --data-dir /srv/a\n  \
-                        scaidrived restore --from /mnt/backup --data-dir /srv/new\n\nExit \
-                        code 8: the backup is made, but for chunks that the cluster has lost.")]
 pub(crate) struct Backup {
-    /// The folder of backups; what is there already is not copied again
-    #[arg(long, value_name = "DIR")]
+    /// Backup directory; chunks that it already holds are not copied again
+    #[arg(long, value_name = "DIR", value_parser = path_parser())]
     to: PathBuf,
-    /// How many backups stay in the folder; older ones are removed when this one is done
+    /// Number of backups to keep; older ones are removed after this one succeeds
     #[arg(long, value_name = "COUNT", default_value_t = 7)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     keep: u32,
-    /// Copy no more than so many MiB a second
+    /// Bandwidth limit in MiB per second
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u64).range(1..))]
     rate: Option<u64>,
     #[command(flatten)]
     at: At,
 }
 
-/// `scaidrived restore`, beside what `serve` takes.
 #[derive(Debug, Args)]
 pub(crate) struct From {
-    /// The folder of backups
-    #[arg(long, value_name = "DIR")]
+    /// Backup directory
+    #[arg(long, value_name = "DIR", value_parser = path_parser())]
     from: PathBuf,
-    /// Which backup of the folder; the newest without it
+    /// Number of the backup to restore [default: the newest]
     #[arg(long, value_name = "NUMBER")]
     backup: Option<u32>,
-    /// Restore what is whole although chunks are missing or damaged; files that need them cannot be
-    /// read then
+    /// Restore even if chunks are missing or corrupt; files that contain them stay unreadable
     #[arg(long)]
     accept_loss: bool,
 }
@@ -78,9 +74,9 @@ fn backup_failure(error: &BackupError) -> Failure {
         | BackupError::Tables(_)
         | BackupError::Chunk(_) => Exit::Failed,
     };
-    let failure = Failure::because("the folder of backups", error).exit(exit);
+    let failure = Failure::because("cannot use the backup directory", error).exit(exit);
     if matches!(error, BackupError::Gone(_)) {
-        failure.hint("make the backup again")
+        failure.hint("run the backup again")
     } else {
         failure
     }
@@ -110,17 +106,24 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
         tell(order, &report, world.now().since(started).as_secs_f64())?;
         if report.number == 1 {
             warn(&format!(
-                "there was no backup in {} before; if there should have been, see whether \
-                 its disk is mounted",
+                "there was no backup in {} before; if you expected one, check that its drive is \
+                 mounted",
                 order.to.display()
             ));
         }
         if report.lost_chunks == 0 {
+            // The backup itself is complete even if the node cannot record it.
+            if let Err(failure) = order.at.ask_now::<()>("POST", "/backup/done", None).await {
+                warn(&format!("cannot record the backup's time: {}", failure.message()));
+            }
             return Ok(());
         }
-        let message = format!("the cluster has lost {} chunks of these", report.lost_chunks);
+        let message = format!(
+            "the backup lacks {} that the cluster has lost",
+            count(report.lost_chunks, "chunk")
+        );
         Err(Failure::new(Exit::Incomplete, message)
-            .hint("the backup has all else; bring back what nodes and drives are away"))
+            .hint("everything else is backed up; bring back any missing nodes and drives"))
     })
 }
 
@@ -140,22 +143,17 @@ fn tell(order: &Backup, report: &backup::Report, seconds: f64) -> Result<(), Fai
             "seconds": seconds,
         }));
     }
-    print_line(&format!("backup {} is in {}", report.number, order.to.display()))?;
-    print_line(&format!(
-        "  {} chunks, {}; of these {} were copied, {}; tables of {}; {seconds:.1} s",
-        report.chunks,
-        size(report.chunk_bytes),
-        report.copied_chunks,
-        size(report.copied_bytes),
-        size(report.tables_bytes),
-    ))?;
-    let (damaged, removed) = (report.damaged_chunks, report.removed);
-    if damaged > 0 {
-        print_line(&format!(
-            "  {damaged} chunks of earlier backups were damaged: look to the drive"
-        ))?;
+    let (number, folder) = (report.number, order.to.display());
+    print_line(&format!("Wrote backup {number} to {folder} in {seconds:.1} s."))?;
+    let chunks = |number, bytes| format!("{} ({})", count(number, "chunk"), size(bytes));
+    let (all, metadata) = (chunks(report.chunks, report.chunk_bytes), size(report.tables_bytes));
+    print_line(&format!("  Contents  {all}, {metadata} of metadata"))?;
+    print_line(&format!("  Copied    {}", chunks(report.copied_chunks, report.copied_bytes)))?;
+    if report.damaged_chunks > 0 {
+        let corrupt = count(report.damaged_chunks, "chunk");
+        print_line(&format!("  Corrupt   {corrupt} of earlier backups; check the backup drive"))?;
     }
-    print_line(&format!("  {} backups are there, {removed} were removed", report.kept))
+    print_line(&format!("  Backups   {} kept, {} removed", report.kept, report.removed))
 }
 
 struct Making<'a> {
@@ -189,8 +187,8 @@ impl Making<'_> {
     /// Begins to hold, or goes on.
     async fn hold(&mut self, seconds: u32) -> Result<(), Failure> {
         let body = json!({ "hold": self.hold, "seconds": seconds });
-        let answer = self.order.at.ask_now("POST", "/backup/hold", Some(body)).await?;
-        self.hold = answer["hold"].as_u64();
+        let held: Held = self.order.at.ask_now("POST", "/backup/hold", Some(body)).await?;
+        self.hold = Some(held.hold);
         self.renewed = self.world.now();
         Ok(())
     }
@@ -205,8 +203,7 @@ impl Making<'_> {
                 Err(failure) if failure.is_passing() && tries > 0 => tries -= 1,
                 held => {
                     return held.map_err(|failure| {
-                        failure
-                            .hint("start the backup again: what it has copied is not copied twice")
+                        failure.hint("run the backup again; it continues where it stopped")
                     });
                 }
             }
@@ -304,13 +301,13 @@ pub(crate) fn restore(
             }))?;
             return whole(&restored);
         }
-        let (number, chunks) = (restored.number, restored.chunks);
-        let bytes = size(restored.bytes);
+        let (number, made) = (restored.number, time(restored.at_ms / 1_000));
+        let (chunks, bytes) = (count(restored.chunks, "chunk"), size(restored.bytes));
         print_line(&format!(
-            "backup {number} is restored: {chunks} chunks, {bytes}; {seconds:.1} s"
+            "Restored backup {number} of {made}: {chunks}, {bytes}, in {seconds:.1} s."
         ))?;
-        print_line("a new cluster; this is node 1, and others can join it once it runs")?;
-        print_line(&format!("  next  scaidrived serve{flags}"))?;
+        print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
+        print_line(&format!("  Next  scaidrived serve{flags}"))?;
         whole(&restored)
     })
 }
@@ -320,19 +317,21 @@ fn whole(restored: &Restored) -> Result<(), Failure> {
     if restored.missing_chunks == 0 {
         return Ok(());
     }
-    let message = format!("{} chunks are missing; the log names them", restored.missing_chunks);
-    Err(Failure::new(Exit::Incomplete, message).hint("files that need them cannot be read"))
+    let message = format!("{} missing; see the log above", count(restored.missing_chunks, "chunk"));
+    Err(Failure::new(Exit::Incomplete, message)
+        .hint("files that contain these chunks are unreadable"))
 }
 
 fn restore_failure(error: &RestoreError) -> Failure {
     match error {
-        RestoreError::Backup(error @ BackupError::Damaged { .. }) => backup_failure(error)
-            .hint("take an earlier one with --backup, or go on without chunks with --accept-loss"),
+        RestoreError::Backup(error @ BackupError::Damaged { .. }) => backup_failure(error).hint(
+            "choose an earlier backup with --backup, or skip corrupt chunks with --accept-loss",
+        ),
         RestoreError::Backup(error) => backup_failure(error),
         RestoreError::NotEmpty { .. } | RestoreError::Other { .. } => {
-            Failure::because("nothing is restored", error).exit(Exit::Conflict)
+            Failure::because("nothing was restored", error).exit(Exit::Conflict)
         }
-        error => Failure::because("the backup is not restored", error)
-            .hint("the same command goes on where it ended, once the cause is mended"),
+        error => Failure::because("the restore failed", error)
+            .hint("fix the cause and run the same command; it continues where it stopped"),
     }
 }

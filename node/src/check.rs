@@ -13,19 +13,17 @@ use serde_json::{Value, json};
 
 use crate::cluster::{home, runtime};
 use crate::outcome::{Exit, Failure};
+use crate::output::{count, print_json, print_line, size};
 use crate::progress::Progress;
 use crate::recover::seen;
-use crate::report::size;
 use crate::serve::start_log;
-use crate::socket::{print_json, print_line};
 
-/// `scaidrived check`, beside what `serve` takes.
 #[derive(Debug, Args)]
 pub(crate) struct How {
-    /// Read every byte, and count everything anew
+    /// Also read and verify every shard, and recount usage figures
     #[arg(long)]
     deep: bool,
-    /// Look at what is here, although drives that the node had are not
+    /// Check the drives that are present even if others are missing
     #[arg(long)]
     without_drives: bool,
 }
@@ -53,13 +51,15 @@ pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), F
         print_json(&document(&found, &wrong))?;
     } else {
         lines(&found).iter().try_for_each(|line| print_line(line))?;
-        wrong.iter().try_for_each(|line| print_line(&format!("wrong       {line}")))?;
+        wrong.iter().try_for_each(|line| print_line(&format!("Problem     {line}")))?;
     }
     if found.is_sound() {
-        return if as_json { Ok(()) } else { print_line("sound") };
+        return if as_json { Ok(()) } else { print_line("No problems found.") };
     }
-    Err(Failure::new(Exit::Failed, "the data directory is not sound")
-        .hint("a node of a larger cluster mends its drives by itself; the manual tells the rest"))
+    Err(Failure::new(Exit::Failed, "the check found problems in the data directory").hint(
+        "with enough redundancy, a running node repairs corrupt shards itself; for other \
+               problems, see the runbooks",
+    ))
 }
 
 /// The settings to check by. Refuses to call lost what is on a drive that was not named, or to make
@@ -81,14 +81,15 @@ async fn of_drives(
         let missing = RecoverError::Drives { missing: survey.missing };
         Failure::because("nothing was checked", &missing)
     } else if let Some(folder) = settings.data_dirs.iter().find(|folder| !is_drive(folder)) {
-        let message = format!("nothing was checked: {} holds no drive", folder.display());
+        let message =
+            format!("nothing was checked: {} is not a drive of this node", folder.display());
         Failure::new(Exit::NotFound, message)
     } else {
         return Ok(settings);
     };
     Err(failure.exit(Exit::NotFound).hint(
-        "give every --data-dir that the node had, and no other; --without-drives looks at what is \
-         here",
+        "give exactly the node's data directories with --data-dir, or use --without-drives \
+               to check those that are present",
     ))
 }
 
@@ -124,7 +125,7 @@ fn complaints(found: &Found) -> Vec<String> {
         Err(error) => wrong.push(with_causes(error)),
         Ok(tables) => {
             if !tables.is_whole {
-                wrong.push("pages of the tables' file have other checksums".to_owned());
+                wrong.push("pages of the metadata store fail their checksums".to_owned());
             }
             wrong.extend(tables.named.iter().cloned());
         }
@@ -132,18 +133,21 @@ fn complaints(found: &Found) -> Vec<String> {
     wrong.extend(agreement.gap());
     for (tenant, drift) in found.drifts.iter().flatten() {
         let (stored, counted) = (drift.stored, drift.counted);
-        wrong.push(format!("tenant {tenant}: {:?} is {stored}, not {counted}", drift.subject));
+        let counter = &drift.subject;
+        wrong.push(format!("tenant {tenant}: a counter is {stored}, not {counted}: {counter:?}"));
     }
     match &found.drives {
         None if found.is_behind() => {}
-        None => wrong.push("the tables do not tell of which cluster the drives are".to_owned()),
+        None => {
+            wrong.push("cannot check the drives: the metadata store has no cluster id".to_owned())
+        }
         Some(Err(error)) => wrong.push(with_causes(error)),
         Some(Ok(drives)) => {
             for drive in &drives.drives {
                 let counts = [
-                    (drive.rotten_shards, "shards are not what was written"),
-                    (drive.misindexed_shards, "shards are told otherwise by hints and packs"),
-                    (drive.unread_packs, "packs cannot be read"),
+                    (drive.rotten_shards, "shards are corrupt"),
+                    (drive.misindexed_shards, "shards differ between the index and the pack files"),
+                    (drive.unread_packs, "pack files are unreadable"),
                 ];
                 let folder = drive.folder.display();
                 let some = counts.iter().filter(|(count, _)| *count > 0);
@@ -152,7 +156,7 @@ fn complaints(found: &Found) -> Vec<String> {
             if drives.wrong_chunks > 0 {
                 let names = drives.named.iter().map(|key| key.hash.to_string());
                 let names = names.collect::<Vec<_>>().join(", ");
-                wrong.push(format!("{} chunks are damaged: {names}", drives.wrong_chunks));
+                wrong.push(format!("{}: {names}", count(drives.wrong_chunks, "corrupt chunk")));
             }
         }
     }
@@ -160,7 +164,7 @@ fn complaints(found: &Found) -> Vec<String> {
         let names = chunks.named.iter().map(|(tenant, hash)| format!("{hash} of {tenant}"));
         let names = names.collect::<Vec<_>>().join(", ");
         let (missing, known) = (chunks.missing, chunks.known);
-        wrong.push(format!("{missing} of {known} chunks are not on the drives: {names}"));
+        wrong.push(format!("{missing} of {known} chunks are missing from the drives: {names}"));
     }
     wrong
 }
@@ -169,21 +173,23 @@ fn complaints(found: &Found) -> Vec<String> {
 fn lines(found: &Found) -> Vec<String> {
     let mut lines = Vec::new();
     if let Ok(log) = &found.agreement.log {
-        lines.push(format!("log         {} entries, {}", log.entries, size(log.bytes)));
+        lines.push(format!("Raft log    {} entries, {}", log.entries, size(log.bytes)));
     }
     if let Ok(tables) = &found.agreement.tables {
         let rows: u64 = tables.rows.values().sum();
         let (kinds, commands) = (tables.rows.len(), tables.commands);
-        lines.push(format!("tables      {rows} rows of {kinds} tables, {commands} commands"));
+        lines.push(format!(
+            "Metadata    {rows} rows in {kinds} tables, {commands} commands applied"
+        ));
     }
     if found.is_behind() {
-        let told = "behind      the tables lack the end of the log, which the next start applies";
+        let told = "Note        the next start applies the end of the Raft log to the metadata";
         lines.push(told.to_owned());
     }
     if let Some(Ok(drives)) = &found.drives {
         for drive in &drives.drives {
             lines.push(format!(
-                "drive       {}: {} shards, {}, in {} packs",
+                "Drive       {}: {} shards, {}, in {} pack files",
                 drive.folder.display(),
                 drive.shards,
                 size(drive.bytes),
@@ -191,12 +197,12 @@ fn lines(found: &Found) -> Vec<String> {
             ));
         }
         if drives.whole_chunks > 0 {
-            lines.push(format!("chunks      {} read and hashed", drives.whole_chunks));
+            lines.push(format!("Verified    {} chunks", drives.whole_chunks));
         }
     }
     if let Some(chunks) = &found.chunks {
         let (known, missing) = (chunks.known, chunks.missing);
-        lines.push(format!("known       {known} chunks, {missing} of them missing"));
+        lines.push(format!("Referenced  {known} chunks, {missing} missing"));
     }
     lines
 }

@@ -4,339 +4,315 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
-use toml::Value;
+use node_assembly::Settings;
 
-use crate::backup;
-use crate::check;
-use crate::cluster;
-use crate::example;
-use crate::layers::{Layers, Source};
-use crate::outcome::Failure;
-use crate::recover;
-use crate::scrub;
-use crate::serve;
-use crate::socket;
+use crate::outcome::{Failure, warn};
+use crate::output::print_line;
+use crate::settings::{self, Layers};
+use crate::socket::{At, GLOBAL_OPTIONS};
+use crate::{
+    backup, check, cluster, directory, input, manual, quota, recover, scrub, serve, status,
+};
 
-/// A ScaiDrive node: files in sync and shared, on a cluster of equal nodes.
+const NODE_OPTIONS: &str = "Node options";
+
+/// The ScaiDrive server: self-hosted file sync and share, on one node or a cluster
 #[derive(Debug, Parser)]
+#[command(name = "scaidrived", version, args_conflicts_with_subcommands = true)]
 #[command(
-    name = "scaidrived",
-    version,
-    args_conflicts_with_subcommands = true,
-    after_help = "With nothing else it runs one node: data in ./scaidrive-data, HTTP on \
-                  127.0.0.1:8000.\n\nExample:\n  scaidrived --data-dir /srv/scaidrive --listen \
-                  127.0.0.1:8080"
+    max_term_width = 100,
+    after_help = "\
+Without a command, scaidrived runs a single node with its data in
+./scaidrive-data and its API on 127.0.0.1:8000.
+
+Example:
+  scaidrived --data-dir /srv/scaidrive --listen 127.0.0.1:8080
+
+Exit codes: 0 success, 1 failure, 2 wrong usage, 3 permission denied,
+4 not found, 5 conflict, 6 unavailable (retry), 7 quota exceeded,
+8 finished with chunks missing."
 )]
 pub(crate) struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
     #[command(flatten)]
-    serve: Serve,
+    serve: NodeFlags,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run the node (what happens without a command, too)
-    Serve(Serve),
+    /// Run the node (the default command)
+    #[command(after_help = "Example:\n  scaidrived serve --config /etc/scaidrive/scaidrive.toml")]
+    Serve(NodeFlags),
+    /// Show the cluster's health, its failure tolerance and what to do next
+    #[command(after_help = "\
+The verdict is HEALTHY (no known problem), DEGRADED (serving, with a fault or
+reduced redundancy) or UNAVAILABLE (no leader or quorum). The exit code does
+not depend on it. Use --wait before you stop the next node of a cluster.
+
+Examples:
+  scaidrived status --data-dir /srv/a
+  scaidrived status --wait --timeout 30m
+  scaidrived status --json | jq -r .health.verdict")]
+    Status(status::StatusArgs),
     /// Print every setting with its value, default and source
-    #[command(after_help = "Example:\n  scaidrived settings --config /etc/scaidrive.toml\n  \
-                            scaidrived settings --example > scaidrive.toml")]
-    Settings(Show),
-    /// Print an access token from the built-in issuer, for scripts and first steps
-    Token(socket::Token),
-    /// Have the built-in issuer sign by a new key from now on
-    RotateKeys(socket::RotateKeys),
-    /// People of the built-in issuer
-    #[command(subcommand)]
-    User(socket::User),
-    /// Tenants
-    #[command(subcommand)]
-    Tenant(socket::Tenant),
-    /// Partners
-    #[command(subcommand)]
-    Partner(socket::Partner),
-    /// Start a new cluster here without serving yet; prints the token to join it with
-    #[command(after_help = "Example:\n  scaidrived init --data-dir /srv/a --cluster-listen \
-                            10.0.0.1:8001\n  scaidrived serve --data-dir /srv/a --cluster-listen \
-                            10.0.0.1:8001")]
-    Init(Serve),
-    /// Make this data directory a node of a cluster; then `serve` runs it
-    #[command(after_help = "Example:\n  scaidrived join --data-dir /srv/b --cluster-listen \
-                            10.0.0.2:8001 --via 10.0.0.1:8001 \\\n    --token \
-                            \"$(ssh a scaidrived join-token --data-dir /srv/a)\"\n  \
-                            scaidrived serve --data-dir /srv/b --cluster-listen 10.0.0.2:8001")]
-    Join(Join),
-    /// Print a token with which a node can join the running node's cluster
-    JoinToken(cluster::JoinToken),
-    /// Let a node vote, and count on its drives (what a new node may from the start)
-    Promote(cluster::Which),
-    /// Have a node follow and serve without a vote
-    Demote(cluster::Which),
-    /// Move what a node holds to the others, and say when it may be removed
-    Drain(cluster::Drain),
-    /// Remove a node from the cluster, for good
-    Remove(cluster::Remove),
-    /// Say how fast repair may be, also while it is at work, or print it
-    RepairRate(cluster::RepairRate),
-    /// How the cluster stands: nodes, drives, redundancy, repair, scrub
-    Status(cluster::Status),
-    /// Read every byte of the running node's drives now, and mend what is damaged
-    Scrub(scrub::Scrub),
-    /// Look through the data directories of a node that does not run
-    #[command(
-        after_help = "Example:\n  scaidrived check --deep --data-dir /srv/a\n\nExit codes: 0 \
-                            all is sound; 1 something is not; 4 there is no node's data, or a \
-                            drive is missing; 6 a node runs on it."
-    )]
-    Check(Check),
-    /// Copy the cluster into a folder of backups, through the running node; only what is new there
+    #[command(after_help = "\
+Examples:
+  scaidrived settings --config /etc/scaidrive/scaidrive.toml
+  scaidrived settings --example > scaidrive.toml")]
+    Settings(WithNode<SettingsArgs>),
+    /// Print an access token for a user of the built-in identity provider
+    #[command(after_help = "\
+Example:
+  scaidrive login http://127.0.0.1:8000 \\
+    --token \"$(scaidrived token --user ann@example.com --create)\"")]
+    Token(directory::TokenArgs),
+    /// Replace the signing key of the built-in identity provider
+    #[command(after_help = "Example:\n  scaidrived rotate-keys --withdraw")]
+    RotateKeys(directory::RotateKeysArgs),
+    /// Manage users and their passwords and roles
+    #[command(subcommand, after_help = "Example:\n  scaidrived user add bob@example.com")]
+    User(directory::UserCommand),
+    /// Manage tenants: organizations with separate users and files
+    #[command(subcommand, after_help = "Example:\n  scaidrived tenant add blue")]
+    Tenant(directory::TenantCommand),
+    /// Manage partners: operators of a group of tenants
+    #[command(subcommand, after_help = "Example:\n  scaidrived partner add acme")]
+    Partner(directory::PartnerCommand),
+    /// Show, set and remove storage quotas
+    #[command(subcommand, after_help = "Example:\n  scaidrived quota set tenant blue 2TB")]
+    Quota(quota::QuotaCommand),
+    /// Create a new cluster without starting it, and print a join token
+    #[command(after_help = "\
+Example:
+  scaidrived init --data-dir /srv/a --cluster-listen 10.0.0.1:8001
+  scaidrived serve --data-dir /srv/a --cluster-listen 10.0.0.1:8001")]
+    Init(NodeFlags),
+    /// Add this machine to a cluster; start it afterwards with `serve`
+    #[command(after_help = "\
+Example:
+  scaidrived join --data-dir /srv/b --cluster-listen 10.0.0.2:8001 \\
+    --via 10.0.0.1:8001 --token \"$TOKEN\"
+  scaidrived serve --data-dir /srv/b --cluster-listen 10.0.0.2:8001")]
+    Join(WithNode<cluster::JoinArgs>),
+    /// Print a token that lets new nodes join the cluster
+    #[command(after_help = "Example:\n  scaidrived join-token --uses 2 --ttl 30m")]
+    JoinToken(cluster::JoinTokenArgs),
+    /// Allow a node to vote and store data again, after `demote` or `drain`
+    #[command(after_help = "Example:\n  scaidrived promote 3")]
+    Promote(cluster::NodeArgs),
+    /// Make a node a learner: it stores data and serves requests, but does not vote
+    #[command(after_help = "Example:\n  scaidrived demote 3")]
+    Demote(cluster::NodeArgs),
+    /// Move a node's data to the other nodes, and wait until it can be removed
+    #[command(after_help = "\
+`promote` cancels a drain.
+
+Example:
+  scaidrived drain 3 && scaidrived remove 3")]
+    Drain(cluster::DrainArgs),
+    /// Permanently remove a node from the cluster
+    #[command(after_help = "Example:\n  scaidrived remove 3 --data-dir /srv/a")]
+    Remove(cluster::RemoveArgs),
+    /// Show or set the bandwidth limit for repair and rebalancing
+    #[command(after_help = "\
+Examples:
+  scaidrived repair-rate 50MB
+  scaidrived repair-rate none")]
+    RepairRate(cluster::RepairRateArgs),
+    /// Verify all data on the running node's drives now, and repair corrupt shards
+    #[command(after_help = "\
+Each node also scrubs its drives in the background, once every two weeks.
+Exit code 1 means that chunks are lost.
+
+Example:
+  scaidrived scrub --data-dir /srv/a")]
+    Scrub(At),
+    /// Check the data directories of a stopped node
+    #[command(after_help = "\
+Exit codes: 0 no problems, 1 problems found, 4 no node data or a missing
+drive, 6 the node is running.
+
+Example:
+  scaidrived check --deep --data-dir /srv/a")]
+    Check(WithNode<check::How>),
+    /// Make an incremental backup of the whole cluster through the running node
+    #[command(after_help = "\
+Exit code 8 means that the backup lacks chunks that the cluster has lost.
+
+Example:
+  scaidrived backup --to /mnt/backup --data-dir /srv/a")]
     Backup(backup::Backup),
-    /// Fill an empty data directory from a backup: the first node of a new cluster
-    #[command(after_help = "Example:\n  scaidrived restore --from /mnt/backup --data-dir /srv/a \
-                            --cluster-listen 10.0.0.1:8001\n  scaidrived serve --data-dir /srv/a \
-                            --cluster-listen 10.0.0.1:8001\n\nExit code 8: it is restored, but for \
-                            chunks that the backup does not have or that are damaged.")]
-    Restore(Restore),
-    /// Go on when most voting nodes are lost for good: on what a node left that does not run
+    /// Restore a backup into an empty data directory, as the first node of a new cluster
+    #[command(after_help = "\
+Exit code 8 means that some chunks were missing or corrupt in the backup.
+
+Example:
+  scaidrived restore --from /mnt/backup --data-dir /srv/a
+  scaidrived serve --data-dir /srv/a")]
+    Restore(WithNode<backup::From>),
+    /// Rebuild the cluster from a stopped node after a permanent loss of quorum
     #[command(after_help = recover::EXAMPLE)]
-    Recover(Recover),
+    Recover(WithNode<recover::How>),
+    /// Print a shell completion script
+    #[command(after_help = "\
+Example:
+  scaidrived completions bash > /etc/bash_completion.d/scaidrived")]
+    Completions {
+        /// The shell to generate the script for
+        shell: clap_complete::Shell,
+    },
+    /// Write man pages for all commands
+    #[command(hide = true)]
+    Man {
+        /// The directory to write to; it is created if necessary
+        dir: PathBuf,
+    },
 }
 
-/// `scaidrived recover`: how, and what `serve` takes.
+/// A command's own arguments, and the flags of `serve`.
 #[derive(Debug, Args)]
-struct Recover {
+struct WithNode<T: Args> {
     #[command(flatten)]
-    how: recover::How,
+    args: T,
     #[command(flatten)]
-    serve: Serve,
+    node: NodeFlags,
 }
 
-/// `scaidrived check`: how, and what `serve` takes.
 #[derive(Debug, Args)]
-struct Check {
-    #[command(flatten)]
-    how: check::How,
-    #[command(flatten)]
-    serve: Serve,
-}
-
-/// `scaidrived restore`: from what, and what `serve` takes.
-#[derive(Debug, Args)]
-struct Restore {
-    #[command(flatten)]
-    from: backup::From,
-    #[command(flatten)]
-    serve: Serve,
-}
-
-/// `scaidrived join`: what joining needs, and what `serve` takes.
-#[derive(Debug, Args)]
-struct Join {
-    #[command(flatten)]
-    via: cluster::Via,
-    #[command(flatten)]
-    serve: Serve,
-}
-
-/// `scaidrived settings`: what `serve` takes, to see what comes of it.
-#[derive(Debug, Args)]
-struct Show {
-    /// Print a settings file instead that has every setting with its default, as a comment
+struct SettingsArgs {
+    /// Print a commented settings file with all defaults instead
     #[arg(long)]
     example: bool,
-    #[command(flatten)]
-    serve: Serve,
 }
 
-/// Flags that set what the settings file and the environment set as well.
+/// Flags that override the settings file and the environment.
 #[derive(Debug, Clone, Default, Args)]
-pub(crate) struct Serve {
-    /// A data directory; several are several drives, the first also holds the tables and the log
-    #[arg(long = "data-dir", value_name = "DIR")]
+struct NodeFlags {
+    /// Data directory; repeat it for each drive. The first also holds the metadata
+    #[arg(long = "data-dir", value_name = "DIR", help_heading = NODE_OPTIONS)]
     data_dirs: Vec<PathBuf>,
-    /// Where people and programs connect; port 0 picks a free one
-    #[arg(long, value_name = "ADDRESS")]
+    /// Address of the HTTP API; port 0 picks a free port [default: 127.0.0.1:8000]
+    #[arg(long, value_name = "HOST:PORT", help_heading = NODE_OPTIONS)]
+    #[arg(value_parser = input::listen_address)]
     listen: Option<SocketAddr>,
-    /// The certificate chain for HTTPS, in PEM
-    #[arg(long, value_name = "FILE", requires = "tls_key")]
+    /// Certificate chain for HTTPS, in PEM
+    #[arg(long, value_name = "FILE", requires = "tls_key", help_heading = NODE_OPTIONS)]
     tls_cert: Option<PathBuf>,
-    /// The private key for HTTPS, in PEM
-    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    /// Private key for HTTPS, in PEM
+    #[arg(long, value_name = "FILE", requires = "tls_cert", help_heading = NODE_OPTIONS)]
     tls_key: Option<PathBuf>,
-    /// Where other nodes connect
-    #[arg(long, value_name = "ADDRESS")]
+    /// Address for traffic between nodes, TCP and UDP [default: 127.0.0.1:8001]
+    #[arg(long, value_name = "HOST:PORT", help_heading = NODE_OPTIONS)]
+    #[arg(value_parser = input::listen_address)]
     cluster_listen: Option<SocketAddr>,
-    /// Where metrics are read
-    #[arg(long, value_name = "ADDRESS")]
+    /// Address of the Prometheus endpoint [default: 127.0.0.1:8002]
+    #[arg(long, value_name = "HOST:PORT", help_heading = NODE_OPTIONS)]
+    #[arg(value_parser = input::listen_address)]
     metrics_listen: Option<SocketAddr>,
-    /// How other nodes reach this one
-    #[arg(long, value_name = "HOST:PORT")]
+    /// Address at which other nodes reach this one [default: --cluster-listen]
+    #[arg(long, value_name = "HOST:PORT", help_heading = NODE_OPTIONS)]
     advertise: Option<String>,
-    /// How people reach the cluster, such as https://files.example.com; the same on all nodes
-    #[arg(long, value_name = "URL")]
+    /// URL at which users reach the cluster; the same on every node
+    #[arg(long, value_name = "URL", help_heading = NODE_OPTIONS)]
     public_url: Option<String>,
-    /// The failure domain this node is in
-    #[arg(long, value_name = "NAME")]
+    /// Failure domain of this node, such as its rack
+    #[arg(long, value_name = "NAME", help_heading = NODE_OPTIONS)]
     zone: Option<String>,
-    /// A settings file, in TOML
-    #[arg(long, value_name = "FILE", env = "SCAIDRIVE_CONFIG")]
+    /// Settings file, in TOML
+    #[arg(long, value_name = "FILE", env = "SCAIDRIVE_CONFIG", hide_env_values = true)]
+    #[arg(value_parser = input::path_parser(), help_heading = GLOBAL_OPTIONS)]
     config: Option<PathBuf>,
-    /// Print one JSON document instead of text
-    #[arg(long)]
+    /// Print JSON instead of text
+    #[arg(long, help_heading = GLOBAL_OPTIONS)]
     json: bool,
 }
 
-impl Serve {
+impl NodeFlags {
+    /// The single-valued settings that were given, by key.
+    fn given(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let text = |path: &PathBuf| path.display().to_string();
+        let address = |address: SocketAddr| address.to_string();
+        let all = [
+            ("listen", self.listen.map(address)),
+            ("cluster_listen", self.cluster_listen.map(address)),
+            ("metrics_listen", self.metrics_listen.map(address)),
+            ("advertise", self.advertise.clone()),
+            ("public_url", self.public_url.clone()),
+            ("zone", self.zone.clone()),
+            ("tls_cert", self.tls_cert.as_ref().map(text)),
+            ("tls_key", self.tls_key.as_ref().map(text)),
+        ];
+        all.into_iter().filter_map(|(key, value)| Some((key, value?)))
+    }
+
     fn layers(&self) -> Result<Layers, Failure> {
         let mut layers = Layers::new();
         if let Some(file) = &self.config {
             layers.file(file)?;
         }
-        layers.environment(|name| std::env::var(name).ok());
-        let text = |path: &PathBuf| path.to_string_lossy().into_owned();
+        layers.environment(|name| Some(std::env::var_os(name)?.to_string_lossy().into_owned()))?;
         if !self.data_dirs.is_empty() {
-            let folders = self.data_dirs.iter().map(|folder| Value::String(text(folder)));
-            layers.flag("data_dirs", folders.collect::<Vec<_>>());
+            let folders = self.data_dirs.iter().map(|folder| folder.display().to_string());
+            layers.flag("data_dirs", folders.collect::<Vec<_>>())?;
         }
-        let flags = [
-            ("listen", self.listen.map(|address| address.to_string())),
-            ("cluster_listen", self.cluster_listen.map(|address| address.to_string())),
-            ("metrics_listen", self.metrics_listen.map(|address| address.to_string())),
-            ("tls_cert", self.tls_cert.as_ref().map(text)),
-            ("tls_key", self.tls_key.as_ref().map(text)),
-            ("advertise", self.advertise.clone()),
-            ("public_url", self.public_url.clone()),
-            ("zone", self.zone.clone()),
-        ];
-        for (key, value) in flags {
-            if let Some(value) = value {
-                layers.flag(key, value);
-            }
-        }
+        self.given().try_for_each(|(key, value)| layers.flag(key, value))?;
         Ok(layers)
     }
 
-    /// The same flags, to be typed behind another command about this node. What a settings file or
-    /// the environment says, it says to that one, too.
+    fn settings(&self) -> Result<Settings, Failure> {
+        self.layers()?.load()
+    }
+
+    /// The same flags as text, for a suggested command about this node.
     fn typed(&self) -> String {
-        let text = |path: &PathBuf| path.display().to_string();
-        let address = |address: SocketAddr| address.to_string();
-        let folders = self.data_dirs.iter().map(|folder| ("--data-dir", Some(text(folder))));
-        let others = [
-            ("--config", self.config.as_ref().map(text)),
-            ("--listen", self.listen.map(address)),
-            ("--cluster-listen", self.cluster_listen.map(address)),
-            ("--metrics-listen", self.metrics_listen.map(address)),
-            ("--advertise", self.advertise.clone()),
-            ("--public-url", self.public_url.clone()),
-            ("--zone", self.zone.clone()),
-            ("--tls-cert", self.tls_cert.as_ref().map(text)),
-            ("--tls-key", self.tls_key.as_ref().map(text)),
-        ];
-        let given = folders.chain(others).filter_map(|(flag, value)| Some((flag, value?)));
-        given.map(|(flag, value)| format!(" {flag} {value}")).collect()
+        let folders = self.data_dirs.iter().map(|path| ("data_dir", path.display().to_string()));
+        let config = self.config.iter().map(|path| ("config", path.display().to_string()));
+        let flag = |(key, value): (&str, String)| {
+            format!(" --{} {}", key.replace('_', "-"), crate::output::shell_word(&value))
+        };
+        folders.chain(config).chain(self.given()).map(flag).collect()
     }
 }
 
-/// Does what the command line asks.
+/// Runs the command.
 pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
+    let names = std::env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
+    settings::unknown_variables(names).iter().for_each(|warning| warn(warning));
     match cli.command.unwrap_or(Command::Serve(cli.serve)) {
-        Command::Serve(flags) => serve::run(&flags.layers()?.settings()?, flags.json),
-        Command::Settings(show) if show.example => show_example(),
-        Command::Settings(show) => show_settings(&show.serve),
-        Command::Token(token) => socket::token(&token),
-        Command::RotateKeys(order) => socket::rotate_keys(&order),
-        Command::User(user) => socket::user(&user),
-        Command::Tenant(tenant) => socket::tenant(&tenant),
-        Command::Partner(partner) => socket::partner(&partner),
-        Command::Init(flags) => {
-            cluster::init(&flags.layers()?.settings()?, &flags.typed(), flags.json)
+        Command::Serve(node) => serve::run(&node.settings()?, node.json),
+        Command::Status(args) => status::run(&args),
+        Command::Settings(WithNode { args, .. }) if args.example => {
+            print_line(settings::catalog::example().trim_end())
         }
-        Command::Join(join) => {
-            let settings = join.serve.layers()?.settings()?;
-            cluster::join(&settings, &join.via, &join.serve.typed(), join.serve.json)
+        Command::Settings(WithNode { node, .. }) => settings::show(&node.layers()?, node.json),
+        Command::Token(args) => directory::token(&args),
+        Command::RotateKeys(args) => directory::rotate_keys(&args),
+        Command::User(command) => directory::user(&command),
+        Command::Tenant(command) => directory::tenant(&command),
+        Command::Partner(command) => directory::partner(&command),
+        Command::Quota(command) => quota::run(&command),
+        Command::Init(node) => cluster::init(&node.settings()?, &node.typed(), node.json),
+        Command::Join(WithNode { args, node }) => {
+            cluster::join(&node.settings()?, &args, &node.typed(), node.json)
         }
-        Command::JoinToken(token) => cluster::join_token(&token),
-        Command::Promote(which) => cluster::promote(&which),
-        Command::Demote(which) => cluster::demote(&which),
-        Command::RepairRate(wish) => cluster::repair_rate(&wish),
-        Command::Drain(drain) => cluster::drain(&drain),
-        Command::Remove(remove) => cluster::remove(&remove),
-        Command::Status(status) => cluster::status(&status),
-        Command::Scrub(order) => scrub::run(&order),
-        Command::Check(order) => {
-            check::run(&order.serve.layers()?.settings()?, &order.how, order.serve.json)
+        Command::JoinToken(args) => cluster::join_token(&args),
+        Command::Promote(args) => cluster::promote(&args),
+        Command::Demote(args) => cluster::demote(&args),
+        Command::RepairRate(args) => cluster::repair_rate(&args),
+        Command::Drain(args) => cluster::drain(&args),
+        Command::Remove(args) => cluster::remove(&args),
+        Command::Scrub(at) => scrub::run(&at),
+        Command::Check(WithNode { args, node }) => check::run(&node.settings()?, &args, node.json),
+        Command::Backup(args) => backup::make(&args),
+        Command::Restore(WithNode { args, node }) => {
+            backup::restore(&node.settings()?, &args, &node.typed(), node.json)
         }
-        Command::Backup(order) => backup::make(&order),
-        Command::Restore(restore) => {
-            let settings = restore.serve.layers()?.settings()?;
-            backup::restore(&settings, &restore.from, &restore.serve.typed(), restore.serve.json)
+        Command::Recover(WithNode { args, node }) => {
+            recover::run(&node.settings()?, &args, &node.typed(), node.json)
         }
-        Command::Recover(order) => {
-            let settings = order.serve.layers()?.settings()?;
-            recover::run(&settings, &order.how, &order.serve.typed(), order.serve.json)
-        }
-    }
-}
-
-fn show_example() -> Result<(), Failure> {
-    let layers = Layers::new();
-    let text = example::text(|key| layers.default_of(key));
-    text.lines().try_for_each(socket::print_line)
-}
-
-fn show_settings(flags: &Serve) -> Result<(), Failure> {
-    let layers = flags.layers()?;
-    layers.settings()?;
-    let shown = layers.shown();
-    if flags.json {
-        let all = shown.iter().map(|setting| {
-            serde_json::json!({
-                "key": setting.key,
-                "value": setting.value,
-                "default": setting.default,
-                "unit": unit(&setting.key),
-                "source": source(&setting.source),
-            })
-        });
-        return socket::print_json(&serde_json::Value::Array(all.collect()));
-    }
-    let width = shown.iter().map(|setting| setting.key.len()).max().unwrap_or(0);
-    shown.iter().try_for_each(|setting| {
-        let unit = unit(&setting.key);
-        let unit = if unit.is_empty() { String::new() } else { format!(" {unit}") };
-        socket::print_line(&format!(
-            "{:width$} = {}{unit}  ({}, default {})",
-            setting.key,
-            setting.value,
-            source(&setting.source),
-            setting.default,
-        ))
-    })
-}
-
-fn source(source: &Source) -> String {
-    match source {
-        Source::Default => "default".to_owned(),
-        Source::File => "file".to_owned(),
-        Source::Environment(name) => format!("environment {name}"),
-        Source::Flag => "flag".to_owned(),
-    }
-}
-
-/// Units stand last in a setting's name.
-fn unit(key: &str) -> &'static str {
-    let name = key.rsplit('.').next().unwrap_or(key);
-    if name.ends_with("_ms") {
-        "ms"
-    } else if name.ends_with("_seconds") {
-        "s"
-    } else if name.contains("bytes") {
-        "bytes"
-    } else if name.ends_with("_entries") {
-        "entries"
-    } else {
-        ""
+        Command::Completions { shell } => manual::completions(shell),
+        Command::Man { dir } => manual::man_pages(&dir),
     }
 }
 
@@ -347,14 +323,14 @@ mod tests {
     use super::{Cli, Command};
 
     #[test]
-    fn what_is_to_be_typed_next_has_every_flag_that_serving_needs() {
+    fn a_suggested_command_has_every_flag_that_serving_needs() {
         let flags = " --data-dir /srv/a --data-dir /srv/b --config a.toml --listen 10.0.0.1:80 \
                      --cluster-listen 10.0.0.1:8001 --metrics-listen 10.0.0.1:8002 --advertise \
                      a.lan:8001 --public-url https://files.example.com --zone a --tls-cert a.crt \
                      --tls-key a.key";
         let line = format!("scaidrived init --json{flags}");
         let cli = Cli::try_parse_from(line.split(' ')).expect("flags of serve");
-        let Some(Command::Init(serve)) = cli.command else { panic!("it is init") };
-        assert_eq!(serve.typed(), flags);
+        let Some(Command::Init(node)) = cli.command else { panic!("it is init") };
+        assert_eq!(node.typed(), flags);
     }
 }

@@ -12,6 +12,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use tokio::signal::unix::Signal;
 
+use crate::input::read_text;
 use crate::outcome::{Exit, Failure};
 
 /// A certificate with its key, and the files that both are read from.
@@ -29,7 +30,7 @@ impl Certificate {
             (None, None) => return Ok(None),
             (Some(cert), Some(key)) => (cert.clone(), key.clone()),
             _ => {
-                let message = "tls_cert and tls_key are given together or not at all";
+                let message = "tls_cert and tls_key must be set together";
                 return Err(Failure::new(Exit::Usage, message));
             }
         };
@@ -60,22 +61,52 @@ impl ResolvesServerCert for Certificate {
 }
 
 fn read(cert: &Path, key: &Path) -> Result<Arc<CertifiedKey>, Failure> {
-    let unusable = |path: &Path, error: &dyn std::fmt::Display| {
-        Failure::new(Exit::Usage, format!("{} cannot be used: {error}", path.display()))
-    };
-    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_file_iter(cert)
-        .and_then(Iterator::collect)
-        .map_err(|error| unusable(cert, &error))?;
+    let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(&read_pem(cert)?)
+        .collect::<Result<_, _>>()
+        .map_err(|error| unusable(cert, &describe(&error)))?;
     if chain.is_empty() {
-        return Err(unusable(cert, &"it has no certificate in PEM"));
+        return Err(unusable(cert, "it contains no PEM certificate (BEGIN CERTIFICATE)"));
     }
-    let private = PrivateKeyDer::from_pem_file(key).map_err(|error| match error {
-        pem::Error::NoItemsFound => unusable(key, &"it has no unencrypted private key in PEM"),
-        error => unusable(key, &error),
-    })?;
+    let private = PrivateKeyDer::from_pem_slice(&read_pem(key)?);
+    let private = private.map_err(|error| unusable(key, &describe(&error)))?;
     let provider = rustls::crypto::ring::default_provider();
     let certified = CertifiedKey::from_der(chain, private, &provider);
-    certified.map(Arc::new).map_err(|error| unusable(cert, &error))
+    certified.map(Arc::new).map_err(|error| match error {
+        rustls::Error::InconsistentKeys(_) => unusable(
+            cert,
+            &format!("its first certificate does not match the private key in {}", key.display()),
+        ),
+        rustls::Error::InvalidCertificate(_) => {
+            unusable(cert, "its first certificate is not a valid X.509 version 3 certificate")
+        }
+        _ => unusable(key, "the key is corrupt, encrypted, or not an RSA, ECDSA or Ed25519 key"),
+    })
+}
+
+fn unusable(path: &Path, reason: &str) -> Failure {
+    Failure::new(Exit::Usage, format!("cannot use {} for HTTPS: {reason}", path.display()))
+}
+
+/// Reads a PEM file without the indentation and trailing spaces that pasting adds.
+fn read_pem(path: &Path) -> Result<Vec<u8>, Failure> {
+    let text = read_text(path).map_err(|reason| {
+        unusable(path, &reason).hint("the file must be in PEM format, not DER or PKCS#12")
+    })?;
+    Ok(text.lines().flat_map(|line| [line.trim(), "\n"]).collect::<String>().into_bytes())
+}
+
+fn describe(error: &pem::Error) -> String {
+    match error {
+        pem::Error::NoItemsFound => "it contains no unencrypted PEM private key".to_owned(),
+        pem::Error::MissingSectionEnd { .. } => {
+            "it is truncated: an END line is missing".to_owned()
+        }
+        pem::Error::IllegalSectionStart { .. } => "a BEGIN line is malformed".to_owned(),
+        pem::Error::Base64Decode(_) => {
+            "the text between BEGIN and END is not base64; it may be encrypted".to_owned()
+        }
+        error => error.to_string(),
+    }
 }
 
 /// Reads the certificate again whenever the process is told to.
@@ -83,10 +114,13 @@ pub(crate) async fn renew_when_told(world: World, mut told: Signal, certificate:
     while told.recv().await.is_some() {
         let certificate = Arc::clone(&certificate);
         match world.blocking(move || certificate.renew()).await {
-            Ok(()) => tracing::info!("the certificate for HTTPS was read again"),
+            Ok(()) => tracing::info!("reloaded the HTTPS certificate"),
             Err(failure) => {
                 let reason = failure.message();
-                tracing::error!(reason, "the certificate for HTTPS stays as it was");
+                tracing::error!(
+                    reason,
+                    "cannot reload the HTTPS certificate; keeping the previous one"
+                );
             }
         }
     }

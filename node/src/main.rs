@@ -1,7 +1,7 @@
 //! The server binary: `scaidrived`.
 //!
-//! It reads settings, binds sockets, runs one node built by `node-assembly`, and speaks to people;
-//! what concerns a running node it asks through the private socket in the data directory.
+//! It reads settings, binds sockets and runs one node built by `node-assembly`. Commands for a
+//! running node reach it through the private socket in its data directory.
 //!
 //! Never here: rules of any kind.
 
@@ -10,18 +10,23 @@ mod backup;
 mod check;
 mod cli;
 mod cluster;
-mod example;
+mod directory;
+mod host;
 mod https;
-mod layers;
+mod input;
 mod listener;
+mod manual;
 mod outcome;
+mod output;
 mod progress;
+mod quota;
 mod ready;
 mod recover;
-mod report;
 mod scrub;
 mod serve;
+mod settings;
 mod socket;
+mod status;
 
 use std::process::ExitCode;
 

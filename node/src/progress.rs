@@ -5,7 +5,7 @@ use std::io::{IsTerminal, Write};
 use node_base::Duration;
 use node_world::{Instant, World};
 
-use crate::report::size;
+use crate::output::size;
 
 /// Nothing is shown before, and no more often than.
 const QUIET: Duration = Duration::from_secs(1);

@@ -65,23 +65,23 @@ pub(crate) fn say_ready(ready: &Ready, json: bool) {
     // A service has a log, and its output is thrown away: it has the first password.
     tracing::info!(url = ready.url, "ready");
     if ready.sign_in == SignIn::Nobody {
-        tracing::warn!("{NOBODY}");
+        tracing::warn!("{NO_SIGN_IN}");
     }
 }
 
 fn ready_lines(ready: &Ready) -> String {
     let at = match &ready.first_sign_in {
         Some(first) => format!(
-            "  first sign-in   {}  {}\n                  (kept in {})",
+            "  Administrator  {}\n  Password       {} (also saved in {})",
             first.email,
             first.password,
             first.kept_in.display()
         ),
-        None => format!("  data            {}", ready.data_dir.display()),
+        None => format!("  Data           {}", ready.data_dir.display()),
     };
     format!(
-        "ScaiDrive {} is ready at {}\n{at}\n  next            {}\n  \
-         Ctrl-C stops it; starting again finds everything.\n",
+        "ScaiDrive {} is ready at {}\n{at}\n  Next           {}\nPress Ctrl-C to stop. Your data \
+         is kept.\n",
         ready.version,
         ready.url,
         next(ready)
@@ -97,12 +97,12 @@ fn next(ready: &Ready) -> String {
             format!("scaidrive login {url} --token $(scaidrived token --user {ADMIN}{at})")
         }
         SignIn::Outside => format!("scaidrive login {url}"),
-        SignIn::Nobody => NOBODY.to_owned(),
+        SignIn::Nobody => NO_SIGN_IN.to_owned(),
     }
 }
 
-pub(crate) const NOBODY: &str = "nobody can sign in: start the node with \
-                                 SCAIDRIVE_IDENTITY_BUILT_IN=true, or with an outside issuer";
+pub(crate) const NO_SIGN_IN: &str =
+    "sign-in is disabled: set SCAIDRIVE_IDENTITY_BUILT_IN=true, or configure an identity provider";
 
 /// The first administrator, as the assembly names it.
 const ADMIN: &str = node_assembly::FIRST_EMAIL;

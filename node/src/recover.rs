@@ -15,44 +15,44 @@ use serde_json::{Value, json};
 use crate::address::{advertised_to, keep};
 use crate::cluster::{not_joined, runtime};
 use crate::outcome::{Exit, Failure};
+use crate::output::{print_json, print_line};
 use crate::serve::{release, start_log};
-use crate::socket::{print_json, print_line};
 
 pub(crate) const EXAMPLE: &str = "\
-Without --survivor or --follow it tells how far the node is, and changes nothing.
+Without --survivor or --follow, it shows where the node's Raft log ends and
+changes nothing. Choose the node whose log ends latest as the survivor.
 
-Example, where two of five nodes are left, a and b:
-  scaidrived recover --data-dir /srv/a        # and on b: go on where the log ends later
+Exit codes: 0 done, 2 --accept-loss is missing, 4 no node data or a missing
+drive, 5 nothing to recover, 6 the node or a majority of voters is running.
+
+Example, where a and b are the two remaining nodes of five:
+  scaidrived recover --data-dir /srv/a
   scaidrived recover --survivor --accept-loss --data-dir /srv/a
   scaidrived serve --data-dir /srv/a --cluster-listen 10.0.0.1:8001
   scaidrived recover --follow --via 10.0.0.1:8001 --token TOKEN --data-dir /srv/b
-  scaidrived serve --data-dir /srv/b --cluster-listen 10.0.0.2:8001
+  scaidrived serve --data-dir /srv/b --cluster-listen 10.0.0.2:8001";
 
-Exit codes: 0 done; 2 --accept-loss is missing; 4 there is no node's data, or a drive is missing;
-5 there is nothing to recover; 6 a node runs on it, or most of the others do.";
-
-/// `scaidrived recover`, beside what `serve` takes.
 #[derive(Debug, Args)]
 pub(crate) struct How {
-    /// Make this node the first of a recovered cluster, with all that it has
+    /// Make this node the first node of the recovered cluster, keeping its data
     #[arg(long, conflicts_with = "follow")]
     survivor: bool,
-    /// Have this node join the recovered cluster, with what is on its drives
+    /// Join the recovered cluster, keeping the shards on this node's drives
     #[arg(long, requires_all = ["via", "token"])]
     follow: bool,
-    /// The address at which the recovered node listens for others; several may be given
+    /// Cluster address of the survivor; may be repeated
     #[arg(long, value_name = "HOST:PORT", requires = "follow")]
     via: Vec<String>,
-    /// What --survivor printed, or `scaidrived join-token` on the recovered node
+    /// The token that --survivor printed, or one from `scaidrived join-token` on the survivor
     #[arg(long, value_name = "TOKEN", env = "SCAIDRIVE_JOIN_TOKEN", hide_env_values = true)]
     token: Option<String>,
-    /// Go on although changes that people were told are made may be lost
+    /// Confirm that acknowledged writes may be lost
     #[arg(long)]
     accept_loss: bool,
-    /// Go on although something answers at the addresses of most other voters
+    /// Continue even though a majority of the voters' addresses accept connections
     #[arg(long, requires = "survivor")]
     others_are_lost: bool,
-    /// Go on without drives that the node had, where they are gone for good
+    /// Continue without drives that are permanently lost
     #[arg(long)]
     without_drives: bool,
 }
@@ -139,25 +139,24 @@ fn lines(survey: &Survey, flags: &str, to_serve: &str) -> Vec<String> {
     let address = found.own().map(|own| format!(", at {}", own.address)).unwrap_or_default();
     let applied = found.applied_entry.map_or("nothing".to_owned(), |entry| entry.to_string());
     let drives = match &survey.missing[..] {
-        [] => "all are here".to_owned(),
-        missing => format!("not here: {}", names(missing)),
+        [] => "all present".to_owned(),
+        missing => format!("missing: {}", names(missing)),
     };
     let mut lines = vec![
-        format!("node {} of cluster {:032x}{address}", found.node, found.cluster),
-        format!("log       ends at {} (term, leader, entry)", found.end),
-        format!("tables    have applied up to entry {applied}"),
-        format!("voters    {}", found.voters),
-        format!("drives    {drives}"),
+        format!("Node {} of cluster {:032x}{address}", found.node, found.cluster),
+        format!("Raft log  ends at {} (term, leader, entry)", found.end),
+        format!("Metadata  last entry applied: {applied}"),
+        format!("Voters    {}", found.voters),
+        format!("Drives    {drives}"),
     ];
     if votes_alone(survey) {
-        lines.push("next      nothing is to recover: it needs no other node to go on".to_owned());
+        lines.push("Next      This node is the only voter and needs no recovery:".to_owned());
         lines.push(format!("          scaidrived serve{to_serve}"));
         return lines;
     }
     lines.extend([
-        "next      when most of the voters can come back, start them, and nothing else".to_owned(),
-        "          when they are lost, look at all that are left; where the log ends latest:"
-            .to_owned(),
+        "Next      If a majority of the voters can be started, start them instead.".to_owned(),
+        "          Otherwise, on the remaining node whose log ends latest, run:".to_owned(),
         format!("          scaidrived recover --survivor --accept-loss{flags}"),
     ]);
     lines
@@ -195,12 +194,11 @@ async fn survive(
     as_json: bool,
 ) -> Result<(), Failure> {
     if !how.accept_loss {
-        let message = "nothing was changed: what was agreed on without this node is lost by this, \
-                       also where people were told that it is done; and so is every chunk of which \
-                       the nodes that are left have too few shards";
+        let message = "nothing was changed: recovery loses acknowledged writes that this node \
+                       did not receive, and chunks with too few shards on the remaining nodes";
         return Err(Failure::new(Exit::Usage, message).hint(
-            "look at the other nodes that are left first, and keep a copy of the folder raft in \
-             the data directory; then say --accept-loss",
+            "first compare the logs of all remaining nodes and copy the data directory's \
+                   raft folder; then add --accept-loss",
         ));
     }
     // What was cut off in the middle cannot be looked at, and goes on.
@@ -220,13 +218,13 @@ async fn survive(
             "data_dir": home(settings),
         }));
     }
-    print_line(&format!("node {node} is a cluster of its own now, with its log up to {end}"))?;
+    print_line(&format!("Recovered node {node} as a one-node cluster, with its log up to {end}."))?;
     let to_serve = to_serve(flags, settings, Some(&address));
-    print_line(&format!("  next  scaidrived serve{to_serve}"))?;
-    print_line("  then  on each other node that is left, and while it does not run:")?;
+    print_line(&format!("  Next  scaidrived serve{to_serve}"))?;
+    print_line("  Then  on each other remaining node, while it is stopped:")?;
     print_line(&format!("        scaidrived recover --follow --via {address} --data-dir DIR \\"))?;
     print_line(&format!("          --token {token}"))?;
-    print_line("        (for a day; `scaidrived join-token` makes another)")
+    print_line("        (valid for 24 hours; `scaidrived join-token` creates another)")
 }
 
 /// How long another node has to take a connection.
@@ -246,10 +244,10 @@ async fn check_most_are_lost(world: &World, survey: &Survey) -> Result<(), Failu
         return Ok(());
     }
     let running = names(running.iter().map(|node| format!("{} at {}", node.id, node.address)));
-    let message = format!("nothing was changed: most of the voters run, {running}");
+    let message = format!("nothing was changed: a majority of the voters is running: {running}");
     Err(Failure::new(Exit::Unavailable, message).hint(
-        "start this node, and it goes on with them. To give them up, stop them first; where they \
-         are gone and something else answers for them, say --others-are-lost",
+        "start this node normally and it rejoins them. To abandon them, stop them first. If \
+               something else now answers at their addresses, add --others-are-lost",
     ))
 }
 
@@ -281,31 +279,33 @@ async fn follow(
     if as_json {
         return print_json(&json!({ "node": node.0, "data_dir": home(settings) }));
     }
-    print_line(&format!("it is node {node} of the recovered cluster, with what its drives have"))?;
-    print_line(&format!("  next  scaidrived serve{to_serve}"))
+    print_line(&format!(
+        "Joined the recovered cluster as node {node}, keeping this node's shards."
+    ))?;
+    print_line(&format!("  Next  scaidrived serve{to_serve}"))
 }
 
 fn refusal(error: &RecoverError) -> Failure {
-    let failure = Failure::because("nothing is recovered", error);
+    let failure = Failure::because("nothing was recovered", error);
     let agreement = match error {
         RecoverError::Follow(FollowError::Join(error)) => return not_joined(error),
         RecoverError::Follow(FollowError::Further { .. } | FollowError::Unknown) => {
             return failure.exit(Exit::Usage).hint(
-                "what only this node's log has is given up with --accept-loss; to keep it, make \
-                 this node the one that is recovered",
+                "add --accept-loss to discard the entries that only this node has, or make \
+                       this node the survivor to keep them",
             );
         }
         RecoverError::Follow(FollowError::Already { .. }) => return failure.exit(Exit::Conflict),
         RecoverError::Drives { .. } => {
             return failure.exit(Exit::NotFound).hint(
-                "give every --data-dir that the node had; --without-drives goes on without those \
-                 that are gone for good",
+                "give all of the node's data directories with --data-dir, or use \
+                       --without-drives if some are permanently lost",
             );
         }
         RecoverError::NoFolder | RecoverError::NoAddress => {
-            return failure
-                .exit(Exit::Usage)
-                .hint("give the same flags as to `scaidrived serve`, --cluster-listen above all");
+            return failure.exit(Exit::Usage).hint(
+                "give the same flags as for `scaidrived serve`, especially --cluster-listen",
+            );
         }
         RecoverError::Agreement(error) | RecoverError::Follow(FollowError::Look(error)) => error,
     };

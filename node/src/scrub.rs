@@ -1,75 +1,63 @@
-//! `scaidrived scrub`: reads every byte of a running node's drives, and has mended what is damaged.
+//! `scaidrived scrub`: verifies all data on a running node's drives and repairs corrupt shards.
 
-use clap::Args;
+use node_assembly::socket::ScrubStep;
 use node_os::RealWorld;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::cluster::runtime;
 use crate::outcome::{Exit, Failure};
+use crate::output::{count, print_json, print_line, size};
 use crate::progress::Progress;
-use crate::report::size;
-use crate::socket::{At, print_json, print_line};
+use crate::socket::At;
 
-/// `scaidrived scrub`
-#[derive(Debug, Args)]
-#[command(after_help = "Example:\n  scaidrived scrub --data-dir /srv/a\n\nEach node does so by \
-                        itself within two weeks. Exit code 1: chunks are lost.")]
-pub(crate) struct Scrub {
-    #[command(flatten)]
-    at: At,
-}
-
-pub(crate) fn run(order: &Scrub) -> Result<(), Failure> {
+pub(crate) fn run(at: &At) -> Result<(), Failure> {
     let runtime = runtime()?;
     runtime.block_on(async {
         let world = RealWorld::client(runtime.handle());
         let started = world.now();
-        let (mut progress, mut anew) = (Progress::new(&world, "read", 0), true);
-        let scrubbed = loop {
-            let body = json!({ "anew": std::mem::take(&mut anew) });
-            let step = order.at.ask_now("POST", "/scrub", Some(body)).await?;
-            let left = number(&step, "left_bytes");
-            let read = number(&step, "read_bytes");
-            progress.show_of(read, read + left);
-            if left == 0 {
+        let (mut progress, mut is_first) = (Progress::new(&world, "read", 0), true);
+        let result = loop {
+            let body = json!({ "anew": std::mem::take(&mut is_first) });
+            let step: ScrubStep = at.ask_now("POST", "/scrub", Some(body)).await?;
+            progress.show_of(step.read_bytes, step.read_bytes + step.left_bytes);
+            if step.left_bytes == 0 {
                 progress.end();
                 break step;
             }
         };
-        tell(order, &scrubbed, world.now().since(started).as_secs_f64())
+        report(at, &result, world.now().since(started).as_secs_f64())
     })
 }
 
-fn number(step: &Value, name: &str) -> u64 {
-    step[name].as_u64().unwrap_or(0)
-}
-
-fn tell(order: &Scrub, scrubbed: &Value, seconds: f64) -> Result<(), Failure> {
-    let names = ["read_bytes", "unread_shards", "mended_chunks", "lost_chunks", "postponed_chunks"];
-    let [read_bytes, unread, mended, lost, postponed] = names.map(|name| number(scrubbed, name));
-    if order.at.json {
+fn report(at: &At, result: &ScrubStep, seconds: f64) -> Result<(), Failure> {
+    if at.json {
         print_json(&json!({
-            "read_bytes": read_bytes,
-            "unread_shards": unread,
-            "mended_chunks": mended,
-            "lost_chunks": lost,
-            "postponed_chunks": postponed,
+            "read_bytes": result.read_bytes,
+            "unread_shards": result.unread_shards,
+            "mended_chunks": result.mended_chunks,
+            "lost_chunks": result.lost_chunks,
+            "postponed_chunks": result.postponed_chunks,
             "seconds": seconds,
         }))?;
     } else {
-        let read = size(read_bytes);
-        print_line(&format!("{read} are read, {mended} chunks were mended; {seconds:.1} s"))?;
-        if unread > 0 {
-            print_line(&format!("  {unread} shards cannot be read, nor whose they are"))?;
+        let (read, repaired) = (size(result.read_bytes), count(result.mended_chunks, "chunk"));
+        print_line(&format!("Read {read} and repaired {repaired} in {seconds:.1} s."))?;
+        if result.unread_shards > 0 {
+            let shards = count(result.unread_shards, "shard");
+            print_line(&format!("Could not read or identify {shards}."))?;
         }
-        if postponed > 0 {
-            let line = "chunks are mended later, or once the nodes answer that are away";
-            print_line(&format!("  {postponed} more {line}"))?;
+        if result.postponed_chunks > 0 {
+            let chunks = count(result.postponed_chunks, "chunk");
+            print_line(&format!("{chunks} will be repaired later, once all nodes respond."))?;
         }
     }
-    match lost {
-        0 => Ok(()),
-        _ => Err(Failure::new(Exit::Failed, format!("{lost} chunks have too few shards left"))
-            .hint("the node's log names them, or a drive that fails; what is away may have them")),
+    if result.lost_chunks == 0 {
+        return Ok(());
     }
+    let message =
+        format!("too few shards remain to rebuild {}", count(result.lost_chunks, "chunk"));
+    Err(Failure::new(Exit::Failed, message).hint(
+        "the node's log names the chunks or the failing drive; bring back any missing nodes \
+               and drives",
+    ))
 }

@@ -41,7 +41,7 @@ pub(crate) fn release() -> Release {
 pub(crate) fn run(settings: &Settings, json: bool) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = node_os::runtime("scaidrived")
-        .map_err(|error| Failure::because("starting threads", &error))?;
+        .map_err(|error| Failure::because("cannot start the runtime", &error))?;
     let ended = runtime.block_on(serve(settings, json));
     // What a drive that hangs was asked for is not waited for: nobody would be told why it ends.
     runtime.shutdown_timeout(BLOCKED_MAX);
@@ -50,7 +50,7 @@ pub(crate) fn run(settings: &Settings, json: bool) -> Result<(), Failure> {
 
 pub(crate) fn start_log(filter: &str) -> Result<(), Failure> {
     let filter = filter.parse::<tracing_subscriber::EnvFilter>().map_err(|error| {
-        Failure::new(Exit::Usage, format!("the setting log = \"{filter}\": {error}"))
+        Failure::new(Exit::Usage, format!("invalid setting: log = \"{filter}\": {error}"))
     })?;
     let colours = std::io::IsTerminal::is_terminal(&std::io::stderr());
     tracing_subscriber::fmt()
@@ -86,7 +86,8 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     let node = node.map_err(|error| start_failure(&error))?;
     keep(&real.world, settings, &addresses.cluster);
     let home = home(settings);
-    let private = private_socket(&home)?;
+    let routes = node.socket_router().merge(crate::host::attach(&real.world, &node, &home));
+    let private = (private_socket(&home)?, routes);
     let ready = Ready {
         status: "ready",
         url: addresses.public_url,
@@ -115,14 +116,14 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     if let Some(why) = died {
         serving.stop.send_replace(true);
         return Err(Failure::new(Exit::Failed, why)
-            .hint("the log above tells why; start the node again once the cause is mended"));
+            .hint("the log above has the cause; fix it and start the node again"));
     }
     end(&real.world, node, serving, told).await
 }
 
 /// Ends a node in good order. Who cannot wait for the requests says so, and again for the drives.
 async fn end(world: &World, node: Node, serving: Serving, mut told: Told) -> Result<(), Failure> {
-    tracing::info!("stopping: running requests are let finish");
+    tracing::info!("stopping; waiting for running requests to finish");
     let leaving = async {
         node.leave().await;
         serving.end(&node).await;
@@ -139,10 +140,10 @@ async fn end(world: &World, node: Node, serving: Serving, mut told: Told) -> Res
         () = told.wait() => None,
     };
     let Some(stopped) = stopped else {
-        tracing::warn!("the drives were not closed in time: the next start is as after a crash");
+        tracing::warn!("timed out closing the drives; the next start recovers as after a crash");
         return Ok(());
     };
-    stopped.map_err(|error| Failure::because("making the tables durable", &error))?;
+    stopped.map_err(|error| Failure::because("cannot sync the metadata store", &error))?;
     tracing::info!("stopped");
     Ok(())
 }
@@ -155,11 +156,14 @@ fn within_limit(http: &ServeSettings, files: Option<u64>) -> ServeSettings {
     if http.connections_max <= most {
         return http.clone();
     }
-    tracing::warn!(
-        files,
-        connections = most,
-        "http.connections_max is lowered: this process may open few files (ulimit -n)"
-    );
+    // The default is only an upper bound, so lowering it is not worth a warning.
+    if http.connections_max != ServeSettings::default().connections_max {
+        tracing::warn!(
+            files,
+            connections = most,
+            "lowered http.connections_max to a quarter of the open-file limit; raise ulimit -n"
+        );
+    }
     ServeSettings { connections_max: most.max(1), ..http.clone() }
 }
 
@@ -170,7 +174,7 @@ async fn unless_told<T>(told: &mut Told, work: impl Future<Output = T>) -> Optio
     tokio::select! {
         done = work => Some(done),
         () = told.wait() => {
-            tracing::info!("told to stop before the node has started");
+            tracing::info!("stopping before startup has finished");
             None
         }
     }
@@ -204,9 +208,9 @@ fn check_asked_nobody(settings: &Settings) -> Result<(), Failure> {
     if !home.join(ASKED).exists() {
         return Ok(());
     }
-    let message = format!("{} was to join a cluster, and has not joined it", home.display());
+    let message = format!("{} was set up to join a cluster, but has not joined it", home.display());
     Err(Failure::new(Exit::Conflict, message)
-        .hint("`scaidrived join` tries again; `scaidrived init` founds a cluster of its own"))
+        .hint("run `scaidrived join` again, or create a new cluster with `scaidrived init`"))
 }
 
 /// The listening sockets for people, programs and monitoring.
@@ -225,8 +229,9 @@ impl Sockets {
         let public = node_os::bind(settings.listen);
         let public = public.map_err(|error| listen_failure("listen", &error))?;
         let metrics = bind("metrics_listen", settings.metrics_listen)?;
-        let metrics_address =
-            metrics.address().map_err(|error| Failure::because("asking for an address", &error))?;
+        let metrics_address = metrics
+            .address()
+            .map_err(|error| Failure::because("cannot read the metrics address", &error))?;
         let public_address = public.address();
         Ok(Self { public, public_address, certificate, metrics, metrics_address })
     }
@@ -240,8 +245,8 @@ impl Sockets {
         if self.certificate.is_none() && !self.public_address.ip().is_loopback() {
             tracing::warn!(
                 listen = %self.public_address,
-                "people's files and tokens travel unencrypted: give --tls-cert and --tls-key, or \
-                 listen on loopback behind a proxy that encrypts"
+                "files and tokens are sent unencrypted: set --tls-cert and --tls-key, or listen on \
+                 loopback behind a TLS proxy"
             );
         }
     }
@@ -257,7 +262,7 @@ impl Serving {
     fn start(
         world: &World,
         sockets: Sockets,
-        private: tokio::net::UnixListener,
+        (private, routes): (tokio::net::UnixListener, axum::Router),
         node: &Node,
         http: &ServeSettings,
     ) -> Result<Self, Failure> {
@@ -294,7 +299,7 @@ impl Serving {
                 world.clone(),
                 Private(private),
                 None,
-                node.socket_router(),
+                routes,
                 own,
                 stopped(),
             )),
@@ -336,8 +341,9 @@ struct Told {
 
 impl Told {
     fn listen() -> Result<Self, Failure> {
-        let hear =
-            |kind| signal(kind).map_err(|error| Failure::because("waiting for signals", &error));
+        let hear = |kind| {
+            signal(kind).map_err(|error| Failure::because("cannot install signal handlers", &error))
+        };
         Ok(Self {
             interrupt: hear(SignalKind::interrupt())?,
             terminate: hear(SignalKind::terminate())?,
@@ -365,12 +371,12 @@ pub(crate) fn bind(setting: &str, address: SocketAddr) -> Result<node_os::Listen
 }
 
 fn listen_failure(setting: &str, error: &ListenError) -> Failure {
-    Failure::because(&format!("the setting {setting}"), error)
+    Failure::because(&format!("cannot use the {setting} address"), error)
         .hint("choose another address, or port 0 for a free one")
 }
 
 pub(crate) fn start_failure(error: &StartError) -> Failure {
-    let failure = Failure::because("the node does not start", error);
+    let failure = Failure::because("cannot start the node", error);
     match error {
         StartError::Join(error) => not_joined(error),
         StartError::RaftFolder(FolderError::InUse { .. }) => failure.exit(Exit::Unavailable),
@@ -383,9 +389,9 @@ pub(crate) fn start_failure(error: &StartError) -> Failure {
 fn check_socket_path(settings: &Settings) -> Result<(), Failure> {
     let path = settings.data_dirs.first().map(|home| home.join(SOCKET)).unwrap_or_default();
     std::os::unix::net::SocketAddr::from_pathname(&path).map(drop).map_err(|_| {
-        let message = format!("{} is too long a name for a socket", path.display());
+        let message = format!("the path {} is too long for a Unix socket", path.display());
         Failure::new(Exit::Usage, message)
-            .hint("use a data directory with a shorter path, or name it from where you are")
+            .hint("use a data directory with a shorter path, or give it as a relative path")
     })
 }
 
@@ -398,10 +404,10 @@ fn private_socket(home: &Path) -> Result<tokio::net::UnixListener, Failure> {
     if let Err(error) = removed
         && error.kind() != std::io::ErrorKind::NotFound
     {
-        return Err(Failure::because("removing the old private socket", &error));
+        return Err(Failure::because("cannot remove the old private socket", &error));
     }
     tokio::net::UnixListener::bind(&path)
-        .map_err(|error| Failure::because(&format!("binding {}", path.display()), &error))
+        .map_err(|error| Failure::because(&format!("cannot listen on {}", path.display()), &error))
 }
 
 #[cfg(test)]

@@ -248,7 +248,11 @@ impl Group {
                     }
                     // It asks again, with the same nonce.
                     Err(error) => {
-                        tracing::warn!(%node, %error, "cannot issue a certificate to a joining node");
+                        tracing::warn!(
+                            %node,
+                            %error,
+                            "cannot issue a certificate to a joining node"
+                        );
                         ControlReply::Uncertain
                     }
                 }

@@ -203,7 +203,10 @@ impl Group {
                                                 marking it out and rebuilding its shards on the \
                                                 other nodes");
             } else {
-                tracing::info!(node = %row.id, "a node that was marked out is responding again: marking it in");
+                tracing::info!(
+                    node = %row.id,
+                    "a node that was marked out is responding again: marking it in"
+                );
             }
             self.agree_now_or_later(ClusterCommand::SetOut { node: row.id, is_out }).await;
         }

@@ -15,8 +15,8 @@ use crate::group::Group;
 use crate::types::{LogId, Vote};
 use crate::wire::ConsensusReply;
 
-const OLDER: &str = "its data directory is an older copy that lacks entries this node acknowledged; remove the \
-     node, then join it again with an empty directory";
+const OLDER: &str = "its data directory is an older copy that lacks entries this node \
+                     acknowledged; remove the node, then join it again with an empty directory";
 
 /// A leadership, and the last entry that was acknowledged to it.
 type Latest = (Vote, Option<LogId>);

@@ -127,12 +127,12 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
     let start = node(home.path(), 6);
     let refused = restore(&start, &backups);
     assert_eq!(refused.code, Some(1));
-    assert!(refused.errors.contains("00000001.pack is damaged: chunk "), "{}", refused.errors);
+    assert!(refused.errors.contains("00000001.pack is corrupt: chunk "), "{}", refused.errors);
     let lossy = node(home.path(), 8);
     let from = backups.display().to_string();
     let restored = lossy.form(&["restore", "--accept-loss", "--from", &from]);
     assert_eq!(restored.code, Some(8), "{}", restored.errors);
-    assert!(restored.errors.contains("1 chunks are missing"), "{}", restored.errors);
+    assert!(restored.errors.contains("1 chunk missing"), "{}", restored.errors);
     lossy.ready();
     // Nothing runs on what is half there; the same again, of a mended backup, goes on.
     let (_, said) = start.try_ready().err().expect("it does not start");

@@ -128,7 +128,7 @@ fn a_drained_node_can_be_removed_and_nothing_is_lost() {
 
     let early = servers[0].try_command(&["remove", "3"]);
     assert_eq!(early.code, Some(2));
-    assert!(early.errors.contains("drain it first"), "{}", early.errors);
+    assert!(early.errors.contains("scaidrived drain 3"), "{}", early.errors);
     let drained = servers[0].command(&["drain", "3"]);
     assert!(drained.contains("may be removed"), "{drained}");
     servers[1].command(&["remove", "3"]);
@@ -144,7 +144,9 @@ fn a_drained_node_can_be_removed_and_nothing_is_lost() {
         ann.json(&["get", "Team:/a.bin", "back.bin"]);
         assert!(fs::read(ann.path("back.bin")).expect("readable") == content);
     }
-    assert!(servers[0].command(&["status"]).contains("cluster of 2 nodes"));
+    wait("two nodes are healthy", || {
+        servers[0].command(&["status"]).contains("all 2 nodes are up")
+    });
 }
 
 #[test]
@@ -159,7 +161,7 @@ fn a_node_that_comes_back_empty_founds_no_second_cluster_and_joins_again() {
     let flags = vec!["--advertise".to_owned(), "c.example.com:8001".to_owned()];
     let (code, said) = Start { flags, ..empty.clone() }.try_ready().err().expect("it is refused");
     assert_eq!(code, Some(5), "{said}");
-    assert!(said.contains("looks for node 3 of its cluster here"), "{said}");
+    assert!(said.contains("expects node 3 of its cluster"), "{said}");
 
     let token = servers[0].command(&["join-token"]);
     let via = servers[0].ready["cluster_listen"].as_str().expect("an address");
@@ -231,7 +233,7 @@ fn who_cannot_join_is_told_why_and_the_cluster_goes_on() {
     let (secret, authority) = token.split_once('.').expect("two parts");
 
     let nowhere = ["join", "--via", &joining.cluster_listen, "--token", &token];
-    refused(&joining.form(&nowhere), 2, "is no address for this node");
+    refused(&joining.form(&nowhere), 2, "cannot be this node's address");
     refused(&joining.form(&["serve"]), 5, "has not joined");
     refused(&join(&joining, &at, secret), 2, "truncated or mistyped");
     let forged = format!("{}.{authority}", secret.replace(['1', '2', '3'], "0"));

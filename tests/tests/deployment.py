@@ -53,7 +53,7 @@ def selectors(text):
     """What an expression of PromQL reads, as name and labels; it must parse."""
     promql_parser.parse(text)
     quoted = re.sub(r'"[^"]*"', '""', text)
-    for name, labels in re.findall(r"\b(up|scaidrive_\w+)(?:\{([^}]*)\})?", quoted):
+    for name, labels in re.findall(r"\b(up|scaidrive_\w+|process_\w+)(?:\{([^}]*)\})?", quoted):
         yield name, set(re.findall(r"(\w+)\s*(?:=~|!~|!=|=)", labels))
 
 

@@ -74,10 +74,10 @@ fn a_renewed_certificate_is_shown_once_the_node_is_told() {
     assert!(shows(&server, &OLD) && !shows(&server, &NEW));
 
     fs::write(&cert, NEW.cert).expect("writable");
-    renew(&server, "stays as it was");
+    renew(&server, "keeping the previous one");
     assert!(shows(&server, &OLD), "the new key is not there yet");
     fs::write(&key, NEW.key).expect("writable");
-    renew(&server, "was read again");
+    renew(&server, "reloaded the HTTPS certificate");
     assert!(shows(&server, &NEW) && !shows(&server, &OLD));
     assert_eq!(server.stop(), Some(0));
 }

@@ -19,6 +19,7 @@ mod jobs;
 mod kills;
 mod losses;
 mod manual;
+mod operator;
 mod pause;
 mod recover;
 mod restarts;

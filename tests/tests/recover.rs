@@ -79,7 +79,11 @@ fn two_of_five_nodes_go_on_and_those_that_come_back_are_refused_until_they_follo
     bench.kill(3);
     let too_early = bench.members[3].start.form(&["recover", "--survivor", "--accept-loss"]);
     assert_eq!(too_early.code, Some(6), "{}", too_early.errors);
-    assert!(too_early.errors.contains("most of the voters run"), "{}", too_early.errors);
+    assert!(
+        too_early.errors.contains("a majority of the voters is running"),
+        "{}",
+        too_early.errors
+    );
     [0, 1, 2, 4].into_iter().for_each(|at| bench.kill(at));
     let ends = [3, 4].map(|at| end(&succeeded(&bench.members[at].start.form(&["recover"]))));
     let (first, second) = if ends[0] >= ends[1] { (3, 4) } else { (4, 3) };

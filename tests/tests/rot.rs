@@ -83,11 +83,11 @@ fn a_scrub_of_the_only_node_says_what_is_lost() {
     fs::write(ann.path("a.bin"), crate::random_bytes(3 << 20)).expect("writable");
     ann.json(&["put", "a.bin", "Team:/a.bin"]);
     let sound = server.command(&["scrub"]);
-    assert!(sound.contains("are read, 0 chunks were mended"), "{sound}");
+    assert!(sound.contains("and repaired 0 chunks"), "{sound}");
     flip(home.path(), 3);
     let lost = server.try_command(&["scrub"]);
     assert_eq!(lost.code, Some(1), "{}", lost.output);
-    assert!(lost.errors.contains("have too few shards left"), "{}", lost.errors);
+    assert!(lost.errors.contains("too few shards remain"), "{}", lost.errors);
     let got = ann.try_run(&["get", "Team:/a.bin", "back.bin"]);
     assert!(got.code != Some(0) && !ann.path("back.bin").exists(), "{got:?}");
 }

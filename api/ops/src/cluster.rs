@@ -260,3 +260,52 @@ impl Ops {
         })
     }
 }
+
+/// Cluster-wide figures that a node can read without contacting the others.
+#[derive(Debug, Clone, Copy)]
+pub struct ClusterSummary {
+    pub nodes_in: u64,
+    pub nodes_draining: u64,
+    pub nodes_out: u64,
+    /// Active layouts; more than one while rebalancing.
+    pub layouts: u64,
+    pub level: u32,
+    pub collecting: Collecting,
+}
+
+impl Ops {
+    /// Returns the cluster's figures from this node's metadata, which may be stale.
+    ///
+    /// # Errors
+    /// If this node's metadata cannot be read.
+    pub async fn cluster_summary(&self) -> Result<ClusterSummary, OpError> {
+        self.read_local(|tables| {
+            let rows = table::all::<Nodes>(tables, &())?;
+            let members =
+                || rows.iter().map(|(_, row)| row).filter(|row| row.seat != Seat::Removed);
+            let count = |is: fn(&Node) -> bool| members().filter(|row| is(row)).count() as u64;
+            Ok(ClusterSummary {
+                nodes_in: count(Node::is_in),
+                nodes_draining: count(|row| row.seat == Seat::Drains && !row.is_out),
+                nodes_out: count(|row| row.is_out),
+                layouts: table::all::<Maps>(tables, &())?.len() as u64,
+                level: level::agreed(tables)?,
+                collecting: chunk::collecting(tables, query::log_time(tables)?)?,
+            })
+        })
+        .await
+    }
+
+    /// On the leader, returns how many log entries each responding node is behind. Otherwise empty.
+    pub async fn replication_lag(&self) -> BTreeMap<NodeId, u64> {
+        // Read before the probe, so that entries applied meanwhile do not count as lag.
+        let status = self.raft.status();
+        let (true, Some(applied)) = (status.leads && status.leader.is_some(), status.applied_entry)
+        else {
+            return BTreeMap::new();
+        };
+        let mut progress = self.raft.progress().await.unwrap_or_default();
+        progress.insert(self.node, applied);
+        progress.into_iter().map(|(node, entry)| (node, applied.saturating_sub(entry))).collect()
+    }
+}

@@ -8,14 +8,19 @@
 //!
 //! What a copy replaces lies in the trash for a while, so that content takes twice its room. Where
 //! the drives of a node are nearly full no more is coded anew until the trash is emptied.
+//!
+//! A node that is down stays in the layout until it is marked out. If its replacement joins in that
+//! time, the layout briefly asks for a wider profile. So while a node is down, a chunk is
+//! re-encoded only if it has less parity than the responding nodes alone would give it.
 
 use chunkstore::ChunkKey;
 use futures_util::StreamExt;
-use node_base::{Duration, Sha256, TenantId};
+use node_base::{Duration, Profile, Sha256, TenantId};
 use raft_meta::command::{Recoded, Written};
 use raft_meta::query::chunk::{self, Coding};
 use raft_meta::table::chunk::Chunk;
-use raft_meta::{Reader, command};
+use raft_meta::table::cluster::Maps;
+use raft_meta::{Reader, command, table};
 
 use crate::call::Ops;
 use crate::error::OpError;
@@ -43,7 +48,8 @@ pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
         match due(&ops, searched.filter(|_| rests), searched).await {
             Ok(None) => {}
             Ok(Some(coding)) => match search(&ops, coding, free_percent).await {
-                Ok(done) => {
+                Ok(None) => {}
+                Ok(Some(done)) => {
                     searched = (done == 0).then_some(coding);
                     searched_at = ops.world.now();
                 }
@@ -90,12 +96,31 @@ impl Ops {
     }
 }
 
-/// Looks through all records and codes anew what is this node's; answers how many chunks.
-async fn search(ops: &Ops, coding: Coding, free_percent: u64) -> Result<usize, OpError> {
+/// Returns the profile that the newest layout would have without its unresponsive nodes; `None` if
+/// all of them respond.
+async fn profile_of_survivors(ops: &Ops) -> Result<Option<Profile>, OpError> {
+    let newest = ops.read_local(|tables| Ok(table::all::<Maps>(tables, &())?.pop())).await?;
+    let Some((_, mut layout)) = newest else { return Ok(None) };
+    let (reports, drives) = (ops.store.told().await, layout.drives.len());
+    let responds = |id| reports.iter().any(|(node, report)| *node == id && report.is_some());
+    layout.drives.retain(|drive| responds(drive.node));
+    Ok((layout.drives.len() < drives).then(|| layout.profile()))
+}
+
+/// Scans all chunk records and re-encodes this node's share. Returns how many chunks that was, or
+/// `None` if all work has to wait for a node that is down.
+async fn search(ops: &Ops, coding: Coding, free_percent: u64) -> Result<Option<usize>, OpError> {
+    let survivors = profile_of_survivors(ops).await?;
+    let is_due = move |profile: Profile| {
+        coding.is_wrong(profile) && survivors.is_none_or(|floor| profile.parity < floor.parity)
+    };
+    if survivors.is_some() && !ops.read_local(chunk::coded).await?.into_keys().any(is_due) {
+        return Ok(None);
+    }
     let (mut after, mut done) = (None, 0);
     loop {
         let look = move |tables: &dyn Reader| {
-            chunk::some_sound(tables, after, ROWS, |chunk| coding.is_wrong(chunk.profile))
+            chunk::some_sound(tables, after, ROWS, |chunk| is_due(chunk.profile))
         };
         let page = ops.read_local(look).await?;
         let here = page
@@ -112,14 +137,14 @@ async fn search(ops: &Ops, coding: Coding, free_percent: u64) -> Result<usize, O
         for (tenant, chunks) in by_tenant {
             for some in chunks.chunks(AGREED_TOGETHER) {
                 if !has_room(ops, free_percent).await {
-                    return Ok(done);
+                    return Ok(Some(done));
                 }
                 done += recode(ops, tenant, some).await?;
             }
         }
         after = page.next;
         if after.is_none() {
-            return Ok(done);
+            return Ok(Some(done));
         }
     }
 }
@@ -130,7 +155,7 @@ async fn has_room(ops: &Ops, free_percent: u64) -> bool {
     let mut nodes = told.into_iter().filter_map(|(node, told)| Some((node, told?)));
     let full = nodes.find(|(_, told)| !told.has_free(free_percent));
     if let Some((node, _)) = full {
-        tracing::info!(%node, "its drives are nearly full: coding chunks anew waits for room");
+        tracing::info!(%node, "re-encoding is paused: a node's drives are nearly full");
     }
     full.is_none()
 }
@@ -152,7 +177,7 @@ async fn recode(ops: &Ops, tenant: TenantId, chunks: &[(Sha256, Chunk)]) -> Resu
         let command = command::upkeep::Recode { tenant, chunks: done };
         let redundant = ops.propose_as_node(command).await?;
         ops.drop_superfluous(tenant, &redundant.0);
-        tracing::debug!(count, %profile, "chunks are coded anew");
+        tracing::debug!(count, %profile, "re-encoded chunks");
     }
     drop(ticket);
     ops.world.sleep(ops.world.now().since(started)).await;
@@ -176,7 +201,7 @@ async fn recode_one(
             Some(Recoded { hash, from: chunk.generation, written })
         }
         Err(error) => {
-            tracing::info!(%hash, %error, "a chunk could not be coded anew yet");
+            tracing::info!(%hash, %error, "cannot re-encode a chunk yet");
             None
         }
     }

@@ -282,7 +282,10 @@ pub(super) async fn answer(
         "other" => {
             Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default()))
         }
-        _ => match issuer.sign_in(&state.ops, &answer.email, &answer.password).await {
+        _ => match state
+            .metrics
+            .sign_in(issuer.sign_in(&state.ops, &answer.email, &answer.password).await)
+        {
             Ok(user) => {
                 let mut response = finish(&state, issuer, &request, user).await?;
                 begin_session(&state, issuer, user, &mut response).await?;

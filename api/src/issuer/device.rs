@@ -226,7 +226,7 @@ pub(super) async fn answer(
             None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, &SignInForm::default())),
         };
     }
-    match issuer.sign_in(&state.ops, &answer.email, &answer.password).await {
+    match state.metrics.sign_in(issuer.sign_in(&state.ops, &answer.email, &answer.password).await) {
         Ok(user) => {
             let mut response = confirm_page(&state, issuer, &code, user, "").await?;
             begin_session(&state, issuer, user, &mut response).await?;

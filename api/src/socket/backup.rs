@@ -75,13 +75,13 @@ pub(super) async fn chunks(
 ) -> Result<Response, ApiError> {
     let invalid = |field, message: &str| ApiError::invalid("body", &[field], message);
     let tenant: TenantId =
-        wanted.tenant.parse().map_err(|_| invalid("tenant", "is no tenant's id"))?;
+        wanted.tenant.parse().map_err(|_| invalid("tenant", "is not a tenant id"))?;
     if wanted.hashes.len() > CHUNKS_MAX {
-        return Err(invalid("hashes", "are more than one answer takes"));
+        return Err(invalid("hashes", "has too many entries"));
     }
     let parsed = wanted.hashes.iter().map(|hash| hash.parse::<Sha256>());
     let hashes = parsed.collect::<Result<Vec<_>, _>>();
-    let hashes = hashes.map_err(|_| invalid("hashes", "are SHA-256, in hex"))?;
+    let hashes = hashes.map_err(|_| invalid("hashes", "must be SHA-256 hashes in hexadecimal"))?;
     let reads = stream::iter(hashes).map(|hash| {
         let ops = state.ops.clone();
         async move { ops.copy_chunk(tenant, hash).await }

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use api_ops::OpError;
+use api_ops::meta::Refusal;
+use api_ops::meta::table::cluster::Seat;
 use api_types::v1::cluster::{GarbageStatus, Node, NodeSeat};
 use axum::Json;
 use axum::extract::State;
@@ -117,17 +120,64 @@ pub(super) async fn set_seat(
     JsonBody(order): JsonBody<SeatOrder>,
 ) -> Result<Json<SeatOrder>, ApiError> {
     let node = NodeId(order.node);
-    match order.seat {
-        NodeSeat::Removed if !order.force => state.ops.remove_drained(node).await?,
-        seat => state.ops.set_seat(node, present::cluster::seat_row(seat)).await?,
+    let result = match order.seat {
+        NodeSeat::Removed if !order.force => state.ops.remove_drained(node).await,
+        seat => state.ops.set_seat(node, present::cluster::seat_row(seat)).await,
+    };
+    if let Err(error) = result {
+        let message = explain_seat_error(&state, node, error).await?;
+        return Err(ApiError::invalid("body", &[], message));
     }
     Ok(Json(order))
+}
+
+/// Explains why a node cannot be demoted, drained or removed yet, and what to do. Any other error
+/// is returned as it is.
+pub(crate) async fn explain_seat_error(
+    state: &ApiState,
+    node: NodeId,
+    error: OpError,
+) -> Result<String, ApiError> {
+    let OpError::Refused(Refusal::Invalid { field, .. }) = &error else { return Err(error.into()) };
+    if *field == ["seat"] {
+        return Ok(format!(
+            "Node {node} is the only node that may vote. Add or promote another node first."
+        ));
+    }
+    let status = state.ops.cluster_status().await?;
+    let Some(found) = status.nodes.iter().find(|found| found.row.id == node) else {
+        return Err(error.into());
+    };
+    let reason = if found.row.is_out {
+        let left = match present::cluster::repair(&status).shards_to_repair {
+            0 => "the repair scan has not finished".to_owned(),
+            shards => format!("shards left: {shards}"),
+        };
+        format!("Node {node}'s data is still being rebuilt ({left}). Try again later")
+    } else if !found.is_up {
+        format!(
+            "Node {node} is down, and its data is rebuilt only once it is marked out \
+                 (raft.out_after_ms). Try again after that"
+        )
+    } else if found.row.seat == Seat::Drains {
+        format!(
+            "Node {node} is still draining. Try again when `scaidrived status` shows it as drained"
+        )
+    } else {
+        format!("Node {node} still holds needed data. Run `scaidrived drain {node}` first")
+    };
+    Ok(format!("{reason}; forcing the removal may lose data."))
 }
 
 pub(super) async fn set_repair_rate(
     State(state): State<ApiState>,
     JsonBody(order): JsonBody<RepairOrder>,
 ) -> Result<Json<RepairOrder>, ApiError> {
-    state.ops.set_repair_rate(order.bytes_per_second).await?;
+    state.ops.set_repair_rate(order.bytes_per_second).await.map_err(|error| match error {
+        OpError::Refused(Refusal::Invalid { .. }) => {
+            ApiError::invalid("body", &[], "The repair rate must be at least 1MB per second.")
+        }
+        error => error.into(),
+    })?;
     Ok(Json(order))
 }

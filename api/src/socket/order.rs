@@ -46,7 +46,8 @@ pub struct Token {
 
 /// The built-in issuer, which must be on.
 pub(super) fn own(state: &ApiState) -> Result<&OwnIssuer, ApiError> {
-    let sentence = "The built-in issuer is off: set identity.built_in = true to use it.";
+    let sentence =
+        "The built-in identity provider is disabled. Set identity.built_in = true to use it.";
     state.identity.own().ok_or_else(|| ApiError::new(ErrorCode::NotConfigured, sentence))
 }
 
@@ -61,9 +62,8 @@ pub(super) async fn token(
         return Err(ApiError::invalid("body", &["ttl_seconds"], message));
     }
     let asked = order.scope.as_deref().map(|scope| {
-        Scopes::parse(scope).ok_or_else(|| {
-            ApiError::invalid("body", &["scope"], "names no scope that is known here")
-        })
+        Scopes::parse(scope)
+            .ok_or_else(|| ApiError::invalid("body", &["scope"], "contains no known scope"))
     });
     let asked = asked.transpose()?;
     let (found, created) = people::find_or_create(&state, &order).await?;

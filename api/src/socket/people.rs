@@ -7,6 +7,7 @@ use api_ops::meta::query::directory;
 use api_ops::meta::table::people::{ProvisioningSource, User, UserStatus};
 use api_ops::meta::{Reader, Refusal, TableError, command};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
+use api_types::v1::error::ErrorCode;
 use api_types::v1::users::AdminRole;
 use axum::Json;
 use axum::extract::State;
@@ -183,10 +184,36 @@ fn user_of(
     Ok(live.map(|row| Found { tenant, id, row }))
 }
 
-async fn tenant(state: &ApiState, named: Option<String>) -> Result<TenantId, ApiError> {
+pub(super) async fn tenant(state: &ApiState, named: Option<String>) -> Result<TenantId, ApiError> {
+    let missing = named.as_deref().map(|name| unknown("tenant", name));
     let found =
         state.ops.read_linearizable(move |tables| tenant_of(tables, named.as_deref())).await?;
-    found.ok_or_else(|| ApiError::not_found(Noun::Tenant))
+    found.ok_or_else(|| missing.unwrap_or_else(|| ApiError::not_found(Noun::Tenant)))
+}
+
+/// The error for a tenant or partner that does not exist.
+pub(super) fn unknown(kind: &str, name: &str) -> ApiError {
+    let message = format!("The {kind} {name} does not exist. See `scaidrived {kind} list`.");
+    ApiError::new(ErrorCode::NotFound, message)
+}
+
+/// The error for a user, group or share that does not exist in the given or the first tenant.
+pub(super) fn unknown_in_tenant(kind: &str, name: &str, tenant: Option<&str>) -> ApiError {
+    let place = tenant
+        .map_or("the first tenant. Use --tenant for another tenant".to_owned(), |tenant| {
+            format!("the tenant {tenant}")
+        });
+    ApiError::new(ErrorCode::NotFound, format!("The {kind} {name} does not exist in {place}."))
+}
+
+/// Names the thing that already exists; other errors stay as they are.
+fn duplicate(error: OpError, kind: &str, name: &str) -> ApiError {
+    let is_duplicate = matches!(error, OpError::Refused(Refusal::AlreadyExists));
+    let error = ApiError::from(error);
+    if !is_duplicate {
+        return error;
+    }
+    ApiError::new(error.code, format!("The {kind} {} already exists.", name.trim()))
 }
 
 async fn find(state: &ApiState, tenant: TenantId, named: &str) -> Result<Option<Found>, OpError> {
@@ -199,9 +226,9 @@ async fn find_named(
     in_tenant: Option<String>,
     named: &str,
 ) -> Result<Found, ApiError> {
-    let tenant = tenant(state, in_tenant).await?;
+    let tenant = tenant(state, in_tenant.clone()).await?;
     let found = find(state, tenant, named).await?;
-    found.ok_or_else(|| ApiError::not_found(Noun::User))
+    found.ok_or_else(|| unknown_in_tenant("user", named, in_tenant.as_deref()))
 }
 
 /// Whom a token is ordered for, and whether it was made for that.
@@ -214,7 +241,7 @@ pub(super) async fn find_or_create(
         return Ok((found, false));
     }
     if !order.create {
-        return Err(ApiError::not_found(Noun::User));
+        return Err(unknown_in_tenant("user", &order.user, order.tenant.as_deref()));
     }
     let made = create(state, tenant, &order.user, &order.user, None, None).await;
     let created = match made {
@@ -288,7 +315,8 @@ pub(super) async fn add_user(
     let tenant = tenant(&state, new.tenant).await?;
     let (phc, password) = chosen(&state, new.password).await?;
     let name = new.name.unwrap_or_else(|| new.email.clone());
-    let id = create(&state, tenant, &new.email, &name, new.admin_role, Some(phc)).await?;
+    let id = create(&state, tenant, &new.email, &name, new.admin_role, Some(phc)).await;
+    let id = id.map_err(|error| duplicate(error, "user", &new.email))?;
     Ok(Json(MadePerson { id: id.to_string(), tenant_id: tenant.to_string(), password }))
 }
 
@@ -339,12 +367,14 @@ pub(super) async fn add_tenant(
 ) -> Result<Json<Made>, ApiError> {
     let partner = partner(&state, new.partner).await?;
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let create = command::people::CreateTenant { partner, name: new.name, display_name };
-    let id: TenantId = state.ops.propose_as_node(create).await?;
+    let create = command::people::CreateTenant { partner, name: new.name.clone(), display_name };
+    let id = state.ops.propose_as_node(create).await;
+    let id: TenantId = id.map_err(|error| duplicate(error, "tenant", &new.name))?;
     Ok(Json(Made { id: id.to_string() }))
 }
 
 async fn partner(state: &ApiState, named: Option<String>) -> Result<PartnerId, ApiError> {
+    let missing = named.as_deref().map(|name| unknown("partner", name));
     let look = move |tables: &dyn Reader| {
         let Some(named) = named else {
             let first = tenant_of(tables, None)?;
@@ -357,7 +387,7 @@ async fn partner(state: &ApiState, named: Option<String>) -> Result<PartnerId, A
         Ok(found.map(|(id, _)| id))
     };
     let found = state.ops.read_linearizable(look).await?;
-    found.ok_or_else(|| ApiError::not_found(Noun::Partner))
+    found.ok_or_else(|| missing.unwrap_or_else(|| ApiError::not_found(Noun::Partner)))
 }
 
 pub(super) async fn list_partners(
@@ -379,7 +409,8 @@ pub(super) async fn add_partner(
     JsonBody(new): JsonBody<NewPartner>,
 ) -> Result<Json<Made>, ApiError> {
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let create = command::people::CreatePartner { name: new.name, display_name };
-    let id: PartnerId = state.ops.propose_as_node(create).await?;
+    let create = command::people::CreatePartner { name: new.name.clone(), display_name };
+    let id = state.ops.propose_as_node(create).await;
+    let id: PartnerId = id.map_err(|error| duplicate(error, "partner", &new.name))?;
     Ok(Json(Made { id: id.to_string() }))
 }

@@ -25,7 +25,19 @@ pub struct Status {
     pub mended_shards: u64,
     pub lost_chunks: u64,
     pub compacted_bytes: u64,
+    /// Unix time of the last complete backup made through this node.
+    pub last_backup_at: Option<i64>,
+    /// Absent in the response of a version without jobs.
+    pub jobs: Option<JobTotals>,
     pub cluster: ClusterLine,
+}
+
+/// The cluster's jobs by state. A failed job counts for 7 days.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobTotals {
+    pub queued: u64,
+    pub running: u64,
+    pub failed: u64,
 }
 
 /// A node of the cluster.
@@ -54,6 +66,7 @@ pub struct DriveLine {
 
 pub(super) async fn status(State(state): State<ApiState>) -> Result<Json<Status>, ApiError> {
     let cluster = cluster::look(&state).await?;
+    let jobs = state.ops.job_counts().await?;
     let raft = state.ops.raft_status();
     let stats = state.ops.storage_stats();
     let members = raft.members.into_iter();
@@ -86,6 +99,8 @@ pub(super) async fn status(State(state): State<ApiState>) -> Result<Json<Status>
         mended_shards: stats.mended_shards,
         lost_chunks: stats.lost_chunks,
         compacted_bytes: stats.compacted_bytes,
+        last_backup_at: Some(state.metrics.last_backup_at.get()).filter(|at| *at > 0),
+        jobs: Some(JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed }),
         cluster,
     }))
 }

@@ -316,6 +316,11 @@ fn guessing_passwords_is_slow_and_tells_nothing() {
         submit(&fixture, &page, &right).await.expect(429);
         fixture.world.sleep(Duration::from_secs(60)).await;
         submit(&fixture, &page, &right).await.expect(303);
+        let metrics = super::metrics::scrape(&fixture).await;
+        for (result, count) in [("success", 1), ("failure", 2 * tries), ("throttled", 3)] {
+            let line = format!("scaidrive_sign_ins_total{{result=\"{result}\"}} {count}\n");
+            assert!(metrics.contains(&line), "{line} is not in {metrics}");
+        }
     });
 }
 

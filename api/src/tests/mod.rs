@@ -15,6 +15,7 @@ mod late;
 mod listing;
 mod media_types;
 mod messages;
+mod metrics;
 mod operations;
 mod outside;
 mod pages;

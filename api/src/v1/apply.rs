@@ -149,6 +149,7 @@ fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ApplyResult
             (ApplyStatus::Conflict, view, Some(conflict), None)
         }
         SyncStatus::Rejected(refusal) => {
+            metrics.item_rejected(&refusal);
             (ApplyStatus::Rejected, None, None, Some(item_error(refusal)))
         }
     };

@@ -147,6 +147,7 @@ fn result(state: &ApiState, tenant: TenantId, row: Row) -> BatchResult {
             (BatchStatus::Conflict, None, Some(conflict), None)
         }
         RowStatus::Rejected(refusal) => {
+            state.metrics.item_rejected(&refusal);
             (BatchStatus::Rejected, None, None, Some(item_error(refusal)))
         }
     };

@@ -1,7 +1,7 @@
-//! Section 20: the cluster, for administrators of all.
+//! Cluster administration, for super administrators.
 //!
-//! What the private socket lets the command line do, by the same operations. A node is not made
-//! from here: it comes by itself, with a token that is.
+//! These routes use the same operations as the private socket. A node is not created here: it joins
+//! by itself, with a token from here.
 
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::directory;
@@ -24,7 +24,7 @@ use crate::answer::{CreatedAs, Done};
 use crate::error::ApiError;
 use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, part};
 use crate::present::cluster as present;
-use crate::socket::cluster::{SECONDS, USES};
+use crate::socket::cluster::{SECONDS, USES, explain_seat_error};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -68,21 +68,22 @@ fn of_body(error: OpError, [inner, outer]: [&str; 2]) -> ApiError {
     }
 }
 
-/// What is refused of a node is said of the address, which named it.
-fn of_path(error: OpError) -> ApiError {
-    match error {
-        OpError::Refused(Refusal::Invalid { reason, .. }) => {
-            ApiError::invalid("path", &["id"], reason.to_string())
-        }
-        error => error.into(),
-    }
+/// Reports a rejected change to a node as an error in the path, which named the node.
+async fn check_seat_change(
+    state: &ApiState,
+    node: NodeId,
+    result: Result<(), OpError>,
+) -> Result<(), ApiError> {
+    let Err(error) = result else { return Ok(()) };
+    Err(ApiError::invalid("path", &["id"], explain_seat_error(state, node, error).await?))
 }
 
-/// Look at the cluster
+/// Get the cluster's status
 ///
-/// As the node sees it that is asked. With `consistency=stale` it answers without a quorum, too.
+/// Returns the view of the node that serves the request. With `consistency=stale` it also responds
+/// without a quorum. `status` is `degraded` while a repair scan is pending.
 #[utoipa::path(get, path = "/cluster/status", operation_id = "get_cluster_status", tag = "cluster",
-    responses((status = 200, description = "As it is now.", body = ClusterStatus)))]
+    responses((status = 200, description = "The cluster's status.", body = ClusterStatus)))]
 async fn get_status(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -130,7 +131,7 @@ async fn get_status(
 
 /// List nodes
 ///
-/// Those that were removed apart.
+/// Removed nodes are not listed.
 #[utoipa::path(get, path = "/cluster/nodes", operation_id = "list_nodes", tag = "cluster",
     params(PageQuery),
     responses((status = 200, description = "A page of nodes.", body = NodeList)))]
@@ -145,13 +146,13 @@ async fn list_nodes(
     Ok(Json(NodeList { nodes, total }))
 }
 
-/// Let nodes join
+/// Create a join token
 ///
-/// Answers the token that a new node joins with, and where: `scaidrived join --via ADDRESS --token
-/// TOKEN` on its own machine. The cluster keeps the token's hash alone.
+/// Returns a token and the addresses to use it with: run `scaidrived join --via ADDRESS --token
+/// TOKEN` on the new machine. The cluster stores only the token's hash.
 #[utoipa::path(post, path = "/cluster/nodes", operation_id = "admit_nodes", tag = "cluster",
     request_body = AdmitNodes,
-    responses((status = 201, description = "What to join with.", body = JoinTicket)))]
+    responses((status = 201, description = "The join token and addresses.", body = JoinTicket)))]
 async fn admit_nodes(
     State(state): State<ApiState>,
     AuthenticatedJson(call, wish): AuthenticatedJson<AdmitNodes>,
@@ -165,10 +166,10 @@ async fn admit_nodes(
 
 /// Drain a node
 ///
-/// What its drives hold moves to the others; it may be removed once `is_needed` is false.
+/// Moves the node's data to the other nodes. It can be removed once `is_needed` is false.
 #[utoipa::path(post, path = "/cluster/nodes/{id}/drain", operation_id = "drain_node",
     tag = "cluster", params(("id" = u64, Path)),
-    responses((status = 200, description = "The node as it is now.", body = Node)))]
+    responses((status = 200, description = "The draining node.", body = Node)))]
 async fn drain_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -176,7 +177,7 @@ async fn drain_node(
 ) -> Result<Json<Node>, ApiError> {
     let node = node_id(&id)?;
     let drain = command::cluster::SetSeat { node, seat: Seat::Drains };
-    state.ops.propose(&call, drain).await.map_err(of_path)?;
+    check_seat_change(&state, node, state.ops.propose(&call, drain).await).await?;
     let told = look(&state, &call).await?;
     let mut nodes = nodes(&state, &told).into_iter();
     let node = nodes.find(|shown| shown.id == node.0);
@@ -185,11 +186,11 @@ async fn drain_node(
 
 /// Remove a node
 ///
-/// For good: it is refused by the others from now on, and its number is never given again. While
-/// it may hold what others lack this is 422, unless it is forced.
+/// Removal is permanent: the other nodes reject the node, and its number is never reused. Responds
+/// with 422 while the node still holds needed data, unless `force` is set.
 #[utoipa::path(delete, path = "/cluster/nodes/{id}", operation_id = "remove_node",
     tag = "cluster", params(("id" = u64, Path), RemoveNodeQuery),
-    responses((status = 204, description = "It is of the cluster no more.")))]
+    responses((status = 204, description = "The node was removed.")))]
 async fn remove_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -202,16 +203,16 @@ async fn remove_node(
     } else {
         state.ops.propose(&call, command::cluster::RemoveDrained { node }).await
     };
-    removed.map_err(of_path)?;
+    check_seat_change(&state, node, removed).await?;
     state.ops.wait_until_unseated(node).await?;
     Ok(Done)
 }
 
-/// Look at the layout
+/// Get the drive layout
 ///
-/// Which drives hold data, by all layouts in force.
+/// Lists the drives of every active layout. Several are active while rebalancing.
 #[utoipa::path(get, path = "/cluster/layout", operation_id = "get_layout", tag = "cluster",
-    responses((status = 200, description = "As it is now.", body = ClusterLayout)))]
+    responses((status = 200, description = "The active layouts.", body = ClusterLayout)))]
 async fn get_layout(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -226,9 +227,9 @@ async fn get_layout(
     Ok(Json(ClusterLayout { epoch, layouts }))
 }
 
-/// Look at repair
+/// Get the repair status
 #[utoipa::path(get, path = "/cluster/repair", operation_id = "get_repair", tag = "cluster",
-    responses((status = 200, description = "As it is now.", body = RepairStatus)))]
+    responses((status = 200, description = "The repair status.", body = RepairStatus)))]
 async fn get_repair(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -236,13 +237,13 @@ async fn get_repair(
     Ok(Json(present::repair(&look(&state, &call).await?)))
 }
 
-/// Say how fast repair may be
+/// Set the repair rate limit
 ///
-/// In force on each node within seconds, also for what is under way. It covers all that nobody
-/// waits for: shards that are made anew or moved, and chunks that are coded anew.
+/// Takes effect on every node within seconds, also for running work. The limit covers rebuilding,
+/// rebalancing and re-encoding.
 #[utoipa::path(patch, path = "/cluster/repair", operation_id = "patch_repair", tag = "cluster",
     request_body = PatchRepair,
-    responses((status = 200, description = "As it is now.", body = RepairStatus)))]
+    responses((status = 200, description = "The repair status.", body = RepairStatus)))]
 async fn patch_repair(
     State(state): State<ApiState>,
     AuthenticatedJson(call, wish): AuthenticatedJson<PatchRepair>,
@@ -255,9 +256,9 @@ async fn patch_repair(
     Ok(Json(present::repair(&look(&state, &call).await?)))
 }
 
-/// Look at scrubbing
+/// Get the scrub status
 #[utoipa::path(get, path = "/cluster/scrub", operation_id = "get_scrub", tag = "cluster",
-    responses((status = 200, description = "As it is now.", body = ScrubStatus)))]
+    responses((status = 200, description = "The scrub status.", body = ScrubStatus)))]
 async fn get_scrub(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
@@ -265,9 +266,9 @@ async fn get_scrub(
     Ok(Json(present::scrub(&look(&state, &call).await?)))
 }
 
-/// Look at the collection of garbage
+/// Get the garbage collection status
 #[utoipa::path(get, path = "/cluster/gc", operation_id = "get_garbage", tag = "cluster",
-    responses((status = 200, description = "As it is now.", body = GarbageStatus)))]
+    responses((status = 200, description = "The garbage figures.", body = GarbageStatus)))]
 async fn get_garbage(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,

@@ -29,9 +29,16 @@ pub enum OpenError {
     OtherCluster { path: PathBuf },
     #[error("the drive directory {} contains the unexpected entry {found}", path.display())]
     NotADrive { path: PathBuf, found: String },
-    #[error("the drive at {} has pack files, but its identity file is missing or corrupt", path.display())]
+    #[error(
+        "the drive at {} has pack files, but its identity file is missing or corrupt",
+        path.display()
+    )]
     NoIdentity { path: PathBuf },
-    #[error("the drives at {} and {} are copies of the same drive; use only one of them", first.display(), second.display())]
+    #[error(
+        "the drives at {} and {} are copies of the same drive; use only one of them",
+        first.display(),
+        second.display()
+    )]
     Twice { first: PathBuf, second: PathBuf },
     #[error("cannot read or write the drive at {}", path.display())]
     Io { path: PathBuf, source: io::Error },

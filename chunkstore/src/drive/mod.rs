@@ -191,7 +191,11 @@ impl Drive {
     /// need not read it; blocks.
     pub(crate) fn close(&self) {
         if let Err(error) = held(&self.appender).close(&self.seal) {
-            tracing::warn!(drive = %self.id, %error, "cannot close the last pack file; the next start scans it");
+            tracing::warn!(
+                drive = %self.id,
+                %error,
+                "cannot close the last pack file; the next start scans it"
+            );
         }
     }
 

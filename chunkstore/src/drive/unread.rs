@@ -39,7 +39,12 @@ impl Drive {
                     found += shards;
                 }
                 Err(error) => {
-                    tracing::warn!(drive = %self.id, pack, %error, "a pack file is still unreadable");
+                    tracing::warn!(
+                        drive = %self.id,
+                        pack,
+                        %error,
+                        "a pack file is still unreadable"
+                    );
                 }
             }
         }

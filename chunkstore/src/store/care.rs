@@ -379,7 +379,11 @@ impl Inner {
             tracing::info!(chunks = done.mended_chunks, "repaired chunks");
         }
         if let Some(last) = obstacle {
-            tracing::info!(chunks = done.postponed_chunks, %last, "repair of some chunks is postponed");
+            tracing::info!(
+                chunks = done.postponed_chunks,
+                %last,
+                "repair of some chunks is postponed"
+            );
         }
         done.postponed_chunks += left;
         *report = report.and(done);

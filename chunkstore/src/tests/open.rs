@@ -45,7 +45,9 @@ fn what_is_not_our_drive_is_refused_and_told_why() {
                 "the drive directory /photos contains the unexpected entry cat.jpg"
             );
             let small = Settings { pack_bytes: 1, ..settings() };
-            assert!(refused(&here, folders(1), small).await.starts_with("pack_bytes is from"));
+            assert!(
+                refused(&here, folders(1), small).await.starts_with("pack_bytes must be between")
+            );
             let mut later = [0; 48];
             let file = here.disk().open(Path::new("/drive-0/drive"), OpenMode::Read);
             file.and_then(|file| file.read_at(&mut later, 0)).expect("a drive's identity");

@@ -33,11 +33,13 @@ use raft_meta::{Answer, Command, Proposal, TableError};
 
 use crate::map::Map;
 
+pub use api::metrics::ProcessStats;
 pub use api::serve::{ServeSettings, serve};
+pub use api::socket;
 pub use api_ops::Ops;
 pub use axum::{Router, body::Body};
 pub use first::{EMAIL as FIRST_EMAIL, FirstSignIn};
-pub use raft::{CheckError, FolderError, JoinError, Status};
+pub use raft::{CheckError, EngineKind, FolderError, JoinError, Status};
 pub use settings::{ChunkSettings, JoinSettings, Settings};
 
 /// Why a node does not start.
@@ -239,6 +241,11 @@ impl Node {
     /// What the metrics listener serves.
     pub fn metrics_router(&self) -> Router {
         api::metrics::router(self.state.clone())
+    }
+
+    /// The node's metrics, for the values that only the binary knows.
+    pub fn metrics(&self) -> &Metrics {
+        &self.state.metrics
     }
 
     /// What the private socket in the data directory serves.

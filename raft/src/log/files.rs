@@ -293,7 +293,11 @@ impl Replay {
             if !is_last || scan.was_synced(at)? {
                 return Err(damaged(at, "a record fails its checksum"));
             }
-            tracing::warn!(path = %path.display(), offset = at, "truncated an incomplete write at the end of the Raft log");
+            tracing::warn!(
+                path = %path.display(),
+                offset = at,
+                "truncated an incomplete write at the end of the Raft log"
+            );
             segment.file.set_len(at).map_err(|source| LogError::disk("cut", &path, source))?;
         }
         if is_last {

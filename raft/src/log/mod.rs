@@ -90,7 +90,10 @@ pub enum LogError {
     Disk { action: &'static str, path: PathBuf, source: io::Error },
     #[error("{} is corrupt at byte {offset}: {why}", path.display())]
     Damaged { path: PathBuf, offset: u64, why: &'static str },
-    #[error("{} has format {found}, but this version supports formats up to {known}", path.display())]
+    #[error(
+        "{} has format {found}, but this version supports formats up to {known}",
+        path.display()
+    )]
     Newer { path: PathBuf, found: u32, known: u32 },
     #[error("segment {number} of the Raft log is missing in {}", folder.display())]
     Missing { folder: PathBuf, number: u64 },

@@ -80,7 +80,7 @@ impl Manifest {
     }
 
     pub(super) fn parse(path: &Path, number: u32, bytes: &[u8]) -> Result<Self, BackupError> {
-        let wrong = || damaged(path, "it is not the manifest that was written");
+        let wrong = || damaged(path, "the manifest fails its checksum");
         let text = std::str::from_utf8(bytes).map_err(|_| wrong())?;
         let version = text.strip_prefix(FIRST).and_then(|rest| rest.split('\n').next());
         match version.and_then(|version| version.parse::<u32>().ok()) {

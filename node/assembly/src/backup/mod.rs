@@ -41,27 +41,30 @@ pub use write::{Report, Writing};
 pub enum BackupError {
     #[error("cannot {action} {}", path.display())]
     Disk { action: &'static str, path: PathBuf, source: io::Error },
-    #[error("another backup is being made in {}", path.display())]
+    #[error("another backup is running in {}", path.display())]
     InUse { path: PathBuf },
-    #[error("{} holds other things than backups; choose an empty folder", path.display())]
+    #[error(
+        "{} is not empty and is not a backup directory; choose an empty directory",
+        path.display()
+    )]
     NotOurs { path: PathBuf },
-    #[error("{} has no backup", path.display())]
+    #[error("{} contains no backup", path.display())]
     None { path: PathBuf },
     #[error("there is no backup {number} in {}", path.display())]
     Unknown { path: PathBuf, number: u32 },
-    #[error("{} is damaged: {why}", path.display())]
+    #[error("{} is corrupt: {why}", path.display())]
     Damaged { path: PathBuf, why: String },
     #[error("{} was written by a newer version", path.display())]
     Newer { path: PathBuf },
     #[error("{} holds backups of another cluster", path.display())]
     OtherCluster { path: PathBuf },
-    #[error("what the node sent is no copy of its tables: {0}")]
+    #[error("the node sent an invalid metadata snapshot: {0}")]
     Tables(String),
-    #[error("the node sent other bytes than those of chunk {0}")]
+    #[error("the data that the node sent for chunk {0} does not match its hash")]
     Chunk(Sha256),
-    #[error("the node's answer is not what was asked for")]
+    #[error("the node's response does not match the request")]
     Answer,
-    #[error("chunk {0} was removed while the backup was made")]
+    #[error("chunk {0} was deleted during the backup")]
     Gone(Sha256),
 }
 
@@ -75,7 +78,7 @@ fn damaged(path: &Path, why: impl Into<String>) -> BackupError {
 }
 
 fn wrong_chunk(pack: &Path, hash: Sha256) -> BackupError {
-    damaged(pack, format!("chunk {hash} is not what was written"))
+    damaged(pack, format!("chunk {hash} fails its checksum"))
 }
 
 /// The file that holds the lock.
@@ -212,7 +215,7 @@ impl Folder {
         let file = self.world.disk().open(path, OpenMode::Read).map_err(disk("open", path))?;
         let len = file.len().map_err(disk("read", path))?;
         if len > max {
-            return Err(damaged(path, "it is longer than any can be"));
+            return Err(damaged(path, "the file is too large"));
         }
         let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
         file.read_at(&mut bytes, 0).map_err(disk("read", path))?;
@@ -250,8 +253,8 @@ impl Folder {
             let path = self.pack_path(listed.number);
             match self.packs.get(&listed.number) {
                 Some(pack) if (pack.bytes, pack.hash) == (listed.bytes, listed.hash) => {}
-                Some(_) => return Err(damaged(&path, "it is not the pack that was written")),
-                None => return Err(damaged(&path, "it is missing, or no pack")),
+                Some(_) => return Err(damaged(&path, "the pack file does not match the manifest")),
+                None => return Err(damaged(&path, "the pack file is missing or invalid")),
             }
         }
         Ok(())
@@ -261,7 +264,8 @@ impl Folder {
     /// be read, of a file that can be opened, is damaged.
     fn read(&self, hash: Sha256) -> Result<(Vec<u8>, PathBuf), BackupError> {
         let at = self.chunks.get(&hash);
-        let at = at.ok_or_else(|| damaged(&self.path, format!("no pack has chunk {hash}")))?;
+        let at =
+            at.ok_or_else(|| damaged(&self.path, format!("no pack file contains chunk {hash}")))?;
         self.read_at(hash, *at)
     }
 

@@ -54,7 +54,7 @@ impl Pack {
     pub(super) fn open(world: &World, path: &Path) -> Result<(Self, Vec<Entry>), BackupError> {
         let file = world.disk().open(path, OpenMode::Read).map_err(disk("open", path))?;
         let bytes = file.len().map_err(disk("read", path))?;
-        let wrong = || damaged(path, "it is not a pack, or was cut off");
+        let wrong = || damaged(path, "it is truncated or is not a pack file");
         let read = |at: u64, len: u64| {
             let mut part = vec![0; usize::try_from(len).unwrap_or(0)];
             let read = file.read_at(&mut part, at);
@@ -81,7 +81,7 @@ impl Pack {
         let begins = bytes - TAIL - count * ENTRY;
         let list = read(begins, count * ENTRY)?;
         if blake3::hash(&list) != *hash {
-            return Err(damaged(path, "its list is not what was written"));
+            return Err(damaged(path, "its index fails its checksum"));
         }
         let mut entries = Vec::with_capacity(count as usize);
         let mut body_bytes = 0;
@@ -91,7 +91,7 @@ impl Pack {
             let (offset, len) = (entry.get_u64_le(), entry.get_u32_le());
             let fits = offset.checked_add(u64::from(len)).is_some_and(|end| end <= begins);
             if !fits || len as usize > limits::CHUNK_MAX {
-                return Err(damaged(path, "its list names what is not there"));
+                return Err(damaged(path, "its index points outside the file"));
             }
             body_bytes += u64::from(len);
             entries.push((Sha256(hash), offset, len));

@@ -38,13 +38,16 @@ pub enum RestoreError {
     NoFolder,
     #[error("{} is not empty", path.display())]
     NotEmpty { path: PathBuf },
-    #[error("{} is being filled from another backup; choose an empty folder", path.display())]
+    #[error(
+        "{} contains an unfinished restore of another backup; choose an empty directory",
+        path.display()
+    )]
     Other { path: PathBuf },
     #[error(transparent)]
     Raft(#[from] raft::RestoreError),
-    #[error("writing the tables")]
+    #[error("cannot write the metadata store")]
     Tables(#[from] TableError),
-    #[error("storing chunk {hash}")]
+    #[error("cannot store chunk {hash}")]
     Put { hash: Sha256, source: PutError },
     #[error("the drives cannot be used")]
     Drives(#[source] Box<StartError>),
@@ -170,7 +173,7 @@ fn check_tables(
         Ok(())
     })?;
     if *hasher.finalize().as_bytes() != backup.tables_hash {
-        return Err(damaged(&path, "its bytes are not those that were written"));
+        return Err(damaged(&path, "it fails its checksum"));
     }
     let wrong = |error: String| damaged(&path, error);
     let (mut reader, mut wanted) = (CopyReader::default(), Vec::new());
@@ -187,7 +190,7 @@ fn check_tables(
     })?;
     let commands = reader.end().map_err(|error| wrong(error.to_string()))?;
     if commands != backup.commands {
-        return Err(damaged(&path, "it is not of the moment that the manifest names"));
+        return Err(damaged(&path, "the metadata snapshot does not match the manifest"));
     }
     Ok(wanted)
 }
@@ -209,12 +212,12 @@ fn find_chunks(
     {
         // That a pack is missing says more.
         folder.check_packs(backup)?;
-        return Err(damaged(&folder.path, format!("no pack has chunk {}", missing.hash)));
+        return Err(damaged(&folder.path, format!("no pack file contains chunk {}", missing.hash)));
     }
     wanted.retain(|chunk| {
         let is_there = is_there(chunk);
         if !is_there {
-            tracing::warn!(hash = %chunk.hash, "a chunk is left out: no pack has it");
+            tracing::warn!(hash = %chunk.hash, "skipped a chunk that no pack file contains");
         }
         is_there
     });
@@ -231,7 +234,7 @@ fn read_tables(
     let file = folder.world.disk().open(&path, OpenMode::Read).map_err(disk("open", &path))?;
     let len = file.len().map_err(disk("read", &path))?;
     if len != backup.tables_bytes {
-        return Err(damaged(&path, "it has another length than was written"));
+        return Err(damaged(&path, "its length does not match the manifest"));
     }
     let mut at = 0;
     let mut bytes = Vec::new();
@@ -381,7 +384,7 @@ impl Filling<'_> {
         if !self.accept_loss || !matches!(error, BackupError::Damaged { .. }) {
             return Err(error);
         }
-        tracing::warn!(%error, "a chunk is left out");
+        tracing::warn!(%error, "skipped a corrupt or unreadable chunk");
         self.missing += 1;
         Ok(())
     }

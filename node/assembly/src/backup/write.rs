@@ -154,7 +154,7 @@ impl Writing {
     pub fn tables_done(&mut self) -> Result<VecDeque<Needed>, BackupError> {
         let reader = std::mem::take(&mut self.tables.reader);
         self.commands = reader.end().map_err(no_tables)?;
-        let cluster = self.cluster.ok_or_else(|| no_tables("they are of no cluster"))?;
+        let cluster = self.cluster.ok_or_else(|| no_tables("it has no cluster id"))?;
         if self.folder.backups.iter().any(|backup| backup.cluster != cluster) {
             return Err(BackupError::OtherCluster { path: self.folder.path.clone() });
         }
@@ -238,7 +238,7 @@ impl Writing {
                 Err(error) => tracing::warn!("{error}"),
             }
         }
-        tracing::warn!(%hash, "the cluster has lost a chunk");
+        tracing::warn!(%hash, "skipped a chunk that the cluster has lost");
         self.lost.insert(hash);
         Ok(None)
     }

@@ -4,6 +4,7 @@ mod backups;
 mod first_starts;
 mod levels;
 mod recoveries;
+mod replacement;
 mod stories;
 
 use std::path::PathBuf;

@@ -68,7 +68,7 @@ async fn a_frame_that_no_node_would_send_is_refused_with_a_reason_and_counted() 
         (Head { class: 0, ..good }, "type is unknown"),
         (Head { len: u32::MAX, ..good }, "too long"),
         (Head { len: 0, ..good }, ""),
-        (Head { len: 9, ..good }, "ends early"),
+        (Head { len: 9, ..good }, "ended early"),
         (Head { to: 3, ..good }, "another node has this address"),
         (Head { at: two_hours_late, ..good }, "clock differs by -7"),
     ];

@@ -46,7 +46,7 @@ async fn a_node_of_another_cluster_is_refused_by_both_ends() {
     let theirs = credentials(&forged).found(CLUSTER, forged.wall()).expect("entropy");
     certify(&forged, 1, &theirs, CLUSTER);
     for class in BOTH {
-        refused(&forged, &node, class, "authority").await;
+        refused(&forged, &node, class, "cluster's CA").await;
     }
 }
 

@@ -12,8 +12,8 @@ commands! {
             warning_thresholds: [u8; 3],
             grace_period_days: u32,
             grace_extra_percent: u32,
-        } -> (), level 1, by User;
-        Remove { target: QuotaTarget } -> (), level 1, by User;
+        } -> (), level 1, by User | Node;
+        Remove { target: QuotaTarget } -> (), level 1, by User | Node;
         SetExempt {
             target: QuotaTarget,
             exempt: bool,

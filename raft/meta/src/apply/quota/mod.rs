@@ -17,6 +17,7 @@ use crate::chain::Chain;
 use crate::command::QuotaCommand;
 use crate::outcome::{Answer, Filled, Invalid, Noun, QuotaLevel, Refusal};
 use crate::table::audit::{Category, Severity};
+use crate::table::cluster::Clusters;
 use crate::table::people::{Groups, Partners, Principal, Tenants, Users};
 use crate::table::quota::{Quota, QuotaTarget, Quotas, Usage, Usages};
 use crate::table::share::Shares;
@@ -365,7 +366,13 @@ pub(crate) fn run(step: &mut Step<'_>, command: &QuotaCommand) -> Result<Answer,
     | QuotaCommand::Remove { target }
     | QuotaCommand::SetExempt { target, .. }) = command;
     let target = *target;
-    authorize(step, target)?;
+    let tenant = match step.caller {
+        Caller::Node(_) => authorize_node(step, target)?,
+        _ => {
+            authorize(step, target)?;
+            step.who()?.0
+        }
+    };
     let (action, payload) = match command {
         QuotaCommand::Set {
             limit_bytes,
@@ -407,7 +414,6 @@ pub(crate) fn run(step: &mut Step<'_>, command: &QuotaCommand) -> Result<Answer,
             ("quota.exempt_set", vec![("exempt", exempt.to_string())])
         }
     };
-    let (tenant, _) = step.who()?;
     let resource = Some(target_text(target));
     let draft =
         Draft { category: Category::Admin, severity: Severity::Info, action, resource, payload };
@@ -420,6 +426,33 @@ fn known(step: &Step<'_>, target: QuotaTarget) -> Result<Quota, Stop> {
     let quota = quota.ok_or(Refusal::NotFound(Noun::Quota))?;
     access::require_row::<Quotas>(step, &quota)?;
     Ok(quota)
+}
+
+/// From feature level 2, a node may set any quota for its operator. Returns the tenant whose audit
+/// log records the change: the target's, or the first tenant for a partner.
+fn authorize_node(step: &Step<'_>, target: QuotaTarget) -> Result<TenantId, Stop> {
+    if step.level()? < 2 {
+        return Err(Refusal::WrongCaller.into());
+    }
+    let tables = step.reader();
+    let (tenant, exists, noun) = match target {
+        QuotaTarget::Partner(id) => {
+            let first = table::get::<Clusters>(tables, &())?.and_then(|row| row.first_tenant);
+            (first, table::has::<Partners>(tables, &(id,))?, Noun::Partner)
+        }
+        QuotaTarget::Tenant(id) => (Some(id), table::has::<Tenants>(tables, &(id,))?, Noun::Tenant),
+        QuotaTarget::Group(of, id) => {
+            (Some(of), table::has::<Groups>(tables, &(of, id))?, Noun::Group)
+        }
+        QuotaTarget::User(of, id) => {
+            (Some(of), table::has::<Users>(tables, &(of, id))?, Noun::User)
+        }
+        QuotaTarget::Share(of, id) => {
+            let row = table::get::<Shares>(tables, &(of, id))?;
+            (Some(of), row.is_some_and(|share| !share.purging), Noun::Share)
+        }
+    };
+    Ok(tenant.filter(|_| exists).ok_or(Refusal::NotFound(noun))?)
 }
 
 fn authorize(step: &Step<'_>, target: QuotaTarget) -> Result<(), Stop> {

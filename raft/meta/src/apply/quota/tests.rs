@@ -376,3 +376,27 @@ fn a_recount_says_what_is_kept_wrong_and_by_how_much() {
         Drift { subject: Subject::Usage(target, Counter::UsedBytes), stored: 90, counted: 100 };
     assert_eq!(audit::recount(tables, tenant).expect("memory"), [drift]);
 }
+
+#[test]
+fn a_node_sets_quotas_from_level_2() {
+    let set = |target| {
+        Command::Quota(QuotaCommand::Set {
+            target,
+            limit_bytes: 5,
+            limit_type: LimitType::Hard,
+            warning_thresholds: [70, 85, 95],
+            grace_period_days: 7,
+            grace_extra_percent: 10,
+        })
+    };
+    let mut old = Fixture::at_first_level();
+    assert_eq!(old.run_node(set(QuotaTarget::Tenant(old.tenant))), Err(Refusal::WrongCaller));
+
+    let mut new = Fixture::new();
+    let target = QuotaTarget::User(new.tenant, new.ann);
+    assert_eq!(new.run_node(set(target)), Ok(Answer::Done));
+    let stored = quota::quota(&new.tables, target).expect("memory");
+    assert_eq!(stored.map(|quota| quota.limit_bytes), Some(5));
+    let missing = QuotaTarget::Share(new.tenant, ShareId::from(7));
+    assert_eq!(new.run_node(set(missing)), Err(Refusal::NotFound(Noun::Share)));
+}

@@ -1,0 +1,242 @@
+//! The state of the node, its drives and the cluster, read at scrape time.
+
+use api_ops::{ClusterSummary, StorageStats};
+
+use super::ProcessStats;
+use super::page::Page;
+use crate::state::ApiState;
+
+/// Writes everything. Cluster-wide metrics are left out while the metadata cannot be read.
+pub(super) async fn write(page: &mut Page, state: &ApiState) {
+    node(page, state);
+    raft(page, state).await;
+    if let Ok(summary) = state.ops.cluster_summary().await {
+        cluster(page, &summary);
+    }
+    if let Ok((_, chunks)) = state.ops.coding().await {
+        page.gauge("chunks_to_recode", "Chunks waiting to be re-encoded, cluster-wide", chunks);
+    }
+    if let Ok(counts) = state.ops.quota_counts().await {
+        let help = "Quotas by target kind and state: ok, warning (first threshold reached) or \
+                    full; cluster-wide, the first 100000 quotas";
+        page.metric("gauge", "scaidrive_quotas", help);
+        for ((target, fill), count) in counts {
+            page.sample(&[("target", &target), ("state", &fill)], count);
+        }
+    }
+    if let Ok(jobs) = state.ops.job_counts().await {
+        let states = [
+            ("queued", jobs.queued),
+            ("running", jobs.running),
+            ("succeeded", jobs.succeeded),
+            ("failed", jobs.failed),
+            ("cancelled", jobs.cancelled),
+        ];
+        page.gauges(
+            ("jobs", "state"),
+            "Jobs by state: queued, running, succeeded, failed or cancelled; cluster-wide. A \
+             finished job counts for 7 days",
+            states,
+        );
+    }
+    let stats = state.ops.storage_stats();
+    shards(page, &stats);
+    drives(page, &stats);
+    totals(page, &stats);
+    if let Some(stats) = state.metrics.process_source.get().and_then(|read| read()) {
+        process(page, &stats);
+    }
+}
+
+fn node(page: &mut Page, state: &ApiState) {
+    page.metric(
+        "gauge",
+        "scaidrive_node_info",
+        "Always 1; the labels identify the node and its version",
+    )
+    .sample(&[("node", &state.ops.node), ("version", &state.release.version)], 1);
+    let help = "Highest feature level that this node supports";
+    page.gauge("node_level", help, state.release.levels.newest);
+    let help = "Connections and messages rejected on the cluster port, by reason";
+    page.metric("counter", "scaidrive_cluster_refused", help);
+    if let Some(credentials) = state.world.net().credentials() {
+        for (reason, count) in credentials.refusals() {
+            page.sample(&[("reason", &reason)], count);
+        }
+    }
+}
+
+async fn raft(page: &mut Page, state: &ApiState) {
+    let committed = state.ops.committed_entry().await;
+    let raft = state.ops.raft_status();
+    let is_leader = raft.leads && raft.leader.is_some();
+    let leader = raft.leader.map_or(0, |leader| leader.0);
+    for (name, help, value) in [
+        ("raft_term", "Current Raft term", raft.term),
+        (
+            "raft_is_leader",
+            "1 if this node is the leader and a quorum responds to it",
+            u64::from(is_leader),
+        ),
+        ("raft_leader", "Number of the leader, or 0 if there is none", leader),
+        (
+            "raft_commit_index",
+            "Last log index that this node knows to be committed",
+            committed.unwrap_or(0),
+        ),
+        ("raft_log_index", "Last index in this node's Raft log", raft.last_entry.unwrap_or(0)),
+        (
+            "raft_apply_index",
+            "Last log index applied on this node",
+            raft.applied_entry.unwrap_or(0),
+        ),
+        ("raft_log_bytes", "Size of the Raft log on disk", raft.log_bytes),
+        ("raft_is_member", "1 if this node is a member of a cluster", u64::from(raft.is_member)),
+        ("raft_voters", "Number of voters", raft.voters.all().len() as u64),
+        ("raft_members", "Number of voters and learners", raft.members.len() as u64),
+    ] {
+        page.gauge(name, help, value);
+    }
+    let help = "Log entries that the leader has applied and a node has not. Only the leader \
+                reports it, for the nodes that respond";
+    page.gauges(("raft_node_lag_entries", "node"), help, state.ops.replication_lag().await);
+}
+
+fn cluster(page: &mut Page, summary: &ClusterSummary) {
+    let nodes = [
+        ("in", summary.nodes_in),
+        ("draining", summary.nodes_draining),
+        ("out", summary.nodes_out),
+    ];
+    page.gauges(("cluster_nodes", "state"), "Cluster members by state: in, draining or out", nodes);
+    page.gauge("cluster_maps", "Active layouts; more than 1 while rebalancing", summary.layouts);
+    page.gauge("cluster_level", "Feature level of the cluster", summary.level);
+    for (name, what, value) in [
+        ("chunks_lost", "Chunks with too few shards to be read", summary.collecting.lost),
+        ("gc_condemned_chunks", "Unreferenced chunks", summary.collecting.condemned),
+        ("gc_reaped_chunks", "Chunks pending deletion from the drives", summary.collecting.reaped),
+    ] {
+        page.gauge(name, &format!("{what}, cluster-wide; counted up to 100000"), value);
+    }
+}
+
+fn shards(page: &mut Page, stats: &StorageStats) {
+    let drives = || stats.drives.iter();
+    let bytes = [
+        ("live", drives().map(|drive| drive.live_bytes).sum()),
+        ("packs", drives().map(|drive| drive.pack_bytes).sum()),
+        ("total", drives().filter_map(|drive| drive.total_bytes).sum()),
+        ("free", drives().filter_map(|drive| drive.free_bytes).sum()),
+    ];
+    let help = "Bytes on this node's drives by type: live (shards in use), packs (including \
+                garbage), total or free";
+    page.gauges(("storage_bytes", "type"), help, bytes);
+    for (name, help, value) in [
+        ("shards", "Shards on this node's drives", drives().map(|drive| drive.shards).sum()),
+        (
+            "shards_rotten",
+            "Corrupt shards on this node that are not yet repaired",
+            drives().map(|drive| drive.rotten_shards).sum(),
+        ),
+        (
+            "shards_trashed",
+            "Deleted shards in the trash of this node's drives",
+            drives().map(|drive| drive.trashed_shards).sum(),
+        ),
+        (
+            "scrubbed_bytes",
+            "Bytes verified in the current scrub cycle",
+            drives().map(|drive| drive.scrubbed_bytes).sum(),
+        ),
+        (
+            "shards_to_repair",
+            "Shards that this node must rebuild, as of its last repair scan",
+            stats.shards_to_repair,
+        ),
+        (
+            "shards_misplaced",
+            "Shards that this node must move to another drive, as of its last repair scan",
+            stats.misplaced_shards,
+        ),
+        (
+            "survey_wanted",
+            "1 while a repair scan (integrity check) is pending, so shards_to_repair may be too \
+             low",
+            u64::from(stats.is_survey_wanted),
+        ),
+    ] {
+        page.gauge(name, help, value);
+    }
+}
+
+/// A node has few drives and their ids are stable, so the id can be a label.
+fn drives(page: &mut Page, stats: &StorageStats) {
+    let drives = || stats.drives.iter();
+    let responding = || drives().filter(|drive| drive.total_bytes.is_some());
+    let suspect = responding().filter(|drive| drive.is_suspect).count() as u64;
+    let (all, up) = (drives().count() as u64, responding().count() as u64);
+    let help = "Drives of this node by state: sound (healthy), suspect (recent I/O errors) or \
+                silent (unresponsive)";
+    let states = [("sound", up - suspect), ("suspect", suspect), ("silent", all - up)];
+    page.gauges(("drives", "state"), help, states);
+    let total = drives().filter_map(|drive| Some((drive.id, drive.total_bytes?)));
+    page.gauges(("drive_total_bytes", "drive"), "Size of a drive's file system", total);
+    let free = drives().filter_map(|drive| Some((drive.id, drive.free_bytes?)));
+    page.gauges(("drive_free_bytes", "drive"), "Free space in a drive's file system", free);
+    let ages = drives().map(|drive| (drive.id, drive.scrub_seconds));
+    page.gauges(("drive_scrub_seconds", "drive"), "Age of a drive's current scrub cycle", ages);
+}
+
+/// Version 0.1.0 exported these counts as gauges. OpenMetrics does not allow a gauge `x` beside a
+/// counter `x_total`, so the counters have other names.
+fn totals(page: &mut Page, stats: &StorageStats) {
+    for (counter, gauge, help, value) in [
+        ("shards_repaired", "shards_mended", "Shards that this node rebuilt", stats.mended_shards),
+        (
+            "chunks_reencoded",
+            "chunks_recoded",
+            "Chunks that this node re-encoded",
+            stats.recoded_chunks,
+        ),
+        (
+            "compaction_reclaimed_bytes",
+            "compacted_bytes",
+            "Bytes that compaction reclaimed",
+            stats.compacted_bytes,
+        ),
+        (
+            "peer_call_failures",
+            "store_failed_calls",
+            "Shard requests to other nodes that failed",
+            stats.failed_calls,
+        ),
+        (
+            "peer_messages_rejected",
+            "store_refused_messages",
+            "Shard messages that were malformed or from another cluster",
+            stats.refused_messages,
+        ),
+    ] {
+        page.counter(counter, help, value);
+        page.gauge(gauge, &format!("Deprecated: use scaidrive_{counter}_total"), value);
+    }
+}
+
+/// The standard metrics of Prometheus client libraries.
+fn process(page: &mut Page, stats: &ProcessStats) {
+    page.metric("counter", "process_cpu_seconds", "User and system CPU time")
+        .sample(&[], stats.cpu_seconds);
+    page.metric("gauge", "process_start_time_seconds", "Unix time at which the node started")
+        .sample(&[], stats.start_time_seconds);
+    for (name, help, value) in [
+        ("process_resident_memory_bytes", "Resident memory", Some(stats.resident_bytes)),
+        ("process_virtual_memory_bytes", "Virtual memory", Some(stats.virtual_bytes)),
+        ("process_threads", "Operating system threads", Some(stats.threads)),
+        ("process_open_fds", "Open file descriptors", Some(stats.open_fds)),
+        ("process_max_fds", "Limit on open file descriptors", stats.max_fds),
+    ] {
+        if let Some(value) = value {
+            page.metric("gauge", name, help).sample(&[], value);
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The private socket's calls for `scaidrived quota`.
+
+use api_ops::QuotaReport;
+use api_ops::meta::command;
+use api_ops::meta::table::quota::{LimitType, Quota};
+use api_types::v1::error::ErrorCode;
+use axum::Json;
+use axum::extract::State;
+use node_base::QuotaId;
+use serde::{Deserialize, Serialize};
+
+use super::people;
+use crate::error::ApiError;
+use crate::extract::JsonBody;
+use crate::state::ApiState;
+
+/// The feature level from which a node may set quotas without a user's token.
+const NODE_QUOTA_LEVEL: u32 = 2;
+
+/// Selects quotas. Without a name, the other fields filter the list of all quotas.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Selector {
+    /// `partner`, `tenant`, `group`, `user` or `share`.
+    kind: Option<String>,
+    name: Option<String>,
+    tenant: Option<String>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SetRequest {
+    target: Selector,
+    limit_bytes: u64,
+    /// Absent: unchanged, or hard for a new quota.
+    is_soft: Option<bool>,
+}
+
+/// A partner, tenant, group, user or share, with its usage and quota.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuotaLine {
+    pub kind: String,
+    pub id: String,
+    pub name: String,
+    /// The name of its tenant; null for a partner.
+    pub tenant: Option<String>,
+    pub used_bytes: u64,
+    /// Null if it has no quota.
+    pub limit_bytes: Option<u64>,
+    pub is_soft: bool,
+    pub is_exempt: bool,
+}
+
+/// The response to `POST /quotas/show`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuotaList {
+    pub quotas: Vec<QuotaLine>,
+}
+
+fn line(QuotaReport { kind, id, name, tenant, quota, used_bytes, .. }: QuotaReport) -> QuotaLine {
+    QuotaLine {
+        kind: kind.to_owned(),
+        id,
+        name,
+        tenant: tenant.map(|(_, name)| name),
+        used_bytes,
+        limit_bytes: quota.as_ref().map(|quota| quota.limit_bytes),
+        is_soft: quota.as_ref().is_some_and(|quota| quota.limit_type == LimitType::Soft),
+        is_exempt: quota.is_some_and(|quota| quota.exempt),
+    }
+}
+
+/// Finds the one target that a selector names.
+async fn find(state: &ApiState, selector: &Selector) -> Result<QuotaReport, ApiError> {
+    let (Some(kind), Some(name)) = (&selector.kind, &selector.name) else {
+        return Err(ApiError::invalid("body", &[], "A kind and a name are required."));
+    };
+    let tenant = people::tenant(state, selector.tenant.clone()).await?;
+    let mut found = state.ops.find_quota_targets(kind.clone(), tenant, name).await?;
+    if found.len() > 1 {
+        let ids: Vec<&str> = found.iter().map(|report| report.id.as_str()).collect();
+        let message = format!("Several {kind}s are named {name}. Use an id: {}.", ids.join(", "));
+        return Err(ApiError::invalid("body", &[], message));
+    }
+    found.pop().ok_or_else(|| match kind.as_str() {
+        "partner" | "tenant" => people::unknown(kind, name),
+        _ => people::unknown_in_tenant(kind, name, selector.tenant.as_deref()),
+    })
+}
+
+async fn require_level(state: &ApiState) -> Result<(), ApiError> {
+    if state.ops.cluster_summary().await?.level >= NODE_QUOTA_LEVEL {
+        return Ok(());
+    }
+    let message = "This command needs feature level 2. Upgrade all nodes, or set the quota \
+                   through the HTTP \
+         API.";
+    Err(ApiError::new(ErrorCode::Unavailable, message))
+}
+
+pub(super) async fn show(
+    State(state): State<ApiState>,
+    JsonBody(selector): JsonBody<Selector>,
+) -> Result<Json<QuotaList>, ApiError> {
+    if selector.name.is_some() {
+        return Ok(Json(QuotaList { quotas: vec![line(find(&state, &selector).await?)] }));
+    }
+    let mut all = state.ops.all_quotas().await?;
+    all.retain(|report| selector.kind.as_deref().is_none_or(|kind| kind == report.kind));
+    if selector.tenant.is_some() {
+        let tenant = people::tenant(&state, selector.tenant).await?;
+        all.retain(|report| report.tenant.as_ref().is_some_and(|(id, _)| *id == tenant));
+    }
+    Ok(Json(QuotaList { quotas: all.into_iter().map(line).collect() }))
+}
+
+pub(super) async fn set(
+    State(state): State<ApiState>,
+    JsonBody(request): JsonBody<SetRequest>,
+) -> Result<Json<QuotaLine>, ApiError> {
+    let QuotaReport { target, quota, .. } = find(&state, &request.target).await?;
+    require_level(&state).await?;
+    // Only the defaults of this row are used: apply assigns the id.
+    let before = quota.unwrap_or_else(|| Quota::hard(QuotaId::from(0), request.limit_bytes));
+    let limit_type = |is_soft| if is_soft { LimitType::Soft } else { LimitType::Hard };
+    let set = command::quota::Set {
+        target,
+        limit_bytes: request.limit_bytes,
+        limit_type: request.is_soft.map_or(before.limit_type, limit_type),
+        warning_thresholds: before.warning_thresholds,
+        grace_period_days: before.grace_period_days,
+        grace_extra_percent: before.grace_extra_percent,
+    };
+    state.ops.propose_as_node(set).await?;
+    Ok(Json(line(find(&state, &request.target).await?)))
+}
+
+pub(super) async fn remove(
+    State(state): State<ApiState>,
+    JsonBody(selector): JsonBody<Selector>,
+) -> Result<Json<QuotaLine>, ApiError> {
+    let found = find(&state, &selector).await?;
+    if found.quota.is_none() {
+        let message = format!("The {} {} has no quota.", found.kind, found.name);
+        return Err(ApiError::new(ErrorCode::NotFound, message));
+    }
+    require_level(&state).await?;
+    state.ops.propose_as_node(command::quota::Remove { target: found.target }).await?;
+    Ok(Json(line(QuotaReport { quota: None, ..found })))
+}

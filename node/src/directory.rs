@@ -1,0 +1,301 @@
+//! Commands for users, tenants, partners and their tokens.
+
+use clap::{Args, Subcommand};
+use node_assembly::socket::{
+    Made, MadePerson, Partners, Person, SetPassword, Tenants, Token, Users,
+};
+use serde::Serialize;
+use serde_json::json;
+
+use crate::input::duration;
+use crate::outcome::{Exit, Failure};
+use crate::output::{is_terminal, json_name, note, print_json, print_line, print_rows};
+use crate::socket::At;
+
+const ROLES: [&str; 3] = ["tenant_admin", "partner_admin", "super_admin"];
+
+#[derive(Debug, Args, Serialize)]
+pub(crate) struct TenantFlag {
+    /// The tenant, by name or id [default: the cluster's first tenant]
+    #[arg(long, value_name = "TENANT")]
+    pub(crate) tenant: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TokenArgs {
+    /// The user's e-mail address or id
+    #[arg(long, value_name = "EMAIL")]
+    user: String,
+    #[command(flatten)]
+    within: TenantFlag,
+    /// Space-separated scopes [default: all that the user's role allows]
+    #[arg(long, value_name = "SCOPES")]
+    scope: Option<String>,
+    /// Lifetime of the token, from 1s to 30d
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = duration)]
+    ttl: u64,
+    /// Create the user if it does not exist
+    #[arg(long)]
+    create: bool,
+    #[command(flatten)]
+    at: At,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RotateKeysArgs {
+    /// Also revoke every token signed with an older key; use this when a key may have leaked
+    #[arg(long)]
+    withdraw: bool,
+    #[command(flatten)]
+    at: At,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum UserCommand {
+    /// Create a user and print a generated password
+    #[command(after_help = "Example:\n  scaidrived user add bob@example.com --name 'Bob Brown'")]
+    Add {
+        /// The user's e-mail address
+        email: String,
+        /// Display name [default: the e-mail address]
+        #[arg(long)]
+        name: Option<String>,
+        /// Administrator role [default: none]
+        #[arg(long, value_parser = ROLES)]
+        role: Option<String>,
+        /// Read the password from standard input instead of generating one
+        #[arg(long)]
+        password_stdin: bool,
+        #[command(flatten)]
+        within: TenantFlag,
+        #[command(flatten)]
+        at: At,
+    },
+    /// List the users of one tenant
+    #[command(after_help = "Example:\n  scaidrived user list --tenant blue")]
+    List {
+        #[command(flatten)]
+        within: TenantFlag,
+        #[command(flatten)]
+        at: At,
+    },
+    /// Set or remove a user's administrator role
+    #[command(after_help = "Example:\n  scaidrived user role bob@example.com tenant_admin")]
+    Role {
+        /// The user's e-mail address or id
+        email: String,
+        /// The new role; omit it to remove the current one
+        #[arg(value_parser = ROLES)]
+        role: Option<String>,
+        #[command(flatten)]
+        within: TenantFlag,
+        #[command(flatten)]
+        at: At,
+    },
+    /// Reset a user's password and print the new one
+    #[command(after_help = "Example:\n  scaidrived user passwd bob@example.com")]
+    Passwd {
+        /// The user's e-mail address or id
+        email: String,
+        /// Read the password from standard input instead of generating one
+        #[arg(long)]
+        password_stdin: bool,
+        #[command(flatten)]
+        within: TenantFlag,
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TenantCommand {
+    /// Create a tenant
+    #[command(after_help = "Example:\n  scaidrived tenant add blue --partner acme")]
+    Add {
+        /// The tenant's name
+        name: String,
+        /// The partner that manages it, by name or id [default: the cluster's first partner]
+        #[arg(long, value_name = "PARTNER")]
+        partner: Option<String>,
+        #[command(flatten)]
+        at: At,
+    },
+    /// List tenants and their partners
+    #[command(after_help = "Example:\n  scaidrived tenant list")]
+    List {
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum PartnerCommand {
+    /// Create a partner
+    #[command(after_help = "Example:\n  scaidrived partner add acme")]
+    Add {
+        /// The partner's name
+        name: String,
+        #[command(flatten)]
+        at: At,
+    },
+    /// List partners
+    #[command(after_help = "Example:\n  scaidrived partner list")]
+    List {
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+pub(crate) fn token(args: &TokenArgs) -> Result<(), Failure> {
+    let request = json!({
+        "user": args.user,
+        "tenant": args.within.tenant,
+        "scope": args.scope,
+        "ttl_seconds": args.ttl,
+        "create": args.create,
+    });
+    let token: Token = args.at.ask("POST", "/token", Some(request))?;
+    if args.at.json { print_json(&token) } else { print_line(&token.access_token) }
+}
+
+pub(crate) fn rotate_keys(args: &RotateKeysArgs) -> Result<(), Failure> {
+    let path = format!("/keys/rotate?withdraw={}", args.withdraw);
+    let key: Made = args.at.ask("POST", &path, None)?;
+    let old = if args.withdraw { "are revoked" } else { "stay valid until they expire" };
+    let done = format!("Created a new signing key. Existing tokens {old}.");
+    report(&args.at, &key, &done, &[("Key id", Some(&key.id))])
+}
+
+pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
+    match command {
+        UserCommand::Add { email, name, role, password_stdin, within, at } => {
+            let request = json!({
+                "tenant": within.tenant,
+                "email": email,
+                "name": name,
+                "admin_role": role,
+                "password": password(*password_stdin)?,
+            });
+            let user: MadePerson = at.ask("POST", "/users", Some(request))?;
+            let fields = [("Id", Some(&user.id)), ("Password", user.password.as_ref())];
+            report(at, &user, &format!("Created the user {}.", email.trim()), &fields)
+        }
+        UserCommand::List { within, at } => list_users(within, at),
+        UserCommand::Role { email, role, within, at } => {
+            let request = json!({ "tenant": within.tenant, "user": email, "admin_role": role });
+            let user: Person = at.ask("POST", "/users/role", Some(request))?;
+            let done = if role.is_some() { "Set the role." } else { "Removed the role." };
+            let fields =
+                [("Id", Some(&user.id)), ("E-mail", Some(&user.email)), ("Role", role.as_ref())];
+            report(at, &user, done, &fields)
+        }
+        UserCommand::Passwd { email, password_stdin, within, at } => {
+            let password = password(*password_stdin)?;
+            let request = json!({ "tenant": within.tenant, "user": email, "password": password });
+            let set: SetPassword = at.ask("POST", "/users/passwd", Some(request))?;
+            let done = format!("Changed the password of {}.", email.trim());
+            report(at, &set, &done, &[("Password", set.password.as_ref())])
+        }
+    }
+}
+
+fn list_users(within: &TenantFlag, at: &At) -> Result<(), Failure> {
+    let query = serde_urlencoded::to_string(within);
+    let query = query.map_err(|error| Failure::because("invalid tenant name", &error))?;
+    let Users { users } = at.ask("GET", &format!("/users?{query}"), None)?;
+    if at.json {
+        return print_json(&users);
+    }
+    let row = |user: &Person| {
+        let (status, role) = (json_name(&user.status), json_name(&user.admin_role));
+        vec![user.id.clone(), user.email.clone(), status, role]
+    };
+    print_rows(&["ID", "E-MAIL", "STATUS", "ROLE"], &users.iter().map(row).collect::<Vec<_>>())?;
+    if within.tenant.is_none() {
+        let Tenants { tenants } = at.ask("GET", "/tenants", None)?;
+        if tenants.len() > 1 {
+            let all = tenants.len();
+            note(&format!("Listed only the first of {all} tenants. Use --tenant for another."));
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
+    match command {
+        TenantCommand::Add { name, partner, at } => {
+            let request = json!({ "name": name, "partner": partner });
+            let made: Made = at.ask("POST", "/tenants", Some(request))?;
+            report(at, &made, &format!("Created the tenant {name}."), &[("Id", Some(&made.id))])
+        }
+        TenantCommand::List { at } => {
+            let Tenants { tenants } = at.ask("GET", "/tenants", None)?;
+            if at.json {
+                return print_json(&tenants);
+            }
+            let Partners { partners } = at.ask("GET", "/partners", None)?;
+            let rows = tenants.into_iter().map(|tenant| {
+                let partner = partners.iter().find(|partner| partner.id == tenant.partner_id);
+                let partner = partner.map_or(tenant.partner_id, |partner| partner.name.clone());
+                vec![tenant.id, tenant.name, json_name(&tenant.status), partner]
+            });
+            print_rows(&["ID", "NAME", "STATUS", "PARTNER"], &rows.collect::<Vec<_>>())
+        }
+    }
+}
+
+pub(crate) fn partner(command: &PartnerCommand) -> Result<(), Failure> {
+    match command {
+        PartnerCommand::Add { name, at } => {
+            let made: Made = at.ask("POST", "/partners", Some(json!({ "name": name })))?;
+            report(at, &made, &format!("Created the partner {name}."), &[("Id", Some(&made.id))])
+        }
+        PartnerCommand::List { at } => {
+            let Partners { partners } = at.ask("GET", "/partners", None)?;
+            if at.json {
+                return print_json(&partners);
+            }
+            let rows =
+                partners.into_iter().map(|row| vec![row.id, row.name, json_name(&row.status)]);
+            print_rows(&["ID", "NAME", "STATUS"], &rows.collect::<Vec<_>>())
+        }
+    }
+}
+
+/// Reads the password from the first line of standard input, if that was requested.
+fn password(from_stdin: bool) -> Result<Option<String>, Failure> {
+    if !from_stdin {
+        return Ok(None);
+    }
+    let mut line = String::new();
+    std::io::stdin()
+        .read_line(&mut line)
+        .map_err(|error| Failure::because("cannot read the password", &error))?;
+    let password = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    if password.is_empty() {
+        return Err(Failure::new(Exit::Usage, "the password on standard input is empty"));
+    }
+    Ok(Some(password.to_owned()))
+}
+
+/// Reports a change. Scripts read the bare values from a pipe, so there the sentence and the labels
+/// go to standard error.
+fn report(
+    at: &At,
+    answer: &impl Serialize,
+    done: &str,
+    fields: &[(&str, Option<&String>)],
+) -> Result<(), Failure> {
+    if at.json {
+        return print_json(answer);
+    }
+    let mut fields = fields.iter().filter_map(|(label, value)| Some((*label, (*value)?.as_str())));
+    if is_terminal() {
+        print_line(done)?;
+        return fields.try_for_each(|(label, value)| print_line(&format!("  {label:10}{value}")));
+    }
+    let (labels, values): (Vec<&str>, Vec<&str>) = fields.unzip();
+    let legend = format!("{done} Output: {}.", labels.join(", ").to_lowercase());
+    note(if labels.is_empty() { done } else { &legend });
+    print_line(&values.join("  "))
+}

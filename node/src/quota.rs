@@ -1,0 +1,143 @@
+//! `scaidrived quota`: shows, sets and removes storage limits.
+
+use clap::{Args, Subcommand, ValueEnum};
+use node_assembly::socket::{QuotaLine, QuotaList};
+use serde::Serialize;
+use serde_json::json;
+
+use crate::directory::TenantFlag;
+use crate::input::bytes;
+use crate::outcome::Failure;
+use crate::output::{decimal_size, json_name, note, print_json, print_line, print_lines, table};
+use crate::socket::At;
+
+/// What a quota applies to.
+#[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Kind {
+    Partner,
+    Tenant,
+    Group,
+    User,
+    Share,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Target {
+    /// What the quota applies to
+    #[arg(ignore_case = true)]
+    kind: Kind,
+    /// Its name or id; for a user, the e-mail address or id
+    name: String,
+    #[command(flatten)]
+    within: TenantFlag,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum QuotaCommand {
+    /// List quotas, or show the usage and quota of one partner, tenant, group, user or share
+    #[command(after_help = "Examples:\n  scaidrived quota show\n  \
+                            scaidrived quota show user bob@example.com")]
+    Show {
+        /// List only quotas of this kind
+        #[arg(ignore_case = true)]
+        kind: Option<Kind>,
+        /// Show only this one, even if it has no quota
+        name: Option<String>,
+        /// The tenant, by name or id [default: all tenants in a list, otherwise the first]
+        #[arg(long, value_name = "TENANT")]
+        tenant: Option<String>,
+        #[command(flatten)]
+        at: At,
+    },
+    /// Set a quota. Old versions and the trash count toward it
+    #[command(after_help = "Examples:\n  scaidrived quota set tenant blue 2TB\n  \
+                            scaidrived quota set user bob@example.com 10GB --tenant blue")]
+    Set {
+        #[command(flatten)]
+        target: Target,
+        /// The limit, such as 500MB, 10GB or 1.5TiB
+        #[arg(value_parser = bytes)]
+        size: u64,
+        /// Allow writes beyond the limit for a grace period (by default 10% more for 7 days)
+        #[arg(long, conflicts_with = "hard")]
+        soft: bool,
+        /// Reject writes beyond the limit (the default for a new quota)
+        #[arg(long)]
+        hard: bool,
+        #[command(flatten)]
+        at: At,
+    },
+    /// Remove a quota
+    #[command(after_help = "Example:\n  scaidrived quota remove share Team")]
+    Remove {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+impl Target {
+    fn json(&self) -> serde_json::Value {
+        json!({ "kind": self.kind, "name": self.name, "tenant": self.within.tenant })
+    }
+}
+
+pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
+    match command {
+        QuotaCommand::Show { kind, name, tenant, at } => {
+            let request = json!({ "kind": kind, "name": name, "tenant": tenant });
+            let QuotaList { quotas } = at.ask("POST", "/quotas/show", Some(request))?;
+            if at.json {
+                return print_json(&quotas);
+            }
+            if quotas.is_empty() {
+                note("No quotas are set. See `scaidrived quota set --help`.");
+                return Ok(());
+            }
+            let headings = ["KIND", "NAME", "TENANT", "USED", "LIMIT", "USE%", "TYPE"];
+            print_lines(&table(&headings, &quotas.iter().map(row).collect::<Vec<_>>()))
+        }
+        QuotaCommand::Set { target, size, soft, hard, at } => {
+            let is_soft = (*soft || *hard).then_some(*soft);
+            let request =
+                json!({ "target": target.json(), "limit_bytes": size, "is_soft": is_soft });
+            let quota: QuotaLine = at.ask("POST", "/quotas/set", Some(request))?;
+            if at.json {
+                return print_json(&quota);
+            }
+            let (limit, used) = (decimal_size(*size), decimal_size(quota.used_bytes));
+            let over = if quota.used_bytes > *size { ", which exceeds it" } else { "" };
+            let (kind, name) = (json_name(&quota.kind), &target.name);
+            print_line(&format!("Set the quota of {kind} {name} to {limit}. {used} is used{over}."))
+        }
+        QuotaCommand::Remove { target, at } => {
+            let quota: QuotaLine = at.ask("POST", "/quotas/remove", Some(target.json()))?;
+            if at.json {
+                return print_json(&quota);
+            }
+            print_line(&format!("Removed the quota of {} {}.", json_name(&quota.kind), target.name))
+        }
+    }
+}
+
+fn row(quota: &QuotaLine) -> Vec<String> {
+    let limit = quota.limit_bytes;
+    let percent = limit.and_then(|limit| quota.used_bytes.saturating_mul(100).checked_div(limit));
+    let kind = match (limit, quota.is_exempt, quota.is_soft) {
+        (None, ..) => "-",
+        (_, true, _) => "exempt",
+        (_, _, true) => "soft",
+        _ => "hard",
+    };
+    vec![
+        json_name(&quota.kind),
+        quota.name.clone(),
+        quota.tenant.clone().unwrap_or_else(|| "-".to_owned()),
+        decimal_size(quota.used_bytes),
+        limit.map_or("none".to_owned(), decimal_size),
+        percent.map_or("-".to_owned(), |percent| format!("{percent}%")),
+        kind.to_owned(),
+    ]
+}

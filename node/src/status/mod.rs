@@ -1,0 +1,86 @@
+//! `scaidrived status`: the cluster's health, and the figures behind it.
+
+mod health;
+mod render;
+#[cfg(test)]
+mod tests;
+
+use clap::Args;
+use node_assembly::socket::Status;
+use node_base::Duration;
+use node_os::RealWorld;
+use node_world::World;
+use serde_json::Value;
+
+pub(crate) use health::Problem;
+
+use self::health::Health;
+use crate::cluster::runtime;
+use crate::input::duration;
+use crate::outcome::{Exit, Failure};
+use crate::output::{note, print_json, print_lines};
+use crate::socket::{At, parse};
+
+/// The pause between two polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// A node that has just started answers Raft a moment before it answers for its drives. It is asked
+/// this many more times before that is reported as a problem.
+const STARTUP_RETRIES: u32 = 2;
+
+#[derive(Debug, Args)]
+pub(crate) struct StatusArgs {
+    /// Wait until the cluster is healthy and has finished checking, rebuilding and moving data
+    #[arg(long)]
+    wait: bool,
+    /// With --wait, give up after this time (such as 30m) with exit code 6
+    #[arg(long, value_name = "DURATION", value_parser = duration, requires = "wait")]
+    timeout: Option<u64>,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(crate) fn run(args: &StatusArgs) -> Result<(), Failure> {
+    let runtime = runtime()?;
+    let world = RealWorld::client(runtime.handle());
+    let (mut document, status, health) = runtime.block_on(poll(&world, args))?;
+    if args.at.json {
+        document["health"] = serde_json::to_value(&health).expect("health is plain data");
+        print_json(&document)?;
+    } else {
+        print_lines(&render::lines(&status, &health))?;
+    }
+    if args.wait && !health.is_settled {
+        return Err(Failure::new(Exit::Unavailable, "timed out before the cluster settled"));
+    }
+    Ok(())
+}
+
+/// Asks the node until its answer is final. Returns the answer as it came and as it was parsed.
+async fn poll(world: &World, args: &StatusArgs) -> Result<(Value, Status, Health), Failure> {
+    let (started, mut retries, mut reported) = (world.now(), STARTUP_RETRIES, String::new());
+    loop {
+        let waited = world.now().since(started).as_secs();
+        let keeps_waiting = args.wait && args.timeout.is_none_or(|timeout| waited < timeout);
+        let progress = match args.at.ask_now::<Value>("GET", "/status", None).await {
+            Ok(document) => {
+                let status: Status = parse(document.clone())?;
+                let health = Health::of(&status, &args.at.typed());
+                let mut problems = status.cluster.nodes.iter().filter_map(Problem::of);
+                if retries > 0 && problems.any(|problem| problem.may_be_starting()) {
+                    retries -= 1;
+                } else if health.is_settled || !keeps_waiting {
+                    return Ok((document, status, health));
+                }
+                health.headline()
+            }
+            // The node itself may be restarting.
+            Err(failure) if keeps_waiting && failure.is_passing() => failure.message().to_owned(),
+            Err(failure) => return Err(failure),
+        };
+        if args.wait && progress != reported {
+            note(&format!("waiting: {progress}"));
+            reported = progress;
+        }
+        world.sleep(POLL_INTERVAL).await;
+    }
+}

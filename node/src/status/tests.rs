@@ -1,0 +1,157 @@
+use expect_test::expect;
+use node_assembly::socket::{JobTotals, Status};
+use serde_json::{Value, json};
+
+use super::health::Health;
+use super::render::lines;
+use crate::socket::parse;
+
+/// The answer of a settled cluster, with the fields that version 0.1.0 sends.
+fn cluster(nodes: u64, profile: &str) -> Value {
+    let drives = json!({
+        "drives": 1, "suspect_drives": 0, "total_bytes": 2048, "free_bytes": 1024, "shards": 7,
+        "live_bytes": 512, "pack_bytes": 512, "rotten_shards": 0, "shards_to_repair": 0,
+        "misplaced_shards": 0, "is_survey_wanted": false, "lacking_chunks": [0, 0, 0, 0],
+        "mended_shards": 0, "lost_chunks": 0, "scrubbed_bytes": 0, "scrub_cycles": 1,
+    });
+    let node = |id: u64| {
+        json!({
+            "node": id, "id": id, "address": format!("n{id}:8001"), "zone": "a", "seat": "may_vote",
+            "role": if id == 1 { "leader" } else { "voter" }, "state": "up", "version": "0.1.0",
+            "level": 1, "lag_entries": 0, "is_needed": true, "drives": drives,
+        })
+    };
+    let garbage = json!({
+        "condemned_chunks": 0, "reaped_chunks": 0, "holds": 0, "trashed_shards": 0,
+        "garbage_bytes": 0, "compacted_bytes": 0, "nodes": [], "silent_node_ids": [],
+    });
+    json!({
+        "version": "0.1.0", "node": 1, "is_member": true, "leads": true, "leader": 1, "term": 3,
+        "log_bytes": 100, "members": [], "drives": [], "mended_shards": 0, "lost_chunks": 0,
+        "compacted_bytes": 0,
+        "cluster": {
+            "nodes": (1..=nodes).map(node).collect::<Vec<_>>(), "level": 1, "epoch": 4, "maps": 1,
+            "profile": profile, "chunks": {profile: 7}, "chunks_to_recode": 0, "repair_rate": null,
+            "lost_chunks": 0, "garbage": garbage,
+        },
+    })
+}
+
+/// Applies edits such as `nodes/2/state="down"`, separated by spaces, to the cluster's part.
+fn status(nodes: u64, profile: &str, edits: &str) -> Status {
+    let mut document = cluster(nodes, profile);
+    for (path, value) in edits.split(' ').filter_map(|edit| edit.split_once('=')) {
+        let field = document.pointer_mut(&format!("/cluster/{path}")).expect(path);
+        *field = serde_json::from_str(value).expect(value);
+    }
+    parse(document).expect("a complete status")
+}
+
+const DOWN: &str = r#"nodes/2/state="down" nodes/2/drives=null"#;
+const OUT: &str = r#"nodes/2/state="out" nodes/2/drives=null"#;
+
+#[test]
+fn the_verdict_names_its_cause() {
+    let rebuilding = format!("{OUT} nodes/0/drives/shards_to_repair=7");
+    let two_down = format!(r#"{DOWN} nodes/1/state="down" nodes/1/drives=null"#);
+    let cases = [
+        "",
+        "nodes/0/drives/is_survey_wanted=true",
+        "maps=2",
+        "nodes/2/drives=null nodes/2/is_needed=false",
+        "nodes/2/drives/free_bytes=9",
+        "nodes/2/drives=null",
+        DOWN,
+        &rebuilding,
+        "nodes/1/drives/suspect_drives=1",
+        r#"chunks={"1+0":3} chunks_to_recode=3"#,
+        "lost_chunks=2",
+        &two_down,
+    ];
+    let verdict = |edits: &str| {
+        let health = Health::of(&status(3, "2+1", edits), "");
+        format!("{} {}\n", if health.is_settled { '=' } else { '~' }, health.headline())
+    };
+    expect![[r#"
+        = HEALTHY: all 3 nodes are up and all data is fully redundant.
+        ~ HEALTHY: all 3 nodes are up; integrity check pending. No problems known.
+        ~ HEALTHY: all 3 nodes are up; rebalancing. No problems known.
+        ~ HEALTHY: all 3 nodes are up; node 3 is starting. No problems known.
+        = HEALTHY: all 3 nodes are up; node 3 is nearly full.
+        ~ DEGRADED: node 3 is starting or unreachable over UDP. All files are readable.
+        ~ DEGRADED: node 3 is down. All files are readable.
+        ~ DEGRADED: node 3 is down and marked out; 7 shards to rebuild. All files are readable.
+        ~ DEGRADED: node 2 has 1 failing drive. All files are readable.
+        ~ DEGRADED: 3 chunks with reduced redundancy to re-encode. All files are readable.
+        ~ DEGRADED: 2 chunks lost. Some files are unreadable.
+        ~ UNAVAILABLE: no quorum (1 of 3 voters reachable, 2 needed). Reads and writes fail.
+    "#]]
+    .assert_eq(&cases.map(verdict).concat());
+}
+
+#[test]
+fn tolerance_is_the_least_of_quorum_and_data() {
+    let lacking = "nodes/0/drives/lacking_chunks=[4,0,0,0]";
+    let learners = r#"nodes/3/role="learner" nodes/4/role="learner""#;
+    let zones = r#"nodes/0/zone="b" nodes/1/zone="b" nodes/2/zone="c""#;
+    for (nodes, profile, edits, tolerated) in [
+        (1, "1+0", "", 0),
+        (3, "2+1", "", 1),
+        (3, "2+1", DOWN, 0),
+        (3, "2+1", lacking, 0),
+        (3, "2+1", r#"chunks={"1+0":3}"#, 0),
+        (5, "3+2", "", 2),
+        (5, "3+2", DOWN, 1),
+        (5, "3+2", lacking, 1),
+        (5, "3+2", &format!("{OUT} {lacking}"), 1),
+        (5, "3+2", &format!("{DOWN} {lacking}"), 0),
+        (5, "3+2", learners, 1),
+        (5, "2+1", zones, 1),
+        // Six shards on five nodes: one node holds two of them.
+        (5, "3+2", r#"chunks={"4+2":3}"#, 1),
+    ] {
+        let health = Health::of(&status(nodes, profile, edits), "");
+        assert_eq!(health.tolerated_node_failures, tolerated, "{nodes} at {profile}: {edits}");
+    }
+    let single = Health::of(&status(1, "2+1", "nodes/0/drives/drives=3"), "");
+    assert_eq!((single.tolerated_node_failures, single.tolerated_drive_failures), (0, Some(1)));
+}
+
+#[test]
+fn a_rebuilt_node_is_named_for_removal() {
+    let edits = format!("{OUT} nodes/2/is_needed=false nodes/0/level=2 repair_rate=50000000");
+    let jobs = Some(JobTotals { queued: 0, running: 1, failed: 2 });
+    let status = Status { jobs, ..status(3, "2+1", &edits) };
+    let health = Health::of(&status, "");
+    expect![[r#"
+        DEGRADED: node 3 is down and marked out. All files are readable.
+        Tolerates no further node failure.
+        Next: Node 3 holds no needed data. Start it again, or remove it: scaidrived remove 3
+
+        NODE  ROLE    STATE  VERSION  LEVEL  ZONE  ADDRESS  LAG  DRIVES  FREE                SHARDS
+        1*    leader  up     0.1.0    2      a     n1:8001  0    1       1.0 KiB of 2.0 KiB  7
+        2     voter   up     0.1.0    1      a     n2:8001  0    1       1.0 KiB of 2.0 KiB  7
+        3     voter   out    0.1.0    1      a     n3:8001  0    ?       ?                   ?
+
+        Leader         node 1 (term 3)
+        Redundancy     0 shards to rebuild, 0 to move, 0 chunks lost; no figures from 1 node
+        Repair         0 shards rebuilt since the nodes started; limited to 50.0 MB/s per node
+        Scrub          0 B of 1.0 KiB read in this cycle; 1 cycle completed; 0 corrupt shards
+        Garbage        0 unreferenced chunks, 0 being deleted; 0 shards in trash; 0 B to reclaim
+        Encoding       2+1 (data+parity) for new chunks; 7 chunks at 2+1
+        Layout         version 4
+        Feature level  1, until these nodes are upgraded: 2, 3
+        Jobs           1 running, 0 queued; 2 failed in the last 7 days
+        Last backup    none recorded on this node
+        This node      1 (*), version 0.1.0, Raft log 100 B
+    "#]]
+    .assert_eq(&(lines(&status, &health).join("\n") + "\n"));
+}
+
+#[test]
+fn a_missing_field_is_an_error() {
+    let mut document = cluster(1, "1+0");
+    document["cluster"].as_object_mut().expect("an object").remove("lost_chunks");
+    let failure = parse::<Status>(document).expect_err("it must not read as zero");
+    assert!(failure.message().contains("lost_chunks"), "{}", failure.message());
+}
