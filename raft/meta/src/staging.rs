@@ -270,7 +270,7 @@ impl<'a> WriteThrough<'a> {
         View { base: &*self.base, jobs: &self.layers.committed }
     }
 
-    /// Returns the open layers that replace a row which these changes alter in the real tables only.
+    /// Returns the open layers whose staged rows would hide one of these changes.
     fn conflicts(&self, changes: &Changes) -> Result<BTreeSet<JobId>, TableError> {
         let mut stale = BTreeSet::new();
         for (key, value) in changes.iter().filter(|(key, _)| !is_staged_row(key)) {

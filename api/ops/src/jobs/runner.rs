@@ -171,7 +171,8 @@ async fn hold(worker: &dyn Worker, job: &HeldJob) {
                 job.ops.world.sleep(UNAVAILABLE_PAUSE).await;
             }
             Err(error) => {
-                tracing::warn!(job = %job.lease.job, kind = worker.kind(), %error, "a job step failed");
+                let (id, kind) = (job.lease.job, worker.kind());
+                tracing::warn!(job = %id, kind, %error, "a job step failed");
                 let failed = JobReport::Failed { message: error.to_string(), is_retryable: true };
                 // Without the report the job is claimed again, only without a backoff.
                 let _ = job.report(failed).await;

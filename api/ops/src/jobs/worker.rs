@@ -29,7 +29,7 @@ pub trait Worker: Send + Sync {
     /// Does a bounded amount of work and commits it under the job's lease, which the runner renews
     /// meanwhile. An error queues the job for a retry.
     ///
-    /// A step may run again after a takeover, so its effects outside the cluster must be idempotent.
+    /// A step may be repeated after a takeover, so its external effects must be idempotent.
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>>;
 }
 

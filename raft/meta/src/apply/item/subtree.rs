@@ -59,9 +59,9 @@ pub(crate) fn needs_walk(
 
 /// Decides whether the caller has the permission on every descendant, without visiting each.
 ///
-/// An item without its own ACL has what its folder passes on, so it is enough to look at that and at
-/// the descendants with ACLs. Returns `None` when the result depends on the items' owners, or when
-/// there are too many ACLs.
+/// An item without its own ACL has what its folder passes on, so it is enough to look at that and
+/// at the descendants with ACLs. Returns `None` when the result depends on the items' owners, or
+/// when there are too many ACLs.
 fn shortcut(step: &Step<'_>, chain: &Chain, permission: Permission) -> Result<Option<bool>, Stop> {
     let (id, _) = bottom(chain)?;
     let viewer = step.viewer()?;
@@ -228,8 +228,44 @@ mod tests {
 
     use super::{ItemId, listed_from_above, listed_from_below};
     use crate::command::{Command, ItemCommand, PermissionCommand};
+    use crate::outcome::Answer;
     use crate::query::feed::tests::Tree;
+    use crate::table;
     use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
+    use crate::table::cluster::AgreedLevels;
+
+    #[test]
+    fn a_check_of_every_descendant_has_a_size_limit_only_at_level_1() {
+        let mut tree = Tree::new();
+        let (ann, share) = (tree.fixture.ann, tree.fixture.share);
+        let top = tree.folder(None, "top");
+        for n in 0..=super::ITEMS_MAX {
+            tree.folder(Some(top), &n.to_string());
+        }
+        // Ann may delete only what she owns, which is everything.
+        for (trustee, effect, target) in [
+            (Trustee::CreatorOwner, Effect::Allow, Target::Item(ItemId::Folder(top))),
+            (Trustee::User(ann), Effect::Deny, Target::Share(share)),
+        ] {
+            let (permissions, applies_to) = (Permission::Delete.into(), AppliesTo::ChildrenOnly);
+            let add =
+                PermissionCommand::AddEntry { target, trustee, effect, permissions, applies_to };
+            tree.fixture.run(ann, Command::Permission(add)).expect("ann may");
+        }
+        let own = PermissionCommand::AddEntry {
+            target: Target::Item(ItemId::Folder(top)),
+            trustee: Trustee::User(ann),
+            effect: Effect::Allow,
+            permissions: Permission::Delete.into(),
+            applies_to: AppliesTo::ThisOnly,
+        };
+        tree.fixture.run(ann, Command::Permission(own)).expect("ann may");
+        let too_many = super::too_many("to be looked at one by one");
+        for (level, expected) in [(1, Err(too_many)), (2, Ok(Answer::Done))] {
+            table::put::<AgreedLevels>(&mut tree.fixture.tables, &(), &level).expect("memory");
+            assert_eq!(tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(top) }), expected);
+        }
+    }
 
     #[test]
     fn lists_below_a_folder_are_the_same_from_above_and_from_below() {

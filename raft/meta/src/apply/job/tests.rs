@@ -270,7 +270,8 @@ proptest! {
         let (mut sample, mut single) = (Sample::of(&entries), Sample::of(&entries));
         let ann = sample.tree.fixture.ann;
         let operation = sample.operation(is_copy);
-        let inline = JobCommand::Subtree { operation: operation.clone(), rows: 999, remember: None };
+        let inline =
+            JobCommand::Subtree { operation: operation.clone(), rows: 999, remember: None };
         let outcome = single.tree.fixture.run(ann, Command::Job(inline));
         assert!(matches!(outcome, Ok(Answer::Item(_))), "{outcome:?}");
         let (before, after) = (sample.visible(), single.visible());
