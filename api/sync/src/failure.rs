@@ -1,13 +1,11 @@
 //! What goes wrong, for people: a sentence, its causes, what to do next, and an exit code.
 
 use std::error::Error;
-use std::io::{self, ErrorKind::StorageFull};
+use std::io;
 use std::path::Path;
 
 use api_client::{CallError, Refusal, TlsProblem};
 use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
-
-use crate::state::StateError;
 
 /// How the process ends. The numbers are part of the manual.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,24 +116,6 @@ impl From<CallError> for Failure {
         match hint_for(&error, exit) {
             Some(hint) => failure.hint(hint),
             None => failure,
-        }
-    }
-}
-
-impl From<StateError> for Failure {
-    fn from(error: StateError) -> Self {
-        let failure =
-            Self::new(Exit::Failed, "the state of this folder cannot be used").caused_by(&error);
-        match error {
-            StateError::InUse => failure.hint("wait for the other run to end"),
-            StateError::Format(_) => failure.hint("use the scaidrive that last ran here, or newer"),
-            StateError::Database(redb::Error::Io(error)) if error.kind() == StorageFull => {
-                failure.hint("make room on the disk of your home folder")
-            }
-            StateError::Database(_) | StateError::Entry(_) => failure.hint(
-                "if it is damaged, delete it: the next run brings both sides together and deletes \
-                 nothing",
-            ),
         }
     }
 }

@@ -4,14 +4,19 @@
 //! from these the planner decides what moves where. An edit beats a deletion, two edits are both
 //! kept, and nothing is ever deleted because it could not be seen.
 //!
-//! The sync client calls it: [`questions`] tells which contents must be compared, [`plan`] decides.
-//! The same trees always give the same plan.
+//! The sync client calls it in passes. Each begins with [`leave_out_names`]; [`possible_copies`] and
+//! [`uncertain`] then ask what is needed to identify renamed items, and [`arrange`] plans the
+//! moves. In a pass without moves, [`questions`] asks which contents are equal and [`plan`] decides
+//! the rest. The same trees always give the same plan.
 //!
 //! Never here: I/O, a clock, HTTP.
 
+mod identity;
+mod layout;
 mod losses;
 mod moves;
 mod names;
+mod options;
 mod plan;
 mod questions;
 mod step;
@@ -19,14 +24,16 @@ mod tree;
 mod visit;
 
 #[cfg(test)]
-mod model;
-#[cfg(test)]
-mod properties;
-#[cfg(test)]
-mod stories;
+mod tests;
 
-pub use names::{NotHere, folded};
-pub use plan::{Options, Plan, Skipped, plan};
+pub use identity::{possible_copies, uncertain};
+pub use moves::{Arrangement, arrange};
+pub use names::{NotHere, Skipped, folded, leave_out_names};
+pub use options::Options;
+pub use plan::{Plan, plan};
 pub use questions::{Compare, Question, questions};
 pub use step::{Replaced, Step};
-pub use tree::{Base, BaseFile, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, rename};
+pub use tree::{
+    Access, Base, BaseFile, Inode, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, is_within,
+    join, rebased, rename, split,
+};

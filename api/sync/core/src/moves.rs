@@ -1,238 +1,228 @@
-//! What was moved, on either side, and has not to be sent again.
+//! Plans the moves that give every item the same path on both sides and in the base.
 //!
-//! On the server a thing is known by its id. Here it is known by its inode, size and time together,
-//! and a folder by its inode and one file in it; or, when it was made anew, by a name that differs
-//! only in case or form from one that went: to the server, that is the same name. A move that is
-//! found is planned at once, and the trees are changed as if it were done, so that what was moved
-//! *and* edited is judged in its new place. What does not fit is no move: it is planned as a
-//! deletion and a new thing, and content that is already on the other side still does not travel.
+//! Moves are made before anything else, in a pass of their own that transfers and deletes nothing.
+//! The base changes only in the last step, so after a failure or a crash the next pass derives
+//! what is left from the same identities.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::NamePolicy;
-
+use crate::identity::Matching;
+use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot, TEMPORARY};
 use crate::names;
+use crate::options::Options;
 use crate::step::Step;
-use crate::tree::{Base, Local, Remote, Stamp, Trees, ancestors, below, parent, rename};
+use crate::tree::{Trees, is_within, join, split};
 
-pub(crate) fn find(trees: &mut Trees, policy: NamePolicy) -> Vec<Step> {
-    let mut steps = Vec::new();
-    let places = Places::of(trees);
-    moved_remotely(trees, places, &mut steps);
-    let places = Places::of(trees);
-    moved_locally(trees, policy, places, &mut steps);
-    steps
+/// The moves of one pass.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Arrangement {
+    /// Moves and the folders that they need, then one [`Step::Rebase`]. A step builds on those
+    /// before it, so the pass ends at a failure. Empty once all paths agree.
+    pub steps: Vec<Step>,
+    /// For each step, the ids to add to [`Options::refused`] or [`Options::stuck`] if it fails.
+    pub owners: Vec<Vec<String>>,
+    /// Paths to leave out of the plan, because they belong to stuck moves.
+    pub frozen: BTreeSet<String>,
 }
 
-/// Where in the base each id is.
-struct Places(BTreeMap<String, String>);
-
-impl Places {
-    fn of(trees: &Trees) -> Self {
-        Self(trees.base.iter().map(|(path, base)| (base.id().to_owned(), path.clone())).collect())
+/// Plans the moves. Call [`crate::plan`] only when there are none.
+pub fn arrange(trees: &Trees, options: &Options) -> Arrangement {
+    let matching = Matching::of(trees, options);
+    if !matching.has_moves() && !has_remote_moves(trees) {
+        return Arrangement::default();
     }
+    let frozen = frozen(trees, &matching, &options.stuck);
+    let mut layout = Layout::of(trees, &matching, &frozen, options);
+    let mut arrangement = Arrangement { frozen, ..Arrangement::default() };
+    // The server goes first because it may refuse.
+    for side in [REMOTE, LOCAL] {
+        Mover::new(&mut layout, side, &mut arrangement).run();
+    }
+    let paths = rebase(trees, &layout, &arrangement.frozen);
+    if !paths.is_empty() || !arrangement.steps.is_empty() {
+        arrangement.steps.push(Step::Rebase { paths });
+        arrangement.owners.push(Vec::new());
+    }
+    arrangement
+}
 
-    /// Takes note that base entries were renamed.
-    fn follow(&mut self, trees: &Trees, renamed: &[String]) {
-        for path in renamed {
-            if let Some(base) = trees.base.get(path) {
-                self.0.insert(base.id().to_owned(), path.clone());
+fn has_remote_moves(trees: &Trees) -> bool {
+    let has_left = |path: &str, id: &str| trees.remote.get(path).is_none_or(|now| now.id() != id);
+    let left = trees.base.iter().filter(|(path, base)| has_left(path, base.id()));
+    let left: BTreeSet<&str> = left.map(|(_, base)| base.id()).collect();
+    !left.is_empty() && trees.remote.values().any(|remote| left.contains(remote.id()))
+}
+
+/// The paths of stuck items in all three trees, and of all that moved into or out of them.
+fn frozen<'a>(
+    trees: &'a Trees,
+    matching: &Matching<'a>,
+    stuck: &BTreeSet<String>,
+) -> BTreeSet<String> {
+    if stuck.is_empty() {
+        return BTreeSet::new();
+    }
+    let remote: BTreeMap<&str, &str> =
+        trees.remote.iter().map(|(path, remote)| (remote.id(), path.as_str())).collect();
+    let local: BTreeMap<&str, &str> =
+        trees.local.keys().filter_map(|at| Some((matching.base_of(at)?, at.as_str()))).collect();
+    let seeds = stuck.iter().filter_map(|id| remote.get(id.as_str()));
+    let mut frozen: BTreeSet<String> = seeds.map(|path| (*path).to_owned()).collect();
+    loop {
+        let before = frozen.len();
+        for (path, base) in &trees.base {
+            let here = local.get(path.as_str()).copied();
+            let paths = [Some(path.as_str()), here, remote.get(base.id()).copied()];
+            if paths.iter().flatten().any(|path| is_within(&frozen, path)) {
+                for path in paths.into_iter().flatten() {
+                    if !is_within(&frozen, path) {
+                        frozen.insert(path.to_owned());
+                    }
+                }
             }
         }
-    }
-}
-
-fn moved_remotely(trees: &mut Trees, mut places: Places, steps: &mut Vec<Step>) {
-    let paths: Vec<String> = trees.remote.keys().cloned().collect();
-    for to in paths {
-        let Some(from) = places.0.get(trees.remote[&to].id()).cloned() else { continue };
-        if from == to || !fits_remotely(trees, &from, &to) || !local_parents(trees, &to, steps) {
-            continue;
-        }
-        for path in rename(&mut trees.local, &from, &to) {
-            // It was compared with what the server has at the old place, which is another thing.
-            if let Some(Local::File(file)) = trees.local.get_mut(&path) {
-                file.same_as_remote = None;
-            }
-        }
-        let renamed = rename(&mut trees.base, &from, &to);
-        places.follow(trees, &renamed);
-        steps.push(Step::MoveLocal { from, to });
-    }
-}
-
-fn fits_remotely(trees: &Trees, from: &str, to: &str) -> bool {
-    let inside = to.strip_prefix(from).is_some_and(|rest| rest.starts_with('/'));
-    let same_kind = matches!(
-        (trees.base.get(from), trees.local.get(from), trees.remote.get(to)),
-        (Some(Base::File(_)), Some(Local::File(_)), Some(Remote::File(_)))
-            | (Some(Base::Folder { .. }), Some(Local::Folder(_)), Some(Remote::Folder(_)))
-    );
-    // Another thing may have taken the old place on the server; it is then no longer this one's.
-    let left = trees.remote.get(from).is_none_or(|now| now.id() != trees.remote[to].id());
-    same_kind && !inside && left && !taken(&trees.local, to) && !taken(&trees.base, to)
-}
-
-fn taken<T>(tree: &BTreeMap<String, T>, path: &str) -> bool {
-    below(tree, path).next().is_some()
-}
-
-/// Plans the folders above `to` that are missing here. Whether there can be such folders.
-fn local_parents(trees: &mut Trees, to: &str, steps: &mut Vec<Step>) -> bool {
-    let fits = ancestors(to).all(|folder| {
-        matches!(trees.remote.get(folder), Some(Remote::Folder(_)))
-            && !matches!(trees.local.get(folder), Some(Local::File(_)))
-            && (trees.local.contains_key(folder) || !taken(&trees.base, folder))
-    });
-    if fits {
-        for folder in ancestors(to) {
-            if trees.local.contains_key(folder) {
-                continue;
-            }
-            let id = trees.remote[folder].id().to_owned();
-            trees.local.insert(folder.to_owned(), Local::Folder(0));
-            let base = Base::Folder { id: id.clone(), inode: 0 };
-            trees.base.insert(folder.to_owned(), base);
-            steps.push(Step::MakeLocalFolder { path: folder.to_owned(), id });
+        if frozen.len() == before {
+            return frozen;
         }
     }
-    fits
 }
 
-fn moved_locally(trees: &mut Trees, policy: NamePolicy, mut places: Places, steps: &mut Vec<Step>) {
-    let mut inodes: BTreeMap<u64, Vec<String>> = BTreeMap::new();
-    for base in trees.base.values() {
-        let inode = base.inode();
-        if inode != 0 {
-            inodes.entry(inode).or_default().push(base.id().to_owned());
-        }
-    }
-    let new: Vec<String> = trees
-        .local
-        .keys()
-        .filter(|path| !trees.base.contains_key(*path) && !trees.remote.contains_key(*path))
-        .cloned()
-        .collect();
-    if new.is_empty() {
-        return;
-    }
-    let mut gone = gone_here(trees, trees.base.keys(), policy);
-    for to in new {
-        let inode = trees.local[&to].inode();
-        let ids = inodes.get(&inode).map(Vec::as_slice).unwrap_or_default();
-        let from = ids
-            .iter()
-            .filter_map(|id| places.0.get(id))
-            .find(|from| fits_locally(trees, from, &to))
-            .or_else(|| gone.get(&names::key(&to, policy)).filter(|at| can_follow(trees, at, &to)));
-        let Some(from) = from.cloned() else { continue };
-        if !remote_parents(trees, &to, steps) {
-            continue;
-        }
-        let (id, is_folder) = match &trees.remote[&from] {
-            Remote::Folder(id) => (id.clone(), true),
-            Remote::File(file) => (file.id.clone(), false),
-        };
-        rename(&mut trees.remote, &from, &to);
-        trees.rename_left_there(&from, &to);
-        let renamed = rename(&mut trees.base, &from, &to);
-        places.follow(trees, &renamed);
-        gone.extend(gone_here(trees, renamed.iter(), policy));
-        steps.push(Step::MoveRemote { from, to, id, is_folder });
-    }
-}
-
-/// Those of the base's paths that have nothing here, by what no two names may have in common.
-fn gone_here<'a>(
+/// The base entries that do not simply follow their folder.
+fn rebase(
     trees: &Trees,
-    paths: impl Iterator<Item = &'a String>,
-    policy: NamePolicy,
-) -> BTreeMap<String, String> {
-    let gone = paths.filter(|path| !trees.local.contains_key(*path));
-    gone.map(|path| (names::key(path, policy), path.clone())).collect()
-}
-
-fn fits_locally(trees: &Trees, from: &str, to: &str) -> bool {
-    can_follow(trees, from, to)
-        && match (&trees.base[from], &trees.local[to]) {
-            (Base::File(base), Local::File(local)) => is_same_file(local.stamp, base.stamp),
-            (_, _) => knows_a_file(trees, from, to),
-        }
-}
-
-/// Whether it is the file that was in step. One that had just been written then, where times are
-/// coarse, is remembered a nanosecond late, so that its content is looked at anew; it may move.
-fn is_same_file(local: Stamp, base: Stamp) -> bool {
-    local == base || Stamp { modified: local.modified.saturating_add(1), ..local } == base
-}
-
-/// Whether what was at `from` is only on the server now, and can take the place of what is at `to`.
-fn can_follow(trees: &Trees, from: &str, to: &str) -> bool {
-    let inside = to.strip_prefix(from).is_some_and(|rest| rest.starts_with('/'));
-    if inside
-        || trees.local.contains_key(from)
-        || taken(&trees.base, to)
-        || taken(&trees.remote, to)
-    {
-        return false;
+    layout: &Layout<'_>,
+    frozen: &BTreeSet<String>,
+) -> BTreeMap<String, Option<String>> {
+    let mut targets = vec![String::new(); layout.nodes.len()];
+    let mut kept = BTreeMap::new();
+    for at in layout.top_down() {
+        let node = &layout.nodes[at];
+        targets[at] = join(&targets[node.target.parent], &node.target.name);
+        kept.extend(node.base.map(|base| (base, at)));
     }
-    let (Some(base), Some(remote)) = (trees.base.get(from), trees.remote.get(from)) else {
-        return false;
-    };
-    let same_kind = matches!(
-        (base, &trees.local[to], remote),
-        (Base::File(_), Local::File(_), Remote::File(_))
-            | (Base::Folder { .. }, Local::Folder(_), Remote::Folder(_))
-    );
-    same_kind && base.id() == remote.id()
+    let mut paths = BTreeMap::new();
+    for path in trees.base.keys().filter(|path| !is_within(frozen, path)) {
+        let target = kept.get(path.as_str()).map(|at| targets[*at].clone());
+        if crate::tree::rebased(&paths, path) != target {
+            paths.insert(path.clone(), target);
+        }
+    }
+    paths
 }
 
-/// An inode alone may have been given to another folder; a file that came along is proof.
-fn knows_a_file(trees: &Trees, from: &str, to: &str) -> bool {
-    below(&trees.base, from).any(|(path, base)| {
-        let Base::File(base) = base else { return false };
-        let there = format!("{to}{}", &path[from.len()..]);
-        let local = trees.local.get(&there);
-        matches!(local, Some(Local::File(local)) if is_same_file(local.stamp, base.stamp))
-    })
+/// Turns one side into the layout, a step at a time.
+struct Mover<'m, 'a> {
+    layout: &'m mut Layout<'a>,
+    side: usize,
+    /// The node that has each name now, by folder and key.
+    holders: BTreeMap<(usize, String), usize>,
+    /// Whether a node and all above it are at their targets.
+    is_placed: Vec<bool>,
+    arrangement: &'m mut Arrangement,
 }
 
-/// Plans the folders above `to` that are missing on the server. Whether there can be such folders.
-fn remote_parents(trees: &mut Trees, to: &str, steps: &mut Vec<Step>) -> bool {
-    let fits = ancestors(to).all(|folder| {
-        matches!(trees.local.get(folder), Some(Local::Folder(_)))
-            && !matches!(trees.remote.get(folder), Some(Remote::File(_)))
-            && (trees.remote.contains_key(folder) || !taken(&trees.base, folder))
-    });
-    if fits {
-        for folder in ancestors(to) {
-            if trees.remote.contains_key(folder) {
-                continue;
+impl<'m, 'a> Mover<'m, 'a> {
+    fn new(layout: &'m mut Layout<'a>, side: usize, arrangement: &'m mut Arrangement) -> Self {
+        let slot = |spot: &Spot| (spot.parent, names::key(&spot.name, layout.policy));
+        let nodes = layout.nodes.iter().enumerate();
+        let holders =
+            nodes.filter_map(|(at, node)| Some((slot(node.at[side].as_ref()?), at))).collect();
+        let mut is_placed = vec![false; layout.nodes.len()];
+        is_placed[ROOT] = true;
+        Self { layout, side, holders, is_placed, arrangement }
+    }
+
+    fn run(mut self) {
+        for at in self.layout.top_down() {
+            let node = &self.layout.nodes[at];
+            let now = node.at[self.side].as_ref();
+            if now.map_or(node.is_shared, |now| *now != node.target) {
+                self.place(at);
             }
-            // The server gives the id when the step is done; nothing here compares it.
-            trees.remote.insert(folder.to_owned(), Remote::Folder(String::new()));
-            let inode = match trees.local.get(folder) {
-                Some(Local::Folder(inode)) => *inode,
-                Some(Local::File(_)) | None => 0,
-            };
-            trees.base.insert(folder.to_owned(), Base::Folder { id: String::new(), inode });
-            steps.push(Step::MakeRemoteFolder { path: folder.to_owned() });
+            self.is_placed[at] = self.layout.nodes[at].at[self.side].is_some();
         }
     }
-    debug_assert!(parent(to).is_none_or(|folder| !fits || trees.remote.contains_key(folder)));
-    fits
-}
 
-#[cfg(test)]
-mod tests {
-    use super::{Stamp, is_same_file};
+    fn slot(&self, spot: &Spot) -> (usize, String) {
+        (spot.parent, names::key(&spot.name, self.layout.policy))
+    }
 
-    #[test]
-    fn a_file_that_had_just_been_written_is_the_same_when_it_is_moved() {
-        let local = Stamp { size: 1, modified: 5_000_000_000, inode: 7 };
-        let just_written = Stamp { modified: local.modified + 1, ..local };
-        assert!(is_same_file(local, local) && is_same_file(local, just_written));
-        assert!(!is_same_file(just_written, local));
-        assert!(!is_same_file(Stamp { inode: 8, ..local }, just_written));
+    /// Moves a node to its target, after what is in the way. What cannot go to its own target yet,
+    /// as in a swap, waits under a temporary name.
+    fn place(&mut self, first: usize) {
+        let mut chain = vec![first];
+        let mut last = first;
+        while let Some(&holder) = self.holders.get(&self.slot(&self.layout.nodes[last].target)) {
+            if holder == last {
+                break;
+            }
+            let node = &self.layout.nodes[holder];
+            let is_cycle = holder == first || chain.len() > self.layout.nodes.len();
+            if is_cycle || !self.is_placed[node.target.parent] {
+                let Spot { parent, name } = node.at[self.side].clone().unwrap_or_default();
+                let name = self.layout.free_name(&name, TEMPORARY);
+                self.step(holder, Spot { parent, name });
+                break;
+            }
+            chain.push(holder);
+            last = holder;
+        }
+        for at in chain.into_iter().rev() {
+            self.step(at, self.layout.nodes[at].target.clone());
+        }
+    }
+
+    fn path(&self, spot: &Spot) -> String {
+        let above = |spot: &&Spot| self.layout.nodes[spot.parent].at[self.side].as_ref();
+        let mut names: Vec<&str> =
+            std::iter::successors(Some(spot), above).map(|spot| spot.name.as_str()).collect();
+        names.reverse();
+        names.join("/")
+    }
+
+    /// Moves a node, or creates it if this side lacks it.
+    fn step(&mut self, at: usize, spot: Spot) {
+        let node = &self.layout.nodes[at];
+        let (to, id) = (self.path(&spot), node.id.to_owned());
+        let from = node.at[self.side].as_ref().map(|now| self.path(now));
+        let lost = node.lost.as_ref().filter(|_| node.is_conflict() && spot == node.target);
+        let wanted = lost.map(|(name, _)| join(split(&to).0, name));
+        let step = match (from, self.side) {
+            (None, LOCAL) => Step::MakeLocalFolder { path: to, id },
+            (None, _) => Step::MakeRemoteFolder { path: to },
+            (Some(from), LOCAL) => {
+                // The move on the server reports the conflict of an item that is there.
+                Step::MoveLocal { wanted: wanted.filter(|_| id.is_empty()), from, to, id }
+            }
+            (Some(from), _) => Step::MoveRemote { from, to, id, is_folder: node.is_folder, wanted },
+        };
+        self.arrangement.steps.push(step);
+        self.arrangement.owners.push(self.owners(at));
+        if let Some(old) = self.layout.nodes[at].at[self.side].replace(spot.clone()) {
+            self.holders.remove(&self.slot(&old));
+        }
+        self.holders.insert(self.slot(&spot), at);
+    }
+
+    /// The items whose moves make a step on this node necessary.
+    fn owners(&self, at: usize) -> Vec<String> {
+        let nodes = &self.layout.nodes;
+        let is_move = nodes[at].at[self.side].is_some();
+        if is_move && !nodes[at].id.is_empty() {
+            return vec![nodes[at].id.to_owned()];
+        }
+        let winner = nodes[at].lost.as_ref().map(|(_, winner)| *winner).filter(|_| is_move);
+        let (mut open, mut ids) = (vec![at], Vec::new());
+        open.extend(winner);
+        while let Some(next) = open.pop() {
+            let node = &nodes[next];
+            // A folder that this pass created on the server has no id yet.
+            if node.is_on_both_sides() && !node.id.is_empty() {
+                ids.push(node.id.to_owned());
+            } else {
+                open.extend(node.children.iter().filter(|child| nodes[**child].is_shared));
+            }
+        }
+        ids
     }
 }

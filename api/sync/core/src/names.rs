@@ -2,30 +2,41 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{Name, NameError, NamePolicy};
+use node_base::{Name, NamePolicy};
 
-use crate::plan::Skipped;
-use crate::tree::{Base, Remote, Trees, below, parent};
+use crate::options::Options;
+use crate::tree::{Base, Remote, Trees, below, current, split};
+
+/// An item that is not synced, and why.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Skipped {
+    pub path: String,
+    pub reason: NotHere,
+}
 
 /// Why something stays where it is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum NotHere {
-    #[error("the share cannot hold the name: {0}")]
+    #[error("the share does not allow this name: {0}")]
     Name(String),
-    #[error("its name differs only in case or form from '{0}'")]
+    #[error("its name differs only in case or Unicode form from '{0}'")]
     Clash(String),
+    #[error(
+        "it was renamed to '{0}', which is not synced. It stays on the server; rename it back, or \
+         delete it there with `scaidrive rm`"
+    )]
+    Renamed(String),
 }
 
 /// What the server would refuse is left out of the local tree, with all below it; what this machine
 /// cannot hold is left out of the remote one. The base loses it too, so that its absence is never
 /// taken for a deletion.
-pub(crate) fn leave_out(trees: &mut Trees, policy: NamePolicy, folds_case: bool) -> Vec<Skipped> {
+pub fn leave_out_names(trees: &mut Trees, options: &Options) -> Vec<Skipped> {
     let mut skipped = Vec::new();
-    leave_out_local(trees, policy, &mut skipped);
-    if folds_case {
+    leave_out_local(trees, options.policy, &mut skipped);
+    if options.folds_case {
         leave_out_remote(trees, &mut skipped);
     }
-    keep_renamed(trees);
     skipped
 }
 
@@ -48,8 +59,8 @@ fn leave_out_local(trees: &mut Trees, policy: NamePolicy, skipped: &mut Vec<Skip
         if !trees.local.contains_key(&path) {
             continue;
         }
-        let reason = match Name::new(last(&path), policy) {
-            Err(error) => Some(NotHere::Name(told(&error))),
+        let reason = match Name::new(split(&path).1, policy) {
+            Err(error) => Some(NotHere::Name(error.to_string())),
             Ok(_) => {
                 let first = taken.entry(key(&path, policy)).or_insert_with(|| path.clone());
                 let gone = !trees.local.contains_key(first) && !trees.remote.contains_key(first);
@@ -59,7 +70,7 @@ fn leave_out_local(trees: &mut Trees, policy: NamePolicy, skipped: &mut Vec<Skip
             }
         };
         if let Some(reason) = reason {
-            let left = below(&trees.local, &path).map(|(_, local)| local.inode());
+            let left = below(&trees.local, &path).map(|(at, local)| (local.inode(), at.clone()));
             trees.left_here.extend(left);
             drop_below(&mut trees.local, &path);
             skipped.push(Skipped { path, reason });
@@ -97,20 +108,50 @@ fn leave_out_remote(trees: &mut Trees, skipped: &mut Vec<Skipped>) {
     }
 }
 
-/// What has a name here that the share cannot hold may be something that was in step and was
-/// renamed. Then it is not deleted there: the server's copy stays where it is.
-fn keep_renamed(trees: &mut Trees) {
-    let is_renamed = |(path, base): &(&String, &Base)| {
-        let inode = base.inode();
-        inode != 0 && trees.left_here.contains(&inode) && !trees.local.contains_key(*path)
+/// An item that was renamed to a name that is not synced is not deleted on the server. It is left
+/// out, so that it keeps its identity when it is renamed again; if it changes on the server, it is
+/// downloaded again. Returns the items left out, and the base paths to forget.
+pub(crate) fn keep_renamed(trees: &mut Trees) -> (Vec<Skipped>, Vec<String>) {
+    let (mut skipped, mut restored) = (Vec::new(), Vec::new());
+    let renamed_to = |(path, base): (&String, &Base)| {
+        let to = trees.left_at(base.inode())?;
+        let is_gone = trees.local.get(path).is_none_or(|now| now.is_folder() != base.is_folder());
+        (is_gone && trees.remote.contains_key(path)).then(|| (path.clone(), to.to_owned()))
     };
-    let renamed: Vec<String> =
-        trees.base.iter().filter(is_renamed).map(|(path, _)| path.clone()).collect();
-    for path in renamed {
+    let renamed: Vec<(String, String)> = trees.base.iter().filter_map(renamed_to).collect();
+    for (path, to) in renamed {
+        if !trees.base.contains_key(&path) {
+            continue;
+        }
+        let is_unchanged =
+            below(&trees.remote, &path).all(|(at, remote)| match (remote, trees.base.get(at)) {
+                (Remote::File(file), Some(Base::File(base))) => current(file, base),
+                (_, base) => base.is_some_and(|base| base.id() == remote.id()),
+            });
         drop_below(&mut trees.base, &path);
-        drop_below(&mut trees.remote, &path);
-        trees.left_there.insert(path);
+        if is_unchanged && !trees.local.contains_key(&path) {
+            drop_below(&mut trees.remote, &path);
+            trees.left_there.insert(path.clone());
+            skipped.push(Skipped { path, reason: NotHere::Renamed(to) });
+        } else {
+            restored.push(path);
+        }
     }
+    (skipped, restored)
+}
+
+/// The first of `name (mark).ext`, `name (mark 2).ext` and so on that `is_free` accepts.
+pub(crate) fn marked(name: &str, mark: &str, mut is_free: impl FnMut(&str) -> bool) -> String {
+    let with = |mark: &str| match Name::new(name, NamePolicy::Any) {
+        Ok(name) => name.marked(mark).to_string(),
+        Err(_) => format!("{name}{mark}"),
+    };
+    let (mut free, mut count) = (with(mark), 1_u64);
+    while !is_free(&free) {
+        count += 1;
+        free = with(&format!("{} {count})", mark.trim_end_matches(')')));
+    }
+    free
 }
 
 fn drop_below<T>(tree: &mut BTreeMap<String, T>, path: &str) {
@@ -118,14 +159,6 @@ fn drop_below<T>(tree: &mut BTreeMap<String, T>, path: &str) {
     for path in paths {
         tree.remove(&path);
     }
-}
-
-fn last(path: &str) -> &str {
-    parent(path).map_or(path, |folder| &path[folder.len() + 1..])
-}
-
-fn told(error: &NameError) -> String {
-    error.to_string()
 }
 
 /// What two paths have in common where names that differ only in case are one.

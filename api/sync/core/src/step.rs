@@ -1,5 +1,7 @@
 //! What a plan is made of.
 
+use std::collections::BTreeMap;
+
 use node_base::{Sha256, Timestamp};
 
 use crate::tree::{RemoteFile, Stamp};
@@ -15,17 +17,27 @@ pub struct Replaced {
 /// other may be done at the same time, except that folders come before what is in them.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
-    /// It was moved on the server.
+    /// Moves a local item: to follow the server, to undo a refused move, or out of the way.
     MoveLocal {
         from: String,
         to: String,
+        /// Empty if the server does not have the item.
+        id: String,
+        /// The path that it lost to another item, if it becomes a conflict copy.
+        wanted: Option<String>,
     },
-    /// It was moved here.
+    /// Moves an item on the server.
     MoveRemote {
         from: String,
         to: String,
         id: String,
         is_folder: bool,
+        /// The path that it lost to another item, if it becomes a conflict copy.
+        wanted: Option<String>,
+    },
+    /// Moves base entries, all at once: see [`crate::rebased`].
+    Rebase {
+        paths: BTreeMap<String, Option<String>>,
     },
     /// Both sides have something of this name that the other must not overwrite: the local one
     /// steps aside, and is uploaded from there.
@@ -125,16 +137,7 @@ impl Step {
             | Self::Download { path, .. }
             | Self::Upload { path, .. }
             | Self::Forget { path } => path,
+            Self::Rebase { .. } => "",
         }
-    }
-
-    /// Whether it takes something away on one side.
-    pub fn deletes(&self) -> bool {
-        matches!(
-            self,
-            Self::DeleteLocalFile { .. }
-                | Self::DeleteLocalFolder { .. }
-                | Self::DeleteRemote { .. }
-        )
     }
 }

@@ -9,14 +9,40 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::{Sha256, Timestamp};
 use serde::{Deserialize, Serialize};
 
+/// The identity of a file or folder in its file system.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Inode {
+    /// 0 where the platform has none.
+    pub number: u64,
+    /// The birth time in nanoseconds since 1970, which tells apart two uses of one number. 0 where
+    /// it is not known.
+    pub born: i64,
+}
+
+impl Inode {
+    /// Whether the numbers agree and the birth times do not disagree.
+    pub fn may_be(self, other: Self) -> bool {
+        let is_same_age = self.born == other.born || self.born == 0 || other.born == 0;
+        self.number != 0 && self.number == other.number && is_same_age
+    }
+}
+
+/// What is known about the permissions of an item whose identity is uncertain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    /// It has a deny entry of its own, or does not inherit.
+    Restricted,
+    /// The user may not read its permissions.
+    Unknown,
+}
+
 /// What tells cheaply that a file was not touched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Stamp {
     pub size: u64,
     /// Nanoseconds since 1970.
     pub modified: i64,
-    /// 0 where the machine has no such number.
-    pub inode: u64,
+    pub inode: Inode,
 }
 
 /// A file on this machine.
@@ -33,14 +59,16 @@ pub struct LocalFile {
 /// Something on this machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Local {
-    /// With its inode, or 0.
-    Folder(u64),
+    Folder(Inode),
     File(LocalFile),
 }
 
 impl Local {
-    /// Its inode, or 0.
-    pub(crate) fn inode(&self) -> u64 {
+    pub fn is_folder(&self) -> bool {
+        matches!(self, Self::Folder(_))
+    }
+
+    pub fn inode(&self) -> Inode {
         match self {
             Self::Folder(inode) => *inode,
             Self::File(file) => file.stamp.inode,
@@ -70,6 +98,10 @@ pub enum Remote {
 }
 
 impl Remote {
+    pub fn is_folder(&self) -> bool {
+        matches!(self, Self::Folder(_))
+    }
+
     pub fn id(&self) -> &str {
         match self {
             Self::Folder(id) => id,
@@ -91,17 +123,16 @@ pub struct BaseFile {
 /// Something that both sides had.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Base {
-    Folder {
-        id: String,
-        /// Here, or 0.
-        inode: u64,
-    },
+    Folder { id: String, inode: Inode },
     File(BaseFile),
 }
 
 impl Base {
-    /// Of what was here, or 0.
-    pub(crate) fn inode(&self) -> u64 {
+    pub fn is_folder(&self) -> bool {
+        matches!(self, Self::Folder { .. })
+    }
+
+    pub fn inode(&self) -> Inode {
         match self {
             Self::Folder { inode, .. } => *inode,
             Self::File(file) => file.stamp.inode,
@@ -127,8 +158,15 @@ pub struct Trees {
     /// What the server has and is left out of `remote`, because it is not selected here or cannot
     /// be here. No folder above it is deleted there as a whole.
     pub left_there: BTreeSet<String>,
-    /// Inodes of what is here and is left out of `local`, because its name cannot be told.
-    pub left_here: BTreeSet<u64>,
+    /// Local items that are left out of `local` because of their names, with their paths.
+    pub left_here: BTreeMap<Inode, String>,
+    /// Local paths that are taken by a link, or could not be read. What is at and below them is
+    /// unknown, not deleted.
+    pub blocked: BTreeSet<String>,
+    /// The pairs of [`crate::possible_copies`] that have the same content.
+    pub copies: BTreeSet<(String, String)>,
+    /// By id, for those of [`crate::uncertain`] that are not known to be unrestricted.
+    pub access: BTreeMap<String, Access>,
 }
 
 impl Trees {
@@ -144,15 +182,19 @@ impl Trees {
         }
     }
 
-    /// What is left out moves along with the folder that it is in.
-    pub(crate) fn rename_left_there(&mut self, from: &str, to: &str) {
-        let moved: Vec<String> = self
-            .left_there
-            .range(format!("{from}/")..format!("{from}0"))
-            .map(|path| format!("{to}{}", &path[from.len()..]))
-            .collect();
-        self.left_there.retain(|path| !path.starts_with(&format!("{from}/")));
-        self.left_there.extend(moved);
+    /// Leaves the paths that `is_out` accepts out of all three trees.
+    pub fn leave_out(&mut self, is_out: impl Fn(&str) -> bool) {
+        self.local.retain(|path, _| !is_out(path));
+        self.base.retain(|path, _| !is_out(path));
+        self.left_there.extend(self.remote.keys().filter(|path| is_out(path)).cloned());
+        self.remote.retain(|path, _| !is_out(path));
+    }
+
+    /// The path of the item with this inode, if it is among those left out because of their names.
+    pub(crate) fn left_at(&self, inode: Inode) -> Option<&str> {
+        let all = Inode { born: i64::MIN, ..inode }..=Inode { born: i64::MAX, ..inode };
+        let found = self.left_here.range(all).find(|(left, _)| left.may_be(inode));
+        found.map(|(_, path)| path.as_str())
     }
 
     /// Whether all that the server has below a folder is in the tree.
@@ -175,6 +217,31 @@ pub(crate) fn current(remote: &RemoteFile, base: &BaseFile) -> bool {
 /// The folder that a path is in; nothing at the top.
 pub(crate) fn parent(path: &str) -> Option<&str> {
     path.rsplit_once('/').map(|(folder, _)| folder)
+}
+
+/// A path's folder and name. The folder of a top-level entry is the empty path.
+pub fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+/// The inverse of [`split`].
+pub fn join(folder: &str, name: &str) -> String {
+    if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") }
+}
+
+/// Whether a path, or a folder above it, is among `paths`.
+pub fn is_within(paths: &BTreeSet<String>, path: &str) -> bool {
+    !paths.is_empty() && ancestors(path).chain([path]).any(|at| paths.contains(at))
+}
+
+/// Where a base entry goes in a [`crate::Step::Rebase`]; `None` if it is dropped. The nearest
+/// listed path at or above it decides.
+pub fn rebased(paths: &BTreeMap<String, Option<String>>, path: &str) -> Option<String> {
+    let mut above = std::iter::successors(Some(path), |at| parent(at));
+    match above.find_map(|at| paths.get_key_value(at)) {
+        Some((from, to)) => Some(format!("{}{}", to.as_ref()?, &path[from.len()..])),
+        None => Some(path.to_owned()),
+    }
 }
 
 /// The folders above a path, outermost first.

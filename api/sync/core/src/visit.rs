@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{Name, NamePolicy};
-
-use crate::plan::{Options, Phase};
+use crate::names;
+use crate::options::Options;
+use crate::plan::Phase;
 use crate::step::{Replaced, Step};
 use crate::tree::{
-    Base, BaseFile, Local, LocalFile, Remote, RemoteFile, Trees, below, current, parent, untouched,
+    Base, BaseFile, Local, LocalFile, Remote, RemoteFile, Trees, below, current, join, parent,
+    split, untouched,
 };
 
 pub(crate) struct Visit<'a> {
@@ -20,7 +21,6 @@ pub(crate) struct Visit<'a> {
     kept: BTreeSet<String>,
     /// Paths that something will have that neither tree has now.
     claimed: BTreeSet<String>,
-    conflicts: u64,
 }
 
 impl<'a> Visit<'a> {
@@ -32,12 +32,11 @@ impl<'a> Visit<'a> {
             settled: BTreeSet::new(),
             kept: BTreeSet::new(),
             claimed: BTreeSet::new(),
-            conflicts: 0,
         }
     }
 
-    pub(crate) fn finish(self) -> (Vec<(Phase, Step)>, u64) {
-        (self.steps, self.conflicts)
+    pub(crate) fn finish(self) -> Vec<(Phase, Step)> {
+        self.steps
     }
 
     /// Judges every path: first clashes of kind from the top down, since they settle what is below
@@ -334,24 +333,9 @@ impl<'a> Visit<'a> {
 
     /// The local thing at `path` steps aside; its new path.
     fn aside(&mut self, path: &str) -> String {
-        self.conflicts += 1;
-        let (folder, last) = match parent(path) {
-            Some(folder) => (&path[..=folder.len()], &path[folder.len() + 1..]),
-            None => ("", path),
-        };
-        let marked = |mark: &str| {
-            // Names in the trees come from a server or a file system, and hold what `Any` asks.
-            let name = Name::new(last, NamePolicy::Any).map(|name| name.marked(mark).to_string());
-            format!("{folder}{}", name.unwrap_or_else(|_| last.to_owned()))
-        };
-        let mark = &self.options.mark;
-        let mut to = marked(mark);
-        let mut count = 2_u64;
-        while self.is_taken(&to) {
-            let (open, _) = mark.rsplit_once(')').unwrap_or((mark, ""));
-            to = marked(&format!("{open} {count})"));
-            count += 1;
-        }
+        let (folder, name) = split(path);
+        let is_free = |name: &str| !self.is_taken(&join(folder, name));
+        let to = join(folder, &names::marked(name, &self.options.mark, is_free));
         self.claimed.insert(to.clone());
         let step = Step::KeepBeside { from: path.to_owned(), to: to.clone() };
         self.step(Phase::Aside, step);

@@ -10,4 +10,5 @@ pub(crate) mod principal;
 pub(crate) mod server_url;
 pub(crate) mod session;
 pub(crate) mod sync_args;
+mod sync_report;
 pub(crate) mod table;

@@ -2,7 +2,6 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use api_sync_core::Step;
 use api_types::Time;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
@@ -139,14 +138,6 @@ impl Output {
         }
     }
 
-    /// A step of a run, for people who watch.
-    pub(crate) fn step(self, step: &Step) {
-        if let (false, Some(line)) = (self.json, told_step(step)) {
-            // A run does not end because nobody reads any more.
-            let _ = self.line(&line);
-        }
-    }
-
     /// The figures of a run.
     pub(crate) fn figures(self, figures: &Figures) -> Result<(), Failure> {
         self.show(figures, || vec![told(figures)])
@@ -176,28 +167,6 @@ fn told(figures: &Figures) -> String {
     }
     line.push_str(&format!("; {:.2} s", figures.seconds));
     line
-}
-
-/// Nothing for what changes neither side.
-fn told_step(step: &Step) -> Option<String> {
-    Some(match step {
-        Step::Upload { path, stamp, .. } => format!("sent: {path}, {}", size(stamp.size)),
-        Step::Download { path, size: bytes, .. } => format!("fetched: {path}, {}", size(*bytes)),
-        Step::MoveLocal { from, to } => format!("moved here: {from} to {to}"),
-        Step::MoveRemote { from, to, .. } => format!("moved there: {from} to {to}"),
-        Step::KeepBeside { from, to } => format!("kept beside: {from} as {to}"),
-        Step::DeleteLocalFile { path, .. } | Step::DeleteLocalFolder { path } => {
-            format!("deleted here: {path}")
-        }
-        Step::DeleteRemote { path, .. } => format!("deleted there: {path}"),
-        Step::MakeLocalFolder { path, .. } => format!("made here: {path}/"),
-        Step::MakeRemoteFolder { path } => format!("made there: {path}/"),
-        Step::MarkLocal { path, executable } | Step::MarkRemote { path, executable, .. } => {
-            let bit = if *executable { "executable" } else { "not executable" };
-            format!("marked: {path} is {bit}")
-        }
-        Step::Adopt { .. } | Step::Forget { .. } => return None,
-    })
 }
 
 fn local_time(time: Time) -> Option<String> {

@@ -6,39 +6,48 @@ use clap::{Args, Subcommand, ValueEnum};
 
 #[derive(Debug, Args)]
 pub(crate) struct SyncArguments {
-    /// The folder here; it has to be there
+    /// The local folder; it must exist
     #[arg(value_name = "DIR", value_parser = crate::cli::input::local_path())]
     pub(crate) folder: PathBuf,
-    /// Share, or folder in a share, to sync with
+    /// The share, or a folder in it
     #[arg(value_name = "SHARE[:/PATH]")]
     pub(crate) place: String,
-    /// Once, and no more; without it changes are taken over as they come, until Ctrl-C
+    /// Sync once and exit; without it, keep watching for changes
     #[arg(long)]
     pub(crate) once: bool,
-    /// Leave alone what matches; a pattern without a slash matches at any depth
+    /// Do not sync matching paths; a pattern without a slash matches at any depth. Repeatable;
+    /// replaces the patterns remembered for DIR
     #[arg(long, value_name = "GLOB")]
     pub(crate) exclude: Vec<String>,
-    /// Keep only this folder in step; may be given more than once
+    /// Sync only this folder, given relative to DIR. Repeatable; replaces the folders remembered
+    /// for DIR
     #[arg(long, value_name = "FOLDER")]
     pub(crate) select: Vec<String>,
-    /// Deletions are meant, even where they leave a side with nothing
+    /// Also sync editor, desktop and NFS leftovers such as .DS_Store and swap files; remembered
+    /// for DIR
+    #[arg(long)]
+    pub(crate) no_default_excludes: bool,
+    /// Forget the remembered --exclude, --select and --no-default-excludes
+    #[arg(long)]
+    pub(crate) reset_filters: bool,
+    /// Confirm the local deletions that are on hold, and delete those files on the server
     #[arg(long, requires = "once")]
     pub(crate) accept_deletions: bool,
-    /// Bring both sides together as if for the first time, and delete nothing
+    /// Merge both sides as in a first sync: download what is missing and delete nothing
     #[arg(long, requires = "once")]
     pub(crate) merge: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ConflictCommand {
-    /// Settle a conflict; whatever wins, the other content stays a version or a file
+    /// Resolve an open conflict; the losing content is kept as a version or a file
     #[command(after_help = "Example:\n  \
                             scaidrive conflicts resolve cfl_01MAJTHNB9BHY7F74PFE6EVBZH keep-both")]
     Resolve {
-        /// Conflict id, from `scaidrive conflicts`
+        /// The conflict's id, as listed by `scaidrive conflicts`
         #[arg(value_name = "ID")]
         id: String,
-        /// Which side to keep
+        /// Which side wins
         #[arg(value_enum)]
         strategy: StrategyArgument,
     },
@@ -46,12 +55,12 @@ pub(crate) enum ConflictCommand {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub(crate) enum StrategyArgument {
-    /// What the server has stays
+    /// Keep the server's version
     ServerWins,
-    /// What was sent takes its place
+    /// Replace it with the version that was sent
     ClientWins,
-    /// Whichever was changed later
+    /// Keep the version that was modified last
     LastWriterWins,
-    /// What was sent becomes a file of its own
+    /// Keep the version that was sent as a separate file
     KeepBoth,
 }

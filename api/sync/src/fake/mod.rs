@@ -1,5 +1,6 @@
 //! A server in memory that speaks as much of the contract as moving files asks of it.
 
+mod conflicts;
 mod routes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,6 +50,8 @@ pub(crate) type Meanwhile = Box<dyn FnOnce(&mut Server) + Send>;
 #[derive(Default)]
 pub(crate) struct Server {
     nodes: BTreeMap<String, Node>,
+    /// Files that were deleted one by one.
+    trash: BTreeMap<String, Node>,
     log: Vec<Change>,
     chunks: BTreeMap<Sha256, Bytes>,
     sessions: BTreeMap<String, Session>,
@@ -90,6 +93,14 @@ pub(crate) struct Server {
     pub(crate) shows_nothing_sent: bool,
     /// Conflicts that nobody has settled.
     pub(crate) conflicts: BTreeSet<String>,
+    /// The ids of the items whose conflicts were resolved with a copy.
+    pub(crate) kept_both: Vec<String>,
+    /// Ids of items that do not inherit permissions.
+    restricted: BTreeSet<String>,
+    /// Every change of the tree is refused.
+    pub(crate) is_reader: bool,
+    /// The ids of first versions that came from another server, by file.
+    first_versions: BTreeMap<String, String>,
     /// The next completion finds the first chunk gone.
     pub(crate) loses_a_chunk: bool,
     /// Wakes who waits for a change.
@@ -158,7 +169,7 @@ impl Server {
             checksum_sha256: checksum(content),
             checksum_status: ChecksumStatus::Pending,
             version: content.version,
-            version_id: format!("ver_{id}_{}", content.version),
+            version_id: self.version_id(id, content.version),
             owner_id: "usr_1".to_owned(),
             created_by: "usr_1".to_owned(),
             created_at: now(),
@@ -169,6 +180,39 @@ impl Server {
             is_deleted: false,
             vectorized_at: None,
         }
+    }
+
+    fn version_id(&self, id: &str, version: u32) -> String {
+        let first = self.first_versions.get(id).filter(|_| version == 1).cloned();
+        first.unwrap_or_else(|| format!("ver_{id}_{version}"))
+    }
+
+    /// Becomes the server that a client's state describes. The client's cursor has expired.
+    pub(crate) fn load(
+        &mut self,
+        nodes: BTreeMap<String, crate::state::Node>,
+        contents: &BTreeMap<&str, &[u8]>,
+    ) {
+        for (id, node) in &nodes {
+            let (parent, name) = (node.parent.clone(), node.name.clone());
+            self.nodes.insert(id.clone(), Node { parent, name, content: None });
+        }
+        for (id, file) in nodes.into_iter().filter_map(|(id, node)| Some((id, node.file?))) {
+            let bytes = Bytes::copy_from_slice(contents[&self.path(&id)[1..]]);
+            let content =
+                self.content(&[bytes], file.modified.map(Time), file.executable == Some(true));
+            self.nodes.get_mut(&id).expect("inserted").content = Some(content);
+            self.first_versions.insert(id, file.version_id);
+        }
+        self.forgot_history = true;
+    }
+
+    pub(crate) fn restrict(&mut self, path: &str) {
+        self.restricted.insert(self.find(path));
+    }
+
+    pub(crate) fn is_restricted(&self, path: &str) -> bool {
+        self.restricted.contains(&self.find(path))
     }
 
     fn item(&self, id: &str) -> Item {
@@ -244,6 +288,8 @@ impl Server {
 
     fn remove(&mut self, id: &str) {
         self.log(id, ChangeType::Deleted);
+        let file = self.nodes.get(id).filter(|node| node.content.is_some());
+        self.trash.extend(file.map(|node| (id.to_owned(), node.clone())));
         self.drop_below(id);
     }
 
@@ -296,7 +342,7 @@ impl Server {
         })
     }
 
-    fn find(&self, path: &str) -> String {
+    pub(crate) fn find(&self, path: &str) -> String {
         path.split('/')
             .fold(None, |parent: Option<String>, name| self.named(parent.as_deref(), name))
             .expect("it is there")

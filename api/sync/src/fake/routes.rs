@@ -26,7 +26,7 @@ use axum::routing::{get, patch, post};
 use axum::{Json, Router};
 use node_base::sha256;
 
-use super::{SHARE, Server, Session, Shared, lock, now, refuse};
+use super::{SHARE, Server, Session, Shared, conflicts, lock, now, refuse};
 
 #[expect(
     clippy::disallowed_types,
@@ -47,6 +47,9 @@ pub(crate) async fn serve() -> (String, Shared) {
         .route("/api/v1/folders/{id}", get(item))
         .route("/api/v1/files/{id}/content", get(content))
         .route("/api/v1/files/{id}/manifest", get(manifest))
+        .route("/api/v1/files/{id}/versions", get(conflicts::versions))
+        .route("/api/v1/permissions/acl/{kind}/{id}", get(conflicts::acl))
+        .route("/api/v1/trash/file/{id}/restore", post(restore))
         .route("/api/v1/uploads", post(create_upload))
         .route("/api/v1/uploads/{id}", get(upload_state).delete(abort_upload))
         .route("/api/v1/uploads/{id}/chunks", post(declare))
@@ -94,6 +97,9 @@ async fn snapshot(State(server): State<Shared>, Query(query): Query<SnapshotQuer
 /// Both kinds are asked for alike.
 async fn item(State(server): State<Shared>, Path(id): Path<String>) -> Response {
     let server = lock(&server);
+    if server.trash.contains_key(&id) && !server.nodes.contains_key(&id) {
+        return refuse(ErrorCode::Trashed);
+    }
     if !server.is_open(&id) {
         return refuse(ErrorCode::NotFound);
     }
@@ -101,6 +107,14 @@ async fn item(State(server): State<Shared>, Path(id): Path<String>) -> Response 
         Item::File(file) => Json(file).into_response(),
         Item::Folder(folder) => Json(folder).into_response(),
     }
+}
+
+async fn restore(State(server): State<Shared>, Path(id): Path<String>) -> Response {
+    let mut server = lock(&server);
+    let Some(node) = server.trash.remove(&id) else { return refuse(ErrorCode::NotFound) };
+    server.nodes.insert(id.clone(), node);
+    server.log(&id, ChangeType::Created);
+    Json(server.file(&id)).into_response()
 }
 
 async fn changes(State(server): State<Shared>, Query(query): Query<ChangesQuery>) -> Response {
@@ -182,12 +196,15 @@ fn apply_one(
         error: Some(ItemError { code, detail: format!("{code:?}") }),
     };
     let parent = match (&change.parent_id, &change.parent_ref) {
+        _ if server.is_reader => return rejected(ErrorCode::PermissionDenied),
+        (_, Some(at)) if !made.contains_key(at) => return rejected(ErrorCode::Validation),
         (_, Some(reference)) => Some(made[reference].clone()),
         (Some(id), None) => Some(id.clone()).filter(|id| id != ROOT),
         (None, None) => None,
     };
     let name = change.name.clone().unwrap_or_default();
     let id = match change.change_type {
+        _ if change.upload_session_id.is_some() => return server.apply_upload(change, parent),
         ApplyType::Created => {
             if server.named(parent.as_deref(), &name).is_some() {
                 // As in a share that keeps both, where the device says nothing else.
@@ -202,7 +219,7 @@ fn apply_one(
         ApplyType::Deleted => {
             let id = change.resource_id.clone().expect("what is deleted has an id");
             let Some(node) = server.nodes.get(&id) else { return rejected(ErrorCode::NotFound) };
-            let version = node.content.as_ref().map(|now| format!("ver_{id}_{}", now.version));
+            let version = node.content.as_ref().map(|now| server.version_id(&id, now.version));
             if change.base_version_id.is_some() && change.base_version_id != version {
                 return ApplyResult { status: ApplyStatus::Conflict, ..rejected(ErrorCode::Cycle) };
             }
@@ -214,14 +231,12 @@ fn apply_one(
         ApplyType::Moved if server.refuses_moves => return rejected(ErrorCode::PermissionDenied),
         ApplyType::Moved | ApplyType::Renamed => {
             let id = change.resource_id.clone().expect("what is moved has an id");
-            let Some(node) = server.nodes.get_mut(&id) else {
-                return rejected(ErrorCode::NotFound);
-            };
-            node.name = name;
-            if change.change_type == ApplyType::Moved {
-                node.parent = parent;
+            let Some(node) = server.nodes.get(&id) else { return rejected(ErrorCode::NotFound) };
+            let parent =
+                if change.change_type == ApplyType::Moved { parent } else { node.parent.clone() };
+            if !server.relocate(&id, parent, name, strategy) {
+                return ApplyResult { status: ApplyStatus::Conflict, ..rejected(ErrorCode::Cycle) };
             }
-            server.log(&id, ChangeType::Moved);
             id
         }
         ApplyType::Updated | ApplyType::Restored => return rejected(ErrorCode::Validation),
@@ -325,7 +340,7 @@ async fn content(
         server.held_up.clone().filter(is_held)
     };
     if let Some((_, gate)) = held_up {
-        let _passed = gate.acquire().await.expect("nobody closes it");
+        let _passed = gate.acquire().await.expect("it is never closed");
     }
     let mut server = lock(&server);
     if let Some(meanwhile) = server.on_the_way.take() {
@@ -533,6 +548,25 @@ fn conflict(id: String, file: String) -> Conflict {
 }
 
 impl Server {
+    /// Moves an item. Returns false if the name is taken and the strategy keeps no copy.
+    fn relocate(
+        &mut self,
+        id: &str,
+        parent: Option<String>,
+        name: String,
+        strategy: Option<Strategy>,
+    ) -> bool {
+        let name = match self.named(parent.as_deref(), &name) {
+            Some(_) if strategy != Some(Strategy::KeepBoth) => return false,
+            Some(_) => self.keep_both(id, &name),
+            None => name,
+        };
+        let node = self.nodes.get_mut(id).expect("it exists");
+        (node.parent, node.name) = (parent, name);
+        self.log(id, ChangeType::Moved);
+        true
+    }
+
     /// Notes a conflict about a file.
     fn raise(&mut self, file: &str) -> Conflict {
         let id = format!("cfl_{}", self.conflicts.len() + 1);

@@ -1,20 +1,22 @@
-//! The person's own files. Unlike a node's drives they have times, Unix bits and links, and other
-//! programs change them while we look. Every use of the machine's file calls is in this module.
+//! File-system calls on the user's files. Unlike a node's drives they have times, modes and links,
+//! and other programs change them at any moment.
 
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-use api_sync_core::Stamp;
+use api_sync_core::{Inode, Stamp};
 use node_base::Timestamp;
 use node_os::uncached::{self, Stretch};
+
+use crate::local::permissions;
 
 /// What something is, links not followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Folder {
-        inode: u64,
+        inode: Inode,
     },
     File {
         seen: Seen,
@@ -22,6 +24,16 @@ pub(crate) enum Kind {
     },
     /// A link, device, socket or pipe: never read, never replaced.
     Other,
+}
+
+impl Kind {
+    pub(crate) fn inode(self) -> Option<Inode> {
+        match self {
+            Self::Folder { inode } => Some(inode),
+            Self::File { seen, .. } => Some(seen.stamp.inode),
+            Self::Other => None,
+        }
+    }
 }
 
 /// A file as it was at one moment.
@@ -51,13 +63,15 @@ impl Entry {
 }
 
 #[cfg(unix)]
-fn inode(metadata: &fs::Metadata) -> u64 {
-    std::os::unix::fs::MetadataExt::ino(metadata)
+fn inode(metadata: &fs::Metadata) -> Inode {
+    let born = metadata.created().ok().and_then(|born| born.duration_since(UNIX_EPOCH).ok());
+    let born = born.and_then(|born| i64::try_from(born.as_nanos()).ok()).unwrap_or(0);
+    Inode { number: std::os::unix::fs::MetadataExt::ino(metadata), born }
 }
 
 #[cfg(not(unix))]
-fn inode(_metadata: &fs::Metadata) -> u64 {
-    0
+fn inode(_metadata: &fs::Metadata) -> Inode {
+    Inode::default()
 }
 
 #[cfg(unix)]
@@ -96,7 +110,7 @@ pub(crate) fn strict(path: &Path, stamp: Stamp) -> Stamp {
 }
 
 /// A folder's inode, and when something last came into it or left it.
-pub(crate) fn stirred(folder: &Path) -> Option<(u64, i64)> {
+pub(crate) fn stirred(folder: &Path) -> Option<(Inode, i64)> {
     fs::symlink_metadata(folder).ok().map(|metadata| (inode(&metadata), modified(&metadata)))
 }
 
@@ -163,14 +177,14 @@ pub(crate) fn absolute(path: &Path) -> io::Result<PathBuf> {
 pub(crate) fn identity(folder: &Path) -> io::Result<Option<String>> {
     let Some(Kind::Folder { inode }) = look(folder)? else { return Ok(None) };
     let file_system = rustix::fs::statvfs(folder)?.f_fsid;
-    let made = made(folder).unwrap_or_default();
-    Ok(Some(format!("{file_system:x}.{inode}.{}", made.as_nanos())))
+    Ok(Some(format!("{file_system:x}.{}.{}", inode.number, inode.born)))
 }
 
-/// When a file or folder was made, since 1970; nothing where the file system does not keep that.
-pub(crate) fn made(path: &Path) -> Option<Duration> {
-    let made = fs::symlink_metadata(path).ok()?.created().ok()?;
-    made.duration_since(UNIX_EPOCH).ok()
+/// Whether two results of [`identity`] are the same folder. On XFS the file system's id is a device
+/// number, which can change with a reboot, so it only counts where there is no birth time.
+pub(crate) fn is_same(a: &str, b: &str) -> bool {
+    let inodes = a.split_once('.').zip(b.split_once('.'));
+    a == b || inodes.is_some_and(|((_, a), (_, b))| a == b && !a.ends_with(".0"))
 }
 
 #[cfg(not(unix))]
@@ -260,7 +274,7 @@ impl Part {
             other => other?,
         };
         if !part.lock()? || !part.is_in_place()? {
-            let text = "another scaidrive is writing it";
+            let text = "another scaidrive process is writing it";
             return Err(io::Error::new(io::ErrorKind::WouldBlock, text));
         }
         Ok(part)
@@ -285,7 +299,7 @@ impl Part {
             Err(error) if is_absence(&error) => return Ok(false),
             Err(error) => return Err(error),
         };
-        Ok(named.is_file() && inode(&named) == inode(&self.file.metadata()?))
+        Ok(named.is_file() && inode(&named).number == inode(&self.file.metadata()?).number)
     }
 
     /// What is in it, to be verified.
@@ -321,14 +335,15 @@ impl Part {
         like: &Path,
     ) -> io::Result<Stamp> {
         self.file.set_len(size)?;
-        // Who could not read the old content cannot read the new one.
-        if let Ok(metadata) = fs::symlink_metadata(like).map(|metadata| metadata.permissions()) {
-            where_possible(self.file.set_permissions(metadata))?;
-        }
         if let Some(modified) = modified {
             where_possible(self.file.set_modified(moment(modified)))?;
         }
-        where_possible(mark(&self.path, executable))?;
+        if let Some(old) = fs::symlink_metadata(like).ok().filter(fs::Metadata::is_file) {
+            where_possible(permissions::copy(like, &old, &self.file))?;
+        }
+        if self::executable(&self.file.metadata()?) != executable {
+            where_possible(mark(&self.path, executable))?;
+        }
         self.file.sync_all()?;
         match kind_of(&self.file.metadata()?) {
             Kind::File { seen, .. } => Ok(seen.stamp),
@@ -348,7 +363,9 @@ impl Part {
             return Ok(false);
         }
         if !self.is_in_place()? {
-            return Err(io::Error::other("it was taken away while it was written"));
+            return Err(io::Error::other(
+                "the partial download was removed while it was being written",
+            ));
         }
         if over.is_some() {
             fs::rename(&self.path, target)?;
@@ -554,16 +571,6 @@ pub(crate) fn sync_folder(_path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Removes a file that still is what was seen. Whether it was.
-#[expect(clippy::disallowed_methods, reason = "a person's files are no node's drive")]
-pub(crate) fn remove_seen(path: &Path, was: Seen) -> io::Result<bool> {
-    match look(path)? {
-        None => Ok(true),
-        Some(Kind::File { seen, .. }) if seen == was => fs::remove_file(path).map(|()| true),
-        Some(_) => Ok(false),
-    }
-}
-
 /// Removes a folder with nothing in it. Whether there was nothing.
 pub(crate) fn remove_empty(path: &Path) -> io::Result<bool> {
     match fs::remove_dir(path) {
@@ -617,6 +624,12 @@ pub(crate) fn lock(path: &Path) -> io::Result<File> {
     Ok(file)
 }
 
+/// Whether a process holds the lock of [`lock`].
+pub(crate) fn is_locked(path: &Path) -> bool {
+    let file = File::options().read(true).open(path);
+    file.is_ok_and(|file| matches!(file.try_lock_shared(), Err(fs::TryLockError::WouldBlock)))
+}
+
 /// Writes a file that holds secrets: whole or not at all, and for its owner alone.
 #[expect(clippy::disallowed_methods, reason = "a person's files are no node's drive")]
 pub(crate) fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
@@ -645,11 +658,17 @@ pub(crate) fn remove_private(path: &Path) -> io::Result<()> {
 mod tests {
     use std::fs;
 
-    use super::identity;
+    use super::{identity, is_same};
+
+    #[test]
+    fn the_file_system_id_only_counts_without_a_birth_time() {
+        assert!(is_same("801.5.77", "811.5.77") && is_same("801.5.0", "801.5.0"));
+        assert!(!is_same("801.5.0", "811.5.0") && !is_same("801.5.77", "801.5.78"));
+    }
 
     #[test]
     #[expect(clippy::disallowed_methods, reason = "a person's files are no node's drive")]
-    fn a_folder_that_was_made_anew_is_another_one() {
+    fn a_recreated_folder_has_another_identity() {
         let above = tempfile::tempdir().expect("a place for it");
         let folder = above.path().join("folder");
         let anew = || {

@@ -1,5 +1,10 @@
 //! The synced folder on this machine: file-system calls, scanning and watching.
 
 pub(crate) mod disk;
+pub(crate) mod filter;
+mod permissions;
+pub(crate) mod races;
 pub(crate) mod scan;
+pub(crate) mod search;
+pub(crate) mod trash;
 pub(crate) mod watcher;

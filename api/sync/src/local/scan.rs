@@ -1,15 +1,16 @@
-//! What is in the folder that is kept in step.
+//! Lists the synced folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use api_sync_core::{Local, LocalFile, rename};
-use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use node_base::{Name, NamePolicy};
 
 use crate::failure::Failure;
 use crate::local::disk::{self, Entry, Kind, Seen};
+use crate::local::filter::Selection;
+use crate::local::trash;
 use crate::local::watcher::Watcher;
 
 /// What content on its way is called; such files are never kept in step.
@@ -39,62 +40,12 @@ pub(crate) fn path_of(folder: &str, name: &str) -> String {
     if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") }
 }
 
-/// Which paths are kept in step.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Selection {
-    excluded: GlobSet,
-    /// Folders, without slashes at the ends; all if there are none.
-    selected: Vec<String>,
-    /// Folders of this program's own, wherever they are.
-    own: Vec<PathBuf>,
-}
-
-impl Selection {
-    /// # Errors
-    /// A pattern that is none.
-    pub(crate) fn new(exclude: &[String], select: &[String]) -> Result<Self, globset::Error> {
-        let mut globs = GlobSetBuilder::new();
-        for pattern in exclude {
-            let pattern = pattern.trim_end_matches('/');
-            // `/a` and `./a` are `a` at the top, and only there.
-            let at_top = pattern.trim_start_matches("./").trim_start_matches('/');
-            globs.add(GlobBuilder::new(at_top).literal_separator(true).build()?);
-            // A pattern without a slash is meant at any depth.
-            if !pattern.contains('/') {
-                let deep = format!("**/{pattern}");
-                globs.add(GlobBuilder::new(&deep).literal_separator(true).build()?);
-            }
-        }
-        let folder = |folder: &String| folder.trim_start_matches("./").trim_matches('/').to_owned();
-        let mut selected: Vec<String> = select.iter().map(folder).collect();
-        // The top is everything.
-        if selected.iter().any(|folder| matches!(folder.as_str(), "" | ".")) {
-            selected.clear();
-        }
-        Ok(Self { excluded: globs.build()?, selected, own: Vec::new() })
-    }
-
-    /// Leaves these folders alone, too.
-    #[must_use]
-    pub(crate) fn without(mut self, own: Vec<PathBuf>) -> Self {
-        self.own = own;
-        self
-    }
-
-    /// Whether `path` itself is kept in step, its ancestors being so.
-    pub(crate) fn takes(&self, path: &str) -> bool {
-        let within = |outer: &str, inner: &str| {
-            inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
-        let selected = self.selected.is_empty()
-            || self.selected.iter().any(|folder| within(folder, path) || within(path, folder));
-        selected && !self.excluded.is_match(path)
-    }
-
-    /// Whether `path` and all above it are kept in step.
-    pub(crate) fn takes_all_of(&self, path: &str) -> bool {
-        path.match_indices('/').all(|(at, _)| self.takes(&path[..at])) && self.takes(path)
-    }
+/// A local item that is not synced because of its name or path.
+#[derive(Debug, Clone)]
+pub(crate) struct Excluded {
+    pub(crate) path: String,
+    pub(crate) disk: PathBuf,
+    pub(crate) kind: Kind,
 }
 
 /// Something here that is left alone.
@@ -108,7 +59,7 @@ pub(crate) struct LeftAlone {
 
 impl std::fmt::Display for LeftAlone {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "left alone: {}: {}", self.path, self.reason)
+        write!(f, "skipped: {}: {}", self.path, self.reason)
     }
 }
 
@@ -124,8 +75,8 @@ pub(crate) struct Scan {
     pub(crate) blocked: BTreeSet<String>,
     /// Names on this disk, where they are written otherwise than in the tree.
     pub(crate) spellings: BTreeMap<String, String>,
-    /// Inodes of what has a name that cannot be told.
-    pub(crate) unnamed: BTreeSet<u64>,
+    /// The topmost items that are excluded, or whose name is not UTF-8.
+    pub(crate) excluded: Vec<Excluded>,
     /// Content on its way, left by earlier runs.
     pub(crate) parts: Vec<PathBuf>,
     /// The files.
@@ -175,7 +126,7 @@ pub(crate) fn scan(
         None => disk::list(folder),
     };
     if let Some(watcher) = watcher {
-        watcher.begin();
+        watcher.begin(selection);
     }
     let mut scan = Scan::default();
     let mut folders = vec![(root.to_owned(), disk::stirred(root))];
@@ -191,7 +142,7 @@ pub(crate) fn scan(
             let below = folder.join(shown);
             if selection.own.contains(&below) {
                 scan.block(&at);
-                let reason = "scaidrive keeps its own things there".to_owned();
+                let reason = "it holds scaidrive's own settings or state".to_owned();
                 scan.left_alone.push(LeftAlone { path: at, reason, is_content: false });
                 continue;
             }
@@ -205,7 +156,7 @@ pub(crate) fn scan(
                 Ok(entries) => open.push((at, below, entries)),
                 Err(error) => {
                     scan.block(&at);
-                    scan.problems.push(Failure::file("looking into", &below, &error));
+                    scan.problems.push(Failure::file("listing", &below, &error));
                 }
             }
         }
@@ -232,11 +183,12 @@ impl Scan {
     ) -> Option<(String, bool)> {
         let Some(on_disk) = entry.name else {
             let path = path_of(parent, &entry.shown);
-            self.unnamed.insert(match entry.kind {
-                Ok(Kind::Folder { inode }) => inode,
-                Ok(Kind::File { seen, .. }) => seen.stamp.inode,
-                Ok(Kind::Other) | Err(_) => 0,
-            });
+            let disk = folder.join(&entry.shown);
+            self.excluded.extend(entry.kind.map(|kind| Excluded {
+                path: path.clone(),
+                disk,
+                kind,
+            }));
             let reason = "its name is not UTF-8".to_owned();
             self.left_alone.push(LeftAlone { path, reason, is_content: true });
             return None;
@@ -247,13 +199,24 @@ impl Scan {
         }
         let name = spelt(&on_disk, policy);
         let path = path_of(parent, &name);
-        if !selection.takes(&path) {
+        let is_folder = matches!(entry.kind, Ok(Kind::Folder { .. }));
+        if name == trash::FOLDER {
+            self.block(&path);
+            return None;
+        }
+        if !selection.takes(&path, is_folder) {
+            // It is in the way of the server's item of the other kind.
+            if selection.takes(&path, !is_folder) {
+                self.block(&path);
+            }
+            let disk = folder.join(on_disk);
+            self.excluded.extend(entry.kind.map(|kind| Excluded { path, disk, kind }));
             return None;
         }
         if self.tree.contains_key(&path) || self.blocked.contains(&path) {
             // Which of them was in step cannot be told: neither is.
             self.block(&path);
-            let reason = "another name here differs from it only in its Unicode form".to_owned();
+            let reason = "another local name differs from it only in its Unicode form".to_owned();
             let path = path_of(parent, &on_disk);
             self.left_alone.push(LeftAlone { path, reason, is_content: true });
             return None;
@@ -262,7 +225,7 @@ impl Scan {
             Ok(kind) => kind,
             Err(error) => {
                 self.block(&path);
-                self.problems.push(Failure::file("looking at", &folder.join(on_disk), &error));
+                self.problems.push(Failure::file("reading", &folder.join(on_disk), &error));
                 return None;
             }
         };
@@ -283,7 +246,7 @@ impl Scan {
             }
             Kind::Other => {
                 self.block(&path);
-                let reason = "it is a link or a special file".to_owned();
+                let reason = "symbolic links and special files are not synced".to_owned();
                 self.left_alone.push(LeftAlone { path, reason, is_content: false });
                 None
             }
@@ -297,43 +260,6 @@ mod tests {
 
     use super::{Selection, part_name, scan};
     use crate::local::disk;
-
-    fn selection(exclude: &[&str], select: &[&str]) -> Selection {
-        let owned = |texts: &[&str]| texts.iter().map(|&text| text.to_owned()).collect::<Vec<_>>();
-        Selection::new(&owned(exclude), &owned(select)).expect("well-formed")
-    }
-
-    #[test]
-    fn a_pattern_without_a_slash_matches_at_any_depth_and_takes_what_is_below() {
-        let all = selection(&["target", "*.tmp", "docs/*.pdf"], &[]);
-        for (path, taken) in [
-            ("target", false),
-            ("a/target/b", false),
-            ("targets", true),
-            ("a/b.tmp", false),
-            ("docs/x.pdf", false),
-            ("a/docs/x.pdf", true),
-            ("docs/deep/x.pdf", true),
-        ] {
-            assert_eq!(all.takes_all_of(path), taken, "{path}");
-        }
-    }
-
-    #[test]
-    fn only_selected_folders_and_what_leads_to_them_are_kept() {
-        let some = selection(&[], &["a/b/", "/c"]);
-        for (path, taken) in [
-            ("a", true),
-            ("a/b", true),
-            ("a/b/x", true),
-            ("a/x", false),
-            ("c/d", true),
-            ("cc", false),
-        ] {
-            assert_eq!(some.takes_all_of(path), taken, "{path}");
-        }
-        assert!(Selection::new(&["[".to_owned()], &[]).is_err());
-    }
 
     #[test]
     fn names_are_entered_as_the_share_writes_them_and_found_as_the_disk_does() {

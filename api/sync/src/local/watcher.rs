@@ -23,7 +23,8 @@ use rustix::fs::inotify::{self, CreateFlags, Event, ReadFlags, Reader, WatchFlag
 use rustix::io::Errno;
 
 use crate::local::disk::{self, Entry};
-use crate::local::scan::{self, Selection};
+use crate::local::filter::{IGNORE_FILE, Selection};
+use crate::local::scan;
 
 /// What is read of the machine's queue at a time: some hundred events.
 const BUFFER: usize = 16 << 10;
@@ -32,12 +33,13 @@ const BUFFER: usize = 16 << 10;
 pub(crate) struct Watcher {
     queue: OwnedFd,
     policy: NamePolicy,
-    selection: Selection,
     known: Mutex<Known>,
 }
 
 #[derive(Default)]
 struct Known {
+    /// That of the last look.
+    selection: Selection,
     /// By their watches.
     folders: BTreeMap<i32, Folder>,
     /// Something changed since the last look began.
@@ -67,17 +69,18 @@ pub(crate) struct News {
 impl Watcher {
     /// # Errors
     /// The machine gives no queue: this user has too many.
-    pub(crate) fn new(policy: NamePolicy, selection: Selection) -> io::Result<Self> {
+    pub(crate) fn new(policy: NamePolicy) -> io::Result<Self> {
         let queue = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC)?;
-        Ok(Self { queue, policy, selection, known: Mutex::default() })
+        Ok(Self { queue, policy, known: Mutex::default() })
     }
 
     /// A look begins: what changed before is seen by it.
-    pub(crate) fn begin(&self) {
+    pub(crate) fn begin(&self, selection: &Selection) {
         self.news();
         let mut known = self.known();
         known.is_stirred = false;
         known.look += 1;
+        known.selection = selection.clone();
     }
 
     /// A look has come to its end: what it did not come to is watched no more. Whether nothing has
@@ -171,23 +174,18 @@ impl Watcher {
             return false;
         }
         let Some(folder) = known.folders.get_mut(&event.wd()) else { return false };
-        let is_ours = match event.file_name().map(|name| name.to_str()) {
-            Some(Ok(name)) if scan::is_part(name) => {
-                // Nothing to hurry for; but the next look is to know what lies there.
-                folder.entries = None;
-                false
-            }
+        // Also for an excluded name: a synced item may have been renamed to it.
+        folder.entries = None;
+        match event.file_name().map(|name| name.to_str()) {
+            Some(Ok(name)) if scan::is_part(name) => false,
             Some(Ok(name)) => {
                 let path = scan::path_of(&folder.path, &scan::spelt(name, self.policy));
-                self.selection.takes(&path)
+                path == IGNORE_FILE
+                    || known.selection.takes(&path, event.events().contains(ReadFlags::ISDIR))
             }
             // The folder itself, or something that is left alone for its name.
             Some(Err(_)) | None => true,
-        };
-        if is_ours {
-            folder.entries = None;
         }
-        is_ours
     }
 }
 
@@ -224,7 +222,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::Watcher;
-    use crate::local::scan::{Selection, scan};
+    use crate::local::filter::Selection;
+    use crate::local::scan::scan;
 
     /// What a person does; what cannot be done then is not.
     #[derive(Debug, Clone)]
@@ -266,7 +265,7 @@ mod tests {
     fn what_moved_with_its_folder_is_judged_by_its_new_place() {
         let policy = NamePolicy::Portable;
         let selection = Selection::new(&["old/in/x".to_owned()], &[]).expect("well-formed");
-        let watcher = Watcher::new(policy, selection.clone()).expect("made");
+        let watcher = Watcher::new(policy).expect("made");
         let folder = tempfile::tempdir().expect("a folder");
         let look = || scan(folder.path(), policy, &selection, Some(&watcher)).expect("listed");
         perform(folder.path(), &Deed::Make("old/in".to_owned()));
@@ -281,7 +280,7 @@ mod tests {
     #[test]
     fn what_was_moved_away_is_watched_no_more() {
         let (policy, selection) = (NamePolicy::Portable, Selection::default());
-        let watcher = Watcher::new(policy, selection.clone()).expect("made");
+        let watcher = Watcher::new(policy).expect("made");
         let home = tempfile::tempdir().expect("a folder");
         let root = home.path().join("kept");
         perform(home.path(), &Deed::Make("kept/in".to_owned()));
@@ -298,7 +297,7 @@ mod tests {
         #[test]
         fn what_is_not_listed_again_is_as_it_was(deeds in prop::collection::vec(deed(), 1..60)) {
             let (policy, selection) = (NamePolicy::Portable, Selection::default());
-            let watcher = Watcher::new(policy, selection.clone()).expect("made");
+            let watcher = Watcher::new(policy).expect("made");
             let folder = tempfile::tempdir().expect("a folder");
             for deed in deeds.iter().chain([&Deed::Look]) {
                 perform(folder.path(), deed);

@@ -1,33 +1,79 @@
-//! Comparing contents, where a plan needs to know.
+//! Answers the planner's questions: which contents are equal, and which items are restricted.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{Compare, Local, Question, Remote};
+use api_client::{Call, CallError};
+use api_sync_core::{
+    Access, Base, Compare, Local, Options, Question, Remote, possible_copies, questions, uncertain,
+};
+use api_types::v1::permissions::{AceType, Acl};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use crate::failure::Failure;
 use crate::local::disk;
-use crate::reconcile::sync::{Pair, Round};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
 use crate::state::{Chunk, State};
 use crate::transfer::cutting;
 use crate::transfer::engine::{Engine, TransferError};
 
-/// Contents that turned out to be the server's, in pieces.
-pub(crate) type Known = BTreeMap<String, Vec<Chunk>>;
-
 const IN_FLIGHT: usize = 4;
 
-/// Answers all questions, in the local tree of the round. What cannot be read is left out of it.
-pub(crate) async fn find(
+/// Permission lists that one pass reads. Those of further items count as unknown.
+const LOOKUPS_MAX: usize = 500;
+
+/// Gathers what identifies renamed items where their inodes do not.
+pub(super) async fn identify(
+    engine: &Engine,
+    pair: &Pair,
+    state: &State,
+    round: &mut Round,
+    options: &Options,
+) -> Result<(), Failure> {
+    for (local, base) in possible_copies(&round.trees, options) {
+        let Some(chunks) = state.chunks(&base)? else { continue };
+        let path = pair.root.join(round.scan.on_disk(&local));
+        if matches!(compared(engine, path, chunks).await, Compared::Same(_)) {
+            round.trees.copies.insert((local, base));
+        }
+    }
+    let paths = uncertain(&round.trees, options);
+    let items: Vec<Base> = paths.iter().map(|path| round.trees.base[path].clone()).collect();
+    let look_up = |(at, item): (usize, Base)| async move {
+        let is_asked = at < LOOKUPS_MAX && !item.id().is_empty();
+        let access = if is_asked { access(engine, &item).await? } else { Some(Access::Unknown) };
+        Ok::<_, CallError>(access.map(|access| (item.id().to_owned(), access)))
+    };
+    let lookups = stream::iter(items.into_iter().enumerate()).map(look_up);
+    let found: Vec<_> = lookups.buffer_unordered(IN_FLIGHT).try_collect().await?;
+    round.trees.access.extend(found.into_iter().flatten());
+    Ok(())
+}
+
+/// `None` if the item is as readable as a new one in its folder would be.
+async fn access(engine: &Engine, item: &Base) -> Result<Option<Access>, CallError> {
+    let kind = if item.is_folder() { "folder" } else { "file" };
+    match engine.client.ask::<Acl>(Call::get(&["permissions", "acl", kind, item.id()])).await {
+        Ok(acl) => {
+            let mut own = acl.entries.iter().filter(|entry| entry.inherited_from.is_none());
+            let denies = own.any(|entry| entry.ace_type == AceType::Deny);
+            Ok((denies || !acl.inherit_from_parent).then_some(Access::Restricted))
+        }
+        Err(error) if matches!(error.status(), Some(403 | 404 | 410)) => Ok(Some(Access::Unknown)),
+        Err(error) => Err(error),
+    }
+}
+
+/// Compares contents and notes the results in the local tree. Unreadable files leave the pass.
+pub(super) async fn compare(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
     round: &mut Round,
-    asked: Vec<Question>,
-) -> Result<Known, Failure> {
-    let mut known = Known::new();
+) -> Result<(), Failure> {
+    let asked = questions(&round.trees);
     let shared: &Round = round;
     let compare = |question: Question| async move {
         let compared = one(engine, pair, state, shared, &question).await?;
@@ -53,13 +99,13 @@ pub(crate) async fn find(
             Compare::Remote => {
                 file.same_as_remote = Some(same.is_some());
                 if let Some(chunks) = same {
-                    known.insert(question.path, chunks);
+                    round.known.insert(question.path, chunks);
                 }
             }
         }
     }
     round.leave_out(&unreadable);
-    Ok(known)
+    Ok(())
 }
 
 /// What a comparison found.

@@ -5,32 +5,108 @@
 //! place here is looked at. What is not as it was planned is left to the next round, which plans
 //! with what is so then.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Local, Remote, Step};
+use api_sync_core::{Local, Remote, Step, split};
 
 use crate::failure::{Exit, Failure};
 use crate::local::disk;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::sync::Round;
+use crate::reconcile::round::Round;
+use crate::state::Edit;
+use crate::state::records::Unsent;
 use crate::transfer::engine::TransferError;
 
+/// Keeps a deletion from going ahead of a new item that may be its replacement: one that was
+/// rewritten and renamed, so that neither inode nor content identifies it.
+#[derive(Default)]
+pub(super) struct Replacements {
+    stored: Unsent,
+    unsent: Unsent,
+    /// The ids that the plan deletes, by their folder and whether they are folders.
+    deleted: BTreeMap<(String, bool), Vec<String>>,
+}
+
+impl Replacements {
+    /// `steps` is the whole plan, before anything is left out of it.
+    pub(super) fn new(stored: Unsent, steps: &[Step]) -> Self {
+        let (mut unsent, mut deleted) = (Unsent::default(), BTreeMap::<_, Vec<_>>::new());
+        for step in steps {
+            match step {
+                Step::Upload { path, replaces: None, .. } | Step::MakeRemoteFolder { path } => {
+                    unsent.paths.extend(stored.paths.get(path).cloned());
+                }
+                Step::DeleteRemote { path, id, is_folder, .. } => {
+                    unsent.predecessors.extend(stored.predecessors.get(id).cloned());
+                    deleted
+                        .entry((split(path).0.to_owned(), *is_folder))
+                        .or_default()
+                        .push(id.clone());
+                }
+                _ => {}
+            }
+        }
+        Self { stored, unsent, deleted }
+    }
+
+    /// A new item could not be sent. What is deleted only after its first failure is not its
+    /// predecessor: the user may be making room for it.
+    pub(super) fn failed(&mut self, path: &str, is_folder: bool) {
+        if self.unsent.paths.insert(path.to_owned()) {
+            self.unsent.predecessors.extend(
+                self.deleted.remove(&(split(path).0.to_owned(), is_folder)).unwrap_or_default(),
+            );
+        }
+    }
+
+    pub(super) fn sent(&mut self, path: &str) {
+        self.unsent.paths.remove(path);
+    }
+
+    /// The edit that stores what changed, if anything did.
+    pub(super) fn changes(&self) -> Vec<Edit> {
+        Vec::from_iter((self.unsent != self.stored).then(|| Edit::Unsent(self.unsent.clone())))
+    }
+
+    /// The deletions that wait, each with the unsent path that it waits for.
+    fn waiting(&self, round: &Round, steps: &[Step]) -> BTreeMap<String, String> {
+        let paths = || self.unsent.paths.iter();
+        let by_folder: BTreeMap<&str, &String> = paths().map(|at| (split(at).0, at)).collect();
+        let by_name: BTreeMap<&str, &String> = paths().map(|at| (split(at).1, at)).collect();
+        let waits = |step: &Step| {
+            let Step::DeleteRemote { path, id, .. } = step else { return None };
+            let below = round.trees.remote.range(format!("{path}/")..format!("{path}0"));
+            let names: BTreeSet<&str> = below.map(|(at, _)| split(at).1).collect();
+            let namesake = path.split('/').chain(names).find_map(|name| by_name.get(name));
+            let is_predecessor = self.unsent.predecessors.contains(id);
+            let sibling = by_folder.get(split(path).0).filter(|_| is_predecessor);
+            // An item that takes the very path cannot be sent before the deletion.
+            let unsent = sibling.or(namesake).filter(|unsent| **unsent != path)?;
+            Some((path.clone(), (*unsent).clone()))
+        };
+        steps.iter().filter(|_| !by_name.is_empty()).filter_map(waits).collect()
+    }
+}
+
 /// Those of the deletions that would be planned now, too.
-pub(crate) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Vec<Step> {
+pub(super) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Vec<Step> {
     let now = match executor.feed.catch_up(&executor.engine.client).await {
         Ok(()) => Ok(executor.feed.tree()),
         Err(error) => Err(error),
     };
+    let waiting = executor.replacements.waiting(&executor.round, steps);
     let mut kept = Vec::with_capacity(steps.len());
     for step in steps {
         let Step::DeleteRemote { path, id, .. } = step else { continue };
-        if !executor.pair.accept_deletions && is_stuck(executor, path) {
+        if let Some(unsent) = waiting.get(path).filter(|_| !executor.pair.accept_deletions) {
             let text = format!(
-                "{path} stays on the server, for something new of the same name could not be sent; \
-                 --once --accept-deletions deletes it"
+                "{path} was not deleted on the server: {unsent} may be its replacement, and could \
+                 not be uploaded"
             );
-            // It may come in the next round.
-            executor.done.overtaken.push((path.clone(), Failure::new(Exit::Failed, text)));
+            let hint = "to delete it anyway, run sync with --once --accept-deletions";
+            // The next pass may upload it.
+            let failure = Failure::new(Exit::Failed, text).hint(hint);
+            executor.done.overtaken.push((path.clone(), failure));
             continue;
         }
         let is_as_planned = match &now {
@@ -49,15 +125,8 @@ pub(crate) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Ve
     kept
 }
 
-/// Whether it, or something in it, may be what was refused at another place: then the server has
-/// the only copy that others can reach.
-fn is_stuck(executor: &Executor<'_>, path: &str) -> bool {
-    let below = executor.round.trees.remote.range(format!("{path}/")..format!("{path}0"));
-    below.map(|(at, _)| at.as_str()).chain([path]).any(|at| executor.engine.is_stuck(at))
-}
-
 /// Whether the thing is where it was, and has in it what it had and nothing else. What was left
-/// out of the plan counts as something else, and so does what was to be moved out and was not.
+/// out of the plan counts as something else.
 fn stands(now: &BTreeMap<String, Remote>, round: &Round, path: &str, id: &str) -> bool {
     if now.get(path).is_none_or(|remote| remote.id() != id) {
         // What is gone already need not be kept from going.
@@ -65,7 +134,7 @@ fn stands(now: &BTreeMap<String, Remote>, round: &Round, path: &str, id: &str) -
     }
     let below = now.range(format!("{path}/")..format!("{path}0")).chain(now.get_key_value(path));
     below.into_iter().all(|(at, remote)| match (remote, round.trees.remote.get(at)) {
-        _ if round.moving.contains(remote.id()) => false,
+        (Remote::File(_), None) => round.selection.is_leftover(at),
         (Remote::Folder(id), Some(Remote::Folder(was))) => id == was,
         (Remote::File(file), Some(Remote::File(was))) => {
             file.id == was.id && file.version_id == was.version_id

@@ -4,64 +4,58 @@
 //! run ends before the next begins; within content many files move at once. What is done is written
 //! down as it is done, so a run that was killed loses at most a repetition.
 
-use std::collections::BTreeSet;
-use std::io::ErrorKind;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step};
-use api_types::v1::Item;
+use api_sync_core::{Base, Local, Remote, Step, join};
+use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
-use node_base::{Duration, Timestamp};
+use node_base::limits::BATCH_ITEMS_MAX;
 
 use crate::failure::{Exit, Failure};
-use crate::local::disk;
-use crate::reconcile::deletions;
+use crate::local::disk::{self, Kind};
+use crate::local::trash::Trash;
+use crate::reconcile::deletions::{self, Replacements};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
 use crate::reconcile::server_steps;
-use crate::reconcile::sync::{Pair, Round};
 use crate::remote::feed::Feed;
 use crate::state::{Edit, State};
-use crate::transfer::cutting::{self, SMALL_MAX};
+use crate::transfer::cutting;
 use crate::transfer::engine::{Engine, TransferError};
-use crate::transfer::jobs::{self, Batch, Job, Moved};
-use crate::transfer::upload::{Destination, Sent, Small, Source};
-
-/// Files that move at once; of them, large ones, which the others need not wait for.
-const FILES_IN_FLIGHT: usize = 12;
-const LARGE_IN_FLIGHT: usize = 2;
-/// Results that are written down together, and how long they may wait: a file that is in step and
-/// not known to be would come back after a deletion, and be taken for another one after an edit.
-const WRITE_EVERY: usize = 256;
-const WRITE_AFTER: Duration = Duration::from_secs(2);
 
 /// How it went.
 #[derive(Debug, Default)]
-pub(crate) struct Done {
+pub(super) struct Done {
     /// Paths that this run does not try again, and what the server said if it refused them.
-    pub(crate) failed: Vec<(String, Option<Failure>)>,
-    pub(crate) problems: Vec<Failure>,
+    pub(super) failed: Vec<(String, Option<Failure>)>,
+    pub(super) problems: Vec<Failure>,
     /// What somebody else changed at the same moment, by its path: the next round sees what is so
     /// now.
-    pub(crate) overtaken: Vec<(String, Failure)>,
+    pub(super) overtaken: Vec<(String, Failure)>,
     /// What came up would stop everything else, too.
-    pub(crate) stopped: bool,
-    /// A move could not be made as it was planned, and what was planned after it builds on it.
-    pub(crate) outdated: bool,
+    pub(super) stopped: bool,
+    /// The paths of refused changes, with the reasons.
+    pub(super) refusals: BTreeMap<String, String>,
+    /// How many files went to the local trash, by its folder.
+    pub(super) trashed: BTreeMap<PathBuf, usize>,
 }
 
-pub(crate) struct Executor<'a> {
-    pub(crate) engine: &'a Engine,
-    pub(crate) pair: &'a Pair,
-    pub(crate) state: Arc<State>,
-    pub(crate) feed: &'a mut Feed,
-    pub(crate) round: Round,
+pub(super) struct Executor<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) pair: &'a Pair,
+    pub(super) state: Arc<State>,
+    pub(super) feed: &'a mut Feed,
+    pub(super) round: Round,
     /// Not yet written down.
-    pub(crate) edits: Vec<Edit>,
+    pub(super) edits: Vec<Edit>,
     /// Folders here in which names came or went, and the machine may not have kept that yet.
     touched: BTreeSet<PathBuf>,
-    pub(crate) done: Done,
+    trash: Trash,
+    pub(super) replacements: Replacements,
+    pub(super) done: Done,
 }
 
 /// Who does a step.
@@ -77,6 +71,7 @@ enum Side {
 fn side(step: &Step) -> Side {
     match step {
         Step::MoveLocal { .. }
+        | Step::Rebase { .. }
         | Step::KeepBeside { .. }
         | Step::DeleteLocalFile { .. }
         | Step::DeleteLocalFolder { .. }
@@ -95,12 +90,13 @@ fn side(step: &Step) -> Side {
 /// The paths here that something appears at, or vanishes from.
 fn names_changed(step: &Step) -> Vec<&str> {
     match step {
-        Step::MoveLocal { from, to } | Step::KeepBeside { from, to } => vec![from, to],
+        Step::MoveLocal { from, to, .. } | Step::KeepBeside { from, to } => vec![from, to],
         Step::DeleteLocalFile { path, .. }
         | Step::DeleteLocalFolder { path }
         | Step::MakeLocalFolder { path, .. }
         | Step::Download { path, .. } => vec![path],
         Step::MoveRemote { .. }
+        | Step::Rebase { .. }
         | Step::DeleteRemote { .. }
         | Step::MakeRemoteFolder { .. }
         | Step::Adopt { .. }
@@ -111,56 +107,48 @@ fn names_changed(step: &Step) -> Vec<&str> {
     }
 }
 
-/// What is remembered of a file that looked so at `seen`, before it was read. Where a file system
-/// counts in seconds, or in two, a file can be written once more and look the same. One so new gets
-/// a stamp that it cannot have, so that its content is compared the next time.
-fn lasting(stamp: Stamp, seen: Timestamp) -> Stamp {
-    let is_coarse = stamp.modified.rem_euclid(1_000_000_000) == 0;
-    let age_ms = seen.millis().saturating_sub(stamp.modified.div_euclid(1_000_000));
-    let modified = stamp.modified + i64::from(is_coarse && (0..2_000).contains(&age_ms));
-    Stamp { modified, ..stamp }
-}
-
 impl<'a> Executor<'a> {
-    pub(crate) fn new(
+    pub(super) fn new(
         engine: &'a Engine,
         pair: &'a Pair,
-        state: Arc<State>,
+        state: &Arc<State>,
         feed: &'a mut Feed,
         round: Round,
+        replacements: Replacements,
     ) -> Self {
         let (edits, touched, done) = (Vec::new(), BTreeSet::new(), Done::default());
-        Self { engine, pair, state, feed, round, edits, touched, done }
+        let (state, trash) = (Arc::clone(state), Trash::new(&pair.trash, &pair.root, round.seen));
+        Self { engine, pair, state, feed, round, edits, touched, trash, replacements, done }
     }
 
     /// Does all steps. What one file meets does not stop the others, unless they would meet it too.
-    pub(crate) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
+    pub(super) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
         for run in steps.chunk_by(|a, b| side(a) == side(b)) {
             let ended = match run.first().map(side) {
                 Some(Side::Here) => {
                     run.iter().for_each(|step| self.perform(step));
                     Ok(())
                 }
-                Some(Side::Server) => server_steps::perform(&mut self, run).await,
+                Some(Side::Server) => self.on_server(run).await,
                 Some(Side::Deletion) => {
                     let steps = deletions::confirmed(&mut self, run).await;
-                    server_steps::perform(&mut self, &steps).await
+                    self.on_server(&steps).await
                 }
                 Some(Side::Content) => self.content(run).await,
                 None => Ok(()),
             };
+            self.edits.extend(self.replacements.changes());
             // Where a request failed, those before it are done all the same.
             self.write().await?;
             ended?;
-            if self.done.stopped || self.done.outdated {
+            if self.done.stopped {
                 break;
             }
         }
-        self.write().await?;
         Ok(self.done)
     }
 
-    async fn write(&mut self) -> Result<(), Failure> {
+    pub(super) async fn write(&mut self) -> Result<(), Failure> {
         let mut edits = std::mem::take(&mut self.edits);
         edits.extend(self.feed.take_edits());
         let (state, touched) = (Arc::clone(&self.state), std::mem::take(&mut self.touched));
@@ -177,37 +165,106 @@ impl<'a> Executor<'a> {
     }
 
     /// Takes note of the folders here whose names a step changes.
-    fn touch(&mut self, step: &Step) {
+    pub(super) fn touch(&mut self, step: &Step) {
         for path in names_changed(step) {
             self.touched.extend(self.disk(path).parent().map(Path::to_owned));
         }
     }
 
-    /// Removes a folder with nothing in it but content on its way. Whether there was nothing else.
-    fn remove_folder(&self, path: &str) -> std::io::Result<bool> {
+    async fn on_server(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        for batch in steps.chunks(BATCH_ITEMS_MAX) {
+            for (step, result) in batch.iter().zip(server_steps::send(self, batch).await?) {
+                let path = step.path().to_owned();
+                match (step, result) {
+                    (Step::DeleteRemote { .. }, Ok(_)) => self.edits.push(Edit::Forget { path }),
+                    (Step::DeleteRemote { .. }, Err(error)) => self.deletion_failed(path, error),
+                    (_, Ok(item)) => {
+                        let id = item.map(|item| item.id().to_owned()).unwrap_or_default();
+                        let inode = self.round.scan.tree.get(&path).map(Local::inode);
+                        let base = Base::Folder { id, inode: inode.unwrap_or_default() };
+                        self.replacements.sent(&path);
+                        self.edits.push(Edit::Base { path, base, chunks: None });
+                    }
+                    (_, Err(error)) => self.fail_sending(step, error),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// What the user may not delete leaves the base, so that the next pass downloads it again.
+    fn deletion_failed(&mut self, path: String, error: TransferError) {
+        let TransferError::Rejected { detail, exit: Exit::NotAllowed, .. } = &error else {
+            return self.fail(&path, error);
+        };
+        let detail = detail.trim_end_matches('.');
+        let text = format!("{path}: {detail}; it was not deleted, and is downloaded again");
+        self.done.refusals.insert(path.clone(), text.clone());
+        self.done.problems.push(Failure::new(Exit::NotAllowed, text).hint(
+            "to remove it from this device only, leave it out with --exclude and then delete it",
+        ));
+        self.edits.push(Edit::Forget { path });
+    }
+
+    /// Moves a file to the local trash.
+    pub(super) fn discard(&mut self, path: &str) -> io::Result<()> {
+        let folder = self.trash.put(&self.disk(path), path)?;
+        *self.done.trashed.entry(folder.to_owned()).or_default() += 1;
+        Ok(())
+    }
+
+    /// Moves a file to the local trash unless it changed since the scan. Returns whether it is gone.
+    pub(super) fn remove_file(&mut self, path: &str) -> io::Result<bool> {
+        let Some(seen) = self.round.scan.seen.get(path) else { return Ok(false) };
+        let chunks = || self.state.chunks(path).ok().flatten().unwrap_or_default();
+        let disk = self.disk(path);
+        let was = cutting::seen_again(&disk, *seen, chunks);
+        match disk::look(&disk)? {
+            None => Ok(true),
+            Some(Kind::File { seen, .. }) if seen == was => self.discard(path).map(|()| true),
+            Some(_) => Ok(false),
+        }
+    }
+
+    /// Removes a folder that holds nothing but partial downloads and leftovers such as `.DS_Store`.
+    /// Returns whether it is gone.
+    fn remove_folder(&mut self, path: &str) -> io::Result<bool> {
         let folder = self.disk(path);
         for part in self.round.scan.parts.iter().filter(|part| part.parent() == Some(&folder)) {
             // One that another run is writing keeps the folder.
             let _ = disk::clear_part(part);
         }
+        if disk::remove_empty(&folder)? {
+            return Ok(true);
+        }
+        let leftover = |entry: disk::Entry| {
+            let is_file = matches!(entry.kind, Ok(Kind::File { .. }));
+            entry.name.filter(|name| is_file && self.round.selection.is_leftover(name))
+        };
+        let names: Option<Vec<String>> = disk::list(&folder)?.into_iter().map(leftover).collect();
+        for name in names.unwrap_or_default() {
+            self.discard(&join(path, &name))?;
+        }
         disk::remove_empty(&folder)
+    }
+
+    /// The id of the folder that `path` is in on the server; `None` if it could not be created.
+    pub(super) fn above(&self, path: &str) -> Option<String> {
+        match path.rsplit_once('/') {
+            Some((folder, _)) => self.round.folder_id(folder).map(str::to_owned),
+            None => Some(self.pair.folder_id.clone().unwrap_or_else(|| ROOT.to_owned())),
+        }
     }
 
     fn is_file_there(&self, path: &str) -> bool {
         matches!(self.round.trees.remote.get(path), Some(Remote::File(_)))
     }
 
-    /// Whether the file may have been made since the last look.
-    pub(crate) fn is_new(&self, path: &str) -> bool {
-        let made = disk::made(&self.disk(path)).map(|made| made.as_millis() as i64);
-        made.is_none_or(|made| self.round.since.is_none_or(|since| made >= since))
-    }
-
-    pub(crate) fn disk(&self, path: &str) -> PathBuf {
+    pub(super) fn disk(&self, path: &str) -> PathBuf {
         self.pair.root.join(self.round.scan.on_disk(path))
     }
 
-    pub(crate) fn fail(&mut self, path: &str, error: TransferError) {
+    pub(super) fn fail(&mut self, path: &str, error: TransferError) {
         let (overtaken, is_refusal) = (error.is_overtaken(), error.is_refusal());
         self.done.stopped |= error.ends_the_run();
         let failure = error.of(path);
@@ -215,26 +272,48 @@ impl<'a> Executor<'a> {
             self.done.overtaken.push((path.to_owned(), failure));
         } else {
             let refusal = is_refusal.then(|| failure.clone());
+            self.done.refusals.extend(is_refusal.then(|| (path.to_owned(), failure.line())));
             self.done.failed.push((path.to_owned(), refusal));
             self.done.problems.push(failure);
         }
     }
 
-    /// The same of something that did not come to a new place: it may have come from another one,
-    /// where it has to stay then.
-    pub(crate) fn fail_anew(&mut self, path: &str, error: TransferError) {
-        self.engine.note_stuck(path, true);
-        self.fail(path, error);
+    /// Records that a local change did not reach the server.
+    pub(super) fn fail_sending(&mut self, step: &Step, error: TransferError) {
+        let path = step.path();
+        if matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. }) {
+            self.replacements.failed(path, matches!(step, Step::MakeRemoteFolder { .. }));
+        }
+        let known = self.done.problems.len();
+        match error {
+            // The failure of its folder is reported, and has the cause.
+            TransferError::NoFolder(_) => {}
+            TransferError::Call(error) if error.code() == Some(ErrorCode::NameConflict) => {
+                self.fail(path, TransferError::NameTaken(path.to_owned()));
+            }
+            error => self.fail(path, error),
+        }
+        let is_denied =
+            |failure: &&mut Failure| failure.exit == Exit::NotAllowed && failure.hint.is_none();
+        let refusal = self.done.failed.last_mut().filter(|(at, _)| at == path);
+        let refusal = refusal.and_then(|(_, failure)| failure.as_mut());
+        for failure in self.done.problems[known..].iter_mut().chain(refusal).filter(is_denied) {
+            failure.hint = Some(
+                "your local changes are kept. Ask an admin of the share for write permission, or \
+                 move them out of the synced folder to get the server's version back"
+                    .to_owned(),
+            );
+        }
     }
 
-    fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {
+    pub(super) fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {
         self.fail(path, TransferError::File { doing, path: path.to_owned(), source });
     }
 
     fn perform(&mut self, step: &Step) {
         let known = self.edits.len();
         self.here(step);
-        if self.edits.len() > known && !self.done.outdated {
+        if self.edits.len() > known {
             self.engine.did(step);
         }
     }
@@ -243,38 +322,20 @@ impl<'a> Executor<'a> {
     fn here(&mut self, step: &Step) {
         self.touch(step);
         match step {
-            Step::MoveLocal { from, to } => {
-                match disk::shift(&self.disk(from), &self.disk(to)) {
-                    Ok(()) => {
-                        self.round.scan.moved(from, to);
-                        self.edits.push(Edit::Move { from: from.clone(), to: to.clone() });
-                    }
-                    // Another disk is mounted there: it comes anew, and goes here.
-                    Err(error) if error.kind() == ErrorKind::CrossesDevices => {
-                        self.edits.push(Edit::LeftBehind { path: from.clone() });
-                        self.done.outdated = true;
-                    }
-                    Err(error) => self.fail_here("moving", to, error),
-                }
-            }
             Step::KeepBeside { from, to } => match disk::shift(&self.disk(from), &self.disk(to)) {
                 Ok(()) => {
                     self.round.scan.moved(from, to);
+                    self.engine.note_copy(from, to);
                     self.edits.push(Edit::Forget { path: from.clone() });
                 }
                 Err(error) => self.fail_here("moving", from, error),
             },
-            Step::DeleteLocalFile { path, .. } => {
-                let Some(seen) = self.round.scan.seen.get(path) else { return };
-                let chunks = || self.state.chunks(path).ok().flatten().unwrap_or_default();
-                let disk = self.disk(path);
-                match disk::remove_seen(&disk, cutting::seen_again(&disk, *seen, chunks)) {
-                    Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
-                    // The next round judges it anew.
-                    Ok(false) => self.fail(path, TransferError::ChangedHere(path.clone())),
-                    Err(error) => self.fail_here("deleting", path, error),
-                }
-            }
+            Step::DeleteLocalFile { path, .. } => match self.remove_file(path) {
+                Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
+                // The next pass sees the edit.
+                Ok(false) => self.fail(path, TransferError::ChangedHere(path.clone())),
+                Err(error) => self.fail_here("deleting", path, error),
+            },
             Step::DeleteLocalFolder { path } => match self.remove_folder(path) {
                 Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
                 Ok(false) if self.is_file_there(path) => {
@@ -296,255 +357,31 @@ impl<'a> Executor<'a> {
                         self.edits.push(Edit::Base { path: path.clone(), base, chunks: None });
                     }
                     Ok(_) => {}
-                    Err(error) => self.fail_here("making", path, error),
+                    Err(error) => self.fail_here("creating", path, error),
                 }
             }
             _ => {}
         }
     }
-
-    /// Content, and what is only written down.
-    async fn content(&mut self, steps: &[Step]) -> Result<(), Failure> {
-        let (large, others): (Vec<_>, Vec<_>) =
-            self.jobs(steps).into_iter().partition(|job| job.is_large);
-        let (mut large, mut others) = (large.into_iter(), others.into_iter());
-        let mut large_running = 0;
-        let world = self.engine.world.clone();
-        let mut running = FuturesUnordered::new();
-        let (mut unwritten, mut written_at) = (0, world.now());
-        loop {
-            // When it is stopped, what has begun is let end, and written down: in a run that stays
-            // it would go on beside the next round.
-            while !self.done.stopped && running.len() < FILES_IN_FLIGHT {
-                let next_large = if large_running < LARGE_IN_FLIGHT { large.next() } else { None };
-                let Some(job) = next_large.or_else(|| others.next()) else { break };
-                large_running += usize::from(job.is_large);
-                running.push(world.spawn(async move { (job.is_large, (job.work)().await) }));
-            }
-            let due = WRITE_AFTER.saturating_sub(world.now().since(written_at));
-            let ended = tokio::select! {
-                ended = running.next() => ended,
-                // A large file may take an hour, and what is in step by now is not to wait for it.
-                () = world.sleep(due), if !self.edits.is_empty() => {
-                    self.write().await?;
-                    (unwritten, written_at) = (0, world.now());
-                    continue;
-                }
-            };
-            let Some(ended) = ended else { return Ok(()) };
-            let Ok((was_large, results)) = ended else {
-                let text = "a part of the work ended early: this is a bug";
-                self.done.problems.push(Failure::new(Exit::Failed, text));
-                self.done.stopped = true;
-                continue;
-            };
-            large_running -= usize::from(was_large);
-            unwritten += results.len();
-            for (step, result) in results {
-                self.take(&step, result);
-            }
-            if unwritten >= WRITE_EVERY || world.now().since(written_at) >= WRITE_AFTER {
-                self.write().await?;
-                (unwritten, written_at) = (0, world.now());
-            }
-        }
-    }
-
-    fn take(&mut self, step: &Step, result: Result<Moved, TransferError>) {
-        let path = step.path();
-        self.touch(step);
-        if matches!(result, Ok(Moved::Up(_) | Moved::Down(..) | Moved::Marked)) {
-            self.engine.did(step);
-        }
-        match result {
-            Ok(Moved::Up(sent)) => self.took_up(step, *sent),
-            Ok(Moved::Down(remote, fetched)) => {
-                let executable = remote.executable.unwrap_or_default();
-                let base = Base::File(BaseFile {
-                    id: remote.id,
-                    version_id: remote.version_id,
-                    stamp: fetched.stamp,
-                    executable,
-                });
-                let chunks = Some(fetched.chunks);
-                self.edits.push(Edit::Own { path: path.to_owned(), noted: fetched.noted });
-                self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
-            }
-            Ok(Moved::Marked) => self.adopt(path),
-            Ok(Moved::Nothing) => {}
-            Err(error) if matches!(step, Step::Upload { replaces: None, .. }) => {
-                self.fail_anew(path, error);
-            }
-            Err(error) => self.fail(path, error),
-        }
-    }
-
-    fn took_up(&mut self, step: &Step, sent: Sent) {
-        let Step::Upload { path, stamp, executable, .. } = step else { return };
-        self.engine.note_stuck(path, false);
-        let base = Base::File(BaseFile {
-            id: sent.file.id.clone(),
-            version_id: sent.file.version_id.clone(),
-            stamp: lasting(*stamp, self.round.seen),
-            executable: *executable,
-        });
-        self.edits.push(Edit::Base { path: path.clone(), base, chunks: Some(sent.chunks) });
-        self.feed.note(Item::File(sent.file));
-    }
-
-    fn jobs(&mut self, steps: &[Step]) -> Vec<Job> {
-        let (mut jobs, mut small) = (Vec::new(), Batch::default());
-        for step in steps {
-            match step {
-                Step::Upload { stamp, .. } if stamp.size <= SMALL_MAX => {
-                    let Some(file) = self.small(step) else { continue };
-                    if let Some(full) = small.push(step.clone(), file, stamp.size) {
-                        jobs.push(self.batch(full));
-                    }
-                }
-                Step::Upload { .. } => jobs.extend(self.large(step)),
-                Step::Download { .. } => jobs.push(self.download(step)),
-                Step::Adopt { path } => self.adopt(path),
-                Step::MarkLocal { path, executable } => self.mark_local(path, *executable),
-                Step::MarkRemote { id, executable, .. } => {
-                    let client = self.engine.client.clone();
-                    jobs.push(jobs::mark(client, step.clone(), id.clone(), *executable));
-                }
-                Step::Forget { path } => self.edits.push(Edit::Forget { path: path.clone() }),
-                _ => {}
-            }
-        }
-        if !small.files.is_empty() {
-            jobs.push(self.batch(small.files));
-        }
-        jobs
-    }
-
-    fn source(&self, path: &str, stamp: Stamp, executable: bool) -> Source {
-        Source { path: path.to_owned(), disk: self.disk(path), stamp, executable }
-    }
-
-    /// Both sides have it already: note how it looks here and there.
-    fn adopt(&mut self, path: &str) {
-        let remote = self.round.trees.remote.get(path);
-        let base = match (self.round.scan.tree.get(path), remote) {
-            (Some(Local::File(local)), Some(Remote::File(remote))) => Base::File(BaseFile {
-                id: remote.id.clone(),
-                version_id: remote.version_id.clone(),
-                stamp: lasting(local.stamp, self.round.seen),
-                executable: match remote.executable {
-                    Some(there) if !self.round.habits.keeps_marks => there,
-                    Some(_) | None => local.executable,
-                },
-            }),
-            (Some(Local::Folder(inode)), Some(Remote::Folder(id))) => {
-                Base::Folder { id: id.clone(), inode: *inode }
-            }
-            _ => return,
-        };
-        let chunks = self.round.known.get(path).cloned();
-        self.engine.note_stuck(path, false);
-        self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
-    }
-
-    fn mark_local(&mut self, path: &str, executable: bool) {
-        if self.round.habits.keeps_marks
-            && let Err(error) = disk::mark(&self.disk(path), executable)
-        {
-            return self.fail_here("marking", path, error);
-        }
-        if let Some(Local::File(file)) = self.round.scan.tree.get_mut(path) {
-            file.executable = executable;
-        }
-        self.engine.did(&Step::MarkLocal { path: path.to_owned(), executable });
-        self.adopt(path);
-    }
-
-    /// A small file goes into the folder that it is in, wherever that is by now: by its path alone
-    /// the server would make a folder that somebody has just renamed once more.
-    fn small(&mut self, step: &Step) -> Option<Small> {
-        let Step::Upload { path, stamp, executable, replaces } = step else { return None };
-        let Some(folder) = self.above(path) else {
-            self.fail_anew(path, TransferError::NoFolder(path.clone()));
-            return None;
-        };
-        let name = path.rsplit_once('/').map_or(path.as_str(), |(_, name)| name);
-        Some(Small {
-            source: self.source(path, *stamp, *executable),
-            path: name.to_owned(),
-            folder_id: Some(folder),
-            replaces: replaces.as_ref().map(|old| (old.id.clone(), old.version_id.clone())),
-        })
-    }
-
-    /// The id of the folder that `path` is in on the server; nothing if it could not be made.
-    pub(crate) fn above(&self, path: &str) -> Option<String> {
-        match path.rsplit_once('/') {
-            Some((folder, _)) => self.round.folder_id(folder).map(str::to_owned),
-            None => Some(self.pair.folder_id.clone().unwrap_or_else(|| ROOT.to_owned())),
-        }
-    }
-
-    fn large(&mut self, step: &Step) -> Option<Job> {
-        let Step::Upload { path, stamp, executable, replaces } = step else { return None };
-        let Some(folder) = self.above(path) else {
-            self.fail_anew(path, TransferError::NoFolder(path.clone()));
-            return None;
-        };
-        let name = path.rsplit_once('/').map_or(path.as_str(), |(_, name)| name).to_owned();
-        let replaces = replaces.as_ref().map(|old| (old.id.clone(), old.version_id.clone()));
-        let source = self.source(path, *stamp, *executable);
-        let share_id = self.pair.share_id.clone();
-        let destination = Destination { share_id, folder_id: Some(folder), name, replaces };
-        let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
-        Some(jobs::large(engine, state, step.clone(), source, destination))
-    }
-
-    fn download(&self, step: &Step) -> Job {
-        let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
-        let over = self.round.scan.seen.get(step.path()).copied();
-        let here =
-            jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over };
-        jobs::download(engine, state, step.clone(), here)
-    }
-
-    fn batch(&self, files: Vec<(Step, Small)>) -> Job {
-        jobs::small(self.engine.clone(), self.pair.share_id.clone(), files)
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use api_sync_core::{Stamp, Step};
-    use node_base::Timestamp;
+    use api_sync_core::{Inode, Stamp, Step};
 
-    use super::{lasting, names_changed};
-
-    #[test]
-    fn a_file_that_may_be_written_again_within_the_same_second_is_not_known_by_its_time() {
-        let second = 1_000_000_000;
-        for (modified, seen_ms, is_known) in [
-            (50 * second, 50_900, false),
-            (50 * second, 51_999, false),
-            (50 * second, 52_000, true),
-            // A time to come, as of a clock that was wrong, stays what it is.
-            (50 * second, 49_000, true),
-            (50 * second + 1, 50_900, true),
-        ] {
-            let stamp = Stamp { size: 3, modified, inode: 7 };
-            let kept = lasting(stamp, Timestamp::from_millis(seen_ms));
-            assert_eq!(kept == stamp, is_known, "{modified} at {seen_ms}");
-        }
-    }
+    use super::names_changed;
 
     #[test]
     fn each_step_tells_which_names_it_changes_here() {
         let text = str::to_owned;
-        let stamp = Stamp { size: 0, modified: 0, inode: 0 };
+        let stamp = Stamp { size: 0, modified: 0, inode: Inode::default() };
         let path = text("d/x");
         let (from, to) = (text("d/x"), text("e/y"));
         let cases: [(Step, &[&str]); 7] = [
-            (Step::MoveLocal { from: from.clone(), to: to.clone() }, &["d/x", "e/y"]),
+            (
+                Step::MoveLocal { from: from.clone(), to: to.clone(), id: text(""), wanted: None },
+                &["d/x", "e/y"],
+            ),
             (Step::KeepBeside { from, to }, &["d/x", "e/y"]),
             (Step::DeleteLocalFile { path: path.clone(), stamp }, &["d/x"]),
             (Step::DeleteLocalFolder { path: path.clone() }, &["d/x"]),

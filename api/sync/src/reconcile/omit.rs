@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::Step;
+use api_sync_core::{Step, is_within};
 
 use crate::failure::Failure;
 use crate::reconcile::execute::Done;
-use crate::reconcile::sync::{Memory, Outcome};
+use crate::reconcile::outcome::Outcome;
+use crate::reconcile::pair::Memory;
 use crate::transfer::engine::Engine;
 
 /// What did not work in this run, by its path.
 #[derive(Default)]
-pub(crate) struct Failures {
+pub(super) struct Failures {
     /// It is not tried again.
     failed: BTreeSet<String>,
     /// Somebody was quicker, once.
@@ -19,48 +20,38 @@ pub(crate) struct Failures {
 }
 
 impl Failures {
-    /// Leaves out what failed before: nothing steps aside for it, and nothing comes to where a
-    /// folder could not be moved to.
-    pub(crate) fn leave_out(
+    /// Leaves out what failed before, and what would go into a folder that could not be created.
+    pub(super) fn leave_out(
         &mut self,
-        engine: &Engine,
         memory: &Memory,
         steps: &mut Vec<Step>,
         outcome: &mut Outcome,
     ) {
-        self.recall(engine, memory, steps, outcome);
+        self.recall(memory, steps, outcome);
         let failed = &self.failed;
-        let aside = steps.iter().filter_map(|step| match step {
+        let void = steps.iter().filter_map(|step| match step {
             Step::KeepBeside { from, to } if failed.contains(from) => Some(to.clone()),
-            Step::MoveRemote { to, .. } if failed.contains(to) => Some(to.clone()),
+            Step::MakeRemoteFolder { path } if failed.contains(path) => Some(path.clone()),
             _ => None,
         });
-        let aside: BTreeSet<String> = aside.collect();
-        steps.retain(|step| !failed.contains(step.path()) && !is_blocked(&aside, step.path()));
+        let void: BTreeSet<String> = void.collect();
+        steps.retain(|step| !failed.contains(step.path()) && !is_within(&void, step.path()));
     }
 
-    /// Has steps that were refused in an earlier run pass for failed in this one, and tells why.
-    fn recall(&mut self, engine: &Engine, memory: &Memory, steps: &[Step], outcome: &mut Outcome) {
+    /// Treats steps that were refused in an earlier round as failed in this one.
+    fn recall(&mut self, memory: &Memory, steps: &[Step], outcome: &mut Outcome) {
         for step in steps {
             let Some(failure) = memory.refused.get(step) else { continue };
-            if !self.failed.insert(step.path().to_owned()) {
-                continue;
+            if self.failed.insert(step.path().to_owned()) {
+                outcome.problems.push(failure.clone());
+                outcome.refusals.insert(step.path().to_owned(), failure.line());
+                outcome.refused.insert(step.clone(), failure.clone());
             }
-            if matches!(
-                step,
-                Step::Upload { replaces: None, .. }
-                    | Step::MoveRemote { .. }
-                    | Step::MakeRemoteFolder { .. }
-            ) {
-                engine.note_stuck(step.path(), true);
-            }
-            outcome.problems.push(failure.clone());
-            outcome.refused.insert(step.clone(), failure.clone());
         }
     }
 
     /// Takes note of how a round went.
-    pub(crate) fn take(
+    pub(super) fn take(
         &mut self,
         engine: &Engine,
         steps: &[Step],
@@ -69,6 +60,10 @@ impl Failures {
         outcome: &mut Outcome,
     ) {
         outcome.refused.extend(refused(engine, steps, &done.failed));
+        outcome.refusals.extend(done.refusals);
+        for (folder, count) in done.trashed {
+            *outcome.trashed.entry(folder).or_default() += count;
+        }
         self.failed.extend(done.failed.into_iter().map(|(path, _)| path));
         outcome.problems.extend(done.problems);
         // What was overtaken in an earlier round, too, will be in each: a program writes all the
@@ -107,19 +102,12 @@ fn refused(
 
 /// Leaves out deletions on the server, and what is to take the place of what they delete. Whether
 /// there were any.
-pub(crate) fn drop_deletions(steps: &mut Vec<Step>) -> bool {
+pub(super) fn drop_deletions(steps: &mut Vec<Step>) -> bool {
     let deletion = |step: &Step| match step {
         Step::DeleteRemote { path, .. } => Some(path.clone()),
         _ => None,
     };
     let deleted: BTreeSet<String> = steps.iter().filter_map(deletion).collect();
-    steps.retain(|step| !is_blocked(&deleted, step.path()));
+    steps.retain(|step| !is_within(&deleted, step.path()));
     !deleted.is_empty()
-}
-
-/// Whether a path, or a folder above it, is among these.
-pub(crate) fn is_blocked(blocked: &BTreeSet<String>, path: &str) -> bool {
-    !blocked.is_empty()
-        && (blocked.contains(path)
-            || path.match_indices('/').any(|(at, _)| blocked.contains(&path[..at])))
 }

@@ -1,96 +1,82 @@
-//! Steps on the server's tree, many in one request: folders made, things moved and deleted.
+//! Sends steps on the server's tree in batches: new folders, moves and deletions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api_client::CallError;
-use api_sync_core::{Base, Remote, Step};
+use api_sync_core::{Remote, Step, rename, split};
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::error::ErrorCode;
-use api_types::v1::sync::{Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
+use api_types::v1::sync::{ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use api_types::v1::{Item, ItemType};
-use node_base::limits::BATCH_ITEMS_MAX;
 
-use crate::failure::{self, Exit, Failure};
+use crate::failure::Failure;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::sync;
-use crate::state::Edit;
 use crate::transfer::engine::TransferError;
 
-/// Does the steps, in order.
-pub(crate) async fn perform(executor: &mut Executor<'_>, steps: &[Step]) -> Result<(), Failure> {
-    for batch in steps.chunks(BATCH_ITEMS_MAX) {
-        let mut made: BTreeMap<&str, String> = BTreeMap::new();
-        let mut changes = Vec::with_capacity(batch.len());
-        for (at, step) in batch.iter().enumerate() {
-            let Some(change) = change(executor, &made, at, step) else {
-                let path = step.path().to_owned();
-                executor.fail(&path, TransferError::NoFolder(path.clone()));
-                continue;
-            };
-            changes.push(change);
-            if let Step::MakeRemoteFolder { path } = step {
-                made.insert(path, at.to_string());
+/// The item as it is after the step, where the server shows it.
+type StepResult = Result<Option<Item>, TransferError>;
+
+/// Sends one batch and returns each step's result. Moves that lost a name must not share a batch
+/// with other steps.
+pub(super) async fn send(
+    executor: &mut Executor<'_>,
+    steps: &[Step],
+) -> Result<Vec<StepResult>, Failure> {
+    let (mut made, mut changes) = (BTreeMap::new(), Vec::new());
+    for (at, step) in steps.iter().enumerate() {
+        let Some(change) = change(executor, &made, at, step) else { continue };
+        changes.push(change);
+        match step {
+            Step::MakeRemoteFolder { path } => drop(made.insert(path.as_str(), at.to_string())),
+            // Later steps name their folders by the paths that this one leaves.
+            Step::MoveRemote { from, to, .. } => {
+                rename(&mut executor.round.trees.remote, from, to);
             }
+            _ => {}
         }
-        if changes.is_empty() {
-            continue;
-        }
-        let apply = Apply {
-            device_id: executor.pair.device_id(),
-            share_id: executor.pair.share_id.clone(),
-            // Both are kept by the next round, which sees what is so then. A share's own strategy
-            // would make a second copy of a folder, or delete what was edited meanwhile.
-            conflict_resolution: Some(Strategy::ServerWins),
-            changes,
-        };
-        let applied = told(executor, &apply).await?;
-        for result in applied.results {
-            let at: Option<usize> = result.client_ref.parse().ok();
-            if let Some(step) = at.and_then(|at| batch.get(at)) {
-                take(executor, step, result);
-            }
-        }
-        executor.engine.bar.tick();
     }
-    Ok(())
+    // A share's own strategy would duplicate a folder, or delete what was edited meanwhile. The
+    // next pass sees such a race and keeps both sides.
+    let keeps_both = matches!(steps.first(), Some(Step::MoveRemote { wanted: Some(_), .. }));
+    let strategy = if keeps_both { Strategy::KeepBoth } else { Strategy::ServerWins };
+    let mut answers = BTreeMap::new();
+    if !changes.is_empty() {
+        let results =
+            executor.pair.device.apply(&executor.engine.client, strategy, changes).await?;
+        answers.extend(results.into_iter().map(|result| (result.client_ref.clone(), result)));
+    }
+    executor.engine.bar.tick();
+    let folders = executor.round.trees.remote.values().filter(|_| !made.is_empty());
+    let known: BTreeSet<String> =
+        folders.filter(|there| there.is_folder()).map(|there| there.id().to_owned()).collect();
+    let mut results = Vec::with_capacity(steps.len());
+    for (at, step) in steps.iter().enumerate() {
+        let needs_folder = !matches!(step, Step::DeleteRemote { .. });
+        let lacks_folder =
+            needs_folder && !made.is_empty() && executor.above(step.path()).is_none();
+        results.push(match answers.remove(&at.to_string()).filter(|_| !lacks_folder) {
+            Some(answer) => take(executor, step, answer, &known),
+            None => Err(TransferError::NoFolder(step.path().to_owned())),
+        });
+    }
+    Ok(results)
 }
 
-/// Tells the server, which must know the device first.
-async fn told(executor: &Executor<'_>, apply: &Apply) -> Result<Applied, CallError> {
-    let client = &executor.engine.client;
-    match client.apply(apply).await {
-        Err(error) if error.status() == Some(404) => {
-            sync::register(executor.engine, executor.pair).await?;
-            client.apply(apply).await
-        }
-        other => other,
-    }
-}
-
-/// The step as the server is told; nothing where there is no folder for it.
+/// The step as a change; `None` if its folder could not be created.
 fn change(
     executor: &Executor<'_>,
     made: &BTreeMap<&str, String>,
     at: usize,
     step: &Step,
 ) -> Option<ApplyChange> {
-    let (folder, name) = match step.path().rsplit_once('/') {
-        Some((folder, name)) => (Some(folder), name),
-        None => (None, step.path()),
-    };
-    let parent_ref = folder.and_then(|folder| made.get(folder)).cloned();
-    let parent_id = if parent_ref.is_none() { executor.above(step.path()) } else { None };
-    let needs_parent = !matches!(step, Step::DeleteRemote { .. });
-    if needs_parent && parent_ref.is_none() && parent_id.is_none() {
-        return None;
-    }
+    let kind = |is_folder: bool| if is_folder { ItemType::Folder } else { ItemType::File };
+    let (folder, name) = split(step.path());
     let mut change = ApplyChange {
         client_ref: at.to_string(),
         resource_type: ItemType::Folder,
         resource_id: None,
         change_type: ApplyType::Created,
-        parent_id,
-        parent_ref,
+        parent_id: None,
+        parent_ref: None,
         name: Some(name.to_owned()),
         base_version_id: None,
         upload_session_id: None,
@@ -98,113 +84,69 @@ fn change(
         executable: None,
     };
     match step {
-        Step::MoveRemote { from, to, id, is_folder } => {
-            change.resource_type = kind(*is_folder);
-            change.resource_id = Some(id.clone());
-            let up = |path: &str| path.rsplit_once('/').map(|(folder, _)| folder.to_owned());
-            if up(from) == up(to) {
-                change.change_type = ApplyType::Renamed;
-                (change.parent_id, change.parent_ref) = (None, None);
-            } else {
-                change.change_type = ApplyType::Moved;
+        Step::MoveRemote { from, id, is_folder, wanted, .. } => {
+            (change.resource_type, change.resource_id) = (kind(*is_folder), Some(id.clone()));
+            // The server finds that name taken, records the conflict, and chooses another.
+            if let Some(wanted) = wanted {
+                change.name = Some(split(wanted).1.to_owned());
             }
+            if split(from).0 == folder {
+                change.change_type = ApplyType::Renamed;
+                return Some(change);
+            }
+            change.change_type = ApplyType::Moved;
         }
         Step::DeleteRemote { id, is_folder, version_id, .. } => {
-            change.resource_type = kind(*is_folder);
-            change.resource_id = Some(id.clone());
-            change.change_type = ApplyType::Deleted;
+            (change.resource_type, change.resource_id) = (kind(*is_folder), Some(id.clone()));
+            (change.change_type, change.name) = (ApplyType::Deleted, None);
             change.base_version_id.clone_from(version_id);
-            (change.parent_id, change.parent_ref, change.name) = (None, None, None);
+            return Some(change);
         }
         _ => {}
+    }
+    match made.get(folder) {
+        Some(reference) => change.parent_ref = Some(reference.clone()),
+        None => change.parent_id = Some(executor.above(step.path())?),
     }
     Some(change)
 }
 
-fn kind(is_folder: bool) -> ItemType {
-    if is_folder { ItemType::Folder } else { ItemType::File }
-}
-
-fn take(executor: &mut Executor<'_>, step: &Step, result: ApplyResult) {
-    let gone = |code: ErrorCode| matches!(code, ErrorCode::NotFound | ErrorCode::Trashed);
+/// `known` has the ids of the folders that were on the server before the batch.
+fn take(
+    executor: &mut Executor<'_>,
+    step: &Step,
+    result: ApplyResult,
+    known: &BTreeSet<String>,
+) -> StepResult {
+    let path = step.path().to_owned();
     let code = result.error.as_ref().map(|error| error.code);
+    let is_gone = matches!(code, Some(ErrorCode::NotFound | ErrorCode::Trashed));
     match (result.status, step) {
-        (ApplyStatus::Applied, _) => applied(executor, step, result.resource),
-        // What was to be deleted is not there: that is as good.
-        (ApplyStatus::Rejected, Step::DeleteRemote { path, .. }) if code.is_some_and(gone) => {
-            executor.edits.push(Edit::Forget { path: path.clone() });
+        (ApplyStatus::Applied, _)
+        | (ApplyStatus::Conflict, Step::MoveRemote { wanted: Some(_), .. }) => {}
+        (ApplyStatus::Rejected, Step::DeleteRemote { .. }) if is_gone => return Ok(None),
+        (ApplyStatus::Rejected, _) if !is_gone => {
+            return Err(TransferError::of_item(&path, result.error));
         }
-        (ApplyStatus::Conflict, _) => {
-            if let Some(conflict) = &result.conflict {
-                executor.engine.note_conflict(conflict);
+        (ApplyStatus::Conflict, Step::MoveRemote { .. } | Step::MakeRemoteFolder { .. }) => {
+            return Err(TransferError::NameTaken(path));
+        }
+        (_, _) => return Err(TransferError::ChangedThere(path)),
+    }
+    match (step, &result.resource) {
+        (Step::MakeRemoteFolder { .. }, Some(Item::Folder(folder))) => {
+            // Another device has just renamed a folder to this name.
+            if known.contains(&folder.id) {
+                return Err(TransferError::ChangedThere(path));
             }
-            let path = step.path().to_owned();
-            let error = match step {
-                // Perhaps by something that cannot be seen: trying again at once would end the same
-                // way, and leave a conflict each time.
-                Step::MoveRemote { .. } => {
-                    let detail = "something else has that name on the server".to_owned();
-                    TransferError::Rejected { path: path.clone(), detail, exit: Exit::Conflict }
-                }
-                _ => TransferError::ChangedThere(path.clone()),
-            };
-            fail(executor, step, error);
+            executor.round.trees.remote.insert(path, Remote::Folder(folder.id.clone()));
         }
-        (ApplyStatus::Rejected, _) => {
-            let path = step.path().to_owned();
-            let overtaken = code.is_some_and(gone)
-                || matches!(code, Some(ErrorCode::NameConflict | ErrorCode::VersionConflict));
-            let error = if overtaken {
-                TransferError::ChangedThere(path.clone())
-            } else {
-                let detail = result.error.map(|error| error.detail).unwrap_or_default();
-                let exit = code.map_or(Exit::Failed, failure::exit_of_item);
-                TransferError::Rejected { path: path.clone(), detail, exit }
-            };
-            fail(executor, step, error);
-        }
+        (Step::MakeRemoteFolder { .. }, _) => return Err(TransferError::Unseen(path)),
+        (_, _) => {}
     }
-}
-
-fn fail(executor: &mut Executor<'_>, step: &Step, error: TransferError) {
-    match step {
-        Step::MoveRemote { .. } => {
-            executor.fail_anew(step.path(), error);
-            // What is new there was to come to the new place.
-            executor.done.outdated = true;
-        }
-        Step::MakeRemoteFolder { .. } => executor.fail_anew(step.path(), error),
-        _ => executor.fail(step.path(), error),
-    }
-}
-
-fn applied(executor: &mut Executor<'_>, step: &Step, resource: Option<Item>) {
-    executor.engine.note_stuck(step.path(), false);
     executor.engine.did(step);
-    match step {
-        Step::MakeRemoteFolder { path } => {
-            let Some(Item::Folder(folder)) = resource else { return };
-            let id = folder.id.clone();
-            let inode = executor.round.inode(path);
-            let base = Base::Folder { id: id.clone(), inode };
-            executor.edits.push(Edit::Base { path: path.clone(), base, chunks: None });
-            executor.round.trees.remote.insert(path.clone(), Remote::Folder(id));
-            executor.feed.note(Item::Folder(folder));
-        }
-        Step::MoveRemote { from, to, is_folder, .. } => {
-            executor.edits.push(Edit::Move { from: from.clone(), to: to.clone() });
-            if !is_folder && executor.is_new(to) {
-                // It may have got the inode, the size and the time of the one that is gone.
-                executor.edits.push(Edit::Doubt { path: to.clone() });
-            }
-            executor.round.remote_moved(from, to);
-            if let Some(item) = resource {
-                executor.feed.note(item);
-            }
-        }
-        Step::DeleteRemote { path, .. } => {
-            executor.edits.push(Edit::Forget { path: path.clone() });
-        }
-        _ => {}
+    if let (Some(item), false) = (&result.resource, matches!(step, Step::DeleteRemote { .. })) {
+        executor.feed.note(item.clone());
     }
+    Ok(result.resource)
 }

@@ -1,94 +1,46 @@
-//! Keeping a folder and a share in step, once: pull, scan, compare, plan, do; again until there is
-//! nothing to do.
+//! One sync round: passes of pull, scan, plan and execute, until nothing is left to do.
+//!
+//! A pass makes either moves or everything else, so content is only compared and deleted when both
+//! sides agree on where each item is.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_client::CallError;
 use api_sync_core::{
-    Base, Local, NotHere, Options, Plan, Remote, Step, Trees, folded, plan, questions, rename,
+    Arrangement, Base, Options, Plan, Skipped, Step, arrange, leave_out_names, plan, split,
 };
 use api_types::v1::conflicts::Strategy;
-use api_types::v1::sync::{AcknowledgeCursor, RegisterDevice};
-use node_base::{Duration, NamePolicy, Timestamp};
 
 use crate::failure::{Exit, Failure};
-use crate::local::disk::{self, Habits, Seen};
-use crate::local::scan::{self, LeftAlone, Scan, Selection};
-use crate::local::watcher::Watcher;
-use crate::reconcile::answers::{self, Known};
+use crate::local::disk::{self, Habits};
+use crate::local::filter::IGNORE_FILE;
+use crate::local::scan::{self, LeftAlone};
+use crate::local::trash::{Trash, time_in_name};
+use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::omit::{Failures, drop_deletions, is_blocked};
+use crate::reconcile::moves::{self, MoveFailures};
+use crate::reconcile::omit::{Failures, drop_deletions};
+use crate::reconcile::outcome::{HeldDeletions, Outcome};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::{self, Round};
+use crate::reconcile::{answers, restore, transfers};
 use crate::remote::feed::{Feed, Pulled};
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
-/// Somebody else may change things while we work; then another round sees to it. More rounds than
-/// this would be a race, and the next run goes on.
-const ROUNDS_MAX: usize = 5;
+/// Others may change things during a pass, and the next pass catches up. Beyond these limits the
+/// rest is left to the next round.
+const CONTENT_PASSES_MAX: usize = 5;
+const MOVE_PASSES_MAX: usize = 24;
 
-/// What machines note the time of changes with may be so much behind their clock, in milliseconds.
+/// How far a file system's clock may lag, in milliseconds.
 const TICK_MS: i64 = 20;
 
-/// What is kept in step, and how.
-pub(crate) struct Pair {
-    pub(crate) root: PathBuf,
-    pub(crate) share_id: String,
-    /// The folder of the share; nothing for all of it.
-    pub(crate) folder_id: Option<String>,
-    pub(crate) policy: NamePolicy,
-    pub(crate) selection: Selection,
-    pub(crate) accept_deletions: bool,
-    /// Forget what was in step: bring both together and delete nothing.
-    pub(crate) merge: bool,
-    pub(crate) device: String,
-    pub(crate) memory: Memory,
-}
+/// Stored as the folder's identity while the base describes files of two folders. It matches none.
+const MIXED: &str = "mixed";
 
-/// What a run that stays knows of its earlier rounds.
-#[derive(Default)]
-pub(crate) struct Memory {
-    /// Tells what has changed here.
-    pub(crate) watcher: Option<Arc<Watcher>>,
-    /// Things go away here just now: deletions on the server wait until that is over, so that all
-    /// of them are judged together.
-    pub(crate) is_restless: bool,
-    /// What was refused, and why: it is told again, and not tried.
-    pub(crate) refused: BTreeMap<Step, Failure>,
-    /// Since when, in milliseconds, changes may have been missed.
-    pub(crate) unsure_since: Option<i64>,
-}
-
-/// What there is to tell at the end.
-#[derive(Debug, Default)]
-pub(crate) struct Outcome {
-    pub(crate) left_alone: Vec<LeftAlone>,
-    pub(crate) problems: Vec<Failure>,
-    /// What could not be looked at or read in the last round.
-    unread: Vec<Failure>,
-    /// Deletions that wait for the person's word.
-    pub(crate) held: usize,
-    /// The server's history is another one than before.
-    pub(crate) merged: bool,
-    /// Deletions on the server wait until nothing goes away here any more.
-    pub(crate) is_unfinished: bool,
-    pub(crate) refused: BTreeMap<Step, Failure>,
-    /// How long it took to find that nothing is left to do.
-    pub(crate) look_took: Duration,
-}
-
-/// Notes up to when changes here were seen.
-fn note_seen(pair: &Pair, state: &State, at: i64) -> Result<(), Failure> {
-    state.write(&[Edit::Seen(at)])?;
-    if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
-        state.write(&[Edit::ForgetOwn(at)])?;
-    }
-    Ok(())
-}
-
-/// Brings both sides in step.
+/// Syncs both sides once.
 pub(crate) async fn once(
     engine: &Engine,
     pair: &Pair,
@@ -97,272 +49,252 @@ pub(crate) async fn once(
     if pair.merge {
         state.write(&[Edit::ForgetAll])?;
     }
-    let (nodes, cursor) = (state.nodes()?, state.cursor()?);
-    let before = cursor.clone();
-    let mut feed = Feed::new(pair.share_id.clone(), pair.folder_id.clone(), nodes, cursor);
-    let mut outcome = Outcome::default();
-    let mut failures = Failures::default();
-    let folder = disk::identity(&pair.root)
-        .map_err(|error| Failure::file("looking at", &pair.root, &error))?;
+    let folder =
+        disk::identity(&pair.root).map_err(|error| Failure::file("reading", &pair.root, &error))?;
     let was = state.folder()?;
-    let is_other = was.is_some() && folder.is_some() && was != folder;
-    let (habits, tried) = habits(pair, state, is_other)?;
-    let missed = |since: i64| pair.memory.unsure_since.map_or(since, |unsure| unsure.min(since));
-    let mut since = state.seen()?.map(missed);
-    if since.is_none() {
-        state.write(&[Edit::Seen(engine.world.wall().millis())])?;
+    let is_other = was.as_ref().zip(folder.as_ref()).is_some_and(|(a, b)| !disk::is_same(a, b));
+    let (habits, probed) = habits(pair, state, is_other)?;
+    let mut run = Run::new(engine, pair, state, habits)?;
+    let cursor = run.feed.cursor().map(str::to_owned);
+    // A drive that is unmounted meanwhile leaves another folder behind.
+    while Box::pin(run.pass(|| is_other || disk::identity(&pair.root).ok().flatten() != folder))
+        .await?
+    {}
+    let Run { mut feed, mut outcome, mut unread, since, .. } = run;
+    outcome.problems.append(&mut unread);
+    outcome.new_copies = engine.take_copies();
+    let mut edits = feed.take_edits();
+    edits.extend(since.map(Edit::Seen));
+    if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
+        edits.extend(since.map(Edit::ForgetOwn));
     }
-    let mut restored_over = BTreeMap::new();
-    for round_number in 1..=ROUNDS_MAX {
-        restored_over.extend(pull(engine, &mut feed, state, &mut outcome).await?);
-        let (began, now) = (engine.world.now(), engine.world.wall().millis());
-        let window = since.replace(now - TICK_MS).map(|since| since..=now);
-        let mut round = look(engine, pair, &mut feed, state, window, habits).await?;
-        round.trees.before.clone_from(&restored_over);
-        // A drive that was unmounted leaves another folder behind.
-        let is_other = is_other || disk::identity(&pair.root).ok().flatten() != folder;
-        let mut plan = decide(engine, pair, state, &mut round, is_other).await?;
-        tell(&mut outcome, &round.scan, &plan);
-        clear_parts(&round.scan.parts, &plan);
-        failures.leave_out(engine, &pair.memory, &mut plan.steps, &mut outcome);
-        // What went away while the last round was at work may not be all of it.
-        let is_early = round_number > 1 && pair.memory.watcher.is_some();
-        if is_early || pair.memory.is_restless {
-            let is_held = std::mem::take(&mut outcome.held) > 0;
-            outcome.is_unfinished = drop_deletions(&mut plan.steps) || is_held;
-        }
-        if plan.steps.is_empty() {
-            outcome.look_took = engine.world.now().since(began);
-            break;
-        }
-        engine.count_conflicts(plan.conflicts);
-        engine.bar.inc_length(plan.steps.iter().map(volume).sum());
-        let executor = Executor::new(engine, pair, Arc::clone(state), &mut feed, round);
-        let done = executor.run(&plan.steps).await?;
-        let (is_over, is_last) = (done.stopped, round_number == ROUNDS_MAX);
-        failures.take(engine, &plan.steps, done, is_over || is_last, &mut outcome);
-        if is_over {
-            break;
-        }
-    }
-    outcome.problems.append(&mut outcome.unread);
-    state.write(&feed.take_edits())?;
-    if let Some(at) = since {
-        note_seen(pair, state, at)?;
-    }
-    // Until what is missing in another folder is settled, it is not the one that is in step.
-    let is_through = outcome.is_settled() && !outcome.is_unfinished;
+    let is_through =
+        outcome.problems.is_empty() && !outcome.is_unfinished && !outcome.held.is_paused;
     if let Some(folder) = folder.filter(|_| was.is_none() || (is_other && is_through)) {
-        let habits = tried.map(Edit::Habits);
-        state.write(&habits.into_iter().chain([Edit::Folder(folder)]).collect::<Vec<_>>())?;
+        edits.extend(probed.map(Edit::Habits).into_iter().chain([Edit::Folder(folder)]));
     }
-    if outcome.is_settled() {
+    state.write(&edits)?;
+    if outcome.problems.is_empty() {
         settle_conflicts(engine).await;
     }
-    if feed.cursor() != before.as_deref() {
-        acknowledge(engine, pair, &feed).await;
+    if let Some(now) = feed.cursor().filter(|now| Some(*now) != cursor.as_deref())
+        && let Err(error) = pair.device.acknowledge(&engine.client, now).await
+    {
+        tracing::debug!(%error, "cannot report this device's cursor");
     }
+    let trash = Trash::new(&pair.trash, &pair.root, engine.world.wall());
+    engine.world.blocking(move || trash.prune()).await;
     Ok(outcome)
 }
 
-/// Those of the file system here, and whether they were tried just now. Of another folder than the
-/// one that was in step they are not kept: it may be the place where a drive is not mounted.
+/// The file system's behaviour, and the same again if it was probed just now. That of a replaced
+/// folder is not stored yet: it may be the mount point of a missing disk.
 fn habits(pair: &Pair, state: &State, is_other: bool) -> Result<(Habits, Option<Habits>), Failure> {
     let known = state.habits()?;
     if let (Some(known), false) = (known, is_other) {
         return Ok((known, None));
     }
-    // Where nothing can be written, nothing will come either.
-    let tried = Habits::of(&pair.root.join(scan::part_name("", ""))).ok();
-    if let (Some(tried), false) = (tried, is_other) {
-        state.write(&[Edit::Habits(tried)])?;
+    // Where the probe cannot be written, nothing can be downloaded either.
+    let probed = Habits::of(&pair.root.join(scan::part_name("", ""))).ok();
+    if let (Some(probed), false) = (probed, is_other) {
+        state.write(&[Edit::Habits(probed)])?;
     }
-    Ok((tried.or(known).unwrap_or_default(), tried))
+    Ok((probed.or(known).unwrap_or_default(), probed))
 }
 
-/// What one round looks at.
-pub(crate) struct Round {
-    pub(crate) scan: Scan,
-    pub(crate) trees: Trees,
-    /// Contents that were compared, in pieces.
-    pub(crate) known: Known,
-    pub(crate) habits: Habits,
-    /// Ids of what is to have another place on the server.
-    pub(crate) moving: BTreeSet<String>,
-    /// When the look before this one began, in milliseconds.
-    pub(crate) since: Option<i64>,
-    /// When all here had been looked at, and no content been read yet.
-    pub(crate) seen: Timestamp,
-}
-
-/// Brings the server's tree up to date. Where the server was restored, nothing is in step any more;
-/// what was, is answered.
-async fn pull(
-    engine: &Engine,
-    feed: &mut Feed,
-    state: &State,
-    outcome: &mut Outcome,
-) -> Result<BTreeMap<String, Base>, Failure> {
-    let pulled = feed.pull(&engine.client).await?;
-    let (mut edits, mut before) = (Vec::new(), BTreeMap::new());
-    if pulled == Pulled::HistoryLost {
-        before = state.base()?;
-        // The feed's edits are what the server's tree has become since, so that one stays.
-        edits.push(Edit::ForgetBase);
-        outcome.merged = true;
-    }
-    edits.extend(feed.take_edits());
-    state.write(&edits)?;
-    Ok(before)
-}
-
-async fn look(
-    engine: &Engine,
-    pair: &Pair,
-    feed: &mut Feed,
-    state: &State,
-    window: Option<RangeInclusive<i64>>,
+/// What the passes of one round share.
+struct Run<'a> {
+    engine: &'a Engine,
+    pair: &'a Pair,
+    state: &'a Arc<State>,
+    feed: Feed,
     habits: Habits,
-) -> Result<Round, Failure> {
-    let mut base = state.base()?;
-    forget_unselected(pair, state, &mut base)?;
-    let was: Vec<String> = base.keys().cloned().collect();
-    let (root, policy, selection) = (pair.root.clone(), pair.policy, pair.selection.clone());
-    let watcher = pair.memory.watcher.clone();
-    let look = move || {
-        let look = || scan::scan(&root, policy, &selection, watcher.as_deref());
-        let scan = look()?;
-        // What is moved from one folder to another meanwhile may be missed in both, and pass for
-        // gone.
-        let is_whole = scan.is_calm || was.iter().all(|path| scan.tree.contains_key(path));
-        if is_whole { Ok(scan) } else { look() }
-    };
-    let scanned = engine.world.blocking(look).await;
-    let scan = scanned.map_err(|error| Failure::file("looking into", &pair.root, &error))?;
-    let seen = engine.world.wall();
-    let remote = feed.tree();
-    if let Some(window) = &window {
-        doubt(state, &scan, window, &mut base)?;
-    }
-    // What is not selected, and what is in the way here, is left out of all three trees.
-    let spelt = |path: &String| if habits.folds_case { folded(path) } else { path.clone() };
-    let blocked: BTreeSet<String> = scan.blocked.iter().map(spelt).collect();
-    let is_open = |path: &String| blocked.is_empty() || !is_blocked(&blocked, &spelt(path));
-    let in_step = |path: &String| pair.selection.takes_all_of(path) && is_open(path);
-    let left_there = remote.keys().filter(|path| !in_step(path)).cloned().collect();
-    let trees = Trees {
-        local: keep(scan.tree.clone(), is_open),
-        remote: keep(remote, in_step),
-        base: keep(base, in_step),
-        before: BTreeMap::new(),
-        left_there,
-        left_here: scan.unnamed.clone(),
-    };
-    let (known, moving) = (Known::default(), BTreeSet::new());
-    let since = window.map(|window| *window.start());
-    Ok(Round { scan, trees, known, habits, moving, since, seen })
+    outcome: Outcome,
+    /// What the last pass could not read.
+    unread: Vec<Failure>,
+    failures: Failures,
+    move_failures: MoveFailures,
+    /// When the scan of the last content pass began, in milliseconds.
+    since: Option<i64>,
+    /// The base from before the server was restored from a backup.
+    restored_over: BTreeMap<String, Base>,
+    /// Ids that were looked for in the server's trash.
+    restores: BTreeSet<String>,
+    content_passes: usize,
+    move_passes: usize,
 }
 
-/// What is not selected is not in step any more: somebody may clear it away here to make room. When
-/// it is selected again, both sides are brought together.
-fn forget_unselected(
-    pair: &Pair,
-    state: &State,
-    base: &mut BTreeMap<String, Base>,
-) -> Result<(), Failure> {
-    let mut edits: Vec<Edit> = Vec::new();
-    let mut top: Option<String> = None;
-    base.retain(|path, _| {
-        let is_selected = pair.selection.takes_all_of(path);
-        let is_below = top.as_ref().is_some_and(|top| {
-            path.strip_prefix(top.as_str()).is_some_and(|rest| rest.starts_with('/'))
-        });
-        if !is_selected && !is_below {
-            edits.push(Edit::Forget { path: path.clone() });
-            top = Some(path.clone());
+impl<'a> Run<'a> {
+    fn new(
+        engine: &'a Engine,
+        pair: &'a Pair,
+        state: &'a Arc<State>,
+        habits: Habits,
+    ) -> Result<Self, Failure> {
+        let missed = |since: i64| pair.memory.unsure_since.map_or(since, |from| from.min(since));
+        let since = state.seen()?.map(missed);
+        if since.is_none() {
+            state.write(&[Edit::Seen(engine.world.wall().millis())])?;
         }
-        is_selected
-    });
-    Ok(state.write(&edits)?)
-}
+        let share_id = pair.device.share_id.clone();
+        Ok(Self {
+            engine,
+            pair,
+            state,
+            feed: Feed::new(share_id, pair.folder_id.clone(), state.nodes()?, state.cursor()?),
+            habits,
+            outcome: Outcome::default(),
+            unread: Vec::new(),
+            failures: Failures::default(),
+            move_failures: MoveFailures::default(),
+            since,
+            restored_over: BTreeMap::new(),
+            restores: BTreeSet::new(),
+            content_passes: 0,
+            move_passes: 0,
+        })
+    }
 
-/// Programs put the time of a file back after they wrote to it. What the machine noted a change of
-/// since the last look gets a stamp that it cannot have, so that its content is compared; but not
-/// what this program wrote itself.
-fn doubt(
-    state: &State,
-    scan: &Scan,
-    window: &RangeInclusive<i64>,
-    base: &mut BTreeMap<String, Base>,
-) -> Result<(), Failure> {
-    let mut edits = Vec::new();
-    let own = state.own()?;
-    let is_edit = |(path, seen): &(&String, &Seen)| {
-        window.contains(&seen.noted) && own.get(*path) != Some(&seen.noted)
-    };
-    for (path, _) in scan.seen.iter().filter(is_edit) {
-        if let (Some(Base::File(was)), Some(Local::File(now))) =
-            (base.get_mut(path), scan.tree.get(path))
-            && was.stamp == now.stamp
-        {
-            was.stamp.modified = was.stamp.modified.wrapping_add(1);
-            let base = Base::File(was.clone());
-            edits.push(Edit::Base { path: path.clone(), base, chunks: None });
+    /// Runs one pass. Returns whether another is needed.
+    async fn pass(&mut self, is_other_folder: impl Fn() -> bool) -> Result<bool, Failure> {
+        let (engine, pair, state) = (self.engine, self.pair, self.state);
+        self.pull().await?;
+        let (began, now) = (engine.world.now(), engine.world.wall().millis());
+        let window = self.since.map(|since| since..=now);
+        let mut round =
+            round::look(engine, pair, state, self.feed.tree(), window, self.habits).await?;
+        round.trees.before.clone_from(&self.restored_over);
+        let options = self.options(is_other_folder())?;
+        let mut skipped = leave_out_names(&mut round.trees, &options);
+        answers::identify(engine, pair, state, &mut round, &options).await?;
+        let mut arrangement = arrange(&round.trees, &options);
+        if !arrangement.steps.is_empty() {
+            return self.make_moves(round, &arrangement).await;
         }
+        self.since = Some(now - TICK_MS);
+        self.content_passes += 1;
+        arrangement.frozen.extend(round.scan.blocked.iter().cloned());
+        round.leave_out(&arrangement.frozen);
+        answers::compare(engine, pair, state, &mut round).await?;
+        let (trees, given) = (round.trees.clone(), options.clone());
+        let mut plan = engine.world.blocking(move || plan(trees, &given)).await;
+        skipped.append(&mut plan.skipped);
+        self.report(&round, &plan, skipped);
+        clear_parts(&round.scan.parts, &plan);
+        let replacements = Replacements::new(state.unsent()?, &plan.steps);
+        self.omit(&round, &mut plan, &options)?;
+        if plan.steps.is_empty() {
+            state.write(&replacements.changes())?;
+            self.outcome.look_took = engine.world.now().since(began);
+            return Ok(false);
+        }
+        let (client, tried) = (&engine.client, &mut self.restores);
+        if restore::edited_files(client, &round.trees, &plan.steps, tried).await? {
+            self.content_passes -= 1;
+            return Ok(true);
+        }
+        engine.bar.inc_length(plan.steps.iter().map(transfers::volume).sum());
+        let executor = Executor::new(engine, pair, state, &mut self.feed, round, replacements);
+        let done = executor.run(&plan.steps).await?;
+        let is_last = done.stopped || self.content_passes == CONTENT_PASSES_MAX;
+        self.failures.take(engine, &plan.steps, done, is_last, &mut self.outcome);
+        Ok(!is_last)
     }
-    Ok(state.write(&edits)?)
-}
 
-fn keep<T>(tree: BTreeMap<String, T>, wanted: impl Fn(&String) -> bool) -> BTreeMap<String, T> {
-    tree.into_iter().filter(|(path, _)| wanted(path)).collect()
-}
-
-async fn decide(
-    engine: &Engine,
-    pair: &Pair,
-    state: &Arc<State>,
-    round: &mut Round,
-    other_folder: bool,
-) -> Result<Plan, Failure> {
-    let asked = questions(&round.trees);
-    if !asked.is_empty() {
-        round.known = answers::find(engine, pair, state, round, asked).await?;
+    /// Brings the server's tree up to date. If the server was restored, the base is void.
+    async fn pull(&mut self) -> Result<(), Failure> {
+        let mut edits = Vec::new();
+        if self.feed.pull(&self.engine.client).await? == Pulled::HistoryLost {
+            self.restored_over.extend(self.state.base()?);
+            edits.push(Edit::ForgetBase);
+            self.outcome.merged = true;
+        }
+        edits.extend(self.feed.take_edits());
+        Ok(self.state.write(&edits)?)
     }
-    let options = Options {
-        policy: pair.policy,
-        folds_case: round.habits.folds_case,
-        keeps_marks: round.habits.keeps_marks,
-        mark: mark(&pair.device, engine.world.wall()),
-        other_folder,
-        accept_deletions: pair.accept_deletions,
-    };
-    let trees = round.trees.clone();
-    let planned = engine.world.blocking(move || plan(trees, &options)).await;
-    let moving = |step: &Step| match step {
-        Step::MoveRemote { id, .. } => Some(id.clone()),
-        _ => None,
-    };
-    round.moving = planned.steps.iter().filter_map(moving).collect();
-    Ok(planned)
-}
 
-/// ` (conflict of DEVICE 2026-11-23 14.05.09)`
-fn mark(device: &str, now: Timestamp) -> String {
-    let text = now.to_string();
-    let (date, time) = text.split_once('T').unwrap_or((&text, ""));
-    let time: String = time.chars().take(8).map(|c| if c == ':' { '.' } else { c }).collect();
-    format!(" (conflict of {device} {date} {time})")
-}
+    fn options(&self, other_folder: bool) -> Result<Options, Failure> {
+        let (pair, now) = (self.pair, time_in_name(self.engine.world.wall()));
+        Ok(Options {
+            policy: pair.policy,
+            folds_case: self.habits.folds_case,
+            keeps_marks: self.habits.keeps_marks,
+            mark: format!("{}{} {now})", transfers::CONFLICT_MARK, pair.device.name),
+            other_folder,
+            accept_deletions: pair.accept_deletions,
+            last_scan: self.since.map(|since| since.saturating_mul(1_000_000)),
+            held: self.state.held()?,
+            refused: self.move_failures.refused.clone(),
+            stuck: self.move_failures.stuck.clone(),
+        })
+    }
 
-fn volume(step: &Step) -> u64 {
-    match step {
-        Step::Download { size, .. } => *size,
-        Step::Upload { stamp, .. } => stamp.size,
-        _ => 0,
+    async fn make_moves(&mut self, round: Round, moves: &Arrangement) -> Result<bool, Failure> {
+        self.move_passes += 1;
+        if self.move_passes > MOVE_PASSES_MAX {
+            let text = "files and folders are being moved faster than they can be synced";
+            self.outcome.problems.push(Failure::new(Exit::Conflict, text).hint("sync again"));
+            return Ok(false);
+        }
+        let (feed, replacements) = (&mut self.feed, Replacements::default());
+        let executor = Executor::new(self.engine, self.pair, self.state, feed, round, replacements);
+        for (at, error) in moves::run(executor, &moves.steps).await? {
+            self.move_failures.take(&moves.steps[at], &moves.owners[at], error, &mut self.outcome);
+        }
+        Ok(true)
+    }
+
+    /// Removes the steps that are not to be tried in this pass, and stores what the guard holds.
+    fn omit(&mut self, round: &Round, plan: &mut Plan, options: &Options) -> Result<(), Failure> {
+        let (memory, outcome) = (&self.pair.memory, &mut self.outcome);
+        self.failures.leave_out(memory, &mut plan.steps, outcome);
+        // What vanished during an earlier pass may be only the start of a large deletion.
+        let is_early = self.content_passes > 1 || (self.move_passes > 0 && !round.scan.is_calm);
+        let mut edits = Vec::new();
+        if memory.is_restless || (is_early && memory.watcher.is_some()) {
+            let is_new_hold = !plan.held_ids.is_subset(&options.held);
+            outcome.is_unfinished = drop_deletions(&mut plan.steps) || is_new_hold;
+            if is_new_hold {
+                outcome.held.paths.clear();
+            }
+        } else if plan.held_ids != options.held {
+            edits.push(Edit::Held(std::mem::take(&mut plan.held_ids)));
+        }
+        // The server's ignore file decides what else is synced.
+        let is_ignore_file = |step: &Step| match step {
+            Step::Download { path, .. } | Step::KeepBeside { from: path, .. } => {
+                path == IGNORE_FILE
+            }
+            _ => false,
+        };
+        if self.content_passes == 1 && plan.steps.iter().any(is_ignore_file) {
+            plan.steps.retain(is_ignore_file);
+        }
+        if options.other_folder && !plan.steps.is_empty() {
+            edits.push(Edit::Folder(MIXED.to_owned()));
+        }
+        Ok(self.state.write(&edits)?)
+    }
+
+    /// The last pass decides what is reported as not synced.
+    fn report(&mut self, round: &Round, plan: &Plan, skipped: Vec<Skipped>) {
+        let outcome = &mut self.outcome;
+        let (paths, files, is_paused) = (plan.held.clone(), plan.held_files, plan.is_paused);
+        outcome.held = HeldDeletions { paths, files, is_paused };
+        self.unread.clone_from(&round.scan.problems);
+        outcome.left_alone.clone_from(&round.scan.left_alone);
+        outcome.left_alone.extend(skipped.into_iter().map(|Skipped { path, reason }| LeftAlone {
+            path,
+            reason: reason.to_string(),
+            is_content: true,
+        }));
+        outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));
+        let is_copy = |path: &&String| split(path).1.contains(transfers::CONFLICT_MARK);
+        outcome.copies = round.scan.tree.keys().filter(is_copy).cloned().collect();
     }
 }
 
-/// Content on its way that the plan has no use for. The rest goes on where it was, now or later.
+/// Deletes partial downloads that the plan does not resume.
 fn clear_parts(parts: &[PathBuf], plan: &Plan) {
     let wanted = plan.steps.iter().filter_map(|step| match step {
         Step::Download { path, version_id, .. } => Some(scan::part_name(path, version_id)),
@@ -372,134 +304,18 @@ fn clear_parts(parts: &[PathBuf], plan: &Plan) {
     let is_wanted = |part: &PathBuf| {
         part.file_name().is_some_and(|name| wanted.contains(&*name.to_string_lossy()))
     };
-    // Where deletions wait, all else does.
-    for part in parts.iter().filter(|part| plan.held.is_empty() && !is_wanted(part)) {
+    for part in parts.iter().filter(|part| !plan.is_paused && !is_wanted(part)) {
         // Another run may be writing it.
         let _ = disk::clear_part(part);
     }
 }
 
-/// What is left alone is told as it is in the last round.
-fn tell(outcome: &mut Outcome, scan: &Scan, plan: &Plan) {
-    outcome.held = plan.held.len();
-    outcome.left_alone.clone_from(&scan.left_alone);
-    outcome.unread.clone_from(&scan.problems);
-    outcome.left_alone.extend(plan.skipped.iter().map(|skipped| {
-        let reason = match &skipped.reason {
-            reason @ (NotHere::Name(_) | NotHere::Clash(_)) => reason.to_string(),
-        };
-        LeftAlone { path: skipped.path.clone(), reason, is_content: true }
-    }));
-    outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));
-}
-
-/// Ends the conflicts that this run raised: the server's side has its place, and what was here has
-/// gone up under a name of its own.
+/// Closes the conflicts that an upload raised by losing a race. Its content has been sent again as
+/// a conflict copy since.
 async fn settle_conflicts(engine: &Engine) {
     for id in engine.take_raised() {
         if let Err(error) = engine.client.resolve_conflict(&id, Strategy::ServerWins).await {
-            // Somebody else may settle it yet; nothing is lost by it.
             tracing::debug!(%error, id, "a conflict stays open");
         }
-    }
-}
-
-/// Lets the server know how far this device is. Nothing depends on it but what others are shown.
-async fn acknowledge(engine: &Engine, pair: &Pair, feed: &Feed) {
-    let Some(cursor) = feed.cursor() else { return };
-    let cursor = AcknowledgeCursor {
-        share_id: pair.share_id.clone(),
-        device_id: pair.device_id(),
-        cursor: cursor.to_owned(),
-    };
-    let told = match engine.client.acknowledge(&cursor).await {
-        Err(error) if error.status() == Some(404) => match register(engine, pair).await {
-            Ok(()) => engine.client.acknowledge(&cursor).await,
-            Err(error) => Err(error),
-        },
-        other => other,
-    };
-    if let Err(error) = told {
-        tracing::debug!(%error, "the server was not told how far this device is");
-    }
-}
-
-/// Makes this device known to the server.
-pub(crate) async fn register(engine: &Engine, pair: &Pair) -> Result<(), CallError> {
-    let device = RegisterDevice {
-        device_id: pair.device_id(),
-        device_name: pair.device.clone(),
-        platform: Some(std::env::consts::OS.to_owned()),
-        client_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
-    };
-    engine.client.register_device(&device).await.map(drop)
-}
-
-impl Pair {
-    pub(crate) fn device_id(&self) -> String {
-        format!("dev_{}", self.device)
-    }
-}
-
-impl Round {
-    /// The inode of a folder here, or 0.
-    pub(crate) fn inode(&self, path: &str) -> u64 {
-        match self.scan.tree.get(path) {
-            Some(Local::Folder(inode)) => *inode,
-            Some(Local::File(_)) | None => 0,
-        }
-    }
-
-    /// Leaves paths, and what is below them, out of this round on both sides.
-    pub(crate) fn leave_out(&mut self, paths: &BTreeSet<String>) {
-        if paths.is_empty() {
-            return;
-        }
-        let stays = |path: &String| !is_blocked(paths, path);
-        self.trees.local.retain(|path, _| stays(path));
-        self.trees.base.retain(|path, _| stays(path));
-        let left = self.trees.remote.keys().filter(|path| !stays(path)).cloned();
-        self.trees.left_there.extend(left);
-        self.trees.remote.retain(|path, _| stays(path));
-    }
-
-    /// Takes note that something was moved on the server.
-    pub(crate) fn remote_moved(&mut self, from: &str, to: &str) {
-        rename(&mut self.trees.remote, from, to);
-    }
-
-    /// The id of a folder on the server.
-    pub(crate) fn folder_id(&self, path: &str) -> Option<&str> {
-        match self.trees.remote.get(path) {
-            Some(Remote::Folder(id)) => Some(id),
-            Some(Remote::File(_)) | None => None,
-        }
-    }
-}
-
-impl Outcome {
-    pub(crate) fn is_settled(&self) -> bool {
-        self.held == 0 && self.problems.is_empty()
-    }
-
-    /// What the process is to say at its end, if not that all is well.
-    pub(crate) fn failure(&self) -> Option<Failure> {
-        if self.held > 0 {
-            let message = "much of what was in step is gone on one side, or the folder is another \
-                           one than before: nothing more is done until you say whether that is \
-                           meant";
-            return Some(Failure::new(Exit::Failed, message).hint(
-                "if it is, end this and run it with --once --accept-deletions; if not, --once \
-                 --merge brings everything back",
-            ));
-        }
-        let first = self.problems.first()?;
-        let count = self.problems.len();
-        let things = if count == 1 { "thing is" } else { "things are" };
-        let failure = Failure::new(first.exit, format!("{count} {things} not in step"));
-        Some(match &first.hint {
-            Some(hint) => failure.hint(hint.clone()),
-            None => failure,
-        })
     }
 }

@@ -7,7 +7,7 @@ use node_base::Duration;
 use node_world::World;
 
 use crate::local::watcher::Watcher;
-use crate::reconcile::sync::Pair;
+use crate::reconcile::pair::Pair;
 use crate::transfer::engine::Engine;
 
 /// How often the machine is asked whether something changed here. Programs write a file in many
@@ -63,7 +63,7 @@ async fn change_there(engine: &Engine, pair: &Pair, cursor: Option<String>) {
     let Some(cursor) = cursor else { return pending().await };
     let mut query = ChangesQuery {
         cursor: Some(cursor),
-        share_id: Some(pair.share_id.clone()),
+        share_id: Some(pair.device.share_id.clone()),
         limit: Some(1),
         wait: Some(POLL_SECONDS),
     };

@@ -1,3 +1,4 @@
 //! The server's tree, as known from listings and the change feed.
 
+pub(crate) mod device;
 pub(crate) mod feed;

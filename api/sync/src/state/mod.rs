@@ -1,11 +1,16 @@
 //! What must outlive a run: the base tree, what the server had, the cursor, which chunks are where,
 //! sessions that are not finished. One database for each pair of folder and share.
 
-use std::collections::BTreeMap;
+pub(crate) mod records;
+pub(crate) mod status;
+mod upgrade;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind::StorageFull;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use api_sync_core::{Base, BaseFile, RemoteFile, Stamp};
+use api_sync_core::{Base, BaseFile, RemoteFile, Stamp, rebased};
 use node_base::Sha256;
 use redb::{
     Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction,
@@ -13,9 +18,11 @@ use redb::{
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::failure::{Exit, Failure};
 use crate::local::disk::Habits;
+use crate::state::records::{Filters, PlannedDownload, Unsent};
 
-/// `case`, `cursor`, `format`, `folder`, `marks`, `seen`.
+/// `case`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `seen`, `unsent`.
 const META: TableDefinition<'_, &str, &str> = TableDefinition::new("meta");
 /// path → [`Base`].
 const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
@@ -23,6 +30,8 @@ const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
 const CHUNKS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("chunks");
 /// SHA-256 of a chunk → [`Place`]. A hint: what is read there is hashed before it is used.
 const PLACES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("places");
+/// One row with the empty key: all [`PlannedDownload`]s.
+const DOWNLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("downloads");
 /// id → [`Node`].
 const NODES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("nodes");
 /// What names the file's place on the server → [`Resume`].
@@ -30,9 +39,6 @@ const UPLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("uploads"
 
 /// path → when the machine noted that this program itself wrote the file, in milliseconds.
 const OWN: TableDefinition<'_, &str, i64> = TableDefinition::new("own");
-
-/// A database of another format is not read.
-const FORMAT: &str = "1";
 
 /// A piece of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,14 +87,13 @@ pub(crate) enum Edit {
     Forget {
         path: String,
     },
-    Move {
-        from: String,
-        to: String,
-    },
-    /// The file at the path gets a stamp that it cannot have, so that its content is compared.
-    Doubt {
-        path: String,
-    },
+    /// Moves base entries, all at once: see [`rebased`].
+    Rebase(BTreeMap<String, Option<String>>),
+    Filters(Filters),
+    /// The ids whose deletion waits for confirmation.
+    Held(BTreeSet<String>),
+    Unsent(Unsent),
+    Downloads(Vec<PlannedDownload>),
     /// The server has it elsewhere now, where it could not be moved to here: what was in step at
     /// and below the path is the server's no more.
     LeftBehind {
@@ -124,14 +129,37 @@ pub(crate) enum Edit {
 /// Why the state cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StateError {
-    #[error("another scaidrive is at work on it")]
+    #[error("another scaidrive process is using it")]
     InUse,
-    #[error("the state has format {0}, and this scaidrive reads {FORMAT}")]
+    #[error(
+        "it has format version {}, and this scaidrive reads versions up to {}",
+        .0,
+        upgrade::VERSION
+    )]
     Format(String),
-    #[error("the database failed")]
-    Database(#[from] redb::Error),
-    #[error("an entry cannot be read or written")]
+    #[error("database error: {0}")]
+    Database(redb::Error),
+    #[error("an entry is corrupt")]
     Entry(#[from] postcard::Error),
+    #[error("a record is corrupt")]
+    Record(#[from] serde_json::Error),
+}
+
+impl From<StateError> for Failure {
+    fn from(error: StateError) -> Self {
+        let text = format!("cannot use the sync state of this folder: {error}");
+        Self::new(Exit::Failed, text).hint(match error {
+            StateError::InUse => "wait for the other process to end, or stop it",
+            StateError::Format(_) => "a newer scaidrive wrote it: upgrade this one",
+            StateError::Database(redb::Error::Io(error)) if error.kind() == StorageFull => {
+                "free some space on the disk of your home folder"
+            }
+            StateError::Database(_) | StateError::Entry(_) | StateError::Record(_) => {
+                "if it is corrupt, delete it from ~/.local/state/scaidrive/sync and pass your \
+                 filters again. The next sync merges both sides and deletes nothing"
+            }
+        })
+    }
 }
 
 fn failed(error: impl Into<redb::Error>) -> StateError {
@@ -156,24 +184,14 @@ impl State {
         })?;
         let mut write = database.begin_write().map_err(failed)?;
         write.set_quick_repair(true);
-        let format = {
-            let mut meta = write.open_table(META).map_err(failed)?;
-            for table in [BASE, CHUNKS, NODES, UPLOADS] {
-                write.open_table(table).map_err(failed)?;
-            }
-            write.open_table(PLACES).map_err(failed)?;
-            write.open_table(OWN).map_err(failed)?;
-            let known = meta.get("format").map_err(failed)?.map(|value| value.value().to_owned());
-            if known.is_none() {
-                meta.insert("format", FORMAT).map_err(failed)?;
-            }
-            known
-        };
-        write.commit().map_err(failed)?;
-        match format {
-            Some(other) if other != FORMAT => Err(StateError::Format(other)),
-            Some(_) | None => Ok(Self { database, has_failed: AtomicBool::new(false) }),
+        upgrade::run(&write)?;
+        for table in [BASE, CHUNKS, DOWNLOADS, NODES, UPLOADS] {
+            write.open_table(table).map_err(failed)?;
         }
+        write.open_table(PLACES).map_err(failed)?;
+        write.open_table(OWN).map_err(failed)?;
+        write.commit().map_err(failed)?;
+        Ok(Self { database, has_failed: AtomicBool::new(false) })
     }
 
     fn all<T: DeserializeOwned>(
@@ -252,6 +270,28 @@ impl State {
         Ok(self.meta("seen")?.and_then(|at| at.parse().ok()))
     }
 
+    pub(crate) fn filters(&self) -> Result<Filters, StateError> {
+        self.record("filters")
+    }
+
+    /// The ids whose deletion waits for confirmation.
+    pub(crate) fn held(&self) -> Result<BTreeSet<String>, StateError> {
+        self.record("held")
+    }
+
+    pub(crate) fn downloads(&self) -> Result<Vec<PlannedDownload>, StateError> {
+        Ok(self.one(DOWNLOADS, "")?.unwrap_or_default())
+    }
+
+    pub(crate) fn unsent(&self) -> Result<Unsent, StateError> {
+        self.record("unsent")
+    }
+
+    fn record<T: DeserializeOwned + Default>(&self, key: &str) -> Result<T, StateError> {
+        let record = self.meta(key)?.map(|json| serde_json::from_str(&json));
+        Ok(record.transpose()?.unwrap_or_default())
+    }
+
     fn meta(&self, key: &str) -> Result<Option<String>, StateError> {
         let read = self.database.begin_read().map_err(failed)?;
         let meta = read.open_table(META).map_err(failed)?;
@@ -307,19 +347,13 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             Ok(())
         }
         Edit::Forget { path } => forget(write, path),
-        Edit::Move { from, to } => {
-            shift(write, BASE, from, to)?;
-            shift(write, CHUNKS, from, to)
+        Edit::Rebase(paths) => {
+            [BASE, CHUNKS].into_iter().try_for_each(|it| rebase(write, it, paths))
         }
-        Edit::Doubt { path } => {
-            for (key, value) in below(write, BASE, path)? {
-                if let Base::File(mut file) = postcard::from_bytes(&value)? {
-                    file.stamp.modified = file.stamp.modified.wrapping_add(1);
-                    put(write, BASE, &key, &Base::File(file))?;
-                }
-            }
-            Ok(())
-        }
+        Edit::Filters(filters) => set_meta(write, "filters", &serde_json::to_string(filters)?),
+        Edit::Downloads(planned) => put(write, DOWNLOADS, "", planned),
+        Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
+        Edit::Unsent(unsent) => set_meta(write, "unsent", &serde_json::to_string(unsent)?),
         Edit::LeftBehind { path } => {
             for (key, value) in below(write, BASE, path)? {
                 let mut base: Base = postcard::from_bytes(&value)?;
@@ -331,10 +365,10 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             Ok(())
         }
         Edit::ForgetAll => {
-            clear(write, &[BASE, CHUNKS, NODES])?;
+            clear(write, &[BASE, CHUNKS, DOWNLOADS, NODES])?;
             set_cursor(write, None)
         }
-        Edit::ForgetBase => clear(write, &[BASE, CHUNKS]),
+        Edit::ForgetBase => clear(write, &[BASE, CHUNKS, DOWNLOADS]),
         Edit::Node { id, node: Some(node) } => put(write, NODES, id, node),
         Edit::Node { id, node: None } => take(write, NODES, id),
         Edit::Folder(folder) => set_meta(write, "folder", folder),
@@ -445,24 +479,30 @@ fn forget(write: &WriteTransaction, path: &str) -> Result<(), StateError> {
     Ok(())
 }
 
-fn shift(
+fn rebase(
     write: &WriteTransaction,
     table: TableDefinition<'_, &str, &[u8]>,
-    from: &str,
-    to: &str,
+    paths: &BTreeMap<String, Option<String>>,
 ) -> Result<(), StateError> {
-    for (key, value) in below(write, table, from)? {
-        let place = format!("{to}{}", &key[from.len()..]);
-        let mut open = write.open_table(table).map_err(failed)?;
+    let mut rows = BTreeMap::new();
+    for from in paths.keys() {
+        rows.extend(below(write, table, from)?);
+    }
+    let mut open = write.open_table(table).map_err(failed)?;
+    for key in rows.keys() {
         open.remove(key.as_str()).map_err(failed)?;
-        open.insert(place.as_str(), value.as_slice()).map_err(failed)?;
+    }
+    for (key, value) in rows {
+        if let Some(to) = rebased(paths, &key) {
+            open.insert(to.as_str(), value.as_slice()).map_err(failed)?;
+        }
     }
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use api_sync_core::{Base, BaseFile, Stamp};
+    use api_sync_core::{Base, BaseFile, Inode, Stamp};
     use node_base::sha256;
 
     use super::{Chunk, Edit, Place, Resume, State, StateError};
@@ -471,7 +511,7 @@ mod tests {
         Base::File(BaseFile {
             id: id.to_owned(),
             version_id: "ver_1".to_owned(),
-            stamp: Stamp { size: 3, modified: 7, inode: 9 },
+            stamp: Stamp { size: 3, modified: 7, inode: Inode { number: 9, born: 5 } },
             executable: false,
         })
     }
@@ -492,7 +532,7 @@ mod tests {
         assert!(matches!(State::open(&path), Err(StateError::InUse)));
         let resume = Resume {
             session_id: "upl_1".to_owned(),
-            stamp: Stamp { size: 3, modified: 7, inode: 9 },
+            stamp: Stamp { size: 3, modified: 7, inode: Inode { number: 9, born: 5 } },
             base_version_id: None,
         };
         let edits = [
@@ -520,7 +560,7 @@ mod tests {
         state.write(&[base("f/old", Some(Vec::new()))]).expect("written");
         state.write(&edits).expect("written");
         state.write(&[base("d/x", Some(vec![chunk(b"abc")]))]).expect("written");
-        let edit = Edit::Move { from: "d".to_owned(), to: "n".to_owned() };
+        let edit = Edit::Rebase([("d".to_owned(), Some("n".to_owned()))].into());
         state.write(&[edit]).expect("moved");
         let keys = |state: &State| state.base().expect("read").into_keys().collect::<Vec<_>>();
         assert_eq!(keys(&state), ["d-e", "d0", "f", "n", "n/x"]);

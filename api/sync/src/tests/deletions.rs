@@ -83,7 +83,7 @@ async fn a_file_that_cannot_take_the_place_of_a_folder_is_told_until_it_can() {
     server(&shared).write("d", b"a file");
     for _ in 0..2 {
         let (_, outcome) = ann.sync_with(|_| ()).await;
-        assert!(outcome.failure().is_some(), "it is not in step");
+        assert!(outcome.failure().is_some(), "it is not synced");
         assert_eq!(ann.files()["d/mine.tmp"], b"d/mine.tmp");
     }
     fs::remove_file(ann.path("d/mine.tmp")).expect("removed");
@@ -153,7 +153,7 @@ async fn another_folder_in_the_place_of_ours_deletes_nothing_until_that_is_meant
     ann.write("y", b"y");
     for _ in 0..2 {
         let (_, outcome) = ann.sync_with(|_| ()).await;
-        assert_eq!((outcome.held, server(&shared).files().len()), (1, 3));
+        assert_eq!((outcome.held.files, server(&shared).files().len()), (1, 3));
     }
     let (_, outcome) = ann.sync_with(|pair| pair.merge = true).await;
     assert!(outcome.failure().is_none());
@@ -197,7 +197,7 @@ async fn what_was_renamed_to_something_that_is_not_utf_8_is_not_deleted_there() 
     fs::rename(ann.path("name"), odd(0xFF)).expect("renamed");
     fs::rename(ann.path("d"), odd(0xFE)).expect("renamed");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert_eq!((outcome.left_alone.len(), outcome.problems.len()), (2, 0));
+    assert_eq!((outcome.left_alone.len(), outcome.problems.len()), (4, 0));
     assert_eq!(server(&shared).files().len(), 3);
     fs::rename(odd(0xFF), ann.path("name again")).expect("renamed");
     fs::rename(odd(0xFE), ann.path("d")).expect("renamed");
@@ -223,4 +223,31 @@ async fn a_folder_beside_another_form_of_its_name_is_left_alone_with_all_that_th
     fs::remove_dir_all(ann.path("\u{fc}ber")).expect("removed");
     ann.sync().await;
     assert_eq!(server(&shared).files()["\u{fc}ber/x"][..], b"edited"[..]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_mass_deletion_is_held_alone_and_once_confirmed_goes_to_the_others_trash() {
+    let (address, shared) = fake::serve().await;
+    let (ann, bob) = (Person::new(&address), Person::new(&address));
+    (0..30).for_each(|at| ann.write(&format!("d/{at}"), format!("old {at}").as_bytes()));
+    ann.write("z", b"z");
+    ann.sync().await;
+    bob.sync().await;
+    fs::remove_dir_all(ann.path("d")).expect("removed");
+    (0..40).for_each(|at| ann.write(&format!("n{at}"), b"new"));
+    server(&shared).write("by bob", b"by bob");
+    for _ in 0..2 {
+        let (_, outcome) = ann.sync_with(|_| ()).await;
+        let failure = outcome.failure().expect("it is held");
+        assert!(failure.line().starts_with("the deletion of 30 files (d) looks like"));
+        assert_eq!((server(&shared).files().len(), ann.files().len()), (72, 42));
+    }
+    ann.sync_with(|pair| pair.accept_deletions = true).await;
+    let (_, outcome) = bob.sync_with(|_| ()).await;
+    assert!(outcome.is_settled(), "{outcome:?}");
+    alike(&bob, &shared);
+    let trash = bob.home.path().join("trash");
+    assert_eq!(outcome.trashed, [(trash.clone(), 30)].into());
+    let batch = fs::read_dir(trash).expect("listed").next().expect("one").expect("listed");
+    assert_eq!(fs::read(batch.path().join("d/7")).expect("kept"), b"old 7");
 }

@@ -4,9 +4,13 @@
 mod commands;
 mod deletions;
 mod feed;
+mod filters;
+mod identity;
 mod parts;
+mod refusals;
 mod staying;
 mod troubles;
+mod upgrade;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,10 +25,11 @@ use node_os::RealWorld;
 use crate::failure::Failure;
 use crate::fake::{self, SHARE, Server};
 use crate::local::disk::Habits;
-use crate::local::scan::Selection;
 use crate::local::watcher::Watcher;
-use crate::reconcile::sync::{self, Memory, Outcome, Pair};
-use crate::reconcile::wait;
+use crate::reconcile::outcome::Outcome;
+use crate::reconcile::pair::{FilterChange, Memory, Pair};
+use crate::reconcile::{sync, wait};
+use crate::remote::device::Device;
 use crate::state::{Edit, State};
 use crate::transfer::engine::{Engine, Figures, WorldMachine};
 
@@ -53,6 +58,10 @@ impl Person {
         let path = self.path(path);
         fs::create_dir_all(path.parent().expect("below the root")).expect("made");
         fs::write(path, bytes).expect("written");
+    }
+
+    fn rename(&self, from: &str, to: &str) {
+        fs::rename(self.path(from), self.path(to)).expect("renamed");
     }
 
     fn engine(&self) -> Engine {
@@ -95,13 +104,18 @@ impl Person {
     fn pair(&self) -> Pair {
         Pair {
             root: self.home.path().join("files"),
-            share_id: SHARE.to_owned(),
+            device: Device { name: "laptop".to_owned(), share_id: SHARE.to_owned() },
             folder_id: None,
             policy: NamePolicy::Portable,
-            selection: Selection::new(&self.exclude, &self.select).expect("well-formed"),
+            filters: FilterChange {
+                exclude: Some(self.exclude.clone()),
+                select: Some(self.select.clone()),
+                no_default_excludes: None,
+            },
+            own_folders: Vec::new(),
+            trash: self.home.path().join("trash"),
             accept_deletions: false,
             merge: false,
-            device: "laptop".to_owned(),
             memory: Memory { watcher: self.watcher.clone(), ..Memory::default() },
         }
     }
@@ -387,7 +401,7 @@ async fn an_empty_folder_deletes_nothing_until_that_is_meant() {
     ann.sync().await;
     fs::remove_file(ann.path("x")).expect("removed");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert_eq!((outcome.held, server(&shared).files().len()), (1, 1));
+    assert_eq!((outcome.held.files, server(&shared).files().len()), (1, 1));
     assert!(outcome.failure().is_some());
     let (_, outcome) = ann.sync_with(|pair| pair.merge = true).await;
     assert!(outcome.failure().is_none());

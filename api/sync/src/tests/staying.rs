@@ -7,7 +7,6 @@ use node_base::{Duration, NamePolicy};
 
 use super::{Person, Watcher, alike, server};
 use crate::fake;
-use crate::local::scan::Selection;
 
 /// Longer than any test: what ends a wait is a change.
 const NEVER: Duration = Duration::from_secs(3_600);
@@ -18,8 +17,7 @@ async fn a_change_on_either_side_ends_the_wait_and_goes_over() {
     let mut ann = Person::new(&address);
     ann.exclude = vec!["*.log".to_owned()];
     ann.write("d/x", b"first");
-    let selection = Selection::new(&ann.exclude, &[]).expect("well-formed");
-    let watcher = Arc::new(Watcher::new(NamePolicy::Portable, selection).expect("made"));
+    let watcher = Arc::new(Watcher::new(NamePolicy::Portable).expect("made"));
     ann.watcher = Some(Arc::clone(&watcher));
     ann.sync().await;
     assert!(!watcher.is_stirred(), "what the run did itself is no news to it");
@@ -77,8 +75,8 @@ async fn what_was_refused_is_told_again_and_not_tried_until_it_changes() {
     ann.write("d/x", b"x");
     ann.write("e/y", b"y");
     ann.sync().await;
-    server(&shared).refuses_moves = true;
-    fs::rename(ann.path("d/x"), ann.path("e/x")).expect("moved");
+    server(&shared).read_only = Some("/e");
+    ann.write("e/new", b"new");
     let (_, first) = ann.sync_with(|_| ()).await;
     assert_eq!((first.problems.len(), first.refused.len()), (1, 1));
     server(&shared).forget_requests();
@@ -86,7 +84,7 @@ async fn what_was_refused_is_told_again_and_not_tried_until_it_changes() {
     let (_, second) = ann.sync_with(|pair| pair.memory.refused = refused).await;
     assert_eq!((second.problems.len(), second.refused.len()), (1, 1));
     assert_eq!(server(&shared).asked, ["GET /api/v1/sync/changes"]);
-    server(&shared).refuses_moves = false;
+    server(&shared).read_only = None;
     ann.sync().await;
     alike(&ann, &shared);
 }
@@ -126,6 +124,6 @@ async fn another_folder_is_not_taken_for_the_one_in_step_while_deletions_wait() 
     let (_, outcome) = ann.sync_with(|pair| pair.memory.is_restless = true).await;
     assert!(outcome.is_unfinished);
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert!(outcome.held > 0);
+    assert!(outcome.held.files > 0);
     assert!(server(&shared).files().contains_key("a"));
 }

@@ -22,7 +22,7 @@ async fn a_file_that_cannot_be_compared_stays_as_it_is_and_the_others_move() {
     ann.write("closed", &here);
     ann.write("mine", b"mine");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    let failure = outcome.failure().expect("one thing is not in step");
+    let failure = outcome.failure().expect("one thing is not synced");
     assert_eq!(failure.exit, Exit::NotAllowed, "{failure:?}");
     assert!(outcome.problems[0].line().contains("closed"), "{:?}", outcome.problems);
     assert_eq!(outcome.problems.len(), 1);
@@ -207,7 +207,10 @@ async fn what_has_a_name_that_something_closed_has_is_tried_twice_and_told() {
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.failure().map(|failure| failure.exit), Some(Exit::Conflict));
     let told: Vec<String> = outcome.problems.iter().map(|problem| problem.line()).collect();
-    assert_eq!(told, ["something else is called x on the server"]);
+    assert_eq!(
+        told,
+        ["x: the name is taken on the server, possibly by an item that you cannot access"]
+    );
     let sent = |asked: &&String| *asked == "POST /api/v1/files/batch";
     assert_eq!(server(&shared).asked.iter().filter(sent).count(), 2);
 }
@@ -257,7 +260,7 @@ async fn a_full_quota_stops_what_does_not_fit_and_nothing_else() {
     ann.write("medium", &noise(2, 2_000));
     ann.write("small", b"small");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    let failure = outcome.failure().expect("five things are not in step");
+    let failure = outcome.failure().expect("five things are not synced");
     assert_eq!((failure.exit, failure.hint.is_some()), (Exit::Quota, true), "{failure:?}");
     assert_eq!(outcome.problems.len(), 5);
     assert_eq!(ann.files()["theirs"], b"theirs");
@@ -310,7 +313,7 @@ async fn what_cannot_be_read_where_it_went_stays_here_and_is_told() {
     ann.write("x", b"x");
     server(&shared).shows_nothing_sent = true;
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    let failure = outcome.failure().expect("it is not in step");
+    let failure = outcome.failure().expect("it is not synced");
     assert_eq!(failure.exit, Exit::NotAllowed, "{failure:?}");
     alike(&ann, &shared);
 }
@@ -325,7 +328,7 @@ async fn folders_of_the_programs_own_are_left_alone() {
     let (_, outcome) = ann
         .sync_with(|pair| {
             pair.root = std::fs::canonicalize(&pair.root).expect("there");
-            pair.selection = std::mem::take(&mut pair.selection).without(vec![own]);
+            pair.own_folders = vec![own];
         })
         .await;
     assert!(outcome.failure().is_none(), "{:?}", outcome.problems);
@@ -395,4 +398,75 @@ async fn where_the_unix_bit_is_not_kept_what_is_shown_here_changes_nothing_there
     ann.sync().await;
     assert!(!server(&shared).is_executable("text") && !server(&shared).is_executable("new"));
     alike(&ann, &shared);
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replaced_file_keeps_its_group_acl_and_extended_attributes() {
+    use std::os::unix::fs::MetadataExt;
+
+    use rustix::fs::{XattrFlags, getxattr, setxattr};
+    // Tag, permissions and id of each entry: user::rw- user:4242:rw- group::--- mask::rw- other::---
+    let entries = [(1, 6, !0), (2, 6, 4242), (4, 0, !0), (0x10, 6, !0), (0x20, 0, !0)];
+    let entry = |(tag, permissions, id): (u32, u32, u32)| [tag | permissions << 16, id];
+    let words = [2].into_iter().chain(entries.into_iter().flat_map(entry));
+    let acl: Vec<u8> = words.flat_map(u32::to_le_bytes).collect();
+    let (address, shared) = fake::serve().await;
+    let ann = Person::new(&address);
+    ann.write("pay", b"first");
+    ann.sync().await;
+    let path = ann.path("pay");
+    // Root may choose any group, other users one of their own.
+    let groups = rustix::process::getgroups().expect("listed");
+    for group in groups.iter().map(|group| group.as_raw()).chain([4243]) {
+        let _ = std::os::unix::fs::chown(&path, None, Some(group));
+    }
+    let attributes = [("user.tag", &b"red"[..]), ("system.posix_acl_access", &acl[..])];
+    for (name, value) in attributes {
+        let set = setxattr(&path, name, value, XattrFlags::empty());
+        assert!(matches!(set, Ok(()) | Err(rustix::io::Errno::NOTSUP)), "{name}: {set:?}");
+    }
+    let permissions = || {
+        let metadata = std::fs::metadata(&path).expect("there");
+        let values = attributes.map(|(name, _)| {
+            let mut value = [0_u8; 64];
+            getxattr(&path, name, &mut value[..]).map(|len| value[..len].to_vec())
+        });
+        (metadata.gid(), metadata.mode(), values)
+    };
+    let before = permissions();
+    server(&shared).write("pay", b"by bob");
+    ann.sync().await;
+    assert_eq!((permissions(), &ann.files()["pay"][..]), (before, &b"by bob"[..]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_changes() {
+    let (address, shared) = fake::serve().await;
+    let ann = Person::new(&address);
+    server(&shared).write("edited", b"first");
+    server(&shared).write("moved", &noise(1, 2 << 20));
+    server(&shared).write("slow", b"slow");
+    let gate = Arc::new(Semaphore::new(0));
+    server(&shared).held_up = Some(("slow", Arc::clone(&gate)));
+    let (engine, pair, state) = (ann.engine(), ann.pair(), ann.state());
+    let have_arrived = async {
+        while !ann.path("edited").exists() || !ann.path("moved").exists() {
+            engine.world.sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::select! {
+        _ = sync::once(&engine, &pair, &state) => panic!("one download is held up"),
+        () = have_arrived => {}
+    }
+    // On a slow machine the run had time to record them.
+    let forget = |path: &str| crate::state::Edit::Forget { path: path.to_owned() };
+    state.write(&["edited", "moved"].map(forget)).expect("written");
+    server(&shared).delete("slow");
+    server(&shared).write("edited", b"second");
+    server(&shared).shift("moved", "elsewhere");
+    let outcome = sync::once(&ann.engine(), &pair, &state).await.expect("it runs");
+    assert!(outcome.is_settled(), "{outcome:?}");
+    assert_eq!(server(&shared).files().into_keys().collect::<Vec<_>>(), ["edited", "elsewhere"]);
+    assert_eq!(ann.files()["edited"], b"second");
 }

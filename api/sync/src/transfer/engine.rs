@@ -1,6 +1,6 @@
 //! What moves content: the connection, the machine, the figures.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use api_client::{CallError, Client, Machine, Traffic};
 use api_sync_core::Step;
 use api_types::v1::conflicts::Conflict;
+use api_types::v1::error::{ErrorCode, ItemError};
 use indicatif::ProgressBar;
 use node_base::{Duration, Sha256};
 use node_world::{Instant, World};
 use serde::Serialize;
 
-use crate::cli::output::Output;
 use crate::failure::{self, Exit, Failure};
 use crate::state::Chunk;
 use crate::transfer::cutting::{self, SMALL_MAX};
@@ -56,6 +56,9 @@ struct Tally {
     steps: AtomicU64,
 }
 
+/// Called after each step.
+pub(crate) type Listener = Arc<dyn Fn(&Step) + Send + Sync>;
+
 /// Cheap to clone; clones count together.
 #[derive(Clone)]
 pub(crate) struct Engine {
@@ -70,11 +73,11 @@ pub(crate) struct Engine {
     /// What the connection had moved before this run.
     before: Traffic,
     /// Who is told of each step.
-    listener: Option<Output>,
+    listener: Option<Listener>,
     /// Conflicts that the server has noted down of what this run sent.
     raised: Arc<Mutex<Vec<String>>>,
-    /// Paths to which this run could not bring what is new there, by their last names.
-    stuck: Arc<Mutex<BTreeMap<String, BTreeSet<String>>>>,
+    /// The conflict copies that this run made, with the paths of their originals.
+    copies: Arc<Mutex<BTreeMap<String, String>>>,
     started: Instant,
 }
 
@@ -82,7 +85,7 @@ impl Engine {
     pub(crate) fn new(client: Client, world: World, bar: ProgressBar) -> Self {
         let started = world.now();
         let refused = Arc::new(AtomicU64::new(u64::MAX));
-        let (tally, raised, stuck) = (Arc::default(), Arc::default(), Arc::default());
+        let (tally, raised, copies) = (Arc::default(), Arc::default(), Arc::default());
         let (disk_full, before) = (Arc::default(), client.traffic());
         let listener = None;
         Self {
@@ -95,22 +98,22 @@ impl Engine {
             before,
             listener,
             raised,
-            stuck,
+            copies,
             started,
         }
     }
 
     /// Has each step told as it is done.
     #[must_use]
-    pub(crate) fn telling(self, listener: Output) -> Self {
+    pub(crate) fn telling(self, listener: Listener) -> Self {
         Self { listener: Some(listener), ..self }
     }
 
     /// Takes note of a step that was done.
     pub(crate) fn did(&self, step: &Step) {
         self.tally.steps.fetch_add(1, Ordering::Relaxed);
-        if let Some(listener) = self.listener {
-            self.bar.suspend(|| listener.step(step));
+        if let Some(listener) = &self.listener {
+            self.bar.suspend(|| listener(step));
         }
     }
 
@@ -119,23 +122,26 @@ impl Engine {
         self.tally.steps.load(Ordering::Relaxed) > 0
     }
 
-    /// Takes note whether something new came to its place.
-    pub(crate) fn note_stuck(&self, path: &str, is_stuck: bool) {
-        let name = path.rsplit('/').next().unwrap_or(path);
-        let mut stuck = self.stuck.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_stuck {
-            stuck.entry(name.to_owned()).or_default().insert(path.to_owned());
-        } else if let Some(paths) = stuck.get_mut(name) {
-            paths.remove(path);
+    /// Counts and records a conflict copy.
+    pub(crate) fn note_copy(&self, original: &str, copy: &str) {
+        self.tally.conflicts.fetch_add(1, Ordering::Relaxed);
+        self.copies().insert(copy.to_owned(), original.to_owned());
+    }
+
+    /// Follows a conflict copy of this run to another path; others are ignored.
+    pub(crate) fn rename_copy(&self, from: &str, to: &str) {
+        let mut copies = self.copies();
+        if let Some(original) = copies.remove(from) {
+            copies.insert(to.to_owned(), original);
         }
     }
 
-    /// Whether something of a name in this path did not come to its place: it may be this very
-    /// thing, on its way from here.
-    pub(crate) fn is_stuck(&self, path: &str) -> bool {
-        let stuck = self.stuck.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_stuck = |name| stuck.get(name).is_some_and(|paths| !paths.is_empty());
-        !stuck.is_empty() && path.split('/').any(is_stuck)
+    pub(crate) fn take_copies(&self) -> BTreeMap<String, String> {
+        std::mem::take(&mut self.copies())
+    }
+
+    fn copies(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, String>> {
+        self.copies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Takes note that there was no room for a file of this size.
@@ -209,10 +215,6 @@ impl Engine {
         self.tally.chunks_known.fetch_add(chunks, Ordering::Relaxed);
     }
 
-    pub(crate) fn count_conflicts(&self, conflicts: u64) {
-        self.tally.conflicts.fetch_add(conflicts, Ordering::Relaxed);
-    }
-
     pub(crate) fn figures(&self) -> Figures {
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let traffic = self.client.traffic();
@@ -236,25 +238,25 @@ pub(crate) enum TransferError {
     Call(#[from] CallError),
     #[error("{doing} {path}")]
     File { doing: &'static str, path: String, source: std::io::Error },
-    #[error("{0} changed while it was read")]
+    #[error("{0} changed locally during the transfer")]
     ChangedHere(String),
-    #[error("{0} changed on the server meanwhile")]
+    #[error("{0} changed on the server during the transfer")]
     ChangedThere(String),
     /// Perhaps something that the caller may not see.
-    #[error("something else is called {0} on the server")]
+    #[error("{0}: the name is taken on the server, possibly by an item that you cannot access")]
     NameTaken(String),
-    #[error("{path} was refused: {detail}")]
+    #[error("{path}: {detail}")]
     Rejected { path: String, detail: String, exit: Exit },
-    #[error("what came for {0} is not what was announced")]
+    #[error("{0}: the server's response does not match the file's size or checksum")]
     NotAsAnnounced(String),
     /// It arrived in a folder that the caller may write to and not read.
-    #[error("{0} is on the server now, where you may not read it")]
+    #[error("{0} was uploaded, but you have no permission to read it there")]
     Unseen(String),
-    #[error("the folder of {0} could not be made on the server")]
+    #[error("{0}: its folder could not be created on the server")]
     NoFolder(String),
-    #[error("a part of the work on {0} ended early")]
+    #[error("{0}: the transfer was interrupted")]
     Ended(String),
-    #[error("the state cannot be written")]
+    #[error("cannot write the sync state")]
     State(#[from] crate::state::StateError),
 }
 
@@ -313,9 +315,22 @@ impl TransferError {
 }
 
 impl TransferError {
+    /// The error of one entry of a batch.
+    pub(crate) fn of_item(path: &str, error: Option<ItemError>) -> Self {
+        let path = path.to_owned();
+        let Some(ItemError { code, detail }) = error else { return Self::NotAsAnnounced(path) };
+        match code {
+            ErrorCode::NameConflict => Self::NameTaken(path),
+            ErrorCode::VersionConflict => Self::ChangedThere(path),
+            // A job holds the folder for a while.
+            ErrorCode::AlreadyRunning => Self::Rejected { path, detail, exit: Exit::Unavailable },
+            _ => Self::Rejected { path, detail, exit: failure::exit_of_item(code) },
+        }
+    }
+
     /// There is no room on the server for a file.
     pub(crate) fn no_room(path: String) -> Self {
-        let detail = "the quota has no room for it".to_owned();
+        let detail = "it exceeds the quota".to_owned();
         Self::Rejected { path, detail, exit: Exit::Quota }
     }
 
@@ -368,15 +383,15 @@ impl From<TransferError> for Failure {
                 if exit == Exit::Quota { failure.hint(failure::QUOTA_HINT) } else { failure }
             }
             TransferError::ChangedHere(_) | TransferError::ChangedThere(_) => {
-                Self::new(Exit::Conflict, error.to_string()).hint("run it again")
+                Self::new(Exit::Conflict, error.to_string()).hint("run the command again")
             }
-            TransferError::NameTaken(_) => {
-                Self::new(Exit::Conflict, error.to_string()).hint("give yours another name")
-            }
+            TransferError::NameTaken(_) => Self::new(Exit::Conflict, error.to_string()).hint(
+                "your local files are kept. Rename them, or ask an admin of the share for access",
+            ),
             TransferError::Unseen(_) => Self::new(Exit::NotAllowed, error.to_string()),
             TransferError::NoFolder(_) => Self::new(Exit::Failed, error.to_string()),
             TransferError::NotAsAnnounced(_) | TransferError::Ended(_) => {
-                Self::new(Exit::Failed, error.to_string()).hint("run it again")
+                Self::new(Exit::Failed, error.to_string()).hint("run the command again")
             }
         }
     }

@@ -14,8 +14,10 @@ use node_world::BoxFuture;
 use crate::failure::{self, Exit};
 use crate::local::disk::Seen;
 use crate::local::scan;
+use crate::remote::device::Device;
 use crate::remote::feed::remote_file;
 use crate::state::{Edit, State};
+use crate::transfer::conflict_copy::{self, Original};
 use crate::transfer::download::{self, Fetched, Finder, Here, Wanted};
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::upload::{self, Destination, Sent, Small, Source};
@@ -27,6 +29,8 @@ const BATCH_BYTES: u64 = 4 << 20;
 /// What became of a file.
 pub(crate) enum Moved {
     Up(Box<Sent>),
+    /// A conflict copy under the name that the server gave it; `None` if none was needed.
+    Copy(Option<Box<Sent>>),
     Down(RemoteFile, Fetched),
     /// Its Unix bit went up.
     Marked,
@@ -139,6 +143,22 @@ pub(crate) fn large(
         let result = send_large(&engine, &state, &source, &destination).await;
         note(&engine, &result, size);
         vec![(step, result.map(|sent| Moved::Up(Box::new(sent))))]
+    })
+}
+
+/// Sends one conflict copy.
+pub(crate) fn copy(
+    engine: Engine,
+    device: Device,
+    step: Step,
+    (source, destination): (Source, Destination),
+    original: Original,
+) -> Job {
+    let size = source.stamp.size;
+    job(size, move || async move {
+        let result = conflict_copy::send(&engine, &device, &source, &destination, original).await;
+        note(&engine, &result, size);
+        vec![(step, result.map(|sent| Moved::Copy(sent.map(Box::new))))]
     })
 }
 

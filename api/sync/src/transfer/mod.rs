@@ -1,5 +1,6 @@
 //! Uploads and downloads of file content.
 
+pub(crate) mod conflict_copy;
 pub(crate) mod cutting;
 pub(crate) mod download;
 pub(crate) mod engine;

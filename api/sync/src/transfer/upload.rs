@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
 use api_client::{CallError, ChunkFrame};
 use api_sync_core::Stamp;
@@ -20,7 +21,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt};
 use tokio::sync::mpsc;
 
-use crate::failure::{self, Exit};
+use crate::failure::Exit;
 use crate::local::disk::{self, Reader};
 use crate::state::{Chunk, Resume};
 use crate::transfer::cutting::{self, Group, SMALL_MAX};
@@ -120,7 +121,7 @@ pub(crate) async fn send(
 }
 
 /// Gives up a session. What it takes of a quota would be missing for a day.
-async fn abandon(engine: &Engine, session: &str) {
+pub(crate) async fn abandon(engine: &Engine, session: &str) {
     if let Err(error) = engine.client.abort_upload(session).await {
         tracing::debug!(%error, session, "the upload session stays until it expires");
     }
@@ -145,7 +146,7 @@ async fn take_up(engine: &Engine, resume: &Resume) -> Result<Option<Session>, Tr
     }
 }
 
-/// Cuts and sends at the same time, then completes.
+/// Sends the chunks and completes the session.
 async fn pump(
     engine: &Engine,
     source: &Source,
@@ -154,6 +155,39 @@ async fn pump(
     session: Option<Session>,
     keep: Keep<'_>,
 ) -> Result<Sent, TransferError> {
+    fill(engine, source, stamp, destination, session, keep).await?.complete().await
+}
+
+/// Sends a file's chunks to a new session and leaves it open, for a sync change to take. Returns
+/// the session's id and the chunks.
+pub(crate) async fn stage(
+    engine: &Engine,
+    source: &Source,
+    destination: &Destination,
+) -> Result<(String, Vec<Chunk>), TransferError> {
+    let opened = OnceLock::new();
+    let keep = |resume: Option<Resume>| {
+        opened.get_or_init(|| resume.map(|resume| resume.session_id));
+        Ok(())
+    };
+    let filled = fill(engine, source, source.stamp, destination, None, &keep).await;
+    let chunks = filled.map(|sender| sender.chunks);
+    let session = opened.into_inner().flatten().unwrap_or_default();
+    if chunks.is_err() && !session.is_empty() {
+        abandon(engine, &session).await;
+    }
+    Ok((session, chunks?))
+}
+
+/// Cuts and sends at the same time.
+async fn fill<'a>(
+    engine: &'a Engine,
+    source: &'a Source,
+    stamp: Stamp,
+    destination: &'a Destination,
+    session: Option<Session>,
+    keep: Keep<'_>,
+) -> Result<Sender<'a>, TransferError> {
     let (groups, taken) = mpsc::channel(1);
     let disk = source.disk.clone();
     let cutting = engine.world.blocking(move || {
@@ -169,7 +203,11 @@ async fn pump(
         return Err(TransferError::ChangedHere(source.path.clone()));
     }
     sent?;
-    sender.complete(keep).await
+    if sender.session.is_none() {
+        // An empty file has no group that would have opened it.
+        sender.declare(0, keep).await?;
+    }
+    Ok(sender)
 }
 
 fn reading(source: &Source, error: std::io::Error) -> TransferError {
@@ -307,12 +345,8 @@ impl Sender<'_> {
         self.checked(answer.missing, 0)
     }
 
-    async fn complete(self, keep: Keep<'_>) -> Result<Sent, TransferError> {
+    async fn complete(self) -> Result<Sent, TransferError> {
         let mut sender = self;
-        if sender.session.is_none() {
-            // A file without a byte has no group that would have opened it.
-            sender.declare(0, keep).await?;
-        }
         let id = sender.session.as_ref().map(|session| session.id.clone()).unwrap_or_default();
         for _ in 0..COMPLETIONS_MAX {
             let complete = CompleteUpload::default();
@@ -497,7 +531,7 @@ pub(crate) async fn send_small(
                     }
                     Err(TransferError::ChangedThere(source.path.clone()))
                 }
-                (_, _, error) => Err(rejected(source, error)),
+                (_, _, error) => Err(TransferError::of_item(&source.path, error)),
             };
             outcomes[at] = Some(outcome);
         }
@@ -505,20 +539,6 @@ pub(crate) async fn send_small(
     let silent = |small: &Small| TransferError::NotAsAnnounced(small.source.path.clone());
     let pairs = outcomes.into_iter().zip(&files);
     Ok(pairs.map(|(outcome, small)| outcome.unwrap_or_else(|| Err(silent(small)))).collect())
-}
-
-fn rejected(source: &Source, error: Option<api_types::v1::error::ItemError>) -> TransferError {
-    use ErrorCode::{NameConflict, VersionConflict};
-    let path = source.path.clone();
-    match error {
-        Some(error) if error.code == NameConflict => TransferError::NameTaken(path),
-        Some(error) if error.code == VersionConflict => TransferError::ChangedThere(path),
-        Some(error) => {
-            let exit = failure::exit_of_item(error.code);
-            TransferError::Rejected { path, detail: error.detail, exit }
-        }
-        None => TransferError::NotAsAnnounced(path),
-    }
 }
 
 fn item(at: usize, small: &Small) -> BatchItem {

@@ -1,5 +1,4 @@
-//! Keeping a folder and a share in step for as long as it runs: a round whenever something has
-//! changed on either side.
+//! Continuous sync: a round whenever something changes on either side.
 
 use std::sync::Arc;
 
@@ -8,16 +7,17 @@ use node_base::{Duration, Timestamp};
 use node_world::Instant;
 
 use crate::cli::commands::Desk;
-use crate::cli::commands::sync::{Said, prepare};
+use crate::cli::commands::sync::SyncedFolder;
 use crate::cli::sync_args::SyncArguments;
+use crate::cli::sync_report::{Reporter, step_printer};
 use crate::failure::{Exit, Failure};
 use crate::local::watcher::Watcher;
-use crate::reconcile::sync::{self, Outcome, Pair};
-use crate::reconcile::wait;
-use crate::state::State;
+use crate::reconcile::outcome::{HeldDeletions, Outcome};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::{sync, wait};
 use crate::transfer::engine::Engine;
 
-/// All is looked at anew after this time, since a machine does not tell of every change.
+/// Everything is scanned again after this time, because some changes raise no event.
 const LOOK_EVERY: Duration = Duration::from_secs(600);
 /// The same where folders cannot be watched.
 const LOOK_OFTEN: Duration = Duration::from_secs(60);
@@ -39,31 +39,32 @@ pub(super) async fn stay(
     client: &Client,
     arguments: &SyncArguments,
 ) -> Result<(), Failure> {
-    let (mut said, mut pause) = (Said::default(), RETRY_FIRST);
-    let (mut pair, state) = loop {
-        match prepare(client, arguments).await {
+    let (mut reporter, mut pause) = (Reporter::default(), RETRY_FIRST);
+    let mut folder = loop {
+        match SyncedFolder::open(client, arguments, desk.output).await {
             // It may be started before the network is there.
-            Err(failure) if failure.exit == Exit::Unavailable => said.fail(desk.output, &failure),
+            Err(failure) if failure.exit == Exit::Unavailable => {
+                reporter.fail(desk.output, &failure)
+            }
             other => break other?,
         }
         desk.world.sleep(pause).await;
         pause = (pause * 2).min(RETRY_LAST);
     };
-    pair.memory.watcher = watcher(desk, &pair);
+    folder.pair.memory.watcher = watcher(desk, &folder.pair);
     let now = desk.world.now();
     let mut stay = Stay {
         desk,
         client: client.clone(),
-        pair,
-        state,
-        said,
+        folder,
+        reporter,
         looked: (now, desk.world.wall()),
         refused: now,
         restless: None,
         pause: RETRY_FIRST,
         is_new: true,
         is_settled: true,
-        is_held: false,
+        held: HeldDeletions::default(),
     };
     loop {
         stay.round().await?;
@@ -72,11 +73,13 @@ pub(super) async fn stay(
 
 /// Nothing where the machine tells of no changes.
 fn watcher(desk: &Desk, pair: &Pair) -> Option<Arc<Watcher>> {
-    match Watcher::new(pair.policy, pair.selection.clone()) {
+    match Watcher::new(pair.policy) {
         Ok(watcher) => Some(Arc::new(watcher)),
         Err(error) => {
             let often = LOOK_OFTEN.as_secs();
-            let text = format!("{error}: changes here are looked for every {often} s");
+            let text = format!(
+                "Cannot watch for local changes ({error}); scanning every {often} s instead."
+            );
             desk.output.message(&text);
             None
         }
@@ -86,9 +89,8 @@ fn watcher(desk: &Desk, pair: &Pair) -> Option<Arc<Watcher>> {
 struct Stay<'a> {
     desk: &'a Desk,
     client: Client,
-    pair: Pair,
-    state: Arc<State>,
-    said: Said,
+    folder: SyncedFolder,
+    reporter: Reporter,
     /// When all was last looked at anew, by both clocks.
     looked: (Instant, Timestamp),
     /// When everything was last tried, refused or not.
@@ -100,8 +102,8 @@ struct Stay<'a> {
     /// No round has been through yet.
     is_new: bool,
     is_settled: bool,
-    /// A person is to say whether deletions are meant.
-    is_held: bool,
+    /// The held deletions that were last reported.
+    held: HeldDeletions,
 }
 
 impl Stay<'_> {
@@ -111,17 +113,17 @@ impl Stay<'_> {
         self.remember().await;
         let mut engine = Engine::new(self.client.clone(), world.clone(), output.bar());
         if !self.is_new {
-            engine = engine.telling(output);
+            engine = engine.telling(step_printer(output));
         }
-        let ended = sync::once(&engine, &self.pair, &self.state).await;
+        let ended = sync::once(&engine, &self.folder.pair, &self.folder.state).await;
         engine.bar.finish_and_clear();
         let outcome = match ended {
-            Err(failure) if failure.needs_a_person || self.state.has_failed() => {
+            Err(failure) if failure.needs_a_person || self.folder.state.has_failed() => {
                 return Err(failure);
             }
             Err(failure) => {
                 // That it is to be tried again is this run's concern.
-                self.said.fail(output, &Failure { hint: None, ..failure });
+                self.reporter.fail(output, &Failure { hint: None, ..failure });
                 self.is_settled = false;
                 let pause = self.longest();
                 world.sleep(pause).await;
@@ -130,21 +132,21 @@ impl Stay<'_> {
             Ok(outcome) => outcome,
         };
         self.tell(&engine, &outcome)?;
-        if let (true, Some(failure)) = (self.state.has_failed(), outcome.failure()) {
+        if let (true, Some(failure)) = (self.folder.state.has_failed(), outcome.failure()) {
             return Err(failure);
         }
         world.sleep(outcome.look_took * REST).await;
         let longest = if outcome.is_unfinished { RETRY_FIRST } else { self.longest() };
-        let memory = &mut self.pair.memory;
+        let memory = &mut self.folder.pair.memory;
         (memory.refused, memory.unsure_since) = (outcome.refused, None);
-        wait::for_change(&engine, &self.pair, self.state.cursor()?, longest).await;
+        wait::for_change(&engine, &self.folder.pair, self.folder.state.cursor()?, longest).await;
         Ok(())
     }
 
     /// Lets the next round know what it is to make of what earlier ones saw.
     async fn remember(&mut self) {
         let world = &self.desk.world;
-        let memory = &mut self.pair.memory;
+        let memory = &mut self.folder.pair.memory;
         let now = world.now();
         if now.since(self.looked.0) >= LOOK_EVERY {
             memory.unsure_since.get_or_insert(self.looked.1.millis());
@@ -167,20 +169,23 @@ impl Stay<'_> {
     /// Tells what a round met.
     fn tell(&mut self, engine: &Engine, outcome: &Outcome) -> Result<(), Failure> {
         let output = self.desk.output;
-        let was_held = std::mem::replace(&mut self.is_held, outcome.held > 0);
-        self.said.tell(output, outcome);
-        if let (false, true, Some(failure)) = (was_held, self.is_held, outcome.failure()) {
+        self.reporter.report(output, outcome, None);
+        if let Some(failure) = outcome.held.failure().filter(|_| outcome.held != self.held) {
             output.failure(&failure);
+        }
+        self.held.clone_from(&outcome.held);
+        if let Err(failure) = self.folder.record(outcome, self.desk.world.wall()) {
+            tracing::debug!(reason = failure.line(), "cannot write the folder's status");
         }
         if self.is_new || (output.json && engine.has_done_anything()) {
             output.figures(&engine.figures())?;
         }
         if std::mem::take(&mut self.is_new) {
-            output.message("from now on changes are taken over as they come; Ctrl-C ends it");
+            output.message("Watching for changes. Press Ctrl-C to stop.");
         }
         let was_settled = std::mem::replace(&mut self.is_settled, outcome.is_settled());
         if self.is_settled && !was_settled {
-            output.message("all is in step again");
+            output.message("Everything is synced again.");
         }
         Ok(())
     }
@@ -193,7 +198,8 @@ impl Stay<'_> {
             return pause;
         }
         self.pause = RETRY_FIRST;
-        let is_blind = self.pair.memory.watcher.as_ref().is_none_or(|watcher| watcher.is_full());
+        let is_blind =
+            self.folder.pair.memory.watcher.as_ref().is_none_or(|watcher| watcher.is_full());
         let looked = self.desk.world.now().since(self.looked.0);
         if is_blind { LOOK_OFTEN } else { LOOK_EVERY.saturating_sub(looked) }
     }

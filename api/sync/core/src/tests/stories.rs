@@ -3,28 +3,27 @@
 use expect_test::{Expect, expect};
 use node_base::NamePolicy;
 
-use crate::model::{Model, options};
+use super::model::{Model, options};
 use crate::{NotHere, Options, Step};
 
 /// Lets both sides differ from `in_step`, and tells the steps, then both sides at the end.
 fn check(in_step: &[&str], differ: impl FnOnce(&mut Model), expected: &Expect) {
     let mut model = Model::default();
-    for (content, path) in in_step.iter().enumerate() {
-        match path.strip_suffix('/') {
-            Some(folder) => model.fold_here(folder),
-            None => model.write_here(path, content as u32),
-        }
-    }
-    model.sync(&options());
+    model.create(in_step);
     differ(&mut model);
-    let steps: Vec<String> = model.sync(&options()).iter().map(told).collect();
+    let steps = sync(&mut model, &options());
     assert_eq!(model.listing_here(), model.listing_there());
     expected.assert_eq(&format!("{}\n= {}\n", steps.join("\n"), model.listing_here()));
 }
 
+fn sync(model: &mut Model, options: &Options) -> Vec<String> {
+    let steps = model.sync(options);
+    steps.iter().filter(|step| !matches!(step, Step::Rebase { .. })).map(told).collect()
+}
+
 fn told(step: &Step) -> String {
     match step {
-        Step::MoveLocal { from, to } => format!("move here {from} to {to}"),
+        Step::MoveLocal { from, to, .. } => format!("move here {from} to {to}"),
         Step::MoveRemote { from, to, .. } => format!("move there {from} to {to}"),
         Step::KeepBeside { from, to } => format!("keep {from} as {to}"),
         Step::DeleteLocalFile { path, .. } => format!("delete here {path}"),
@@ -33,6 +32,7 @@ fn told(step: &Step) -> String {
         Step::DeleteRemote { path, .. } => format!("delete there {path}"),
         Step::MakeLocalFolder { path, .. } => format!("make here {path}/"),
         Step::MakeRemoteFolder { path } => format!("make there {path}/"),
+        Step::Rebase { paths } => format!("rebase {paths:?}"),
         Step::Adopt { path } => format!("the same {path}"),
         Step::MarkRemote { path, executable, .. } => format!("mark there {path} {executable}"),
         Step::MarkLocal { path, executable } => format!("mark here {path} {executable}"),
@@ -178,6 +178,7 @@ fn a_folder_moved_there_is_moved_here_with_what_was_edited_in_it() {
         &expect![[r#"
             make here n/
             move here d to n/d
+            the same n
             up n/d/x again
             = n/ n/d/ n/d/x=11 n/d/y=2
         "#]],
@@ -218,6 +219,7 @@ fn a_file_moved_here_is_moved_there_and_not_sent() {
             move there d to e
             make there n/
             move there x to n/z
+            the same n
             = e/ e/y=2 n/ n/z=1
         "#]],
     );
@@ -317,7 +319,7 @@ fn what_was_renamed_to_a_name_that_the_share_cannot_hold_is_not_deleted_there() 
     let portable = Options { policy: NamePolicy::Portable, ..options() };
     let plan = model.plan(&portable);
     let skipped: Vec<_> = plan.skipped.iter().map(|skipped| skipped.path.as_str()).collect();
-    assert_eq!(skipped, ["CON", "e/y?"]);
+    assert_eq!(skipped, ["CON", "e/y?", "d", "e/y"]);
     assert_eq!(plan.steps.iter().map(told).collect::<Vec<_>>(), ["delete there z"]);
     // Nor with the folder that it was in.
     model.move_here("e/y?", "y?");
@@ -377,13 +379,13 @@ fn what_was_made_anew_under_a_name_in_another_case_is_moved_there_and_not_delete
     model.remove_here("Docs");
     model.fold_here("docs");
     model.write_here("docs/NOTE", 11);
-    let steps: Vec<String> = model.sync(&portable).iter().map(told).collect();
+    let steps = sync(&mut model, &portable);
     let expected = [
-        "move there Readme to README",
         "move there Docs to docs",
+        "move there Readme to README",
         "move there docs/Note to docs/NOTE",
         "the same docs",
-        "up README again",
+        "the same README",
         "up docs/NOTE again",
         "delete there docs/Old/",
     ];
@@ -395,16 +397,15 @@ fn what_was_made_anew_under_a_name_in_another_case_is_moved_there_and_not_delete
 fn where_the_unix_bit_is_not_kept_it_changes_on_the_server_alone() {
     let fat = Options { keeps_marks: false, ..options() };
     let mut model = Model::default();
-    model.write_here("moved", 1);
+    model.write_here("kept", 1);
     model.write_here("edited", 2);
     model.sync(&options());
     model.mark_here(true);
-    model.move_here("moved", "m");
     model.write_here("edited", 12);
     model.write_here("new", 3);
     model.mark_here(true);
     let steps = model.plan(&fat).steps;
-    let expected = ["move there moved to m", "up edited again", "up new"];
+    let expected = ["up edited again", "up new"];
     assert_eq!(steps.iter().map(told).collect::<Vec<_>>(), expected);
     let is_marked = |step: &Step| matches!(step, Step::Upload { executable: true, .. });
     assert!(!steps.iter().any(is_marked));

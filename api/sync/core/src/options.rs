@@ -1,0 +1,37 @@
+//! What the planner needs to know besides the trees.
+
+use std::collections::BTreeSet;
+
+use node_base::NamePolicy;
+
+/// The settings and the history of a sync run.
+#[derive(Debug, Clone)]
+pub struct Options {
+    /// The share's name policy.
+    pub policy: NamePolicy,
+    /// The local file system treats names that differ only in case as one.
+    pub folds_case: bool,
+    /// The local file system stores the executable bit.
+    pub keeps_marks: bool,
+    /// Goes before the extension of a conflict copy: ` (conflict of DEVICE 2026-11-23 14.05.09)`.
+    pub mark: String,
+    /// The synced folder was replaced by another one at the same path.
+    pub other_folder: bool,
+    /// Deletions that look like an accident are confirmed.
+    pub accept_deletions: bool,
+    /// When the previous scan began, in nanoseconds since 1970.
+    pub last_scan: Option<i64>,
+    /// [`crate::Plan::held_ids`] of the previous plan. They stay held until they are confirmed.
+    pub held: BTreeSet<String>,
+    /// Ids whose move the server refused. They are moved back locally.
+    pub refused: BTreeSet<String>,
+    /// Ids whose move cannot be made now. They are left as they are on both sides.
+    pub stuck: BTreeSet<String>,
+}
+
+impl Options {
+    /// The policy under which two names cannot be siblings on one side or the other.
+    pub(crate) fn collision_policy(&self) -> NamePolicy {
+        if self.folds_case { NamePolicy::Portable } else { self.policy }
+    }
+}

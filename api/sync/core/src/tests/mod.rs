@@ -1,0 +1,8 @@
+//! The planner against a model of a folder and a server.
+
+mod guard;
+mod model;
+mod properties;
+mod renames;
+mod run;
+mod stories;

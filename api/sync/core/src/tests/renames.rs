@@ -1,0 +1,147 @@
+//! An item keeps its id, and so its versions and permissions, however it is renamed.
+
+use super::model::{EXCLUDED, Model, options};
+use crate::{Access, NotHere};
+
+/// Syncs `before`, applies `change`, and syncs again. `expected` lists the server's items, each
+/// with the path that its id had before, or `new`. It must hold without birth times too.
+fn check(before: &[&str], change: impl Fn(&mut Model), expected: &str) {
+    for lacks_birth_times in [false, true] {
+        let mut model = Model { lacks_birth_times, ..Model::default() };
+        model.create(before);
+        let old = model.there.clone();
+        change(&mut model);
+        model.sync(&options());
+        assert_eq!(model.listing_here(), model.listing_there());
+        let origin = |id: &str| old.iter().find(|(_, was)| was.id() == id).map(|(path, _)| path);
+        let items = model.there.iter().map(|(path, there)| {
+            format!("{path}<{}", origin(there.id()).map_or("new", String::as_str))
+        });
+        assert_eq!(items.collect::<Vec<_>>().join(" "), expected, "{lacks_birth_times}");
+    }
+}
+
+fn set_access(model: &mut Model, path: &str, access: Access) {
+    model.access.insert(model.there[path].id().to_owned(), access);
+}
+
+#[test]
+fn an_item_that_is_also_edited_or_empty_or_has_a_renamed_child() {
+    let change = |model: &mut Model| {
+        model.write_here("x", 11);
+        model.move_here("x", "y");
+        model.move_here("empty", "void");
+        model.move_here("d", "e");
+        model.move_here("e/a", "e/b");
+    };
+    check(&["x", "empty/", "d/", "d/a"], change, "e<d e/b<d/a void<empty y<x");
+}
+
+#[test]
+fn something_else_takes_the_old_name() {
+    let new_folder = |model: &mut Model| {
+        model.move_here("d", "e");
+        model.fold_here("d");
+    };
+    check(&["d/", "d/a"], new_folder, "d<new e<d e/a<d/a");
+    let rotation = |model: &mut Model| {
+        model.move_here("b", "c");
+        model.move_here("a", "b");
+        model.write_here("a", 11);
+    };
+    check(&["a", "b"], rotation, "a<new b<a c<b");
+}
+
+#[test]
+fn swaps_on_either_side() {
+    let change = |model: &mut Model| {
+        for (from, to) in [("a", "t"), ("b", "a"), ("t", "b")] {
+            model.move_here(from, to);
+        }
+        for (from, to) in [("d/e", "t"), ("d", "t/e"), ("t", "d")] {
+            model.move_there(from, to);
+        }
+    };
+    check(&["a", "b", "d/", "d/e/"], change, "a<b b<a d<d/e d/e<d");
+}
+
+#[test]
+fn a_copy_followed_by_a_deletion_is_found_by_content() {
+    let change = |model: &mut Model| {
+        model.fold_here("e");
+        model.write_here("e/a", 1);
+        model.write_here("e/b", 12);
+        model.remove_here("d");
+    };
+    check(&["d/", "d/a", "d/b"], change, "e<d e/a<d/a e/b<d/b");
+}
+
+#[test]
+fn two_folders_renamed_to_one_name_stay_apart() {
+    let change = |model: &mut Model| {
+        model.move_there("d", "n");
+        model.move_here("e", "n");
+    };
+    check(&["d/", "d/a", "e/", "e/b"], change, "n<d n (conflict)<e n (conflict)/b<e/b n/a<d/a");
+}
+
+#[test]
+fn folders_moved_into_each_other_follow_the_server() {
+    let change = |model: &mut Model| {
+        model.move_there("d", "e/d");
+        model.move_here("e", "d/e");
+    };
+    check(&["d/", "e/"], change, "e<e e/d<d");
+}
+
+#[test]
+fn a_rename_over_a_file_keeps_the_identity_that_protects_the_content() {
+    check(&["a", "b"], |model| model.move_here("a", "b"), "b<a");
+    check(&["b.tmp", "b"], |model| model.move_here("b.tmp", "b"), "b<b");
+    let restricted = |model: &mut Model| {
+        set_access(model, "b", Access::Restricted);
+        model.move_here("a", "b");
+    };
+    check(&["a", "b"], restricted, "b<b");
+}
+
+#[test]
+fn a_file_that_may_be_a_restricted_one_rewritten_takes_its_identity() {
+    for (access, name, expected) in [
+        (Some(Access::Restricted), "wages.ods", "wages.ods<pay.txt"),
+        (Some(Access::Unknown), "pay-final.txt", "pay-final.txt<pay.txt"),
+        (Some(Access::Unknown), "menu.txt", "menu.txt<new"),
+        (None, "pay-final.txt", "pay-final.txt<new"),
+    ] {
+        let change = |model: &mut Model| {
+            access.into_iter().for_each(|access| set_access(model, "pay.txt", access));
+            model.remove_here("pay.txt");
+            model.write_here(name, 11);
+        };
+        check(&["pay.txt"], change, expected);
+    }
+}
+
+#[test]
+fn a_refused_rename_is_undone_and_updates_arrive() {
+    let change = |model: &mut Model| {
+        model.move_here("d", "mine");
+        model.write_there("d/a", 11);
+        model.write_there("d/b", 12);
+        model.locked.insert(String::new());
+    };
+    check(&["d/", "d/a"], change, "d<d d/a<d/a d/b<new");
+}
+
+#[test]
+fn a_rename_to_an_excluded_name_deletes_nothing_and_updates_still_arrive() {
+    let mut model = Model { has_filter: true, ..Model::default() };
+    model.create(&["d/", "d/a", "d/b"]);
+    model.move_here("d", EXCLUDED);
+    let plan = model.plan(&options());
+    assert_eq!(plan.steps, []);
+    assert_eq!(plan.skipped[0].reason, NotHere::Renamed(EXCLUDED.to_owned()));
+    model.write_there("d/a", 11);
+    model.sync(&options());
+    assert_eq!(model.listing_here(), "d/ d/a=11 d/b=2 z~/ z~/a=1 z~/b=2");
+}

@@ -1,0 +1,98 @@
+//! Gives a downloaded file the permissions of the file that it replaces.
+
+use std::fs::{File, Metadata};
+use std::io;
+use std::path::Path;
+
+/// Copies owner, group, ACL, extended attributes and mode from `old`. Where the group or the ACL
+/// cannot be kept, the mode is narrowed so that no other user gains access.
+#[cfg(unix)]
+pub(super) fn copy(old: &Path, metadata: &Metadata, new: &File) -> io::Result<()> {
+    use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+    let keeps_group =
+        new.metadata()?.gid() == metadata.gid() || fchown(new, None, Some(metadata.gid())).is_ok();
+    let mode = narrowed(metadata.mode(), keeps_group, attributes::copy(old, new, keeps_group));
+    let set = new.set_permissions(PermissionsExt::from_mode(mode));
+    // Only root may give a file away. For other users it becomes their own.
+    let _ = fchown(new, Some(metadata.uid()), None);
+    set
+}
+
+#[cfg(not(unix))]
+pub(super) fn copy(_old: &Path, metadata: &Metadata, new: &File) -> io::Result<()> {
+    new.set_permissions(metadata.permissions())
+}
+
+/// The set-id bits are dropped, as a write drops them: the content comes from another user.
+#[cfg(unix)]
+fn narrowed(mode: u32, keeps_group: bool, keeps_acl: bool) -> u32 {
+    match (keeps_acl, keeps_group) {
+        (true, true) => mode & 0o777,
+        // The old group's members now count as others.
+        (true, false) => mode & (0o700 | (mode >> 3 & 0o007)),
+        (false, _) => mode & 0o700,
+    }
+}
+
+#[cfg(target_os = "linux")]
+mod attributes {
+    use std::fs::File;
+    use std::path::Path;
+
+    use rustix::fs::{XattrFlags, fremovexattr, fsetxattr, lgetxattr, llistxattr};
+    use rustix::io::Errno;
+
+    /// Linux limits both a value and the list of names to this.
+    const SIZE_MAX: usize = 64 << 10;
+    const POSIX_ACL: &[u8] = b"system.posix_acl_access";
+    /// These describe the old content, or would grant privileges to the new one.
+    const DROPPED: [&[u8]; 3] = [b"security.capability", b"security.evm", b"security.ima"];
+
+    /// Copies the extended attributes. Returns whether the new file has the old one's ACL.
+    pub(super) fn copy(old: &Path, new: &File, keeps_group: bool) -> bool {
+        // The folder's default ACL may have given it entries that the old file does not have.
+        let mut keeps_acl =
+            matches!(fremovexattr(new, POSIX_ACL), Ok(()) | Err(Errno::NODATA | Errno::NOTSUP));
+        let (mut names, mut value) = (vec![0_u8; SIZE_MAX], vec![0_u8; SIZE_MAX]);
+        let len = match llistxattr(old, &mut names[..]) {
+            Ok(len) => len,
+            Err(error) => return error == Errno::NOTSUP,
+        };
+        let is_kept = |name: &&[u8]| !name.is_empty() && !DROPPED.contains(name);
+        let mut names: Vec<&[u8]> = names[..len].split(|byte| *byte == 0).filter(is_kept).collect();
+        let is_acl = |name: &[u8]| name.starts_with(b"system.");
+        // The ACL goes last: it may take away the right to write the others.
+        names.sort_by_key(|name| is_acl(name));
+        for name in names {
+            // An ACL's group entry would apply to the wrong group.
+            let is_copied = (keeps_group || !is_acl(name))
+                && lgetxattr(old, name, &mut value[..])
+                    .and_then(|len| fsetxattr(new, name, &value[..len], XattrFlags::empty()))
+                    .is_ok();
+            keeps_acl &= is_copied || !is_acl(name);
+        }
+        keeps_acl
+    }
+}
+
+#[cfg(all(unix, not(target_os = "linux")))]
+mod attributes {
+    /// ACLs are not extended attributes here, and the mode's group bits are not their mask.
+    pub(super) fn copy(_old: &std::path::Path, _new: &std::fs::File, _keeps_group: bool) -> bool {
+        true
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::narrowed;
+
+    #[test]
+    fn without_the_group_or_the_acl_no_other_user_gains_access() {
+        assert_eq!(narrowed(0o104_664, true, true), 0o664);
+        assert_eq!(narrowed(0o640, false, true), 0o600);
+        assert_eq!(narrowed(0o664, false, true), 0o604);
+        assert_eq!(narrowed(0o604, false, true), 0o600);
+        assert_eq!(narrowed(0o664, true, false), 0o600);
+    }
+}

@@ -1,0 +1,138 @@
+//! The filters of a pass: the remembered ones, changed by the run's flags, with selected folders
+//! followed to where they are now.
+
+use std::collections::BTreeMap;
+
+use api_sync_core::{Base, Inode, Remote};
+
+use crate::failure::Failure;
+use crate::local::disk;
+use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
+use crate::local::scan::{LeftAlone, Scan};
+use crate::reconcile::pair::Pair;
+use crate::state::records::{Filters, SelectedFolder};
+use crate::state::{Edit, State};
+
+const IGNORE_FILE_MAX: usize = 1 << 20;
+
+pub(super) struct ActiveFilters {
+    stored: Filters,
+    current: Filters,
+    pub(super) selection: Selection,
+    /// What is wrong with the ignore file.
+    pub(super) warnings: Vec<LeftAlone>,
+    /// The inodes of the selected folders.
+    inodes: Vec<Inode>,
+}
+
+impl ActiveFilters {
+    pub(super) fn load(
+        pair: &Pair,
+        state: &State,
+        remote: &BTreeMap<String, Remote>,
+        base: &BTreeMap<String, Base>,
+    ) -> Result<Self, Failure> {
+        let stored = state.filters()?;
+        let mut current = changed(&stored, pair);
+        current.select.iter_mut().for_each(|folder| locate(folder, remote));
+        let mut paths: Vec<String> = current.select.iter().map(|at| at.path.clone()).collect();
+        let mut inodes = Vec::new();
+        // While a rename is being synced, the folder is selected under both names.
+        for id in current.select.iter().filter_map(|folder| folder.id.as_deref()) {
+            if let Some((path, was)) = base.iter().find(|(_, was)| was.id() == id) {
+                paths.push(path.clone());
+                inodes.push(was.inode());
+            }
+        }
+        let mut selection = Selection::new(&current.exclude, &paths)
+            .map_err(|error| fatal(Failure::usage(format!("--exclude: {error}"))))?
+            .without(pair.own_folders.clone())
+            .skipping_leftovers(!current.no_default_excludes);
+        let errors = ignore_file(pair)?.map(|text| selection.ignore(&text)).unwrap_or_default();
+        let warning =
+            |reason| LeftAlone { path: IGNORE_FILE.to_owned(), reason, is_content: false };
+        let warnings = errors.into_iter().map(warning).collect();
+        Ok(Self { stored, current, selection, warnings, inodes })
+    }
+
+    /// Selects the local paths that selected folders were renamed to. Returns whether there are any.
+    pub(super) fn follow(&mut self, excluded: &BTreeMap<Inode, String>) -> bool {
+        let mut has_changed = false;
+        for (inode, path) in excluded {
+            if self.inodes.iter().any(|selected| selected.may_be(*inode)) {
+                has_changed |= self.selection.select_too(path);
+            }
+        }
+        has_changed
+    }
+
+    /// Stores the filters, unless a newly selected folder exists on neither side.
+    pub(super) fn remember(&self, state: &State, scan: &Scan) -> Result<(), Failure> {
+        for folder in self.current.select.iter().filter(|folder| folder.id.is_none()) {
+            let is_known = self.stored.select.iter().any(|old| old.given == folder.given);
+            let mut local = scan.tree.iter().filter(|(_, local)| local.is_folder());
+            if !is_known && !local.any(|(path, _)| normalised(path) == folder.path) {
+                let text = format!(
+                    "cannot select '{}': there is no such folder, locally or on the server",
+                    folder.given
+                );
+                let hint = "give its path relative to the synced folder, for example docs/2026";
+                return Err(fatal(Failure::not_found(text).hint(hint)));
+            }
+        }
+        if self.current != self.stored {
+            state.write(&[Edit::Filters(self.current.clone())])?;
+        }
+        Ok(())
+    }
+}
+
+fn fatal(mut failure: Failure) -> Failure {
+    failure.needs_a_person = true;
+    failure
+}
+
+fn changed(stored: &Filters, pair: &Pair) -> Filters {
+    let change = &pair.filters;
+    let selected = |given: String| {
+        let known = stored.select.iter().find(|folder| folder.given == given).cloned();
+        known.unwrap_or(SelectedFolder { path: given.clone(), given, id: None })
+    };
+    let select = change.select.as_ref().map(|arguments| {
+        let paths: Vec<String> = arguments.iter().map(|argument| folder_path(argument)).collect();
+        let is_everything = paths.iter().any(String::is_empty);
+        paths.into_iter().filter(|_| !is_everything).map(selected).collect()
+    });
+    Filters {
+        exclude: change.exclude.clone().unwrap_or_else(|| stored.exclude.clone()),
+        select: select.unwrap_or_else(|| stored.select.clone()),
+        no_default_excludes: change.no_default_excludes.unwrap_or(stored.no_default_excludes),
+    }
+}
+
+/// Finds the folder on the server: by its id, or else by its path.
+fn locate(folder: &mut SelectedFolder, remote: &BTreeMap<String, Remote>) {
+    let folders = || remote.iter().filter(|(_, remote)| remote.is_folder());
+    let found = folders()
+        .find(|(_, remote)| Some(remote.id()) == folder.id.as_deref())
+        .or_else(|| folders().find(|(path, _)| normalised(path) == folder.path));
+    if let Some((path, remote)) = found {
+        (folder.path, folder.id) = (normalised(path).into_owned(), Some(remote.id().to_owned()));
+    }
+}
+
+/// An ignore file that cannot be read stops the round: it may list files that must not be sent.
+fn ignore_file(pair: &Pair) -> Result<Option<String>, Failure> {
+    let path = pair.root.join(IGNORE_FILE);
+    if !path.is_file() {
+        return Ok(None);
+    }
+    match disk::read_small(&path, IGNORE_FILE_MAX) {
+        Ok(Some(bytes)) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+        Ok(None) => {
+            let error = std::io::Error::other("it is larger than 1 MiB");
+            Err(Failure::file("reading", &path, &error))
+        }
+        Err(error) => Err(Failure::file("reading", &path, &error)),
+    }
+}

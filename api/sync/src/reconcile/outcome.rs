@@ -1,0 +1,96 @@
+//! What a round has to report.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use api_sync_core::Step;
+use node_base::Duration;
+
+use crate::failure::{Exit, Failure};
+use crate::local::scan::LeftAlone;
+
+/// Held paths that a message names.
+const NAMED_MAX: usize = 3;
+
+#[derive(Debug, Default)]
+pub(crate) struct Outcome {
+    pub(crate) left_alone: Vec<LeftAlone>,
+    pub(crate) problems: Vec<Failure>,
+    pub(crate) held: HeldDeletions,
+    /// The server was restored from a backup, and both sides were merged.
+    pub(crate) merged: bool,
+    /// Deletions on the server wait until local files are no longer being deleted.
+    pub(crate) is_unfinished: bool,
+    /// Refused steps that will be refused again as long as they are the same.
+    pub(crate) refused: BTreeMap<Step, Failure>,
+    /// The paths of all refused changes, with the reasons.
+    pub(crate) refusals: BTreeMap<String, String>,
+    /// The conflict copies that this round made, with the paths of their originals.
+    pub(crate) new_copies: BTreeMap<String, String>,
+    /// All conflict copies in the folder.
+    pub(crate) copies: Vec<String>,
+    /// How many files went to the local trash, by its folder.
+    pub(crate) trashed: BTreeMap<PathBuf, usize>,
+    /// How long it took to find that nothing is left to do.
+    pub(crate) look_took: Duration,
+}
+
+/// Local deletions that wait for confirmation.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct HeldDeletions {
+    /// The topmost paths.
+    pub(crate) paths: Vec<String>,
+    pub(crate) files: usize,
+    /// Nothing is synced, because the folder looks like the mount point of a missing disk.
+    pub(crate) is_paused: bool,
+}
+
+/// `1 file`, `2 files`.
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+impl HeldDeletions {
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        let mut named = self.paths.get(..self.paths.len().min(NAMED_MAX))?.join(", ");
+        if self.paths.len() > NAMED_MAX {
+            named.push_str(", ...");
+        }
+        let what = match (self.files, self.paths.len()) {
+            (_, 0) => return None,
+            (0, folders) => counted(folders, "folder"),
+            (files, _) => counted(files, "file"),
+        };
+        let rest = if self.is_paused {
+            "The folder is empty and not the one that was synced, so sync is paused: is its disk \
+             mounted?"
+        } else {
+            "Other changes still sync"
+        };
+        let message = format!(
+            "the deletion of {what} ({named}) looks like an accident and was not sent to the \
+             server. {rest}"
+        );
+        Some(Failure::new(Exit::Failed, message).hint(
+            "stop any running sync of this folder, then run it with --once --accept-deletions to \
+             delete on the server too, or with --once --merge to download the files again",
+        ))
+    }
+}
+
+impl Outcome {
+    pub(crate) fn is_settled(&self) -> bool {
+        self.held.paths.is_empty() && self.problems.is_empty()
+    }
+
+    /// The error that a single round ends with, if any.
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        self.held.failure().or_else(|| {
+            let first = self.problems.first()?;
+            let text = format!("{} could not be synced", counted(self.problems.len(), "change"));
+            let mut failure = Failure::new(first.exit, text);
+            failure.hint.clone_from(&first.hint);
+            Some(failure)
+        })
+    }
+}

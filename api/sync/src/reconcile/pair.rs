@@ -1,0 +1,49 @@
+//! A local folder, the share that it is synced with, and the settings of the run.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_sync_core::Step;
+use node_base::NamePolicy;
+
+use crate::failure::Failure;
+use crate::local::watcher::Watcher;
+use crate::remote::device::Device;
+
+pub(crate) struct Pair {
+    pub(crate) root: PathBuf,
+    pub(crate) device: Device,
+    /// The synced folder of the share; `None` for all of it.
+    pub(crate) folder_id: Option<String>,
+    pub(crate) policy: NamePolicy,
+    pub(crate) filters: FilterChange,
+    /// This program's own folders, which are never synced.
+    pub(crate) own_folders: Vec<PathBuf>,
+    pub(crate) trash: PathBuf,
+    pub(crate) accept_deletions: bool,
+    /// Forget the base: merge both sides and delete nothing.
+    pub(crate) merge: bool,
+    pub(crate) memory: Memory,
+}
+
+/// Filters that replace the remembered ones. `None` keeps what is remembered.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FilterChange {
+    pub(crate) exclude: Option<Vec<String>>,
+    pub(crate) select: Option<Vec<String>>,
+    pub(crate) no_default_excludes: Option<bool>,
+}
+
+/// What a continuous sync knows from its earlier rounds.
+#[derive(Default)]
+pub(crate) struct Memory {
+    pub(crate) watcher: Option<Arc<Watcher>>,
+    /// Local files are being deleted right now. Deletions on the server wait for the end of that,
+    /// so that the guard judges them together.
+    pub(crate) is_restless: bool,
+    /// Steps that the server refused. They are reported again and not retried.
+    pub(crate) refused: BTreeMap<Step, Failure>,
+    /// Since when, in milliseconds, changes may have been missed.
+    pub(crate) unsure_since: Option<i64>,
+}

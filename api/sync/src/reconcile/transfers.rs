@@ -1,0 +1,336 @@
+//! Executes the steps that transfer content, many at a time, and records their results.
+
+use std::sync::Arc;
+
+use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, join, split};
+use api_types::v1::Item;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use node_base::{Duration, Timestamp};
+
+use crate::failure::{Exit, Failure};
+use crate::local::disk;
+use crate::reconcile::execute::Executor;
+use crate::reconcile::recover;
+use crate::state::Edit;
+use crate::transfer::conflict_copy::Original;
+use crate::transfer::cutting::SMALL_MAX;
+use crate::transfer::engine::TransferError;
+use crate::transfer::jobs::{self, Batch, Job, Moved};
+use crate::transfer::upload::{Destination, Sent, Small, Source};
+
+/// Begins the part of a conflict copy's name that goes before the extension.
+pub(super) const CONFLICT_MARK: &str = " (conflict of ";
+
+/// Files that move at once; of them, large ones, which the others need not wait for.
+const FILES_IN_FLIGHT: usize = 12;
+const LARGE_IN_FLIGHT: usize = 2;
+/// Results that are written down together, and how long they may wait: a file that is in step and
+/// not known to be would come back after a deletion, and be taken for another one after an edit.
+const WRITE_EVERY: usize = 256;
+const WRITE_AFTER: Duration = Duration::from_secs(2);
+
+/// The bytes that a step transfers.
+pub(super) fn volume(step: &Step) -> u64 {
+    match step {
+        Step::Download { size, .. } => *size,
+        Step::Upload { stamp, .. } => stamp.size,
+        _ => 0,
+    }
+}
+
+/// What is remembered of a file that looked so at `seen`, before it was read. Where a file system
+/// counts in seconds, or in two, a file can be written once more and look the same. One so new gets
+/// a stamp that it cannot have, so that its content is compared the next time.
+fn lasting(stamp: Stamp, seen: Timestamp) -> Stamp {
+    let is_coarse = stamp.modified.rem_euclid(1_000_000_000) == 0;
+    let age_ms = seen.millis().saturating_sub(stamp.modified.div_euclid(1_000_000));
+    let modified = stamp.modified + i64::from(is_coarse && (0..2_000).contains(&age_ms));
+    Stamp { modified, ..stamp }
+}
+
+impl Executor<'_> {
+    /// Performs the transfers, and the steps that only change the base.
+    pub(super) async fn content(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        let planned = recover::planned(steps);
+        if planned.is_empty() {
+            return self.run_jobs(steps).await;
+        }
+        self.edits.push(Edit::Downloads(planned));
+        self.write().await?;
+        self.run_jobs(steps).await?;
+        self.edits.push(Edit::Downloads(Vec::new()));
+        Ok(())
+    }
+
+    async fn run_jobs(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        let (large, others): (Vec<_>, Vec<_>) =
+            self.jobs(steps).into_iter().partition(|job| job.is_large);
+        let (mut large, mut others) = (large.into_iter(), others.into_iter());
+        let mut large_running = 0;
+        let world = self.engine.world.clone();
+        let mut running = FuturesUnordered::new();
+        let (mut unwritten, mut written_at) = (0, world.now());
+        loop {
+            // When it is stopped, what has begun is let end, and written down: in a run that stays
+            // it would go on beside the next round.
+            while !self.done.stopped && running.len() < FILES_IN_FLIGHT {
+                let next_large = if large_running < LARGE_IN_FLIGHT { large.next() } else { None };
+                let Some(job) = next_large.or_else(|| others.next()) else { break };
+                large_running += usize::from(job.is_large);
+                running.push(world.spawn(async move { (job.is_large, (job.work)().await) }));
+            }
+            let due = WRITE_AFTER.saturating_sub(world.now().since(written_at));
+            let ended = tokio::select! {
+                ended = running.next() => ended,
+                // A large file may take an hour, and what is in step by now is not to wait for it.
+                () = world.sleep(due), if !self.edits.is_empty() => {
+                    self.write().await?;
+                    (unwritten, written_at) = (0, world.now());
+                    continue;
+                }
+            };
+            let Some(ended) = ended else { return Ok(()) };
+            let Ok((was_large, results)) = ended else {
+                let text = "a transfer task ended unexpectedly; this is a bug";
+                self.done.problems.push(Failure::new(Exit::Failed, text));
+                self.done.stopped = true;
+                continue;
+            };
+            large_running -= usize::from(was_large);
+            unwritten += results.len();
+            for (step, result) in results {
+                self.take(&step, result);
+            }
+            if unwritten >= WRITE_EVERY || world.now().since(written_at) >= WRITE_AFTER {
+                self.write().await?;
+                (unwritten, written_at) = (0, world.now());
+            }
+        }
+    }
+
+    fn take(&mut self, step: &Step, result: Result<Moved, TransferError>) {
+        let path = step.path();
+        self.touch(step);
+        if matches!(result, Ok(Moved::Up(_) | Moved::Copy(_) | Moved::Down(..) | Moved::Marked)) {
+            self.engine.did(step);
+        }
+        match result {
+            Ok(Moved::Up(sent)) => self.took_up(step, path, *sent),
+            Ok(Moved::Copy(sent)) => {
+                if let Err(error) = self.took_copy(step, sent) {
+                    self.fail_here("moving", path, error);
+                }
+            }
+            Ok(Moved::Down(remote, fetched)) => {
+                let executable = remote.executable.unwrap_or_default();
+                let base = Base::File(BaseFile {
+                    id: remote.id,
+                    version_id: remote.version_id,
+                    stamp: fetched.stamp,
+                    executable,
+                });
+                let chunks = Some(fetched.chunks);
+                self.edits.push(Edit::Own { path: path.to_owned(), noted: fetched.noted });
+                self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
+            }
+            Ok(Moved::Marked) => self.adopt(path),
+            Ok(Moved::Nothing) => {}
+            Err(error) if matches!(step, Step::Download { .. }) => self.fail(path, error),
+            Err(error) => self.fail_sending(step, error),
+        }
+    }
+
+    /// Gives a conflict copy the name that the server chose, or removes it if the original has the
+    /// same content.
+    fn took_copy(&mut self, step: &Step, sent: Option<Box<Sent>>) -> std::io::Result<()> {
+        let from = step.path();
+        let Some(sent) = sent else { return self.remove_file(from).map(drop) };
+        let to = join(split(from).0, &sent.file.name);
+        if to != from {
+            disk::shift(&self.disk(from), &self.disk(&to))?;
+            self.round.scan.moved(from, &to);
+            self.engine.rename_copy(from, &to);
+            self.touch(&Step::KeepBeside { from: from.to_owned(), to: to.clone() });
+        }
+        self.took_up(step, &to, *sent);
+        Ok(())
+    }
+
+    /// Records an uploaded file, which is now at `path`.
+    fn took_up(&mut self, step: &Step, path: &str, sent: Sent) {
+        let Step::Upload { stamp, executable, .. } = step else { return };
+        self.replacements.sent(step.path());
+        let base = Base::File(BaseFile {
+            id: sent.file.id.clone(),
+            version_id: sent.file.version_id.clone(),
+            stamp: lasting(*stamp, self.round.seen),
+            executable: *executable,
+        });
+        self.edits.push(Edit::Base { path: path.to_owned(), base, chunks: Some(sent.chunks) });
+        self.feed.note(Item::File(sent.file));
+    }
+
+    fn jobs(&mut self, steps: &[Step]) -> Vec<Job> {
+        let (mut jobs, mut small) = (Vec::new(), Batch::default());
+        for step in steps {
+            let original = self.original(step);
+            match step {
+                Step::Upload { stamp, .. } if stamp.size <= SMALL_MAX && original.is_none() => {
+                    let Some(file) = self.small(step) else { continue };
+                    if let Some(full) = small.push(step.clone(), file, stamp.size) {
+                        jobs.push(self.batch(full));
+                    }
+                }
+                Step::Upload { .. } => jobs.extend(self.single(step, original)),
+                Step::Download { .. } => jobs.push(self.download(step)),
+                Step::Adopt { path } => self.adopt(path),
+                Step::MarkLocal { path, executable } => self.mark_local(path, *executable),
+                Step::MarkRemote { id, executable, .. } => {
+                    let client = self.engine.client.clone();
+                    jobs.push(jobs::mark(client, step.clone(), id.clone(), *executable));
+                }
+                Step::Forget { path } => self.edits.push(Edit::Forget { path: path.clone() }),
+                _ => {}
+            }
+        }
+        if !small.files.is_empty() {
+            jobs.push(self.batch(small.files));
+        }
+        jobs
+    }
+
+    /// The item that a new file lost its name to, if it is a conflict copy made by this device. The
+    /// name alone tells, so this also holds after a crash or a refused upload.
+    fn original(&self, step: &Step) -> Option<Original> {
+        let Step::Upload { path, replaces: None, .. } = step else { return None };
+        let (folder, name) = split(path);
+        let (stem, rest) = name.rsplit_once(CONFLICT_MARK)?;
+        let rest = rest.strip_prefix(&self.pair.device.name)?.strip_prefix(' ')?;
+        let name = format!("{stem}{}", rest.split_once(')')?.1);
+        let path = join(folder, &name);
+        let Remote::File(file) = self.round.trees.remote.get(&path)? else {
+            return Some(Original { name, file: None, base_version_id: None });
+        };
+        let base_version_id = match self.round.trees.base.get(&path) {
+            Some(Base::File(base)) if base.id == file.id && base.version_id != file.version_id => {
+                Some(base.version_id.clone())
+            }
+            _ => None,
+        };
+        Some(Original { name, file: Some(file.clone()), base_version_id })
+    }
+
+    fn source(&self, path: &str, stamp: Stamp, executable: bool) -> Source {
+        Source { path: path.to_owned(), disk: self.disk(path), stamp, executable }
+    }
+
+    /// Both sides have it already: note how it looks here and there.
+    fn adopt(&mut self, path: &str) {
+        let remote = self.round.trees.remote.get(path);
+        let base = match (self.round.scan.tree.get(path), remote) {
+            (Some(Local::File(local)), Some(Remote::File(remote))) => Base::File(BaseFile {
+                id: remote.id.clone(),
+                version_id: remote.version_id.clone(),
+                stamp: lasting(local.stamp, self.round.seen),
+                executable: match remote.executable {
+                    Some(there) if !self.round.habits.keeps_marks => there,
+                    Some(_) | None => local.executable,
+                },
+            }),
+            (Some(Local::Folder(inode)), Some(Remote::Folder(id))) => {
+                Base::Folder { id: id.clone(), inode: *inode }
+            }
+            _ => return,
+        };
+        let chunks = self.round.known.get(path).cloned();
+        self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
+    }
+
+    fn mark_local(&mut self, path: &str, executable: bool) {
+        if self.round.habits.keeps_marks
+            && let Err(error) = disk::mark(&self.disk(path), executable)
+        {
+            return self.fail_here("changing the mode of", path, error);
+        }
+        if let Some(Local::File(file)) = self.round.scan.tree.get_mut(path) {
+            file.executable = executable;
+        }
+        self.engine.did(&Step::MarkLocal { path: path.to_owned(), executable });
+        self.adopt(path);
+    }
+
+    /// A small file goes into the folder that it is in, wherever that is by now: by its path alone
+    /// the server would make a folder that somebody has just renamed once more.
+    fn small(&mut self, step: &Step) -> Option<Small> {
+        let Step::Upload { path, stamp, executable, replaces } = step else { return None };
+        let Some(folder) = self.above(path) else {
+            self.fail_sending(step, TransferError::NoFolder(path.clone()));
+            return None;
+        };
+        let name = path.rsplit_once('/').map_or(path.as_str(), |(_, name)| name);
+        Some(Small {
+            source: self.source(path, *stamp, *executable),
+            path: name.to_owned(),
+            folder_id: Some(folder),
+            replaces: replaces.as_ref().map(|old| (old.id.clone(), old.version_id.clone())),
+        })
+    }
+
+    /// An upload with a session of its own: a large file, or a conflict copy.
+    fn single(&mut self, step: &Step, original: Option<Original>) -> Option<Job> {
+        let Step::Upload { path, stamp, executable, replaces } = step else { return None };
+        let Some(folder) = self.above(path) else {
+            self.fail_sending(step, TransferError::NoFolder(path.clone()));
+            return None;
+        };
+        let name = path.rsplit_once('/').map_or(path.as_str(), |(_, name)| name).to_owned();
+        let replaces = replaces.as_ref().map(|old| (old.id.clone(), old.version_id.clone()));
+        let source = self.source(path, *stamp, *executable);
+        let share_id = self.pair.device.share_id.clone();
+        let destination = Destination { share_id, folder_id: Some(folder), name, replaces };
+        let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
+        let (device, step) = (self.pair.device.clone(), step.clone());
+        Some(match original {
+            Some(original) => jobs::copy(engine, device, step, (source, destination), original),
+            None => jobs::large(engine, state, step, source, destination),
+        })
+    }
+
+    fn download(&self, step: &Step) -> Job {
+        let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
+        let over = self.round.scan.seen.get(step.path()).copied();
+        let here =
+            jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over };
+        jobs::download(engine, state, step.clone(), here)
+    }
+
+    fn batch(&self, files: Vec<(Step, Small)>) -> Job {
+        jobs::small(self.engine.clone(), self.pair.device.share_id.clone(), files)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api_sync_core::{Inode, Stamp};
+    use node_base::Timestamp;
+
+    use super::lasting;
+
+    #[test]
+    fn a_file_that_may_be_written_again_within_the_same_second_is_not_known_by_its_time() {
+        let second = 1_000_000_000;
+        for (modified, seen_ms, is_known) in [
+            (50 * second, 50_900, false),
+            (50 * second, 51_999, false),
+            (50 * second, 52_000, true),
+            // A time to come, as of a clock that was wrong, stays what it is.
+            (50 * second, 49_000, true),
+            (50 * second + 1, 50_900, true),
+        ] {
+            let stamp = Stamp { size: 3, modified, inode: Inode::default() };
+            let kept = lasting(stamp, Timestamp::from_millis(seen_ms));
+            assert_eq!(kept == stamp, is_known, "{modified} at {seen_ms}");
+        }
+    }
+}

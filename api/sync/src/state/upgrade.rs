@@ -1,0 +1,124 @@
+//! The versions of the stored state, and the upgrade from each older one.
+//!
+//! | version | change |
+//! |---|---|
+//! | 1 | the first release |
+//! | 2 | an inode has a birth time; filters and unfinished work are stored |
+
+use api_sync_core::{Base, BaseFile, Inode, Stamp};
+use redb::{ReadableTable, TableDefinition, WriteTransaction};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::{BASE, META, Resume, StateError, UPLOADS, failed, put, set_meta};
+
+type Upgrade = fn(&WriteTransaction) -> Result<(), StateError>;
+
+/// The function at index `n` upgrades version `n + 1` to the next.
+const UPGRADES: [Upgrade; 1] = [from_version_1];
+
+/// The version that this client writes.
+pub(super) const VERSION: usize = UPGRADES.len() + 1;
+
+/// Brings the state to [`VERSION`] within the transaction.
+///
+/// # Errors
+/// [`StateError::Format`] if a newer client wrote it.
+pub(super) fn run(write: &WriteTransaction) -> Result<(), StateError> {
+    let stored = {
+        let meta = write.open_table(META).map_err(failed)?;
+        meta.get("format").map_err(failed)?.map(|value| value.value().to_owned())
+    };
+    if let Some(stored) = stored {
+        let version =
+            stored.parse::<usize>().ok().filter(|version| (1..=VERSION).contains(version));
+        let version = version.ok_or(StateError::Format(stored))?;
+        UPGRADES[version - 1..].iter().try_for_each(|upgrade| upgrade(write))?;
+    }
+    set_meta(write, "format", &VERSION.to_string())
+}
+
+fn convert<Old: DeserializeOwned, New: Serialize>(
+    write: &WriteTransaction,
+    table: TableDefinition<'_, &str, &[u8]>,
+    upgrade: fn(Old) -> New,
+) -> Result<(), StateError> {
+    let mut rows = Vec::new();
+    {
+        let open = write.open_table(table).map_err(failed)?;
+        for row in open.iter().map_err(failed)? {
+            let (key, value) = row.map_err(failed)?;
+            rows.push((key.value().to_owned(), upgrade(postcard::from_bytes(value.value())?)));
+        }
+    }
+    rows.iter().try_for_each(|(key, row)| put(write, table, key, row))
+}
+
+/// The rows of version 1 that changed later. Frozen.
+mod v1 {
+    use serde::Deserialize;
+
+    #[derive(Deserialize)]
+    pub(super) struct Stamp {
+        pub(super) size: u64,
+        pub(super) modified: i64,
+        pub(super) inode: u64,
+    }
+
+    #[derive(Deserialize)]
+    pub(super) enum Base {
+        Folder { id: String, inode: u64 },
+        File { id: String, version_id: String, stamp: Stamp, executable: bool },
+    }
+
+    #[derive(Deserialize)]
+    pub(super) struct Resume {
+        pub(super) session_id: String,
+        pub(super) stamp: Stamp,
+        pub(super) base_version_id: Option<String>,
+    }
+}
+
+/// Birth times stay unknown here. The next scan fills them in.
+fn from_version_1(write: &WriteTransaction) -> Result<(), StateError> {
+    fn stamp(v1::Stamp { size, modified, inode }: v1::Stamp) -> Stamp {
+        Stamp { size, modified, inode: Inode { number: inode, born: 0 } }
+    }
+    convert(write, BASE, |base: v1::Base| match base {
+        v1::Base::Folder { id, inode } => {
+            Base::Folder { id, inode: Inode { number: inode, born: 0 } }
+        }
+        v1::Base::File { id, version_id, stamp: old, executable } => {
+            Base::File(BaseFile { id, version_id, stamp: stamp(old), executable })
+        }
+    })?;
+    convert(write, UPLOADS, |old: v1::Resume| Resume {
+        session_id: old.session_id,
+        stamp: stamp(old.stamp),
+        base_version_id: old.base_version_id,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{VERSION, set_meta};
+    use crate::failure::Failure;
+    use crate::state::State;
+
+    #[test]
+    fn the_state_of_a_newer_client_is_refused_and_left_as_it_is() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("state");
+        let state = State::open(&path).expect("made");
+        let write = state.database.begin_write().expect("begun");
+        set_meta(&write, "format", &(VERSION + 1).to_string()).expect("set");
+        write.commit().expect("committed");
+        drop(state);
+        for _ in 0..2 {
+            let failure = Failure::from(State::open(&path).err().expect("refused"));
+            let expected = format!("has format version {}", VERSION + 1);
+            assert!(failure.line().contains(&expected), "{failure:?}");
+            assert!(failure.hint.is_some_and(|hint| hint.contains("upgrade")));
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! After a change that the server refuses, updates keep arriving and nothing local is lost.
+
+use std::fs;
+
+use super::{Person, alike, noise, server};
+use crate::failure::Exit;
+use crate::fake;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_readers_rename_and_deletion_are_undone_and_updates_arrive() {
+    let (address, shared) = fake::serve().await;
+    let bob = Person::new(&address);
+    for name in ["rules/a", "rules/b", "gone", "loose"] {
+        server(&shared).write(name, name.as_bytes());
+    }
+    bob.sync().await;
+    server(&shared).is_reader = true;
+    bob.rename("rules", "my-rules");
+    fs::remove_file(bob.path("gone")).expect("removed");
+    fs::create_dir(bob.path("mine")).expect("made");
+    bob.rename("loose", "mine/loose");
+    server(&shared).write("rules/a", b"new");
+    server(&shared).write("rules/c", b"added");
+    let (_, outcome) = bob.sync_with(|_| ()).await;
+    alike(&bob, &shared);
+    assert_eq!(outcome.refusals.keys().collect::<Vec<_>>(), ["gone", "mine", "my-rules"]);
+    assert!(outcome.refusals["my-rules"].ends_with("the move from rules was undone"));
+    for problem in &outcome.problems {
+        assert!(problem.exit == Exit::NotAllowed && problem.hint.is_some(), "{problem:?}");
+    }
+    fs::remove_dir(bob.path("mine")).expect("it is empty");
+    bob.sync().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_edit_in_a_folder_that_became_inaccessible_is_kept_and_the_cause_is_named() {
+    let (address, shared) = fake::serve().await;
+    let bob = Person::new(&address);
+    for name in ["a", "d/b", "d/c"] {
+        server(&shared).write(name, name.as_bytes());
+    }
+    bob.sync().await;
+    bob.write("d/b", b"edit");
+    server(&shared).close("d");
+    let (_, outcome) = bob.sync_with(|_| ()).await;
+    assert_eq!(bob.files().into_keys().collect::<Vec<_>>(), ["a", "d/b"]);
+    let lines: Vec<String> = outcome.problems.iter().map(|problem| problem.line()).collect();
+    assert!(lines.len() == 1 && lines[0].contains("cannot access"), "{lines:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_deletion_waits_for_its_possible_replacement_but_not_when_it_makes_room() {
+    let (address, shared) = fake::serve().await;
+    let ann = Person::new(&address);
+    for name in ["draft", "old", "z"] {
+        ann.write(name, name.as_bytes());
+    }
+    ann.sync().await;
+    server(&shared).room = Some(1_000);
+    ann.write("final", &noise(1, 2_000));
+    fs::remove_file(ann.path("draft")).expect("removed");
+    ann.sync_with(|_| ()).await;
+    fs::remove_file(ann.path("old")).expect("removed");
+    let (_, outcome) = ann.sync_with(|_| ()).await;
+    assert_eq!(server(&shared).files().into_keys().collect::<Vec<_>>(), ["draft", "z"]);
+    assert!(outcome.problems[1].line().contains("final may be its replacement"), "{outcome:?}");
+    server(&shared).room = None;
+    ann.sync().await;
+    alike(&ann, &shared);
+}
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_in_the_way_of_a_move_holds_up_that_item_only() {
+    let (address, shared) = fake::serve().await;
+    let ann = Person::new(&address);
+    ann.write("x", b"x");
+    ann.sync().await;
+    std::os::unix::fs::symlink(ann.home.path(), ann.path("d")).expect("linked");
+    server(&shared).shift("x", "d/x");
+    server(&shared).write("y", b"y");
+    let (_, outcome) = ann.sync_with(|_| ()).await;
+    assert_eq!(outcome.problems.len(), 1, "{outcome:?}");
+    assert!(ann.path("x").exists() && ann.path("y").exists() && !ann.path("d/x").exists());
+    fs::remove_file(ann.path("d")).expect("removed");
+    assert_eq!(ann.sync().await.files, 0);
+    alike(&ann, &shared);
+}

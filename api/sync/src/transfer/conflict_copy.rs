@@ -1,0 +1,83 @@
+//! Uploads a conflict copy as the losing side of a conflict.
+//!
+//! The server then records the conflict, names the copy, and gives it the permissions of the
+//! original. As an ordinary new file it would be readable by users who are denied the original.
+
+use api_sync_core::RemoteFile;
+use api_types::v1::conflicts::Strategy;
+use api_types::v1::sync::{ApplyChange, ApplyStatus, ApplyType};
+use api_types::v1::{Item, ItemType};
+
+use crate::remote::device::Device;
+use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::upload::{self, Destination, Sent, Source};
+
+/// The item on the server that kept the name.
+pub(crate) struct Original {
+    pub(crate) name: String,
+    /// `None` for a folder.
+    pub(crate) file: Option<RemoteFile>,
+    /// The version that the local edit was made from, if it is known and not the current one.
+    pub(crate) base_version_id: Option<String>,
+}
+
+/// Returns the copy on the server, or `None` if the original now has this very content.
+pub(crate) async fn send(
+    engine: &Engine,
+    device: &Device,
+    source: &Source,
+    destination: &Destination,
+    original: Original,
+) -> Result<Option<Sent>, TransferError> {
+    let base = outdated_version(engine, &original).await?;
+    let file_id = original.file.map(|file| file.id);
+    let (session, chunks) = upload::stage(engine, source, destination).await?;
+    let is_edit = base.is_some();
+    let change = ApplyChange {
+        client_ref: "0".to_owned(),
+        resource_type: ItemType::File,
+        resource_id: file_id.clone().filter(|_| is_edit),
+        change_type: if is_edit { ApplyType::Updated } else { ApplyType::Created },
+        parent_id: destination.folder_id.clone().filter(|_| !is_edit),
+        parent_ref: None,
+        name: (!is_edit).then_some(original.name),
+        base_version_id: base,
+        upload_session_id: Some(session.clone()),
+        client_modified_at: None,
+        executable: None,
+    };
+    let applied = device.apply(&engine.client, Strategy::KeepBoth, vec![change]).await;
+    let result = match applied.map(|mut results| results.pop()) {
+        Ok(Some(result)) if result.status != ApplyStatus::Rejected => result,
+        other => {
+            upload::abandon(engine, &session).await;
+            let error = other?.and_then(|result| result.error);
+            return Err(TransferError::of_item(&source.path, error));
+        }
+    };
+    engine.count_file(source.stamp.size);
+    match result.resource {
+        Some(Item::File(file)) => {
+            let is_copy =
+                result.status == ApplyStatus::Conflict && Some(&file.id) != file_id.as_ref();
+            Ok(is_copy.then_some(Sent { file, chunks }))
+        }
+        Some(Item::Folder(_)) | None => Err(TransferError::Unseen(source.path.clone())),
+    }
+}
+
+/// A version of the original that is not current. Only an edit of such a version makes the server
+/// copy the original's permissions, so any one serves when the true base is no longer known.
+async fn outdated_version(
+    engine: &Engine,
+    original: &Original,
+) -> Result<Option<String>, TransferError> {
+    let (Some(file), None) = (&original.file, &original.base_version_id) else {
+        return Ok(original.base_version_id.clone());
+    };
+    let versions = engine.client.versions(&file.id).await?;
+    let current = versions.iter().find(|version| version.id == file.version_id);
+    let current = current.map_or(0, |version| version.version_number);
+    let older = versions.into_iter().filter(|version| version.version_number < current);
+    Ok(older.max_by_key(|version| version.version_number).map(|version| version.id))
+}
