@@ -21,13 +21,13 @@ pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
     let text = utf8(bytes)?;
     let mut deserializer = serde_json::Deserializer::from_str(text);
     match serde_path_to_error::deserialize(Adapter(&mut deserializer)) {
-        Ok(value) => deserializer.end().map(|()| value).map_err(|error| malformed(&error)),
+        Ok(value) => deserializer.end().map(|()| value).map_err(|error| malformed(text, &error)),
         // Decoding stopped at the first wrong field, so the rest has not been checked for syntax.
         Err(error) if error.inner().is_data() => match serde_json::from_str::<IgnoredAny>(text) {
             Ok(_) => Err(invalid_field(&error)),
-            Err(syntax) => Err(malformed(&syntax)),
+            Err(syntax) => Err(malformed(text, &syntax)),
         },
-        Err(error) => Err(malformed(error.inner())),
+        Err(error) => Err(malformed(text, error.inner())),
     }
 }
 
@@ -55,9 +55,20 @@ fn utf8(bytes: &[u8]) -> Result<&str, ApiError> {
     Err(ApiError::new(ErrorCode::BadRequest, message))
 }
 
-fn malformed(error: &serde_json::Error) -> ApiError {
+fn malformed(text: &str, error: &serde_json::Error) -> ApiError {
     let cause = error.to_string().replace("EOF while parsing", "it ends in the middle of");
-    ApiError::new(ErrorCode::BadRequest, format!("The request body is not valid JSON: {cause}."))
+    let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+    let rest = line.as_bytes().get(error.column().saturating_sub(1)..).unwrap_or_default();
+    let hint = match rest {
+        _ if error.is_eof() => "",
+        [b'/', b'/' | b'*', ..] | [b'#', ..] => " JSON does not allow comments.",
+        [b'\'', ..] => " Strings need double quotes.",
+        [b'`', ..] => " Remove the Markdown code fence.",
+        [b'N', b'a', b'N', ..] | [b'I', b'n', b'f', ..] => " JSON has no NaN or Infinity.",
+        _ => "",
+    };
+    let message = format!("The request body is not valid JSON: {cause}.{hint}");
+    ApiError::new(ErrorCode::BadRequest, message)
 }
 
 fn invalid_field(error: &serde_path_to_error::Error<serde_json::Error>) -> ApiError {
@@ -97,6 +108,9 @@ fn reword(text: &str) -> String {
         }
         (_, Some(expected)) if text.starts_with("unknown variant") => {
             format!("must be {}", expected.replace('`', ""))
+        }
+        (_, Some(expected)) if text.starts_with("invalid type: string") => {
+            format!("must be {}, not a string", json_type(expected))
         }
         (_, Some(expected)) if text.starts_with("invalid ") => {
             format!("must be {}", json_type(expected))

@@ -60,6 +60,20 @@ fn broken_syntax_is_400_even_after_a_wrong_field() {
 }
 
 #[test]
+fn common_mistakes_in_syntax_are_named() {
+    for (body, cause) in [
+        ("{\r\n  // a note\r\n}", "does not allow comments"),
+        ("{'name': 'a'}", "double quotes"),
+        ("```json\n{}\n```", "code fence"),
+        (r#"{"name":"é","quota_bytes":NaN}"#, "no NaN"),
+        (r#"{"name":"a",}"#, "trailing comma"),
+    ] {
+        let (status, message) = rejection::<CreateShare>(body.as_bytes());
+        assert!(status == 400 && message.contains(cause), "{message}");
+    }
+}
+
+#[test]
 fn another_encoding_is_named() {
     let utf16: Vec<u8> = "\u{feff}{}".encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (body, cause) in
@@ -85,7 +99,7 @@ fn field_errors_name_the_field_in_the_terms_of_json() {
         (r#""share_type":"project""#, "name: is required"),
         (r#""name":"a","name":"b""#, "name: appears more than once"),
         (r#""name":5"#, "name: must be a string"),
-        (r#""is_public":"yes, expected u64""#, "is_public: must be true or false"),
+        (r#""is_public":"yes, expected u64""#, "is_public: must be true or false, not a string"),
         (r#""quota_bytes":-1"#, "quota_bytes: must be a whole number, 0 or greater"),
         (r#""share_type":"team""#, "share_type: must be one of central, personal, project"),
         (r#""share_type":1"#, "share_type: must be one of central, personal, project"),
