@@ -2,8 +2,11 @@
 
 use api_ops::{Background, BackgroundSettings};
 use api_types::Time;
+use axum::body::Body;
+use futures_util::StreamExt;
 use node_base::{Duration, limits};
 use serde_json::json;
+use tower::ServiceExt;
 
 use super::files::{Desk, text};
 use crate::fixture::run;
@@ -83,5 +86,35 @@ fn invitations_and_upload_sessions_expire_for_reads() {
                 fixture.world.sleep(limits::UPLOAD_IDLE_MAX).await;
             }
         }
+    });
+}
+
+#[test]
+fn an_event_stream_sends_no_change_after_its_token_expires() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let fixture = &desk.fixture;
+        // A token lasts an hour, plus a minute of leeway for the issuer's clock.
+        fixture.world.sleep(Duration::from_secs(3_650)).await;
+        let request = fixture.request("GET", &format!("/sync/events?token={}", desk.token));
+        let response = fixture.router.clone().oneshot(request.body(Body::empty()).expect("valid"));
+        let mut events = response.await.expect("infallible").into_body().into_data_stream();
+        let listen = async {
+            let mut received = String::new();
+            while let Some(Ok(bytes)) = events.next().await {
+                received += &String::from_utf8_lossy(&bytes);
+            }
+            received
+        };
+        let write = async {
+            let fresh = fixture.token(fixture.ann).await;
+            for name in ["in time", "too late"] {
+                let folder = json!({"share_id": desk.share, "name": name});
+                fixture.call("POST", &fresh, "/folders", Some(folder)).await.expect(201);
+                fixture.world.sleep(Duration::from_secs(12)).await;
+            }
+        };
+        let (received, ()) = futures_util::join!(listen, write);
+        assert!(received.contains("in time") && !received.contains("too late"), "{received}");
     });
 }

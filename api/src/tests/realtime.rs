@@ -176,6 +176,24 @@ fn a_bad_token_closes_with_4401_and_a_suspension_ends_what_was_open() {
 }
 
 #[test]
+fn a_socket_sends_no_change_after_its_token_expires() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (fixture, to) = (&desk.fixture, served(&desk));
+        // A token lasts an hour, plus a minute of leeway for the issuer's clock.
+        fixture.world.sleep(Duration::from_secs(3_650)).await;
+        let mut socket = Socket::open(&to, &format!("/sync/ws/dev_x?token={}", desk.token)).await;
+        socket.say(json!({"type": "subscribe"})).await;
+        assert_eq!(socket.told().await["type"], "subscribed");
+        fixture.world.sleep(Duration::from_secs(12)).await;
+        let folder = json!({"share_id": desk.share, "name": "too late"});
+        let fresh = fixture.token(fixture.ann).await;
+        fixture.call("POST", &fresh, "/folders", Some(folder)).await.expect(201);
+        assert_eq!(socket.closed().await, 4401);
+    });
+}
+
+#[test]
 fn sockets_are_counted_and_leave_places_for_requests() {
     run(|fixture| async move {
         let desk = Desk::new(fixture).await;

@@ -17,6 +17,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::files::{file_id, which};
 use crate::error::ApiError;
 use crate::extract::{Authenticated, Query};
+use crate::present::item::media_type;
 use crate::state::ApiState;
 
 /// Download a file's content
@@ -83,7 +84,7 @@ pub(super) async fn respond(
         (None, Some(value)) => parse_ranges(value, size).map_err(|error| error.answer(size))?,
         (None, None) => None,
     };
-    let mime = open.numbered.version.mime_type.as_str();
+    let mime = media_type(&open.numbered.version.mime_type, open.numbered.file_name.as_str());
     let (status, mime, length, pieces) = match ranges {
         None => (StatusCode::OK, mime.to_owned(), size, vec![Piece::Range(0..size)]),
         Some(ranges) if ranges.len() == 1 => {

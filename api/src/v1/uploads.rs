@@ -22,7 +22,7 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use http::{HeaderMap, StatusCode};
 use node_base::buffer::{Buffers, Gathered};
-use node_base::{Sha256, UploadId, limits};
+use node_base::{Sha256, ShareId, UploadId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -67,8 +67,10 @@ async fn create(
         }
         (None, size) => Some(size.unwrap_or(limits::FIXED_CHUNK_DEFAULT as u32)),
     };
+    let share = id("body", "share_id", &body.share_id)?;
     let upload = NewUpload {
-        destination: destination(&body)?,
+        share,
+        destination: destination(&body, share)?,
         size: body.file_size,
         chunk_size,
         chunks: declared(body.chunks.as_deref().unwrap_or_default()),
@@ -94,8 +96,7 @@ async fn create(
     }))
 }
 
-fn destination(body: &CreateUpload) -> Result<FileDestination, ApiError> {
-    let share = id("body", "share_id", &body.share_id)?;
+fn destination(body: &CreateUpload, share: ShareId) -> Result<FileDestination, ApiError> {
     let base = body.base_version_id.as_deref();
     let base = base.map(|base| id("body", "base_version_id", base)).transpose()?;
     match &body.replace_file_id {

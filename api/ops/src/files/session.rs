@@ -1,14 +1,16 @@
 //! Upload sessions: resumable writes whose chunks arrive in separate requests, in any order.
 
 use bytes::Bytes;
-use node_base::{Sha256, UploadId};
-use raft_meta::Refusal;
+use node_base::{FileId, Sha256, ShareId, UploadId};
 use raft_meta::command::output::CommitResult;
 use raft_meta::command::upload::{Abort, Create, Declare};
 use raft_meta::command::{Declared, FileDestination};
 use raft_meta::outcome::{Expired, Noun, UploadAnswer};
+use raft_meta::query::item;
 use raft_meta::query::upload::{self, Status};
+use raft_meta::table::item::ItemId;
 use raft_meta::table::upload::UploadState;
+use raft_meta::{Reader, Refusal};
 
 use super::{FileDetails, Files, Operation};
 use crate::call::{Call, Ops};
@@ -18,6 +20,8 @@ use crate::upload::{ChunkBatch, StoredIndex};
 /// The parameters of a new upload session.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NewUpload {
+    /// The share that the caller expects a replaced file to be in.
+    pub share: ShareId,
     pub destination: FileDestination,
     /// The file's size in bytes.
     pub size: u64,
@@ -33,7 +37,11 @@ pub struct NewUpload {
 impl Files<'_> {
     /// Creates an upload session, and returns which of the declared chunks must be sent.
     pub async fn create_upload(&self, upload: NewUpload) -> Result<UploadAnswer, OpError> {
-        let NewUpload { destination, size, chunk_size, chunks, checksum, details } = upload;
+        let NewUpload { share, destination, size, chunk_size, chunks, checksum, details } = upload;
+        let replaced = match destination {
+            FileDestination::Replace { file, .. } => Some(file),
+            FileDestination::New { .. } => None,
+        };
         let FileDetails { mime_type, client_modified_at, executable } = details;
         let command = Create {
             destination,
@@ -45,7 +53,23 @@ impl Files<'_> {
             client_modified_at,
             executable,
         };
-        self.run(Operation::CreateUpload, self.ops.propose(self.call, command)).await
+        let create = async {
+            if let Some(file) = replaced
+                && !self.is_in_share(file, share).await?
+            {
+                let refusal = OpError::from(Refusal::NotFound(Noun::File));
+                return self.ops.answered_before(self.call, refusal).await;
+            }
+            self.ops.propose(self.call, command).await
+        };
+        self.run(Operation::CreateUpload, create).await
+    }
+
+    async fn is_in_share(&self, file: FileId, share: ShareId) -> Result<bool, OpError> {
+        let (tenant, id) = (self.call.tenant(), ItemId::File(file));
+        let check = move |tables: &dyn Reader| item::is_in_share(tables, tenant, id, share);
+        // The local replica may lag, so a rejection needs a linearizable read.
+        Ok(self.ops.read_local(check).await? || self.ops.read_linearizable(check).await?)
     }
 
     /// Appends chunks to a session's manifest, and returns which of them must be sent.

@@ -113,8 +113,7 @@ impl Listener {
             return None;
         }
         if state.world.now().since(self.checked_at) >= CHECKED_EVERY {
-            let checked = state.identity.authenticate(&signed.token).await;
-            if checked.is_err_and(|error| closing(&error).is_some()) {
+            if has_ended(state, signed).await {
                 return None;
             }
             self.checked_at = state.world.now();
@@ -123,6 +122,10 @@ impl Listener {
         let page = state.ops.changes(&signed.call, self.stream, from, PAGE, KEEP_ALIVE).await;
         match page {
             Ok(page) => {
+                // The token may have expired since the last periodic check.
+                if !page.changes.is_empty() && has_ended(state, signed).await {
+                    return None;
+                }
                 let tenant = signed.call.tenant();
                 let mut lines = Vec::new();
                 let count = page.changes.len();
@@ -151,6 +154,12 @@ impl Listener {
             Err(_) => None,
         }
     }
+}
+
+/// Returns whether the token is no longer valid, or its user is suspended.
+async fn has_ended(state: &ApiState, signed: &Signed) -> bool {
+    let checked = state.identity.authenticate(&signed.token).await;
+    checked.is_err_and(|error| closing(&error).is_some())
 }
 
 fn write_event(lines: &mut Vec<u8>, name: &str, event: &DeviceEvent) {

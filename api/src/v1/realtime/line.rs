@@ -216,6 +216,10 @@ impl Line {
     ) -> Result<Duration, End> {
         match page {
             Ok(page) => {
+                if !page.changes.is_empty() {
+                    // The token may have expired since the last periodic check.
+                    self.who.check().await?;
+                }
                 let Ok(frames) = side.frames(&self.who, &page.changes).await else {
                     return Ok(PAUSE);
                 };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api_ops::meta::Reader;
 use api_ops::meta::access::Viewer;
-use api_ops::meta::outcome::ItemView;
+use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::query::feed::{self, FeedEntry};
 use api_ops::meta::query::{self, Denied};
 use api_ops::meta::table::acl::Target;
@@ -145,7 +145,7 @@ fn not_understood(error: &serde_json::Error) -> String {
 async fn subscribe(who: &Who, shares: &mut BTreeSet<ShareId>, share_id: String) -> Turn {
     let refused = |detail: &str| Turn::say(&ViewerEvent::Error { detail: detail.to_owned() });
     let Ok(share) = share_id.parse::<ShareId>() else {
-        return refused("There is no such share.");
+        return refused(&ApiError::not_found(Noun::Share).body("", None).sentence());
     };
     if shares.len() >= SHARES_MAX {
         return refused(&format!("A connection can subscribe to at most {SHARES_MAX} shares."));

@@ -1,13 +1,24 @@
 //! One item, as a caller may see it.
 
-use node_base::{Permission, PermissionSet};
+use node_base::{Permission, PermissionSet, ShareId, TenantId};
 
 use super::denied::{self, Denied};
 use crate::access::{FolderFilter, Viewer};
 use crate::chain::Chain;
 use crate::outcome::ItemView;
-use crate::table::item::ItemId;
+use crate::table;
+use crate::table::item::{ItemId, Items};
 use crate::tables::{Reader, TableError};
+
+/// Returns whether an item exists in this share. Checks no permission.
+pub fn is_in_share(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    id: ItemId,
+    share: ShareId,
+) -> Result<bool, TableError> {
+    Ok(table::get::<Items>(tables, &(tenant, id))?.is_some_and(|item| item.share == share))
+}
 
 /// The item at the bottom of a chain as the viewer may see it: the id alone without READ, and in
 /// the path only the names of what the viewer may READ.
