@@ -144,7 +144,7 @@ impl Workload {
         let item = (!items.is_empty()).then(|| operation.item.get(&items).0);
         let fixture = &mut self.tree.fixture;
         let (owner, member) = (fixture.ann, fixture.bob);
-        let user = if variant % 3 == 0 { member } else { owner };
+        let user = if variant.is_multiple_of(3) { member } else { owner };
         let name = NAMES[variant % NAMES.len()].to_owned();
         let content = u8::try_from(variant / 7 % 3).expect("it is below 3");
         let command = match (kind, item) {
@@ -219,8 +219,8 @@ fn permission_command(
         }
         Kind::Inheritance => PermissionCommand::SetInheritance {
             target,
-            inherit: variant % 3 == 0,
-            copy_inherited: variant % 2 == 0,
+            inherit: variant.is_multiple_of(3),
+            copy_inherited: variant.is_multiple_of(2),
             keep_caller: true,
         },
         _ => PermissionCommand::TransferOwnership { target, new_owner: Principal::User(user) },

@@ -91,7 +91,8 @@ impl Lister<'_> {
         for batch in 0..files.div_ceil(BATCH) {
             let numbers = batch * BATCH..files.min((batch + 1) * BATCH);
             let items = numbers.clone().map(|number| {
-                json!({ "client_ref": number.to_string(), "path": file_name(number), "folder_id": id })
+                let path = file_name(number);
+                json!({ "client_ref": path, "path": path, "folder_id": id })
             });
             let mut body = part("items", &items.collect::<Value>().to_string());
             body.extend(numbers.map(|number| part("content", &"x".repeat(number as usize % 64))));

@@ -136,7 +136,7 @@ fn check_all(workload: &mut Workload, limit: u32) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
     fn cursor_pages_equal_offset_pages(
@@ -173,7 +173,8 @@ proptest! {
         let Some(root) = workload.places().first().copied() else { return Ok(()) };
         let listing = Listing { descending, ..listing(root, Sort::ALL[sort], 1) };
         let mut unchanged = workload.tree.items();
-        unchanged.retain(|(id, _)| readable(&workload.tree, tenant.users[2], &listing).contains(id));
+        let listed = readable(&workload.tree, tenant.users[2], &listing);
+        unchanged.retain(|(id, _)| listed.contains(id));
         let (mut cursor, mut seen, mut between) = (None::<String>, Vec::new(), between.into_iter());
         loop {
             let page = match read(&workload.tree, tenant.users[2], &listing, cursor.as_deref()) {

@@ -224,9 +224,8 @@ fn a_cursor_only_moves_forward_and_goes_with_its_consumer() {
     register(fixture, CONSUMER, FeedStart::Latest).expect("registering again changes nothing");
     assert_eq!(pending_tenants(fixture, hint).0, BTreeSet::from([tenant]));
     let page = changes(&fixture.tables, tenant, start, 10).expect("memory").expect("it is kept");
-    assert!(
-        matches!(&page.entries[..], [FeedEntry { current: Some(Record::Item { path, .. }), .. }] if path == "/a")
-    );
+    let current: Vec<_> = page.entries.iter().map(|entry| &entry.current).collect();
+    assert!(matches!(current[..], [Some(Record::Item { path, .. })] if path == "/a"));
     let ahead = FeedPosition { sequence: page.next.sequence + 1, ..page.next };
     assert!(matches!(acknowledge(fixture, tenant, ahead), Err(Refusal::Invalid { .. })));
     for position in [page.next, start] {
