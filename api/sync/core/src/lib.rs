@@ -4,7 +4,7 @@
 //! from these the planner decides what moves where. An edit beats a deletion, two edits are both
 //! kept, and nothing is ever deleted because it could not be seen.
 //!
-//! The sync client calls it in passes. Each begins with [`leave_out_names`]; [`possible_copies`] and
+//! The client calls it in passes. Each begins with [`leave_out_names`]; [`possible_copies`] and
 //! [`uncertain`] then ask what is needed to identify renamed items, and [`arrange`] plans the
 //! moves. In a pass without moves, [`questions`] asks which contents are equal and [`plan`] decides
 //! the rest. The same trees always give the same plan.

@@ -213,7 +213,7 @@ impl<'a> Executor<'a> {
         Ok(())
     }
 
-    /// Moves a file to the local trash unless it changed since the scan. Returns whether it is gone.
+    /// Moves a file to the local trash unless it has changed. Returns whether it is gone.
     pub(super) fn remove_file(&mut self, path: &str) -> io::Result<bool> {
         let Some(seen) = self.round.scan.seen.get(path) else { return Ok(false) };
         let chunks = || self.state.chunks(path).ok().flatten().unwrap_or_default();

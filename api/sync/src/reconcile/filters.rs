@@ -55,7 +55,7 @@ impl ActiveFilters {
         Ok(Self { stored, current, selection, warnings, inodes })
     }
 
-    /// Selects the local paths that selected folders were renamed to. Returns whether there are any.
+    /// Selects the local paths that selected folders were renamed to. Returns true if any were.
     pub(super) fn follow(&mut self, excluded: &BTreeMap<Inode, String>) -> bool {
         let mut has_changed = false;
         for (inode, path) in excluded {

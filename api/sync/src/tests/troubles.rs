@@ -406,7 +406,7 @@ async fn a_replaced_file_keeps_its_group_acl_and_extended_attributes() {
     use std::os::unix::fs::MetadataExt;
 
     use rustix::fs::{XattrFlags, getxattr, setxattr};
-    // Tag, permissions and id of each entry: user::rw- user:4242:rw- group::--- mask::rw- other::---
+    // Tag, permissions and id of user::rw- user:4242:rw- group::--- mask::rw- other::---
     let entries = [(1, 6, !0), (2, 6, 4242), (4, 0, !0), (0x10, 6, !0), (0x20, 0, !0)];
     let entry = |(tag, permissions, id): (u32, u32, u32)| [tag | permissions << 16, id];
     let words = [2].into_iter().chain(entries.into_iter().flat_map(entry));
