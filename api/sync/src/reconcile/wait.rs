@@ -76,10 +76,10 @@ async fn change_there(engine: &Engine, pair: &Pair, cursor: Option<String>) {
             Ok(_) => return,
             // A short absence is nobody's concern; a longer one is told by the next round.
             Err(error) if error.is_transient() => {
-                tracing::debug!(%error, "the server does not tell of changes");
+                tracing::debug!(%error, "cannot poll the change feed");
             }
             Err(error) => {
-                tracing::debug!(%error, "the next round is to find out");
+                tracing::debug!(%error, "the change feed poll was refused");
                 return engine.world.sleep(POLL_PAUSE).await;
             }
         }
