@@ -35,7 +35,7 @@ pub struct Recovery {
 pub fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<(), TableError> {
     let survivor = recovery.survivor;
     let own = table::get::<Nodes>(tables, &(survivor.0,))?;
-    let own = own.ok_or(TableError::Invariant("the tables do not know the node that survived"))?;
+    let own = own.ok_or(TableError::Invariant("the surviving node has no record"))?;
     for (key, node) in table::all::<Nodes>(tables, &())? {
         let node = Node { seat: Seat::Removed, lease: None, ..node };
         table::put::<Nodes>(tables, &key, &node)?;

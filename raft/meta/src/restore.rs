@@ -75,7 +75,7 @@ pub fn stored(
 ) -> Result<(), TableError> {
     let key = (needed.tenant, needed.hash);
     let chunk = table::get::<Chunks>(tables, &key)?;
-    let chunk = chunk.ok_or(TableError::Invariant("a chunk was restored that nobody knows"))?;
+    let chunk = chunk.ok_or(TableError::Invariant("a restored chunk has no record"))?;
     table::put::<Chunks>(tables, &key, &Chunk { stored_size, profile, ..chunk })
 }
 
@@ -85,7 +85,7 @@ pub fn stored(
 /// When the tables fail, or are not those of a cluster.
 pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableError> {
     let cluster = table::get::<Clusters>(tables, &())?;
-    let mut cluster = cluster.ok_or(TableError::Invariant("the tables are of no cluster"))?;
+    let mut cluster = cluster.ok_or(TableError::Invariant("the cluster record is missing"))?;
     cluster.id = founding.cluster;
     cluster.log_time = cluster.log_time.max(founding.at);
     table::put::<Clusters>(tables, &(), &cluster)?;
@@ -185,7 +185,7 @@ fn count_chunks(tables: &mut dyn Writer) -> Result<(), TableError> {
 /// When they are of none.
 pub fn cluster_of(tables: &dyn Reader) -> Result<u128, TableError> {
     let cluster = table::get::<Clusters>(tables, &())?;
-    Ok(cluster.ok_or(TableError::Invariant("the tables are of no cluster"))?.id)
+    Ok(cluster.ok_or(TableError::Invariant("the cluster record is missing"))?.id)
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ pub(super) struct Position {
 
 fn seal(tables: &dyn Reader, fields: &[u8]) -> Result<[u8; SEAL], TableError> {
     let cluster = table::get::<Clusters>(tables, &())?;
-    let cluster = cluster.ok_or(TableError::Invariant("a cluster was never founded"))?;
+    let cluster = cluster.ok_or(TableError::Invariant("the cluster record is missing"))?;
     let hash = blake3::keyed_hash(&cluster.cursor_key, fields);
     let mut seal = [0; SEAL];
     seal.copy_from_slice(&hash.as_bytes()[..SEAL]);
