@@ -194,7 +194,7 @@ groups:
         annotations:
           summary: "The last complete backup is {{ $value | humanizeDuration }} old"
           description: The scheduled backup fails or no longer runs.
-          runbook: deploy/manual/admin/backup.md#make-a-backup
+          runbook: deploy/runbooks/restore.md#backup-is-old
 
   - name: scaidrive-jobs
     rules:
@@ -204,4 +204,4 @@ groups:
         annotations:
           summary: A job failed in the last hour
           description: A large copy, move or deletion did not finish. The job shows the error.
-          runbook: deploy/manual/admin/monitoring.md
+          runbook: deploy/manual/admin/jobs.md#failures-and-limits
