@@ -1,7 +1,8 @@
 //! The command line client, signed in.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 
 use serde_json::Value;
 
@@ -130,10 +131,25 @@ impl Client {
         command.stdout(Stdio::null()).stderr(Stdio::null());
         Running(command.spawn().expect("the binary can be started"))
     }
+
+    /// Starts a command and appends everything that it prints to `log`.
+    pub fn start_logged(&self, arguments: &[&str], log: &Path) -> Running {
+        let open = || File::options().create(true).append(true).open(log).expect("a log file");
+        let mut command = self.command(arguments);
+        command.stdout(open()).stderr(open());
+        Running(command.spawn().expect("the binary can be started"))
+    }
 }
 
 /// A command that runs. Ended hard when dropped.
 pub struct Running(Child);
+
+impl Running {
+    /// Returns the exit status if the command has exited.
+    pub fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.0.try_wait().expect("a child can be polled")
+    }
+}
 
 impl Drop for Running {
     fn drop(&mut self) {

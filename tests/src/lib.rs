@@ -22,6 +22,6 @@ mod server;
 
 pub use api::{Api, Sent, root_children};
 pub use bench::{Bench, Member, PATIENCE, wait};
-pub use client::{Client, Ran};
+pub use client::{Client, Ran, Running};
 pub use recording::{Recording, sign_in};
 pub use server::{Server, Start, binaries, binary};

@@ -26,6 +26,7 @@ mod restarts;
 mod rot;
 mod specification;
 mod starts;
+mod three_clients;
 mod tour;
 
 use std::sync::atomic::{AtomicU64, Ordering};
