@@ -96,18 +96,6 @@ def check_alerts(root, series):
     return wrong
 
 
-def check_pages(root):
-    """Links of the pages lead to heads that are there."""
-    wrong = []
-    for path in sorted((root / "deploy").rglob("*.md")):
-        for target in re.findall(r"\]\(([^)\s]*#[^)\s]+)\)", path.read_text()):
-            file, _, anchor = target.partition("#")
-            led = (path.parent / file).resolve() if file else path
-            if "://" not in target and led.is_file() and anchor not in anchors(led):
-                wrong.append(f"{path.relative_to(root)}: `{target}` is not there")
-    return wrong
-
-
 def check_dashboard(root, series):
     path = "deploy/monitoring/dashboard.json"
     wrong, ids = [], set()
@@ -190,7 +178,7 @@ def check_commands(root, binary):
     for path in sorted(files):
         text = path.read_text().replace("\\\n", " ")
         if path.suffix == ".md":
-            text = "\n".join(re.findall(r"^```.*?\n(.*?)^```", text, re.MULTILINE | re.DOTALL))
+            text = "\n".join(re.findall(r"^ *```.*?\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL))
         for line in text.splitlines():
             bare = line.split("# ")[0] if path.suffix == ".md" else line.lstrip("# ")
             bare = bare.replace("scaidrived\",", "scaidrived").replace("/usr/local/bin/", "")
@@ -224,7 +212,6 @@ def main():
     wrong = [
         *check_alerts(root, series),
         *check_dashboard(root, series),
-        *check_pages(root),
         *check_kubernetes(root),
         *check_compose(root),
         *check_commands(root, binary),

@@ -27,4 +27,5 @@ mod shape;
 mod source;
 mod supply;
 mod tree;
+mod vocabulary;
 mod words;

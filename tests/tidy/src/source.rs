@@ -6,6 +6,7 @@
 pub(crate) struct Line {
     pub(crate) code: String,
     pub(crate) comment: String,
+    /// A quotation mark separates the literals of one line.
     pub(crate) string: String,
 }
 
@@ -109,6 +110,9 @@ fn step_code(rest: &[char], state: &mut State, line: &mut Line) -> usize {
         return prefix + hashes + 1;
     }
     if rest[0] == '"' {
+        if !line.string.is_empty() {
+            line.string.push('"');
+        }
         *state = State::String;
         return 1;
     }
