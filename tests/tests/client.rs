@@ -167,6 +167,19 @@ fn a_self_signed_certificate_is_trusted_only_when_it_is_named() {
 }
 
 #[test]
+fn status_shows_the_server_and_the_synced_folders() {
+    let (_home, server, ann) = team();
+    fs::create_dir_all(ann.path("team/sub")).expect("writable");
+    fails(&ann, "status team", 4, "team is not in a synced folder");
+    ann.run(&words("sync team Team --once"));
+    let status = ann.json(&["status", "team/sub"]);
+    assert_eq!(status["servers"][0], server.url);
+    assert_eq!(status["user"]["email"], "ann@example.com");
+    assert_eq!(status["folders"][0]["place"], "Team:/");
+    prints(&ann, "status", "sync       not running");
+}
+
+#[test]
 fn completions_and_man_pages_cover_the_subcommands() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let run = |arguments: &[&str]| {

@@ -79,6 +79,13 @@ A URL without a scheme means https. On localhost, plain http is used if the port
     /// Show the signed-in user and the server
     #[command(after_help = "Example:\n  scaidrive whoami --json")]
     Whoami,
+    /// Show the server, your quota and the state of synced folders
+    #[command(after_help = "Examples:\n  scaidrive status\n  scaidrive status ./team")]
+    Status {
+        /// Show only the synced folder that contains this path
+        #[arg(value_name = "DIR", value_parser = input::local_path())]
+        folder: Option<PathBuf>,
+    },
     /// Show your quota and the space that each share uses
     #[command(after_help = "\
 Example:

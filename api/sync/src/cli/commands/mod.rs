@@ -14,6 +14,7 @@ mod members;
 mod put;
 mod quota;
 mod shares;
+mod status;
 mod stay;
 mod sync;
 
@@ -118,6 +119,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Login { urls, device } => Box::pin(login::login(desk, urls, device)).await,
         Command::Logout => login::logout(desk),
         Command::Whoami => Box::pin(login::whoami(desk)).await,
+        Command::Status { folder } => Box::pin(status::status(desk, folder.as_deref())).await,
         Command::Quota => Box::pin(quota::quota(desk)).await,
         Command::Acl { command } => Box::pin(acl::run(desk, command)).await,
         Command::Jobs { command, scope } => Box::pin(jobs::run(desk, command, scope)).await,

@@ -1,0 +1,109 @@
+//! Shows the server, the user and the state of this machine's synced folders.
+
+use std::path::Path;
+
+use api_types::Time;
+use api_types::v1::users::{Me, MyQuota};
+use node_base::Timestamp;
+use serde::Serialize;
+
+use crate::cli::commands::{Desk, login, quota};
+use crate::cli::output::Output;
+use crate::cli::session;
+use crate::failure::Failure;
+use crate::local::disk;
+use crate::state::status::{self, FolderStatus};
+
+/// How many paths of one kind are listed for a folder.
+const PATHS_MAX: usize = 10;
+
+/// The server's parts are null if it could not be asked.
+#[derive(Default, Serialize)]
+struct StatusReport {
+    servers: Vec<String>,
+    server_version: Option<String>,
+    user: Option<Me>,
+    quota: Option<MyQuota>,
+    folders: Vec<FolderStatus>,
+}
+
+/// Local state is shown even if the server is unreachable; the command then fails afterwards.
+pub(crate) async fn status(desk: &Desk, folder: Option<&Path>) -> Result<(), Failure> {
+    let mut report = StatusReport { folders: folders(folder)?, ..StatusReport::default() };
+    let asked = ask_server(desk, &mut report).await;
+    desk.output.show(&report, || lines(desk.output, &report))?;
+    asked
+}
+
+fn folders(only: Option<&Path>) -> Result<Vec<FolderStatus>, Failure> {
+    let mut all = status::read_all(&session::state_folder()?)?;
+    let Some(typed) = only else { return Ok(all) };
+    let path = disk::absolute(typed).unwrap_or_else(|_| typed.to_owned());
+    all.retain(|status| path.starts_with(&status.folder));
+    if all.is_empty() {
+        return Err(Failure::not_found(format!("{} is not in a synced folder", typed.display()))
+            .hint("start syncing it: scaidrive sync DIR SHARE"));
+    }
+    Ok(all)
+}
+
+async fn ask_server(desk: &Desk, report: &mut StatusReport) -> Result<(), Failure> {
+    report.servers = session::servers(&desk.global)?;
+    let client = desk.client()?;
+    report.server_version = Some(client.health().await?.version);
+    report.user = Some(client.me().await?);
+    report.quota = match client.my_quota().await {
+        // The token's scopes may leave it out.
+        Err(error) if error.status() == Some(403) => None,
+        other => Some(other?),
+    };
+    Ok(())
+}
+
+fn field(label: &str, value: &str) -> String {
+    format!("{label:<11}{value}")
+}
+
+fn lines(output: Output, report: &StatusReport) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !report.servers.is_empty() {
+        let version = report.server_version.as_ref().map(|number| format!(" (version {number})"));
+        lines.push(field("server", &(report.servers.join(", ") + &version.unwrap_or_default())));
+    }
+    lines.extend(report.user.iter().map(|user| field("user", &login::shown(user))));
+    lines.extend(report.quota.iter().map(|quota| field("quota", &quota::summary(quota))));
+    if report.folders.is_empty() {
+        lines.push(field("folders", "none synced on this machine"));
+    }
+    for folder in &report.folders {
+        lines.push(String::new());
+        lines.extend(folder_lines(output, folder));
+    }
+    lines
+}
+
+fn folder_lines(output: Output, status: &FolderStatus) -> Vec<String> {
+    let last = status.last_sync_ms.map(|ms| output.time(Time(Timestamp::from_millis(ms))));
+    let mut lines = vec![
+        field("folder", &status.folder.display().to_string()),
+        field("syncs with", &status.place),
+        field("sync", if status.running { "running" } else { "not running" }),
+        field("last sync", last.as_deref().unwrap_or("never")),
+        field("pending", &format!("{} changes", status.pending)),
+    ];
+    let refused = status.refused.iter().map(|one| format!("{}: {}", one.path, one.reason));
+    let lists = [
+        ("held", status.held_deletions.iter().map(|path| format!("deletion of {path}")).collect()),
+        ("not synced", refused.collect()),
+        ("conflict", status.conflicts.clone()),
+        ("selected", status.select.clone()),
+        ("excluded", status.exclude.clone()),
+    ];
+    for (label, values) in lists {
+        lines.extend(values.iter().take(PATHS_MAX).map(|value| field(label, value)));
+        if values.len() > PATHS_MAX {
+            lines.push(field(label, &format!("and {} more", values.len() - PATHS_MAX)));
+        }
+    }
+    lines
+}
