@@ -183,7 +183,7 @@ impl<'a> Copying<'a> {
             Content::Paged(_) => 1,
         };
         if self.chunks > CHUNKS_MAX {
-            return Err(too_many("or their contents too long").into());
+            return Err(too_many("copy").into());
         }
         self.contents.push(row.content.clone());
         self.sum.files += 1;

@@ -188,7 +188,7 @@ pub(super) fn collect(
             found.push((id, row.ok_or(TableError::Invariant("a listed item is not there"))?));
             open.push(id);
             if found.len() >= ITEMS_MAX {
-                return Err(too_many("to be moved to another share or copied").into());
+                return Err(too_many("copy or move to another share").into());
             }
         }
     }
@@ -341,7 +341,7 @@ impl<'a> Moving<'a> {
     fn count(&mut self, chunks: usize) -> Result<(), Stop> {
         self.chunks += chunks;
         if self.chunks > CHUNKS_MAX {
-            return Err(too_many("or their versions too long").into());
+            return Err(too_many("move to another share").into());
         }
         Ok(())
     }

@@ -199,7 +199,7 @@ fn walk(
         for id in contents(tables, tenant, share, folder, most)? {
             seen += 1;
             if seen > most {
-                return Err(too_many("to be looked at one by one").into());
+                return Err(too_many("check").into());
             }
             let item = table::get::<Items>(tables, &(tenant, id))?;
             let item = item.ok_or(TableError::Invariant("a listed item is not there"))?;
@@ -216,7 +216,10 @@ fn walk(
 
 /// The refusal of what would have to touch more items than one command may.
 pub(super) fn too_many(what: &str) -> Refusal {
-    let rule = format!("more than {ITEMS_MAX} items lie below it, too many {what} at once");
+    let rule = format!(
+        "is too large to {what} in one step (over {ITEMS_MAX} items, or too many versions or \
+         chunks); work on smaller parts"
+    );
     Refusal::invalid("id", Invalid::Rule(rule))
 }
 
@@ -260,7 +263,7 @@ mod tests {
             applies_to: AppliesTo::ThisOnly,
         };
         tree.fixture.run(ann, Command::Permission(own)).expect("ann may");
-        let too_many = super::too_many("to be looked at one by one");
+        let too_many = super::too_many("check");
         for (level, expected) in [(1, Err(too_many)), (2, Ok(Answer::Done))] {
             table::put::<AgreedLevels>(&mut tree.fixture.tables, &(), &level).expect("memory");
             assert_eq!(tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(top) }), expected);
