@@ -88,10 +88,15 @@ fn status(status: JobStatus) -> &'static str {
 pub(super) async fn wait(desk: &Desk, client: &Client, mut job: Job) -> Result<Job, Failure> {
     let id = job.id.clone();
     let bar = desk.output.item_bar();
-    bar.println(format!("running on the server; to stop it: scaidrive jobs cancel {id}"));
+    if !job.status.is_final() {
+        bar.println(format!("running on the server; to stop it: scaidrive jobs cancel {id}"));
+    }
     let mut interval = POLL_FIRST;
     while !job.status.is_final() {
-        bar.set_length(job.progress.total.unwrap_or(job.progress.done));
+        match job.progress.total {
+            Some(total) => bar.set_length(total),
+            None => bar.unset_length(),
+        }
         bar.set_position(job.progress.done);
         desk.world.sleep(interval).await;
         interval = (interval * 2).min(POLL_MAX);
