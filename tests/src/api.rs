@@ -58,14 +58,15 @@ impl Api {
     }
 
     /// Posts an operation with `Prefer: respond-async`.
-    pub async fn start_job(&self, path: &str, body: &Value) -> Sent {
+    pub async fn start_job(&self, path: &str, key: &str, body: &Value) -> Sent {
         let request = self.request(Method::POST, path).header("prefer", "respond-async");
+        let request = request.header("idempotency-key", key);
         let request = request.header("content-type", "application/json").body(body.to_string());
         answered(request.send().await).await
     }
 
     /// Uploads small files, each a path and its content, in one request.
-    pub async fn upload_batch(&self, share: &str, files: &[(String, String)]) -> Sent {
+    pub async fn upload_batch(&self, share: &str, key: &str, files: &[(String, String)]) -> Sent {
         let boundary = "a-boundary-that-is-in-no-content";
         let part = |name: &str, content: &str| {
             let head = format!("content-disposition: form-data; name=\"{name}\"");
@@ -76,6 +77,7 @@ impl Api {
         body.extend(files.iter().map(|(_, content)| part("content", content)));
         let request = self
             .request(Method::POST, &format!("/files/batch?share_id={share}"))
+            .header("idempotency-key", key)
             .header("content-type", format!("multipart/form-data; boundary={boundary}"))
             .body(format!("{body}--{boundary}--\r\n"));
         answered(request.send().await).await

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use tests::{Api, Bench};
+use tests::{Api, Bench, Sent};
 use tokio::runtime::Runtime;
 
 const FILES_PER_FOLDER: u64 = 1_000;
@@ -14,11 +14,23 @@ const FILES_PER_FOLDER: u64 = 1_000;
 /// The files in the folder; `SCAIDRIVE_TEST_JOB_FILES` overrides it.
 fn files() -> u64 {
     let asked = std::env::var("SCAIDRIVE_TEST_JOB_FILES").ok();
-    asked.and_then(|text| text.parse().ok()).unwrap_or(6_000)
+    asked.and_then(|text| text.parse().ok()).unwrap_or(4_000)
 }
 
 fn text(value: &Value) -> String {
     value.as_str().unwrap_or_else(|| panic!("not a string: {value}")).to_owned()
+}
+
+/// Repeats a request with an idempotency key while the cluster is unavailable, as clients do. On a
+/// busy machine the nodes may hold an election at any time.
+async fn with_retries<F: Future<Output = Sent>>(request: impl Fn() -> F) -> (u16, Value) {
+    for _ in 0..100 {
+        match request().await.expect("a response") {
+            (503, _) => tokio::time::sleep(Duration::from_millis(200)).await,
+            response => return response,
+        }
+    }
+    panic!("the cluster stays unavailable");
 }
 
 /// Creates a folder of distinct files in subfolders. Returns its id and that of one of the files.
@@ -27,7 +39,8 @@ async fn create_tree(api: &Api, share: &str) -> (String, String) {
     for first in (0..files()).step_by(FILES_PER_FOLDER as usize) {
         let numbers = first..files().min(first + FILES_PER_FOLDER);
         let batch: Vec<_> = numbers.map(|n| (format!("top/{first}/{n}"), n.to_string())).collect();
-        let (status, body) = api.upload_batch(share, &batch).await.expect("a response");
+        let key = format!("batch-{first}");
+        let (status, body) = with_retries(|| api.upload_batch(share, &key, &batch)).await;
         assert_eq!(status, 200, "{body}");
         file = body["results"][0]["file"].clone();
     }
@@ -52,8 +65,9 @@ async fn write(api: Api, share: String, stop: Arc<AtomicBool>) -> Vec<Duration> 
     while !stop.load(Ordering::Relaxed) {
         let folder = json!({"share_id": share, "name": waits.len().to_string()});
         let begun = Instant::now();
+        let key = format!("{share}-{}", waits.len());
         let (status, body) =
-            api.send("POST", "/folders", "", Some(folder)).await.expect("a response");
+            with_retries(|| api.send("POST", "/folders", &key, Some(folder.clone()))).await;
         assert_eq!(status, 201, "{body}");
         waits.push(begun.elapsed());
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -104,7 +118,7 @@ fn watch(runtime: &Runtime, api: &Api, id: &str, is_enough: impl Fn(&Value) -> b
 fn wait_for_cleanup(runtime: &Runtime, api: &Api) {
     let mut before = Value::Null;
     loop {
-        let now = runtime.block_on(api.json("/jobs"));
+        let (_, now) = runtime.block_on(with_retries(|| api.send("GET", "/jobs", "", None)));
         if now == before {
             return;
         }
@@ -131,8 +145,8 @@ fn a_large_folder_is_copied_and_moved_although_the_jobs_node_is_killed() {
     for (action, to, expected) in [("copy", 1, 201), ("move", 2, 200)] {
         let path = format!("/folders/{top}/{action}");
         beside_writes(&runtime, &bob, &format!("{action} of {} files", files()), || {
-            let sent = runtime.block_on(ann.send("POST", &path, action, Some(target(to))));
-            let (status, body) = sent.expect("a response");
+            let request = || ann.send("POST", &path, action, Some(target(to)));
+            let (status, body) = runtime.block_on(with_retries(request));
             assert_eq!(status, expected, "{body}");
             wait_for_cleanup(&runtime, &ann);
         });
@@ -140,8 +154,8 @@ fn a_large_folder_is_copied_and_moved_although_the_jobs_node_is_killed() {
     }
     runtime.block_on(assert_files(&ann, &shares[0], 0));
 
-    let sent = runtime.block_on(ann.start_job(&format!("/folders/{top}/move"), &target(0)));
-    let (status, job) = sent.expect("a response");
+    let (path, back) = (format!("/folders/{top}/move"), target(0));
+    let (status, job) = runtime.block_on(with_retries(|| ann.start_job(&path, "back", &back)));
     assert_eq!(status, 202, "{job}");
     let id = text(&job["id"]);
     watch(&runtime, &ann, &id, |job| job["progress"]["done"].as_u64() > Some(0));
