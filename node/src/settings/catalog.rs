@@ -151,8 +151,8 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("upkeep.round_ms", "Interval between rounds of background maintenance."),
     entry(
         "upkeep.rows_per_command",
-        "Maximum number of rows that one maintenance command or job step changes (jobs use at most \
-         5000). A larger copy or move runs as a job.",
+        "Maximum number of rows that one maintenance command or job step changes (400 at most for \
+         a job). A larger copy or move runs as a job.",
     ),
     entry(
         "upkeep.expire_seconds",

@@ -20,9 +20,9 @@ pub use worker::{HeldJob, Worker};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 
-/// The default for the rows that one step of a job touches, and the largest setting that applies.
+/// Rows above which an operation becomes a job: the default, and the largest setting that applies.
 pub(crate) const STEP_ROWS_DEFAULT: u32 = 1_000;
-const STEP_ROWS_MAX: u32 = 5_000;
+const COMMAND_ROWS_MAX: u32 = 5_000;
 
 impl Ops {
     /// Returns a job that the caller started or administers.

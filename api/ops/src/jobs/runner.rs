@@ -14,7 +14,7 @@ use raft_meta::command::{JobLease, JobReport, LeaseStatus};
 use raft_meta::table::job::Job;
 use raft_meta::{Refusal, query};
 
-use super::STEP_ROWS_MAX;
+use super::COMMAND_ROWS_MAX;
 use super::worker::{self, HeldJob, Worker};
 use crate::background::BackgroundSettings;
 use crate::call::Ops;
@@ -37,7 +37,7 @@ pub struct JobRunner {
 impl JobRunner {
     /// Starts running the built-in kinds of job, and those of `more` workers.
     pub fn start(ops: &Ops, settings: &BackgroundSettings, more: Vec<Arc<dyn Worker>>) -> Self {
-        ops.set_job_step_rows(settings.rows_per_command.clamp(1, STEP_ROWS_MAX));
+        ops.set_job_step_rows(settings.rows_per_command.clamp(1, COMMAND_ROWS_MAX));
         let scheduler = Scheduler {
             ops: ops.clone(),
             workers: worker::built_in().into_iter().chain(more).collect(),

@@ -12,6 +12,10 @@ use tokio::sync::Semaphore;
 use crate::call::Ops;
 use crate::error::OpError;
 
+/// Steps follow each other without a pause and a staged row costs more than a plain one, so a step
+/// is kept smaller than a single command may be.
+const STEP_ROWS_MAX: u32 = 400;
+
 /// Runs the jobs of one kind.
 pub trait Worker: Send + Sync {
     /// The kind of its jobs, as the API and the log show it.
@@ -79,7 +83,8 @@ impl Worker for MetadataWorker {
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
         Box::pin(async move {
             let _turn = self.turn.acquire().await;
-            job.ops.propose_as_node(Step { lease: job.lease, rows: job.ops.job_step_rows() }).await
+            let rows = job.ops.job_step_rows().min(STEP_ROWS_MAX);
+            job.ops.propose_as_node(Step { lease: job.lease, rows }).await
         })
     }
 }
