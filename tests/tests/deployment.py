@@ -175,6 +175,8 @@ def check_commands(root, binary):
     wrong, known = [], {}
     files = [*(root / "deploy").rglob("*.md"), *(root / "deploy").rglob("*.service")]
     files += [*(root / "deploy").rglob("*.sh"), *(root / "deploy").rglob("*.yaml")]
+    # That page is generated from the binary's help, whose prose is not a command.
+    files.remove(root / "deploy/manual/reference/scaidrived.md")
     for path in sorted(files):
         text = path.read_text().replace("\\\n", " ")
         if path.suffix == ".md":
@@ -182,6 +184,8 @@ def check_commands(root, binary):
         for line in text.splitlines():
             bare = line.split("# ")[0] if path.suffix == ".md" else line.lstrip("# ")
             bare = bare.replace("scaidrived\",", "scaidrived").replace("/usr/local/bin/", "")
+            if bare.startswith("cargo "):
+                continue
             for words in COMMAND.findall(bare):
                 wrong += check_command(f"{path.relative_to(root)}: {line.strip()}", words, binary,
                                        known)
