@@ -290,7 +290,7 @@ fn a_conflict_waits_until_somebody_settles_it() {
         assert!(status < 300, "{answer}");
     }
     let conflict = ann.json(&["conflicts"]);
-    assert!(ann.run(&["conflicts"]).output.contains("/note: it was deleted"));
+    assert!(ann.run(&["conflicts"]).output.contains("/note\tdeleted, but edited"));
     let id = conflict["id"].as_str().expect("a conflict has an id");
     ann.run(&["conflicts", "resolve", id, "client-wins"]);
     assert_eq!(ann.run(&["conflicts"]).output, "");
