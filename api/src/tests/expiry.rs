@@ -4,14 +4,15 @@ use api_ops::{Background, BackgroundSettings};
 use api_types::Time;
 use axum::body::Body;
 use futures_util::StreamExt;
-use node_base::{Duration, limits};
+use node_base::{Duration, NodeId};
 use serde_json::json;
 use tower::ServiceExt;
 
 use super::files::{Desk, text};
-use crate::fixture::run;
+use crate::fixture::{run, run_in};
 
 const LIFETIME: Duration = Duration::from_secs(5);
+const DAY_MS: i64 = 24 * 3_600_000;
 
 /// Makes Bob a reader for [`LIFETIME`]. Returns his token.
 async fn add_bob_briefly(desk: &Desk) -> String {
@@ -70,7 +71,7 @@ fn a_long_poll_reports_the_expiry_without_waiting_for_periodic_upkeep() {
 
 #[test]
 fn invitations_and_upload_sessions_expire_for_reads() {
-    run(|fixture| async move {
+    run_in(|fixture, sim| async move {
         let desk = Desk::new(fixture).await;
         let invitation =
             json!({"email": "bob@example.com", "role": "reader", "expires_in_days": 1});
@@ -82,9 +83,7 @@ fn invitations_and_upload_sessions_expire_for_reads() {
             let pending = fixture.get(&bob, "/users/me/invitations").await.expect(200);
             assert_eq!(pending.json()["total"], invitations);
             fixture.get(&ann, &session).await.expect(status);
-            if status == 200 {
-                fixture.world.sleep(limits::UPLOAD_IDLE_MAX).await;
-            }
+            sim.set_skew_ms(NodeId(1), DAY_MS);
         }
     });
 }
