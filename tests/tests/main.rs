@@ -22,6 +22,7 @@ mod manual;
 mod operator;
 mod pause;
 mod recover;
+mod released;
 mod restarts;
 mod rot;
 mod specification;

@@ -2,6 +2,7 @@
 
 use api_ops::meta::table::audit as rows;
 use api_types::Time;
+use api_types::v1::actors::{Actor, AttributedEvent};
 use api_types::v1::audit::{Category, Event, Severity};
 use node_base::TenantId;
 
@@ -47,8 +48,14 @@ pub const fn severity_row(severity: Severity) -> rows::Severity {
     }
 }
 
-pub fn event(tenant: TenantId, number: u64, row: rows::Event) -> Event {
-    Event {
+pub fn event(tenant: TenantId, number: u64, row: rows::Event) -> AttributedEvent {
+    let actor = match row.actor {
+        rows::EventActor::Node => Actor::new("node", None),
+        rows::EventActor::User => Actor::new("user", row.user.map(|user| user.to_string())),
+        rows::EventActor::Link(link) => Actor::new("link", Some(link.to_string())),
+        rows::EventActor::System(service) => Actor::new("system", Some(service)),
+    };
+    let event = Event {
         event_id: row.id.to_string(),
         timestamp: Time(row.at),
         tenant_id: tenant.to_string(),
@@ -63,5 +70,6 @@ pub fn event(tenant: TenantId, number: u64, row: rows::Event) -> Event {
         payload: row.payload.into_iter().collect(),
         number,
         chain: node_base::Sha256(row.chain).to_string(),
-    }
+    };
+    AttributedEvent { event, actor }
 }

@@ -3,7 +3,8 @@
 use api_ops::meta::Scope;
 use api_ops::meta::query::audit_log::{self, EventFilter};
 use api_ops::meta::table::people::AdminRole;
-use api_types::v1::audit::{EventList, EventsQuery};
+use api_types::v1::actors::AttributedEventList;
+use api_types::v1::audit::EventsQuery;
 use axum::Json;
 use axum::extract::State;
 use node_base::limits;
@@ -23,12 +24,12 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 ///
 /// Returns the tenant's events, newest first. Requires a tenant administrator.
 #[utoipa::path(get, path = "/enterprise/audit/events", tag = "audit", params(EventsQuery),
-    responses((status = 200, description = "A page of events.", body = EventList)))]
+    responses((status = 200, description = "A page of events.", body = AttributedEventList)))]
 async fn list_audit_events(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<EventsQuery>,
-) -> Result<Json<EventList>, ApiError> {
+) -> Result<Json<AttributedEventList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let user = query.user_id.as_deref().map(|user| id("query", "user_id", user)).transpose()?;
     let filter = EventFilter {
@@ -50,5 +51,5 @@ async fn list_audit_events(
         .await?;
     let events = page.items.into_iter();
     let events = events.map(|(number, row)| present::audit::event(tenant, number, row));
-    Ok(Json(EventList { events: events.collect(), total: page.total }))
+    Ok(Json(AttributedEventList { events: events.collect(), total: page.total }))
 }

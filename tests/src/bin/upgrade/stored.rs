@@ -13,13 +13,16 @@ fn run(command: &mut Command) {
     assert_eq!(ran.code, Some(0), "{command:?}: {}{}", ran.output, ran.errors);
 }
 
-/// Writes an archive with `data/`, `backups/` and `responses.ndjson`. The node is killed, not
-/// stopped, so that a later version has to replay the end of its log.
+/// Writes an archive with `data/`, `backups/` and `responses.ndjson`. The node is restarted and
+/// then killed, so that a later version has to read stored tables and replay the end of the log.
 pub(crate) async fn write_fixture(released: &Path, archive: &Path) {
     let home = tempfile::tempdir().expect("a temporary folder");
-    let server = Start::at(&home.path().join("data")).with_binaries(released).ready();
+    let start = Start::at(&home.path().join("data")).with_binaries(released);
+    let server = start.ready();
     let recording = sample::store(&server, released).await;
     recording.save(&home.path().join("responses.ndjson"));
+    assert_eq!(server.stop(), Some(0));
+    let server = start.ready();
     server.command(&["backup", "--to", &home.path().join("backups").display().to_string()]);
     server.kill();
     let mut tar = Command::new("tar");
