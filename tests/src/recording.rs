@@ -95,6 +95,9 @@ fn collect_differences(at: &str, old: &Value, new: &Value, differences: &mut Vec
         }
         // Release 0.1.0 returned this for every file without a declared media type.
         (Value::String(old), Value::String(_)) if old == "application/octet-stream" => {}
+        // An ETag is a revision, which If-Match compares, and a hash of the body, which may grow.
+        (Value::String(old), Value::String(new))
+            if at.ends_with(".etag") && old.split('-').next() == new.split('-').next() => {}
         _ if old == new => {}
         _ => differences.push(format!("{at} was {old}, is {new}")),
     }

@@ -48,7 +48,7 @@ async fn a_released_data_directory_returns_the_same_responses() {
 #[tokio::test]
 async fn a_released_backup_restores_to_the_same_responses() {
     let (home, recording) = unpack();
-    let start = Start::at(&home.path().join("restored"));
+    let start = crate::cluster::node(home.path(), 9);
     let backups = home.path().join("backups").display().to_string();
     let restored = start.form(&["restore", "--from", &backups]);
     assert_eq!(restored.code, Some(0), "{}", restored.errors);

@@ -43,7 +43,8 @@ pub(crate) async fn store(server: &Server, binaries: &Path) -> Recording {
     send(&ann, "POST", &format!("/shares/{share}/members"), member).await;
     let acl = format!("/permissions/acl/folder/{}", id(&private));
     let deny = json!({
-        "principal_type": "user", "principal_id": bob_id, "ace_type": "deny", "permissions": ["READ"],
+        "principal_type": "user", "principal_id": bob_id,
+        "ace_type": "deny", "permissions": ["READ"],
     });
     send(&ann, "POST", &acl, deny).await;
     let quota = format!("/quotas/shares/{share}");
@@ -111,7 +112,8 @@ async fn store_conflict(ann: &Api, share: &str, file: &str) {
         "base_version_id": id(&versions["versions"][1]),
     });
     let apply = json!({
-        "device_id": "laptop", "share_id": share, "conflict_resolution": "MANUAL", "changes": [change],
+        "device_id": "laptop", "share_id": share, "conflict_resolution": "MANUAL",
+        "changes": [change],
     });
     let applied = send(ann, "POST", "/sync/apply", apply).await;
     assert_eq!(applied["results"][0]["status"], "conflict", "{applied}");
