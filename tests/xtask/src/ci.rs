@@ -11,7 +11,7 @@ use crate::python;
 #[derive(Clone, Copy)]
 enum Program {
     Cargo,
-    /// As the step before has built it.
+    /// As the build step left it, at the lowest priority.
     Simulator,
 }
 
@@ -25,7 +25,11 @@ impl Step {
     fn command(&self, project: &Project) -> (&'static str, Command) {
         let mut command = match self.program {
             Program::Cargo => cargo(&[]),
-            Program::Simulator => Command::new(project.target.join("debug/simulator")),
+            Program::Simulator => {
+                let mut nice = Command::new("nice");
+                nice.args(["-n", "19"]).arg(project.target.join("debug/simulator"));
+                nice
+            }
         };
         command.args(self.arguments).current_dir(&project.root);
         (self.name, command)
@@ -60,21 +64,22 @@ const READING: [Step; 3] = [
     },
 ];
 
-/// What needs the tools from Python as well.
-const RUNNING: [Step; 6] = [
-    // Black-box tests start the binaries, and cargo builds those of another package for nobody.
-    // With the tests beside them, so that both are built with the features that tests ask for:
-    // without, some crates below are built twice.
-    Step {
-        name: "build",
-        program: Program::Cargo,
-        arguments: &["build", "--workspace", "--bins", "--tests", "--locked"],
-    },
-    Step {
-        name: "tests",
-        program: Program::Cargo,
-        arguments: &["test", "--workspace", "--locked"],
-    },
+/// Black-box tests start the binaries, which `cargo test` does not build. Building the tests in the
+/// same step gives both the same features, so that no dependency is built twice.
+const BUILD: Step = Step {
+    name: "build",
+    program: Program::Cargo,
+    arguments: &["build", "--workspace", "--bins", "--tests", "--locked"],
+};
+
+const TESTS: Step = Step {
+    name: "tests",
+    program: Program::Cargo,
+    arguments: &["test", "--workspace", "--locked", "--no-fail-fast"],
+};
+
+/// These run beside the tests, on the CPU time that tests leave unused while they wait.
+const SIMULATION: [Step; 4] = [
     Step {
         name: "seeds",
         program: Program::Simulator,
@@ -101,10 +106,7 @@ fn run_steps<'a>(
         let done = project::run(&mut command);
         let span = start.elapsed();
         if let Err(failure) = done {
-            println!(
-                "== {name}: FAILED after {:.1} s; nothing after it was run",
-                span.as_secs_f64()
-            );
+            println!("== {name}: FAILED after {:.1} s", span.as_secs_f64());
             return Err(failure);
         }
         println!("== {name}: {:.1} s", span.as_secs_f64());
@@ -113,21 +115,31 @@ fn run_steps<'a>(
     Ok(took)
 }
 
+fn in_parallel<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce() -> B) -> (A, B) {
+    std::thread::scope(|threads| {
+        let first = threads.spawn(first);
+        let second = second();
+        (first.join().expect("a step does not panic"), second)
+    })
+}
+
 pub(crate) fn run(project: &Project) -> Result<(), Failure> {
     let start = Instant::now();
     let mut took = run_steps(READING.iter().map(|step| step.command(project)))?;
 
-    println!("== python tools: as in tests/xtask/python.txt");
-    let before = Instant::now();
-    let programs = OsString::from(python::prepare(project)?);
-    took.push(("python tools", before.elapsed()));
-
-    let commands = RUNNING.iter().map(|step| {
-        let (name, mut command) = step.command(project);
-        command.env(python::VARIABLE, &programs);
-        (name, command)
-    });
-    took.extend(run_steps(commands)?);
+    let (python, built) = in_parallel(
+        || python::prepare(project).map(OsString::from),
+        || run_steps([BUILD.command(project)]),
+    );
+    took.extend(built?);
+    let (name, mut tests) = TESTS.command(project);
+    tests.env(python::VARIABLE, python?);
+    let (simulated, tested) = in_parallel(
+        || run_steps(SIMULATION.iter().map(|step| step.command(project))),
+        || run_steps([(name, tests)]),
+    );
+    took.extend(tested?);
+    took.extend(simulated?);
     let parts: Vec<String> =
         took.iter().map(|(name, span)| format!("{name} {:.0} s", span.as_secs_f64())).collect();
     println!("== all passed in {:.0} s: {}", start.elapsed().as_secs_f64(), parts.join(", "));

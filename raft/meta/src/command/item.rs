@@ -16,7 +16,10 @@ commands! {
         CommitFile { file: NewFile } -> CommitOutput, level 1, by User | Link;
         /// Many of them, each judged on its own. Paths are relative to the place; folders that are
         /// missing on the way are made.
-        CommitFiles { place: ParentRef, files: Vec<BatchFile> } -> BatchOutput, level 1, by User | Link;
+        CommitFiles {
+            place: ParentRef,
+            files: Vec<BatchFile>,
+        } -> BatchOutput, level 1, by User | Link;
         Update {
             item: ItemId,
             name: Option<String>,
@@ -24,10 +27,18 @@ commands! {
             executable: Option<bool>,
             restore: bool,
         } -> ItemView, level 1, by User | Link;
-        Move { item: ItemId, to: ParentRef, name: Option<String> } -> ItemView, level 1, by User | Link;
+        Move {
+            item: ItemId,
+            to: ParentRef,
+            name: Option<String>,
+        } -> ItemView, level 1, by User | Link;
         /// At most a bounded number of items in one command; above that it is refused with a
         /// sentence.
-        Copy { item: ItemId, to: ParentRef, name: Option<String> } -> ItemView, level 1, by User | Link;
+        Copy {
+            item: ItemId,
+            to: ParentRef,
+            name: Option<String>,
+        } -> ItemView, level 1, by User | Link;
         /// To the trash.
         Delete { item: ItemId } -> (), level 1, by User | Link;
         /// Out of the trash.
