@@ -9,7 +9,7 @@ use tests::{Ran, Recording, Server, Start, sign_in, wait};
 const ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/release-0.1.0.tar.gz");
 
 fn unpack() -> (TempDir, Recording) {
-    let home = tempfile::tempdir().unwrap();
+    let home = tempfile::tempdir().expect("a temporary folder");
     let mut tar = Command::new("tar");
     tar.args(["--extract", "--no-same-owner", "--file", ARCHIVE]).current_dir(home.path());
     let unpacked = Ran::of(&mut tar);
@@ -24,7 +24,7 @@ async fn write_and_check(start: &Start, server: Server) {
     wait("the level has risen", || server.status()["cluster"]["level"] == newest);
     let ann = sign_in(&server, "ann@example.com");
     let share = ann.make_share().await;
-    assert_eq!(ann.upload(&share, "new.txt", "", b"new").await.unwrap().0, 201);
+    assert_eq!(ann.upload(&share, "new.txt", "", b"new").await.expect("a response").0, 201);
     assert!(!server.log().contains("ERROR"), "{}", server.log());
     assert_eq!(server.stop(), Some(0));
     let checked = start.form(&["check", "--deep"]);

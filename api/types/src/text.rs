@@ -6,16 +6,14 @@ use node_base::{Sha256, Timestamp};
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::ToSchema;
+
 /// A timestamp in RFC 3339 format. Responses use UTC with milliseconds; requests may use any
 /// offset.
-
-/// A moment: RFC 3339 in UTC with milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ToSchema)]
 #[schema(value_type = String, format = DateTime, example = "2026-11-23T14:05:09.000Z")]
 pub struct Time(pub Timestamp);
-/// A SHA-256 digest: 64 lower-case hexadecimal digits.
 
-/// A SHA-256: 64 lower-case hexadecimal digits.
+/// A SHA-256 digest: 64 lower-case hexadecimal digits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ToSchema)]
 #[schema(
     value_type = String,

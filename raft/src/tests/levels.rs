@@ -27,6 +27,19 @@ async fn state_levels(cluster: &Cluster, at: usize, node: u64, levels: Levels) {
     agree(&cluster.nodes[at], NodeId(node), state).await;
 }
 
+/// Returns three nodes that have reached this version's newest level.
+async fn current_cluster(sim: &Sim) -> Cluster {
+    let cluster = Cluster::found(sim.clone()).await;
+    for (at, node) in [(0, 1), (1, 2), (2, 3)] {
+        state_levels(&cluster, at, node, LEVELS).await;
+    }
+    for at in 0..3 {
+        // A read makes the node apply everything that is committed.
+        cluster.rows(at).await;
+    }
+    cluster
+}
+
 /// Starts a node again, as a version that knows these levels.
 async fn replace(cluster: &mut Cluster, at: usize, levels: Levels) -> Result<(), OpenError> {
     let node = NodeId(at as u64 + 1);
@@ -55,7 +68,7 @@ async fn propose_next(cluster: &Cluster, at: usize, count: u64) -> Vec<u8> {
 #[test]
 fn nothing_of_a_level_is_in_the_log_before_all_nodes_know_it() {
     run(1, async |sim: Sim| {
-        let mut cluster = Cluster::found(sim.clone()).await;
+        let mut cluster = current_cluster(&sim).await;
         let early = Refusal::LevelTooLow { needed: NEXT.newest, agreed: LEVELS.newest };
         let early = encode(&Outcome::Err(early));
         for (at, node) in [(1, 2), (0, 1), (2, 3)] {
@@ -108,8 +121,7 @@ fn a_version_that_does_not_know_the_level_ends_with_the_reason_and_the_next_one_
 #[test]
 fn the_last_older_node_is_removed_with_its_own_vote_and_then_the_level_rises() {
     run(3, async |sim: Sim| {
-        let mut cluster = Cluster::found(sim.clone()).await;
-        state_levels(&cluster, 2, 3, LEVELS).await;
+        let mut cluster = current_cluster(&sim).await;
         for (at, node) in [(0, 1), (1, 2)] {
             replace(&mut cluster, at, NEXT).await.expect("it knows the level");
             state(&cluster, at, node).await;

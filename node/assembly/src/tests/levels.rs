@@ -38,7 +38,7 @@ fn nodes_are_upgraded_in_any_order_while_they_serve_and_none_goes_back_then() {
                 }
             }
             assert_eq!(told(&cluster, 2, 2).await, (new.clone(), new));
-            let helps = format!("install one that knows level {}", NEXT.newest);
+            let helps = format!("the data is at feature level {}", NEXT.newest);
             let back = cluster.restart_knowing(2, LEVELS).await.expect_err("it cannot go back");
             assert!(back.to_string().contains(&helps), "{back}");
             cluster.restart_knowing(2, NEXT).await.expect("nothing was harmed");

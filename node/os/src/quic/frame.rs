@@ -214,7 +214,7 @@ mod tests {
             let refused = Request::decode(&bytes).expect_err("refused").refusal();
             refused.map(|refused| refused.to_string())
         };
-        let version = "the message has version 2, and only version 1 is known here";
+        let version = "the message has version 2, but this node supports only version 1";
         let kind = "the message type is unknown";
         let said = |why: &str| Some(format!("the node refused the message: {why}"));
         assert_eq!((told([2, 0]), told([1, 9])), (said(version), said(kind)));
