@@ -197,3 +197,32 @@ fn completions_and_man_pages_cover_the_subcommands() {
         assert!(text.contains("SYNOPSIS") && text.contains("Example"), "{page}");
     }
 }
+
+#[test]
+fn edits_in_a_folder_that_was_deleted_on_the_server_stay_hidden_from_a_denied_member() {
+    let (_home, server, ann) = team();
+    let bob = Client::new(&server, "bob@example.com");
+    ann.run(&words("share add Team bob@example.com --role reader"));
+    let write = |path: &str, text: &str| fs::write(ann.path(path), text).expect("writable");
+    fs::create_dir_all(ann.path("work/hr/pay")).expect("writable");
+    for path in ["work/hr/old", "work/hr/pay/old", "work/hr/pay/list", "work/a", "work/b"] {
+        write(path, path);
+    }
+    ann.run(&words("sync work Team --once"));
+    ann.run(&words("acl set Team:/hr/pay bob@example.com read --deny"));
+    let list = ann.json(&words("stat Team:/hr/pay/list"))["id"].clone();
+
+    ann.run(&words("rm -r Team:/hr"));
+    write("work/hr/pay/list", "edited");
+    write("work/hr/pay/new", "added");
+    ann.run(&words("sync work Team --once"));
+
+    assert_eq!(bob.run(&words("ls Team:/hr")).output, "");
+    assert_eq!(ann.json(&words("stat Team:/hr/pay/list"))["id"], list);
+    prints(&ann, "cat Team:/hr/pay/list", "edited");
+    prints(&ann, "cat Team:/hr/pay/new", "added");
+    for path in ["hr/old", "hr/pay/old"] {
+        assert_eq!(ann.try_run(&["stat", &format!("Team:/{path}")]).code, Some(4), "{path}");
+        assert!(!ann.path("work").join(path).exists(), "{path}");
+    }
+}

@@ -189,7 +189,9 @@ impl<'a> Run<'a> {
             return Ok(false);
         }
         let (client, tried) = (&engine.client, &mut self.restores);
-        if restore::edited_files(client, &round.trees, &plan.steps, tried).await? {
+        if restore::needed_folders(client, &round.trees, &plan.steps, tried).await?
+            || restore::edited_files(client, &round.trees, &plan.steps, tried).await?
+        {
             self.content_passes -= 1;
             return Ok(true);
         }

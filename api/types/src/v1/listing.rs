@@ -9,6 +9,8 @@ use super::folders::Children;
 /// One page of a folder's children.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
+// Generated clients know the schema by its released name.
+#[schema(as = Children)]
 pub struct ChildrenPage {
     pub items: Vec<Item>,
     /// The folder's own path.
