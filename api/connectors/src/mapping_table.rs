@@ -27,7 +27,7 @@ pub struct MappingRow {
 }
 
 /// Parses a table with a header row. Rows without a target are skipped, so that a downloaded table
-/// can be filled in partly.
+/// can be filled in partly. A table without any target is refused: it would remove all mappings.
 ///
 /// # Errors
 /// A message for the administrator.
@@ -70,6 +70,11 @@ fn rows(text: &str, delimiter: u8) -> Option<Result<Vec<MappingRow>, String>> {
         if rows.len() > MAPPINGS_MAX {
             return Some(Err(format!("the table has more than {MAPPINGS_MAX} rows")));
         }
+    }
+    if rows.is_empty() {
+        let message = "no row has a target; fill in at least one, or send an empty JSON list to \
+                       remove all mappings";
+        return Some(Err(message.to_owned()));
     }
     Some(Ok(rows))
 }
@@ -211,6 +216,9 @@ mod tests {
         assert!(error("source,target\na,nobody\nA,everyone").starts_with("row 3: row 2 maps"));
         assert!(error("source,target\n\"a,nobody\nb,nobody\n").contains("not closed"));
         assert!(error("source,target\n,nobody").contains("source is empty"));
+        for empty in ["source,target", "Source;Target\r\n;\r\n", "source,target\nS-1-5,\n"] {
+            assert!(error(empty).starts_with("no row has a target"), "{empty}");
+        }
     }
 
     proptest! {
@@ -222,7 +230,7 @@ mod tests {
 
         #[test]
         fn a_written_table_is_read_back(
-            rows in vec(("[a=@',;\"\\\\ü]{1,6}", "[a+',;\"]{1,6}"), 0..5),
+            rows in vec(("[a=@',;\"\\\\ü]{1,6}", "[a+',;\"]{1,6}"), 1..5),
         ) {
             let cells: Vec<[&str; 3]> =
                 rows.iter().map(|(a, b)| [a.as_str(), b.as_str(), ""]).collect();
