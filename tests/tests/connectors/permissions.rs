@@ -121,6 +121,22 @@ fn imported_permissions_agree_with_samba() {
     owner.set_acl("t1", true, &[Ace::allow("everyone", Ace::FULL, Ace::BOTH)]).unwrap();
     compare(&files);
     unmapped_deny(&admin, &connector, &owner, &users[0]);
+    conflict_copy(&admin, &connector, &samba, &users[1]);
+}
+
+fn conflict_copy(admin: &Admin, connector: &Connector, samba: &Samba, outsider: &str) {
+    let (owner, acl) = (samba.user(Samba::ADMIN), [Ace::allow(Samba::USERS[0], Ace::MODIFY, 0)]);
+    owner.write("private.txt", b"first").expect("a new file");
+    owner.set_acl("private.txt", true, &acl).expect("a file");
+    admin.sync(connector);
+    admin.write(connector, "private.txt", "ours");
+    owner.write("private.txt", b"theirs").expect("a file");
+    assert_eq!(admin.sync(connector)["conflicts"], 1);
+    admin.sync(connector);
+    let mut items = admin.items(connector).into_iter();
+    let (path, copy) = items.find(|(path, _)| path.starts_with("private (")).expect("a copy");
+    assert!(!samba.user(Samba::USERS[1]).can_read(&path));
+    assert_eq!(rights(admin, &copy, outsider), (false, false));
 }
 
 fn unmapped_deny(admin: &Admin, connector: &Connector, owner: &SmbUser, alice: &str) {

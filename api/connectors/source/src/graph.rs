@@ -140,6 +140,19 @@ impl SharePointSource {
         let item = library.unchanged(entry).await?;
         Ok((library, item))
     }
+
+    /// Fails if a new file beside `file` would be open to somebody whom `file` is not.
+    async fn check_inherits(&self, file: &Entry) -> Result<(), SourceError> {
+        let (library, path) = (self.library().await?, split_path(&file.path).0);
+        let folder = library.fetch(library.path_url(path, &[])?).await?.entry(path.to_owned());
+        let (own, inherited) = (self.permissions(file).await?, self.permissions(&folder).await?);
+        if inherited.entries.iter().all(|entry| own.entries.contains(entry)) {
+            return Ok(());
+        }
+        let message = "this conflict copy would be open to more people in SharePoint than its \
+                       original; merge it into the original and delete it";
+        Err(SourceError::new(ErrorKind::AccessDenied, message))
+    }
 }
 
 impl Source for SharePointSource {
@@ -181,6 +194,9 @@ impl Source for SharePointSource {
             let path = upload.path;
             if upload.replaces.is_none() {
                 self.check_path(path)?;
+            }
+            if let Some(original) = upload.original {
+                Box::pin(self.check_inherits(original)).await?;
             }
             let library = self.library().await?;
             let item = Box::pin(upload::write(&library, upload)).await?;

@@ -87,6 +87,9 @@ pub struct Upload<'a> {
     pub path: &'a str,
     /// The file to replace, as it was listed. With `None`, the path must be free.
     pub replaces: Option<&'a Entry>,
+    /// For a new file: the file in the same folder that its content belongs to. The new file gets
+    /// its permissions. A source that cannot set them refuses if the folder's are wider.
+    pub original: Option<&'a Entry>,
     pub size: u64,
     pub modified_ms: i64,
     pub content: ByteStream,

@@ -80,7 +80,14 @@ impl<S: Source> Blocking<S> {
         content: ByteStream,
     ) -> Result<Entry, SourceError> {
         let (size, modified_ms) = (size as u64, MODIFIED_MS);
-        self.run(self.source.write(Upload { path, replaces, size, modified_ms, content }))
+        self.run(self.source.write(Upload {
+            path,
+            replaces,
+            original: None,
+            size,
+            modified_ms,
+            content,
+        }))
     }
 
     /// Replaces a file, and lets another user act while the content is on its way.

@@ -59,6 +59,10 @@ impl<'a> Pass<'a> {
 
     fn group(&self, step: &Step) -> Group {
         match step {
+            // The original must not be in the middle of a replacement when its ACL is read.
+            Step::Download { path, over: None, .. } if self.original_of(path).is_some() => {
+                Group::InOrder
+            }
             _ if self.is_transfer(step) => Group::Transfers,
             Step::MakeLocalFolder { path, .. }
             | Step::MakeRemoteFolder { path }
@@ -108,7 +112,8 @@ impl<'a> Pass<'a> {
                 return Ok(vec![Box::pin(self.pull(path, replaces.is_some())).await?]);
             }
             Step::Download { path, over, .. } => {
-                Some(Box::pin(self.push(path, over.is_some())).await?)
+                let original = self.original_of(path).filter(|_| over.is_none());
+                Some(Box::pin(self.push(path, over.is_some(), original.as_ref())).await?)
             }
             Step::KeepBeside { from, to } => {
                 self.rename_at_source(from, to).await?;

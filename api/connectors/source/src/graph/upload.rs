@@ -29,7 +29,7 @@ struct Session {
 
 /// Returns the item from SharePoint's response, which is not what was sent if it rewrote the file.
 pub(super) async fn write(library: &Library, upload: Upload<'_>) -> Result<Item, SourceError> {
-    let Upload { path, replaces, size, modified_ms, content } = upload;
+    let Upload { path, replaces, size, modified_ms, content, .. } = upload;
     if size > FILE_BYTES_MAX {
         return Err(SourceError::new(ErrorKind::Full, "SharePoint stores files of up to 250 GB"));
     }

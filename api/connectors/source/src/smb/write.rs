@@ -51,7 +51,7 @@ impl Paths {
 type Original = (Attributes, Vec<u8>);
 
 pub(super) async fn write(share: Arc<Share>, upload: Upload<'_>) -> Result<Entry, SourceError> {
-    let Upload { path, replaces, size, modified_ms, content } = upload;
+    let Upload { path, replaces, original: copied, size, modified_ms, content } = upload;
     let paths = Paths::new(path);
     let original = match replaces {
         Some(file) => {
@@ -65,8 +65,12 @@ pub(super) async fn write(share: Arc<Share>, upload: Upload<'_>) -> Result<Entry
             result => Some(result?),
         },
     };
+    let copied = match copied {
+        Some(file) => Some(share.descriptor(&file.path).await?),
+        None => None,
+    };
     let file = Arc::new(create_temporary(&share, &paths.temporary).await?);
-    let protected = match &original {
+    let protected = match original.as_ref().or(copied.as_ref()) {
         Some((_, descriptor)) => copy_permissions(&share, &paths.temporary, descriptor).await,
         None => Ok(()),
     };
