@@ -17,7 +17,9 @@ use super::{
     route_of, size, text,
 };
 
-const FOLDERS: [&str; 3] = ["", "x/", "x/y/"];
+/// Users create, rename and delete the last two.
+const FOLDERS: [&str; 5] = ["", "x/", "x/y/", "d0/", "x/d1/"];
+const FILES_PER_FOLDER: usize = 12;
 const STEP_PAUSE: Duration = Duration::from_millis(60);
 
 struct Users {
@@ -37,8 +39,58 @@ impl Users {
     /// Returns a new content, and a path. Both sides often choose the same one.
     fn fresh(&mut self) -> (String, String) {
         self.count += 1;
-        let path = format!("{}f{}.txt", FOLDERS[self.below(FOLDERS.len())], self.below(12));
+        let folder = FOLDERS[self.below(FOLDERS.len())];
+        let path = format!("{folder}f{}.txt", self.below(FILES_PER_FOLDER));
         (format!("content {}", self.count), path)
+    }
+
+    /// Returns a parent's path and two folder names. Only those that start with `d` get files.
+    fn folder_names(&mut self) -> (&'static str, String, String) {
+        let (parent, kind) = (FOLDERS[self.below(2)], ['d', 'e'][self.below(2)]);
+        (parent, format!("{kind}{}", self.below(3)), format!("{kind}{}", self.below(3)))
+    }
+
+    /// Deletes a file that the user has just read.
+    fn delete_at_source(&mut self, path: &str) {
+        let Ok(_held) = self.smb.open_for_writing(path) else { return };
+        if let Ok(seen) = self.smb.read(path) {
+            self.live.remove(&checksum(&seen));
+            let _ = self.smb.delete(path);
+        }
+    }
+
+    fn change_folder_at_source(&mut self) {
+        let (parent, name, other) = self.folder_names();
+        let path = format!("{parent}{name}");
+        let _ = match self.below(3) {
+            0 => self.smb.create_folder(&path),
+            1 => self.smb.rename(&path, &format!("{parent}{other}")),
+            _ => {
+                for number in 0..FILES_PER_FOLDER {
+                    self.delete_at_source(&format!("{path}/f{number}.txt"));
+                }
+                self.smb.delete(&path)
+            }
+        };
+    }
+
+    /// Deletes only folders without files: `kept` cannot see an edit in a trashed folder.
+    fn change_folder_in_share(&mut self, admin: &Admin, connector: &Connector) {
+        let Some(items) = admin.try_items(connector) else { return };
+        let (parent, name, other) = self.folder_names();
+        match items.get(&format!("{parent}{name}")) {
+            Some(old) if name.starts_with('e') && self.below(2) == 0 => {
+                admin.try_call("DELETE", &route_of(old), Value::Null);
+            }
+            Some(old) => {
+                admin.try_call("PATCH", &route_of(old), json!({ "name": other }));
+            }
+            None => {
+                let above = items.get(parent.trim_end_matches('/')).map(|item| text(&item["id"]));
+                let new = json!({ "name": name, "share_id": connector.share, "parent_id": above });
+                admin.try_call("POST", "/folders", new);
+            }
+        }
     }
 
     fn change_at_source(&mut self) {
@@ -83,7 +135,7 @@ impl Users {
         let seen = old.map(|old| text(&old["checksum_sha256"]).to_owned()).unwrap_or_default();
         match (self.below(10), old) {
             (0 | 1, Some(old)) => {
-                let name = format!("f{}.txt", self.below(12));
+                let name = format!("f{}.txt", self.below(FILES_PER_FOLDER));
                 admin.try_call("PATCH", &route_of(old), json!({ "name": name }));
             }
             (2, Some(old)) => {
@@ -129,12 +181,17 @@ fn both_sides_converge_and_lose_no_edit_despite_kills() {
     let random = ChaCha8Rng::seed_from_u64(size("SCAIDRIVE_TEST_CONNECTOR_SEED", 1) as u64);
     let (smb, live) = (samba.user(Samba::ADMIN), BTreeSet::new());
     let mut users = Users { random, smb, root: root.clone(), count: 0, live };
-    let duration = Duration::from_secs(size("SCAIDRIVE_TEST_CONNECTOR_SECONDS", 8) as u64);
+    let duration = Duration::from_secs(size("SCAIDRIVE_TEST_CONNECTOR_SECONDS", 30) as u64);
     let (started, mut kills) = (Instant::now(), 0);
     while kills < 2 || started.elapsed() < duration {
         for _ in 0..20 + users.below(10) {
             users.change_at_source();
             users.change_in_share(&admin, &connector);
+            match users.below(6) {
+                0 => users.change_folder_at_source(),
+                1 => users.change_folder_in_share(&admin, &connector),
+                _ => {}
+            }
             admin.try_call("POST", &format!("{}/sync", connector.path), Value::Null);
             std::thread::sleep(STEP_PAUSE);
         }
