@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{FileId, TenantId, Timestamp, UserId};
+use node_base::{CredentialId, FileId, TenantId, Timestamp, UserId};
 use raft_meta::query::editor::{self, EditorFile};
 use raft_meta::table::item::ItemId;
 use raft_meta::table::{self, cluster::Clusters};
@@ -25,6 +25,8 @@ pub struct EditorGrant {
     pub file: FileId,
     /// Whether the credential that requested the grant had the scope to write.
     pub may_write: bool,
+    /// The app password or API key that requested the grant. Revoking it ends the grant.
+    pub credential: Option<CredentialId>,
     pub expires_at: Timestamp,
 }
 

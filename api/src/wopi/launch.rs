@@ -2,8 +2,8 @@
 
 use api_ops::Call;
 use api_ops::editor::EditorGrant;
-use api_ops::meta::Scope;
 use api_ops::meta::outcome::Noun;
+use api_ops::meta::{Scope, UserCaller};
 use api_types::v1::editor::{EditorFormats, EditorSession};
 use api_types::v1::error::ErrorCode;
 use axum::Json;
@@ -88,6 +88,7 @@ async fn start_session(
         user: call.user(),
         file: id,
         may_write: call.actor.scopes().contains(Scope::FilesWrite),
+        credential: call.actor.as_user().and_then(UserCaller::credential),
         expires_at: state.world.wall().after(TOKEN_LIFETIME),
     };
     let access_token = state.ops.sign_editor_grant(&grant).await?;

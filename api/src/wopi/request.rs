@@ -55,11 +55,16 @@ impl FromRequestParts<ApiState> for EditorRequest {
             // WOPI prescribes this status.
             return Err(WopiError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()));
         }
+        // Every query and command checks that a credential named here is still valid.
+        let client = match grant.credential {
+            Some(credential) => credential.to_string(),
+            None => "office editor".to_owned(),
+        };
         let call = Call::new(UserCaller {
             tenant: grant.tenant,
             user: grant.user,
             scopes: if grant.may_write { Scopes::DEFAULT } else { Scopes::READ_ONLY },
-            service_account: Some("office editor".to_owned()),
+            service_account: Some(client),
             ip: ClientAddress::of(&parts.extensions).map(|ip| ip.to_string()),
             user_agent: header(&parts.headers, "user-agent")
                 .map(|agent| agent.chars().take(256).collect()),

@@ -29,6 +29,7 @@ fn an_editor_opens_locks_and_saves_documents() {
     check_saving(&team, &ann, &bob);
     check_save_as(&team, &ann);
     check_proofs(&editor, &ann);
+    check_revocation(&team, &server, &ann);
     check_access(&team, &editor, &server, &bob);
 }
 
@@ -120,6 +121,21 @@ fn check_proofs(editor: &FakeEditor, document: &Document<'_>) {
     send("GET", &url, &[], "").expect(500);
     send("GET", &format!("{url}A"), &[], "").expect(401);
     send("GET", &document.source, &[], "").expect(401);
+}
+
+/// A token ends with the app password that requested it.
+fn check_revocation(team: &Team, server: &Server, ann: &Document<'_>) {
+    let passwords = format!("{}/api/v1/users/me/app-passwords", server.url);
+    let created = call(&team.ann, "POST", &passwords, r#"{"name": "laptop"}"#).expect(201).json();
+    let bearer = format!("Bearer {}", text(&created["secret"]));
+    let url = format!("{}/api/v1/files/{}/editor", server.url, team.file);
+    let session = send("POST", &url, &[("authorization", &bearer)], "").expect(200).json();
+    let mut document = ann.clone();
+    document.token = text(&session["access_token"]);
+    document.request("GET", "/contents", &[], "").expect(200);
+    call(&team.ann, "DELETE", &format!("{passwords}/{}", text(&created["id"])), "").expect(204);
+    document.request("GET", "/contents", &[], "").expect(401);
+    ann.request("GET", "/contents", &[], "").expect(200);
 }
 
 /// A token carries no rights of its own, and is good for nothing but WOPI.
