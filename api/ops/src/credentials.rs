@@ -5,6 +5,8 @@ use raft_meta::Scopes;
 use raft_meta::command::credential::{
     CreateApiKey, CreateAppPassword, NewCredential, RevokeCredential,
 };
+use raft_meta::table::{self, cluster::Clusters};
+use ring::hmac;
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -63,6 +65,21 @@ impl Ops {
         let mut seed = [0; 32];
         self.world.fill_random(&mut seed);
         seed
+    }
+
+    /// Returns the app password of a Nextcloud login flow. It depends on the cluster's key, because
+    /// some clients put the poll token into a URL, which proxies log.
+    ///
+    /// # Errors
+    /// If the metadata store cannot be read.
+    pub async fn login_flow_password(&self, poll_token: &str) -> Result<String, OpError> {
+        // The cluster's key never changes, so a stale read is correct.
+        let row = self.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
+        let cluster = row.ok_or(OpError::unavailable())?.cursor_key;
+        let material = [cluster.as_slice(), b"login flows"].concat();
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &material);
+        let tag = hmac::sign(&key, poll_token.as_bytes());
+        Ok(app_password_secret(node_base::sha256(tag.as_ref()).0))
     }
 
     /// Creates an app password for the caller.

@@ -1,10 +1,10 @@
 //! Login flow v2: a client opens a page in the browser, and polls until the user has approved it.
 //!
-//! No node keeps state for a flow. The app password is derived from the poll token, which only the
-//! client has. The page's URL carries the password's digest, and approving stores that digest. So
-//! an anonymous request causes no write, and the browser's history reveals no password.
+//! No node keeps state for a flow. The app password is derived from the cluster's key and the poll
+//! token, which only the client has. The page's URL carries the password's digest, and approving
+//! stores that digest. So an anonymous request causes no write, and the browser's history reveals
+//! no password.
 
-use api_ops::credentials::app_password_secret;
 use api_ops::meta::Refusal;
 use api_ops::meta::command::credential::{CreateAppPassword, NewCredential};
 use api_ops::meta::query::{credential, dav};
@@ -58,10 +58,6 @@ struct TokenForm {
     token: String,
 }
 
-fn app_password(poll_token: &str) -> String {
-    app_password_secret(sha256(format!("login flow {poll_token}").as_bytes()).0)
-}
-
 /// Returns a name for the app password. Clients put the device's name into their user agent.
 fn client_name(user_agent: &str) -> String {
     let printable =
@@ -70,20 +66,21 @@ fn client_name(user_agent: &str) -> String {
     if name.trim().is_empty() { "Nextcloud client".to_owned() } else { name.trim().to_owned() }
 }
 
-async fn start(State(state): State<ApiState>, parts: Parts) -> Json<Value> {
+async fn start(State(state): State<ApiState>, parts: Parts) -> Result<Json<Value>, ApiError> {
     let mut random = [0; 32];
     state.world.fill_random(&mut random);
     let expires = state.world.wall().after(FLOW_LIFETIME).millis();
     let token = format!("{expires}x{}", Sha256(random));
-    let digest = sha256(app_password(&token).as_bytes()).to_string();
+    let password = state.ops.login_flow_password(&token).await?;
+    let digest = sha256(password.as_bytes()).to_string();
     let client = client_name(request::header(&parts.headers, "user-agent").unwrap_or_default());
     let query = serde_urlencoded::to_string(Flow { digest, expires, client });
     let query = query.expect("strings and numbers can be encoded");
     let server = state.public_url.trim_end_matches('/');
-    Json(json!({
+    Ok(Json(json!({
         "poll": {"token": token, "endpoint": format!("{server}{POLL_PATH}")},
         "login": format!("{server}{PAGE_PATH}?{query}"),
-    }))
+    })))
 }
 
 /// Responds with 404 until the user has approved the client.
@@ -100,7 +97,7 @@ async fn poll(
     let token = form.map(|form| form.token).unwrap_or_default();
     let expires = token.split_once('x').and_then(|(expires, _)| expires.parse().ok());
     let is_open = expires.is_some_and(|at| state.world.wall() < Timestamp::from_millis(at));
-    let password = app_password(&token);
+    let password = state.ops.login_flow_password(&token).await?;
     let digest = sha256(password.as_bytes());
     let found = state.ops.read_local(move |tables| credential::by_digest(tables, digest)).await?;
     let Some(found) = found.filter(|_| is_open) else {
