@@ -34,7 +34,14 @@ import { NameDialog } from './NameDialog';
 import { copyItems, createFolder, download, moveItems } from './operations';
 import { folderUrl, zipUrl } from './paths';
 import { orderPreference, sortPreference } from './preferences';
-import { isOwnShare, permissionsQuery, refreshFiles, resourceOf, useMyShares } from './queries';
+import {
+  isOwnShare,
+  permissionsQuery,
+  refreshFiles,
+  resourceOf,
+  useMayRestore,
+  useMyShares,
+} from './queries';
 import { useFolderSource } from './source';
 import { clipboard, RestoreDialog, ShareDialog } from './useItemActions';
 
@@ -92,6 +99,7 @@ function Folder({ place }: { place: Place }) {
   const { trail, error } = useTrail(place);
   const name = trail.at(-1)?.name || filesText.folder;
   const may = useQuery(permissionsQuery(resourceOf(place))).data;
+  const mayRestore = useMayRestore(place.shareId, may?.can_manage_permissions);
   const writable = may?.can_create ? place : undefined;
   const isOwn = useOwnShareId() === place.shareId;
   const [dialog, setDialog] = useState<'folder' | 'share' | 'restore'>();
@@ -161,7 +169,7 @@ function Folder({ place }: { place: Place }) {
             onClick={() => download(zipUrl(place))}
           />
         )}
-        {may?.can_manage_permissions && (
+        {mayRestore && (
           <IconButton
             icon={History}
             label={restoreText.menu}

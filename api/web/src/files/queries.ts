@@ -81,6 +81,28 @@ export function permissionsQuery({ type, id }: Resource) {
   });
 }
 
+/**
+ * Returns whether the user may restore a folder to a point in time. That takes the right to manage
+ * its whole share, which is checked only for users who manage the folder.
+ */
+export function useMayRestore(shareId: string | undefined, managesFolder = false): boolean {
+  const { data } = useQuery({
+    queryKey: ['permissions', 'restore', shareId],
+    queryFn: async () => {
+      const check = {
+        resource_type: 'share' as const,
+        resource_id: shareId ?? '',
+        permission: 'MANAGE_PERMISSIONS' as const,
+      };
+      const body = { checks: [check] };
+      const { results } = await unwrap(api.POST('/api/v1/permissions/check/batch', { body }));
+      return results[0]?.allowed ?? false;
+    },
+    enabled: !!shareId && managesFolder,
+  });
+  return managesFolder && !!data;
+}
+
 export const favoritesQuery = queryOptions({
   queryKey: ['files', 'favorites'],
   queryFn: () =>

@@ -29,7 +29,7 @@ import { isFile, type Item, parentOf, type Place } from './items';
 import { NameDialog } from './NameDialog';
 import { download, downloadItems, renameItem, setFavorite, trashItems } from './operations';
 import { openUrl, revealUrl, zipUrl } from './paths';
-import { canRead, permissionsQuery, resourceOf, useFavoriteIds } from './queries';
+import { canRead, permissionsQuery, resourceOf, useFavoriteIds, useMayRestore } from './queries';
 import type { Selection } from './selection';
 import { useLockActions } from './useLockActions';
 
@@ -70,6 +70,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     enabled: !!folder,
   });
   const may = ofItem.data ?? ofFolder.data;
+  const mayRestore = useMayRestore(one?.share_id, may?.can_manage_permissions);
   const edit = useEditorAction(isFile(one) ? one : undefined);
   const locking = useLockActions(total > 0 ? folder : undefined, one, may?.can_write);
   const isFavorite = items.every((item) => favorites?.has(item.id));
@@ -155,7 +156,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       onSelect: () => setParams({ panel: 'versions', select: one.id }),
     },
     one?.type === 'folder' &&
-      may?.can_manage_permissions && {
+      mayRestore && {
         label: restoreText.menu,
         icon: History,
         onSelect: () => setDialog({ kind: 'restore', item: one }),
