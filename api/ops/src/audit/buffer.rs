@@ -16,8 +16,9 @@ use crate::call::Ops;
 use crate::error::OpError;
 
 const FLUSH_DELAY: Duration = Duration::from_secs(1);
-/// Events in one command. Another write waits for at most one such command.
-const BATCH_EVENTS: usize = 250;
+/// Events in one command. Each command costs a sync of the log, and another write waits for at most
+/// one of them.
+const BATCH_EVENTS: usize = 1_000;
 /// Above this many buffered events, downloads wait for Raft after all.
 const BACKLOG_MAX: usize = 20_000;
 /// Events that wait for a quorum. Further ones are only counted.
@@ -66,26 +67,37 @@ impl AuditBuffer {
         subjects.1.insert(subject)
     }
 
-    fn oldest(&self, count: usize) -> Vec<BufferedEvent> {
-        self.queue().events.iter().take(count).cloned().collect()
+    /// Returns the tenants of the oldest `count` events.
+    fn tenants(&self, count: usize) -> BTreeSet<TenantId> {
+        self.queue().events.iter().take(count).map(|event| event.tenant).collect()
+    }
+
+    /// Removes the oldest `count` events, and returns those that are to be stored.
+    fn take_wanted(&self, count: usize, records_reads: &ReadPolicies) -> Vec<BufferedEvent> {
+        let mut events: Vec<_> = self.queue().events.drain(..count).collect();
+        events.retain(|event| {
+            let reads = records_reads.get(&event.tenant);
+            reads.is_some_and(|reads| *reads || event.category != Category::FileAccess)
+        });
+        events
     }
 }
 
-/// Removes the events that are not to be stored: all of them below feature level 2, and the reads
-/// of tenants that record none.
-fn retain_wanted(
+/// Whether each tenant records reads. No event of an absent tenant is stored.
+type ReadPolicies = BTreeMap<TenantId, bool>;
+
+/// Returns an empty map below feature level 2, which cannot store buffered events.
+fn read_policies(
     tables: &dyn Reader,
-    mut events: Vec<BufferedEvent>,
-) -> Result<Vec<BufferedEvent>, TableError> {
-    if level::agreed(tables)? < 2 {
-        return Ok(Vec::new());
-    }
-    for tenant in events.iter().map(|event| event.tenant).collect::<BTreeSet<_>>() {
-        if !audit_log::policy(tables, tenant)?.records_reads {
-            events.retain(|event| event.tenant != tenant || event.category != Category::FileAccess);
+    tenants: BTreeSet<TenantId>,
+) -> Result<ReadPolicies, TableError> {
+    let mut policies = ReadPolicies::new();
+    if level::agreed(tables)? >= 2 {
+        for tenant in tenants {
+            policies.insert(tenant, audit_log::policy(tables, tenant)?.records_reads);
         }
     }
-    Ok(events)
+    Ok(policies)
 }
 
 impl Ops {
@@ -115,9 +127,9 @@ impl Ops {
             if count == 0 {
                 break;
             }
-            let events = buffer.oldest(count);
-            let events = self.read_local(move |tables| retain_wanted(tables, events)).await?;
-            buffer.queue().events.drain(..count);
+            let tenants = buffer.tenants(count);
+            let policies = self.read_local(move |tables| read_policies(tables, tenants)).await?;
+            let events = buffer.take_wanted(count, &policies);
             left -= count;
             if !events.is_empty() {
                 *unconfirmed = Some(RecordBatch { batch: self.world.random(), events });
