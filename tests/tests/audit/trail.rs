@@ -100,6 +100,8 @@ fn reads_and_sign_ins_are_recorded_exported_and_verified() {
     for wrong in [format!("2:{hash}"), format!("9999:{hash}")] {
         assert_eq!(cli.try_run(&["audit", "verify", "--anchor", &wrong]).code, Some(1));
     }
+    let largest = format!("/enterprise/audit/verify?number={}&chain={hash}", u64::MAX);
+    assert_eq!(admin.get(&largest)["intact"], false);
 
     // An orderly stop commits the buffer.
     admin.fetch(&content, &[("user-agent", "last-reader")]);

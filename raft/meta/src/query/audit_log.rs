@@ -194,7 +194,7 @@ pub fn verify(
     } else if number == chain.count && head == chain.head {
         Verified::Whole { events: number }
     } else {
-        Verified::Broken { number: number + 1 }
+        Verified::Broken { number: number.saturating_add(1) }
     })
 }
 
