@@ -9,6 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use crate::chain::Chain;
 use crate::command::compliance::ComplianceCommand;
+use crate::command::lock::{EditorAction, LockCommand};
 use crate::command::{
     Command, FileDestination, ItemCommand, JobCommand, JobLease, LeaseStatus, ParentRef,
     SubtreeOperation, Upkeep,
@@ -124,6 +125,34 @@ fn a_policy_keeps_for_its_minimum_and_then_deletes_on_its_schedule() {
         }
         let is_deleted = chain(&tree, old).expect("it is not purged").is_trashed();
         assert_eq!((is_deleted, chain(&tree, trashed).is_some()), expected, "{days} more days");
+    }
+}
+
+#[test]
+fn a_policy_waits_for_a_file_that_is_open_in_an_editor() {
+    let mut tree = Tree::new();
+    let (ann, root) = (tree.fixture.ann, tree.fixture.root);
+    let file = tree.file(None, "open", 1);
+    tree.fixture.pass(DAY * 2);
+    let lock = LockCommand::EditorLock { file, id: "a".to_owned(), action: EditorAction::Lock };
+    tree.fixture.run(ann, Command::Lock(lock)).expect("ann may");
+    let terms = RetentionTerms {
+        scope: vec![Subject::Tenant],
+        trigger: RetentionTrigger::Creation,
+        minimum_days: 0,
+        retention_days: Some(1),
+        action: RetentionAction::Delete,
+    };
+    let (name, description) = ("Policy".to_owned(), String::new());
+    run(&mut tree, root, ComplianceCommand::PutPolicy { replaces: None, name, description, terms });
+    for (days, expected) in [(0, false), (2, true)] {
+        pass(&mut tree, days);
+        for (job, _) in query::job::active(&tree.fixture.tables).expect("memory") {
+            let lease = claim(&mut tree, job);
+            assert_eq!(finish(&mut tree, lease).state, JobState::Succeeded);
+        }
+        let found = chain(&tree, ItemId::File(file)).expect("it is not purged");
+        assert_eq!(found.is_trashed(), expected, "{days} more days");
     }
 }
 

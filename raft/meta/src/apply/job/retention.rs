@@ -12,12 +12,14 @@ use crate::command::compliance::RETENTION_JOB;
 use crate::query::compliance::coverage::Coverage;
 use crate::query::compliance::files_after;
 use crate::query::compliance::retention::{Disposition, assess, denied_by, rules_of_live};
+use crate::query::lock::ShareLocks;
 use crate::table::audit::Category;
 use crate::table::compliance::{
     RetentionAction, RetentionPolicies, RetentionRun, RetentionRuns, RuleId,
 };
 use crate::table::item::{Item, ItemId, ItemState, Trashed};
 use crate::table::job::{ActiveJobs, Job, JobState};
+use crate::table::lock::FileLock;
 use crate::tables::TableError;
 use crate::{query, table};
 
@@ -97,6 +99,14 @@ pub(super) fn advance(
     Ok(())
 }
 
+/// Whether a program has the file open. After any action, it could not save the user's work.
+fn is_open(step: &Step<'_>, tenant: TenantId, chain: &Chain) -> Result<bool, TableError> {
+    let Some(locks) = ShareLocks::open(step.reader(), tenant, chain.share_id, step.now)? else {
+        return Ok(false);
+    };
+    Ok(locks.on(chain.target())?.iter().any(FileLock::needs_token))
+}
+
 fn act(
     step: &mut Step<'_>,
     (tenant, file): (TenantId, FileId),
@@ -109,7 +119,7 @@ fn act(
     let (Some(row), Some(chain)) = (row, Chain::of(step.reader(), tenant, id)?) else {
         return Ok(());
     };
-    if query::job::is_locked(step.reader(), tenant, &chain)? {
+    if query::job::is_locked(step.reader(), tenant, &chain)? || is_open(step, tenant, &chain)? {
         return Ok(());
     }
     if let Some(denied) = denied_by(action) {
