@@ -60,6 +60,37 @@ fn held_files_survive_every_deletion_and_move_until_the_release() {
 }
 
 #[test]
+fn webdav_replaces_and_deletes_held_files_without_losing_a_version() {
+    let (_home, server, admin) = start(1_000);
+    let ann = User::new(&server, "ann@example.org");
+    let team = ann.share("Team");
+    let keep_one = json!({"settings": {"max_versions": 1}});
+    ann.call(200, "PATCH", &format!("/shares/{team}"), keep_one);
+    let [file, temporary] = ["plan.txt", "plan.new"].map(|name| ann.upload(&team, name).0);
+    admin.hold(json!({"scope_type": "share", "scope_id": team}));
+    let url = |name: &str| format!("{}/dav/Team/{name}", ann.url);
+    let send = |method: &str, name: &str, body: &'static str| {
+        let mut request = reqwest::Client::new().request(method.parse().unwrap(), url(name));
+        if method == "MOVE" {
+            request = request.header("destination", url("plan.txt"));
+        }
+        let request = request.bearer_auth(ann.cli.token()).body(body);
+        let response = ann.runtime.block_on(async move { request.send().await }).unwrap();
+        assert_eq!(response.status().as_u16(), 204, "{method} {name}");
+    };
+
+    send("PUT", "plan.txt", "second");
+    // Without the hold, this would purge the temporary file.
+    send("MOVE", "plan.new", "");
+    send("DELETE", "plan.txt", "");
+    for (id, versions) in [(file, 3), (temporary, 1)] {
+        ann.assert_blocked(&format!("/trash/file/{id}"), HELD);
+        ann.call(200, "POST", &format!("/trash/file/{id}/restore"), Value::Null);
+        assert_eq!(ann.versions(&id), versions);
+    }
+}
+
+#[test]
 fn a_hold_outlasts_a_membership_a_name_and_an_account() {
     let (_home, server, admin) = start(1_000);
     let ann = User::new(&server, "ann@example.org");
