@@ -305,12 +305,12 @@ async fn user(
     ops.propose_as_node(command::people::CreateUser { user: new }).await.expect("a new user")
 }
 
-/// Embedding providers that can be managed, but make no requests.
 fn connectors(ops: &Ops) -> api_connectors::Connectors {
     let secrets = api_ops::secrets::Secrets::new(ops.clone());
     api_connectors::Connectors::new(ops.clone(), secrets, Default::default())
 }
 
+/// Embedding providers that can be managed, but make no requests.
 fn providers(ops: &Ops) -> api_search::Providers {
     let secrets = api_ops::secrets::Secrets::new(ops.clone());
     api_search::Providers::new(ops.clone(), secrets, api_search::EmbedSettings::default())

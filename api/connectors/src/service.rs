@@ -181,7 +181,7 @@ impl Connectors {
         let keeps_secret = secret.is_none();
         self.prepare(call.tenant(), &mut row, secret).await?;
         if keeps_secret && settings::redirects_secret(&old.row.source, &row.source) {
-            let message = "must be sent again with a new login_url or graph_url";
+            let message = "must be sent again with a new server_host, login_url or graph_url";
             return Err(invalid(settings::secret_field(&row.source), message));
         }
         self.0.ops.propose(call, Update { id: old.id, base: old.mark, row }).await

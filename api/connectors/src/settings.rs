@@ -175,12 +175,13 @@ fn check_sharepoint(site: &SharePointSettings, egress: &EgressPolicy) -> Result<
 }
 
 /// Returns whether the stored secret would be sent to another server than before. An administrator
-/// could read it that way. SMB never sends the password itself.
+/// could read it that way, or relay the NTLM response that proves it.
 pub(crate) fn redirects_secret(old: &SourceSettings, new: &SourceSettings) -> bool {
     match (old, new) {
         (SourceSettings::SharePoint(old), SourceSettings::SharePoint(new)) => {
             (&old.login_url, &old.graph_url) != (&new.login_url, &new.graph_url)
         }
+        (SourceSettings::Smb(old), SourceSettings::Smb(new)) => old.host != new.host,
         _ => false,
     }
 }

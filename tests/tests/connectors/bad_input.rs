@@ -49,6 +49,8 @@ fn invalid_settings(admin: &Admin, samba: &Samba) {
     let port = forbidden.local_addr().expect("an address").port();
     let change = json!({ "server_host": "127.0.0.2", "server_port": port });
     assert!(admin.call(422, "PATCH", &connector.path, change).to_string().contains("egress"));
+    let error = admin.call(422, "PATCH", &connector.path, json!({ "server_host": "localhost" }));
+    assert_eq!(error["detail"][0]["loc"][1], "password", "{error}");
     admin.call(404, "GET", &connector.path.replace("smb", "sharepoint"), Value::Null);
     let path = format!("{}/deletions", connector.path);
     admin.call(422, "POST", &path, json!({ "decision": "confirm" }));
