@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunkstore_core::pack::unpack;
+use chunkstore_core::pack::{Compression, unpack};
 use chunkstore_core::shard::{ChunkKey, ShardHeader};
 use chunkstore_core::stripe::Assembly;
 use futures_util::future::join_all;
@@ -26,6 +26,20 @@ use crate::peer::Collected;
 /// What a chunk that lies on other nodes alone is taken for, in bytes.
 const REMOTE_GUESS: u64 = 1 << 20;
 
+/// A chunk that has passed verification.
+#[derive(Debug, Clone)]
+pub struct VerifiedChunk {
+    pub plain: Bytes,
+    /// The stored zstd frame that `plain` was decoded from, if the chunk is stored compressed.
+    pub zstd: Option<Bytes>,
+}
+
+impl VerifiedChunk {
+    fn new(compression: Compression, stored: Bytes, plain: Bytes) -> Self {
+        Self { plain, zstd: (compression == Compression::Zstd).then_some(stored) }
+    }
+}
+
 impl Store {
     /// The plain bytes of a chunk. Damage that is found on the way is mended in the background.
     ///
@@ -38,6 +52,12 @@ impl Store {
     /// The plain bytes of each of several chunks, in the order given. Together they are read at
     /// less cost than one by one.
     pub async fn get_many(&self, keys: Vec<ChunkKey>) -> Vec<Result<Bytes, GetError>> {
+        let chunks = self.get_verified(keys).await;
+        chunks.into_iter().map(|chunk| chunk.map(|chunk| chunk.plain)).collect()
+    }
+
+    /// Like [`Self::get_many`], and also returns the compressed form in which chunks are stored.
+    pub async fn get_verified(&self, keys: Vec<ChunkKey>) -> Vec<Result<VerifiedChunk, GetError>> {
         if self.0.is_shared() {
             return join_all(keys.into_iter().map(|key| self.get_shared(key))).await;
         }
@@ -59,7 +79,7 @@ impl Store {
     }
 
     /// The same where other nodes have shards: this one's own are enough, or theirs are asked for.
-    async fn get_shared(&self, key: ChunkKey) -> Result<Bytes, GetError> {
+    async fn get_shared(&self, key: ChunkKey) -> Result<VerifiedChunk, GetError> {
         let sources = self.0.sources(&key);
         // What others have of it is as long again, or not known yet.
         let bytes = on_drives(&sources).saturating_mul(2).max(REMOTE_GUESS);
@@ -120,7 +140,7 @@ impl Inner {
         self: &Arc<Self>,
         key: ChunkKey,
         sources: Vec<(usize, Held)>,
-    ) -> (Result<Bytes, GetError>, bool) {
+    ) -> (Result<VerifiedChunk, GetError>, bool) {
         let inner = Arc::clone(self);
         let read = move || inner.is_enough(&sources).then(|| inner.read_chunk(&key, &sources));
         if let Some((Ok(plain), is_damaged)) = self.world.blocking(read).await {
@@ -128,7 +148,7 @@ impl Inner {
         }
         let collected = self.collect(key, Class::ShardForeground).await;
         let is_damaged = collected.is_damaged;
-        (plain_of(collected), is_damaged)
+        (chunk_of(collected), is_damaged)
     }
 
     /// Whether these shards, if they are sound, give their chunk back; blocks.
@@ -144,7 +164,7 @@ impl Inner {
         &self,
         key: &ChunkKey,
         sources: &[(usize, Held)],
-    ) -> (Result<Bytes, GetError>, bool) {
+    ) -> (Result<VerifiedChunk, GetError>, bool) {
         if sources.is_empty() {
             return (Err(GetError::NotFound), false);
         }
@@ -193,9 +213,15 @@ impl Inner {
 
 /// The chunk that was put together of what several nodes have, or why there is none.
 pub(super) fn plain_of(collected: Collected) -> Result<Bytes, GetError> {
+    chunk_of(collected).map(|chunk| chunk.plain)
+}
+
+fn chunk_of(collected: Collected) -> Result<VerifiedChunk, GetError> {
     let Collected { whole, sound, needed, silent, is_damaged } = collected;
     match (whole, needed) {
-        (Some(whole), _) => Ok(whole.plain),
+        (Some(whole), _) => {
+            Ok(VerifiedChunk::new(whole.header.compression, whole.stored, whole.plain))
+        }
         (None, needed) if silent > 0 => Err(GetError::Unanswered { silent, sound, needed }),
         (None, Some(needed)) => Err(GetError::Damaged { sound, needed }),
         (None, None) if is_damaged => Err(GetError::Damaged { sound, needed: 1 }),
@@ -237,7 +263,7 @@ impl Reading {
         }
     }
 
-    fn plain(self, key: &ChunkKey) -> Result<Bytes, GetError> {
+    fn plain(self, key: &ChunkKey) -> Result<VerifiedChunk, GetError> {
         let Some((header, assembly)) = self.assembly else {
             return Err(self
                 .failed
@@ -252,9 +278,10 @@ impl Reading {
             && header.shape.shard_len() == stored.len()
             && header.key == *key
             && header.matches(&stored);
-        let plain = unpack(header.compression, header.plain_len, stored);
+        let plain = unpack(header.compression, header.plain_len, stored.clone());
         let plain = plain.map_err(|_| GetError::Checksum)?;
         let is_sound = is_checked || plant::on(Bug::UncheckedShard) || sha256(&plain) == key.hash;
-        if is_sound { Ok(plain) } else { Err(GetError::Checksum) }
+        let chunk = VerifiedChunk::new(header.compression, stored, plain);
+        if is_sound { Ok(chunk) } else { Err(GetError::Checksum) }
     }
 }
