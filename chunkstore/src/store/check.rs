@@ -170,7 +170,7 @@ impl Inner {
             }
             page.whole_chunks += 1;
             let (plain, is_damaged) = self.read_chunk(&key, &sources);
-            let is_right = plain.is_ok_and(|plain| node_base::sha256(&plain) == key.hash);
+            let is_right = plain.is_ok_and(|chunk| node_base::sha256(&chunk.plain) == key.hash);
             if !is_right || is_damaged {
                 page.wrong.push(key);
             }
