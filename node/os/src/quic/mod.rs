@@ -7,6 +7,7 @@
 #![expect(clippy::disallowed_types, reason = "sockets are opened here")]
 
 mod client;
+mod congestion;
 mod frame;
 mod server;
 mod settings;

@@ -8,8 +8,9 @@ use node_base::Duration;
 use node_base::limits::MESSAGE_MAX;
 use node_world::Class;
 use quinn::VarInt;
-use quinn::congestion::CubicConfig;
 use quinn::{AckFrequencyConfig, IdleTimeout, MtuDiscoveryConfig, TransportConfig};
+
+use super::congestion::{self, LOCAL_WINDOW_MIN};
 
 /// How much of one message may be on its way unread: a chunk, so that none of any size stops and
 /// waits for a window to open.
@@ -29,8 +30,12 @@ const IDLE_MAX: Duration = Duration::from_secs(10);
 /// What is received before it is acknowledged, where nothing is lost: 20 of Ethernet's packets. Of
 /// all settings this saved most time: from 0.20 to 0.31 of TCP's throughput.
 const ACKNOWLEDGED_BYTES: u32 = 20 * PACKET_OF_ETHERNET as u32;
-/// A packet out of order says so at once when it is this far off, so that losses are seen early.
-const REORDERED: u32 = 3;
+const _: () = assert!(4 * ACKNOWLEDGED_BYTES as u64 <= LOCAL_WINDOW_MIN, "several per window");
+/// How long fewer packets wait for their acknowledgement. A small window stalls for this long, and
+/// the timeout for a lost last packet includes it. The default is 25 ms.
+const ACK_DELAY_MAX: Duration = Duration::from_millis(1);
+/// A gap is reported at once after this many packets: one less than the sender's loss threshold.
+const REORDERED: u32 = 2;
 /// The largest packet that is tried and taken, in bytes behind the headers of IP and UDP. The
 /// library hands ten to the machine at once, which takes 65,507 bytes and no more. On loopback this
 /// saves a fifth of what an upload to three nodes costs.
@@ -92,6 +97,7 @@ pub(super) fn transport(class: Class, to: IpAddr) -> Arc<TransportConfig> {
     let mut acknowledging = AckFrequencyConfig::default();
     acknowledging
         .ack_eliciting_threshold(VarInt::from_u32(ACKNOWLEDGED_BYTES / u32::from(packet)))
+        .max_ack_delay(Some(ACK_DELAY_MAX))
         .reordering_threshold(VarInt::from_u32(REORDERED));
     let mut mtu = MtuDiscoveryConfig::default();
     mtu.upper_bound(packet);
@@ -111,6 +117,6 @@ pub(super) fn transport(class: Class, to: IpAddr) -> Arc<TransportConfig> {
         // One call of the system for many packets: without it, 1.6 times the CPU time.
         .enable_segmentation_offload(true)
         // BBR is no faster here, and is experimental in this library.
-        .congestion_controller_factory(Arc::new(CubicConfig::default()));
+        .congestion_controller_factory(Arc::new(congestion::Factory));
     Arc::new(config)
 }
