@@ -2,10 +2,11 @@
 #![expect(clippy::disallowed_methods, reason = "this is what World's drives are made of")]
 #![expect(clippy::disallowed_types, reason = "this is what World's drives are made of")]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
-use std::os::unix::fs::FileExt;
-use std::path::Path;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use node_world::{Disk, Entry, File, OpenMode, Space};
@@ -18,7 +19,31 @@ pub(crate) struct RealDisk;
 
 struct RealFile {
     file: fs::File,
+    path: PathBuf,
     syncs: Syncs,
+    uncached: uncached::Support,
+}
+
+/// The devices whose lack of uncached I/O has been logged.
+static LOGGED_DEVICES: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
+
+impl RealFile {
+    /// Runs an uncached read or write, and logs the first refusal of each device.
+    fn run_uncached(&self, call: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+        let was_refused = self.uncached.is_refused();
+        let result = call();
+        if !was_refused
+            && self.uncached.is_refused()
+            && let Ok(metadata) = self.file.metadata()
+            && LOGGED_DEVICES.lock().unwrap_or_else(PoisonError::into_inner).insert(metadata.dev())
+        {
+            tracing::info!(
+                path = %self.path.display(),
+                "the file system does not support uncached I/O; its shards use the page cache"
+            );
+        }
+        result
+    }
 }
 
 /// Whether a sync of the file has failed. Linux tells that it lost what was written to one caller
@@ -51,11 +76,11 @@ impl File for RealFile {
     }
 
     fn read_uncached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        uncached::read_at(&self.file, buffer, offset)
+        self.run_uncached(|| self.uncached.read_at(&self.file, buffer, offset))
     }
 
     fn write_uncached_at(&self, pieces: &[&[u8]], offset: u64) -> io::Result<()> {
-        uncached::write_at(&self.file, pieces, offset)
+        self.run_uncached(|| self.uncached.write_at(&self.file, pieces, offset))
     }
 
     fn len(&self) -> io::Result<u64> {
@@ -93,7 +118,8 @@ fn open(path: &Path, mode: OpenMode) -> io::Result<fs::File> {
 
 impl Disk for RealDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        Ok(Arc::new(RealFile { file: open(path, mode)?, syncs: Syncs::default() }))
+        let (syncs, uncached) = (Syncs::default(), uncached::Support::default());
+        Ok(Arc::new(RealFile { file: open(path, mode)?, path: path.to_owned(), syncs, uncached }))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {

@@ -26,23 +26,12 @@ const STEP: usize = 512 << 10;
 /// Pieces of one write; Linux takes a few more.
 const PIECES_MAX: usize = 1_000;
 
-/// Whether the machine refused the flag once; then it is not asked again.
-static REFUSED: AtomicBool = AtomicBool::new(false);
-
 /// Fills `buffer` from `offset`.
 ///
 /// # Errors
 /// [`io::ErrorKind::UnexpectedEof`] when the file ends before.
 pub fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-    let mut done = 0;
-    while done < buffer.len() && buffer.len() >= STRETCH_MIN && !REFUSED.load(Ordering::Relaxed) {
-        match flagged::read(file, &mut buffer[done..], offset + done as u64) {
-            Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-            Ok(count) => done += count,
-            Err(error) => give_way(error)?,
-        }
-    }
-    file.read_exact_at(&mut buffer[done..], offset + done as u64)
+    Support::default().read_at(file, buffer, offset)
 }
 
 /// Writes all of `pieces`, one behind the other, from `offset` on.
@@ -50,22 +39,65 @@ pub fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
 /// # Errors
 /// What the machine says.
 pub fn write_at(file: &File, pieces: &[&[u8]], offset: u64) -> io::Result<()> {
-    let len = pieces.iter().map(|piece| piece.len()).sum();
-    // The pages at both ends hold others' bytes too, which come soon: those are kept.
-    let head = usize::try_from(offset.next_multiple_of(PAGE) - offset).unwrap_or(usize::MAX);
-    let head = head.min(len);
-    let tail = len - (len - head) % PAGE as usize;
-    write_cached_at(file, pieces, 0..head, offset)?;
-    let mut done = head;
-    while done < tail && len >= STRETCH_MIN && !REFUSED.load(Ordering::Relaxed) {
-        let some = stretch_of(pieces, done..tail.min(done + STEP));
-        match flagged::write(file, &some, offset + done as u64) {
-            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-            Ok(count) => done += count,
-            Err(error) => give_way(error)?,
+    Support::default().write_at(file, pieces, offset)
+}
+
+/// Remembers that one file has refused the flag. Support depends on the file system, so a refusal
+/// says nothing about other files.
+#[derive(Default)]
+pub(crate) struct Support {
+    is_refused: AtomicBool,
+}
+
+impl Support {
+    pub(crate) fn is_refused(&self) -> bool {
+        self.is_refused.load(Ordering::Relaxed)
+    }
+
+    /// See [`read_at`].
+    pub(crate) fn read_at(&self, file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        let mut done = 0;
+        while done < buffer.len() && buffer.len() >= STRETCH_MIN && !self.is_refused() {
+            match flagged::read(file, &mut buffer[done..], offset + done as u64) {
+                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                Ok(count) => done += count,
+                Err(error) => self.handle_error(error)?,
+            }
+        }
+        file.read_exact_at(&mut buffer[done..], offset + done as u64)
+    }
+
+    /// See [`write_at`].
+    pub(crate) fn write_at(&self, file: &File, pieces: &[&[u8]], offset: u64) -> io::Result<()> {
+        let len = pieces.iter().map(|piece| piece.len()).sum();
+        // The pages at both ends hold others' bytes too, which come soon: those are kept.
+        let head = usize::try_from(offset.next_multiple_of(PAGE) - offset).unwrap_or(usize::MAX);
+        let head = head.min(len);
+        let tail = len - (len - head) % PAGE as usize;
+        write_cached_at(file, pieces, 0..head, offset)?;
+        let mut done = head;
+        while done < tail && len >= STRETCH_MIN && !self.is_refused() {
+            let some = stretch_of(pieces, done..tail.min(done + STEP));
+            match flagged::write(file, &some, offset + done as u64) {
+                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+                Ok(count) => done += count,
+                Err(error) => self.handle_error(error)?,
+            }
+        }
+        write_cached_at(file, pieces, done..len, offset)
+    }
+
+    /// Returns the error of a flagged call, unless a retry or a plain call can succeed.
+    fn handle_error(&self, error: io::Error) -> io::Result<()> {
+        match error.kind() {
+            io::ErrorKind::Interrupted => Ok(()),
+            io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => {
+                self.is_refused.store(true, Ordering::Relaxed);
+                Ok(())
+            }
+            _ => Err(error),
         }
     }
-    write_cached_at(file, pieces, done..len, offset)
 }
 
 /// Writes a range of `pieces`, which begin at `offset`, the plain way.
@@ -192,18 +224,6 @@ pub fn forget(file: &File) {
     let _ = file;
 }
 
-/// What to do about an error of the flagged call: try again, or the plain way, or give up.
-fn give_way(error: io::Error) -> io::Result<()> {
-    match error.kind() {
-        io::ErrorKind::Interrupted => Ok(()),
-        io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => {
-            REFUSED.store(true, Ordering::Relaxed);
-            Ok(())
-        }
-        _ => Err(error),
-    }
-}
-
 #[cfg(target_os = "linux")]
 mod flagged {
     use std::fs::File;
@@ -241,7 +261,19 @@ mod flagged {
 mod tests {
     use std::fs::File;
 
-    use super::{PAGE, Stretch, read_at, write_at};
+    use super::{PAGE, Stretch, Support, read_at, write_at};
+
+    #[test]
+    fn a_refusal_affects_only_its_file_which_falls_back_to_plain_calls() {
+        let (refusing, other) = (Support::default(), Support::default());
+        refusing.handle_error(std::io::ErrorKind::Unsupported.into()).expect("not a failure");
+        assert!(refusing.is_refused() && !other.is_refused());
+        let file = tempfile::tempfile().expect("a file");
+        let (written, mut read) = (vec![7; 200_000], vec![0; 200_000]);
+        refusing.write_at(&file, &[&written[..]], 5).expect("written");
+        refusing.read_at(&file, &mut read, 5).expect("read");
+        assert!(read == written);
+    }
 
     /// Neighbours share blocks, and memory is used again at another alignment.
     #[test]
