@@ -9,26 +9,31 @@ use bytes::Bytes;
 
 /// Shorter ones cost less than the keeping of them.
 const KEPT_MIN: usize = 64 << 10;
+/// Capacities up to this are powers of two. With few sizes, a free buffer usually fits, and the
+/// allocator does not keep pages for dozens of size classes on every thread.
+const ROUNDED_MAX: usize = 4 << 20;
 
 /// Buffers that wait to be used again. Clones are the same ones.
 #[derive(Clone)]
 pub struct Buffers(Arc<Mutex<Free>>);
 
 struct Free {
+    /// Least recently used first.
     buffers: Vec<Vec<u8>>,
     /// Bytes that may still be kept; beyond, buffers are given back to the machine.
     room: usize,
+    kept_max: usize,
 }
 
 impl Buffers {
     /// None yet; at most `kept_max` bytes of them will be kept.
     pub fn keeping(kept_max: usize) -> Self {
-        Self(Arc::new(Mutex::new(Free { buffers: Vec::new(), room: kept_max })))
+        Self(Arc::new(Mutex::new(Free { buffers: Vec::new(), room: kept_max, kept_max })))
     }
 
     /// A buffer of this length. What is in it, nobody knows.
     pub fn take(&self, len: usize) -> Buffer {
-        let mut buffer = self.lend(len, |len| vec![0; len]);
+        let mut buffer = self.lend(len, |capacity| vec![0; capacity]);
         if buffer.bytes.len() < len {
             buffer.bytes.resize(len, 0);
         }
@@ -44,29 +49,32 @@ impl Buffers {
     fn lend(&self, len: usize, fresh: impl FnOnce(usize) -> Vec<u8>) -> Buffer {
         let home = (len >= KEPT_MIN).then(|| Arc::clone(&self.0));
         let kept = home.as_ref().and_then(|home| held(home).pop(len));
-        Buffer { bytes: kept.unwrap_or_else(|| fresh(len)), len, home }
+        let is_rounded = (KEPT_MIN..=ROUNDED_MAX).contains(&len);
+        let capacity = if is_rounded { len.next_power_of_two() } else { len };
+        Buffer { bytes: kept.unwrap_or_else(|| fresh(capacity)), len, home }
     }
 }
 
 impl Free {
-    /// One that is long enough, and not so long that much of it would lie idle. Where there is
-    /// none, another one gives way to the new.
+    /// Takes a buffer that is long enough, and at most twice as long.
     fn pop(&mut self, len: usize) -> Option<Vec<u8>> {
         let is_fitting = |bytes: &Vec<u8>| (len..=2 * len).contains(&bytes.capacity());
-        let fitting = self.buffers.iter().rposition(is_fitting);
-        let bytes = match fitting {
-            Some(at) => self.buffers.swap_remove(at),
-            None => self.buffers.pop()?,
-        };
+        let at = self.buffers.iter().rposition(is_fitting)?;
+        let bytes = self.buffers.remove(at);
         self.room += bytes.capacity();
-        fitting.map(|_| bytes)
+        Some(bytes)
     }
 
+    /// Keeps a buffer, and frees the least recently used ones to make room for it.
     fn push(&mut self, bytes: Vec<u8>) {
-        if let Some(room) = self.room.checked_sub(bytes.capacity()) {
-            self.room = room;
-            self.buffers.push(bytes);
+        if bytes.capacity() > self.kept_max {
+            return;
         }
+        while self.room < bytes.capacity() {
+            self.room += self.buffers.remove(0).capacity();
+        }
+        self.room -= bytes.capacity();
+        self.buffers.push(bytes);
     }
 }
 
@@ -169,28 +177,25 @@ mod tests {
         drop(second);
         assert_eq!(*part, [7; 10]);
         drop(part);
-        assert_eq!(kept(&buffers), [80 * K, 100 * K]);
+        assert_eq!(kept(&buffers), [128 * K, 128 * K]);
         assert_eq!(buffers.take(90 * K).as_ref()[0], 7);
         assert_eq!(buffers.take(400 * K).as_ref().len(), 400 * K);
-        assert_eq!(kept(&buffers), [80 * K, 400 * K], "one that is too short has given way");
-        drop(buffers.take(100 * K));
-        assert_eq!(kept(&buffers), [80 * K, 100 * K], "and one that is far too long");
+        drop(buffers.take(200 * K));
+        assert_eq!(kept(&buffers), [128 * K, 512 * K, 256 * K], "too short, too long, and new");
         drop(buffers.take(10));
-        assert_eq!(kept(&buffers).len(), 2, "a few bytes are not worth it");
+        assert_eq!(kept(&buffers).len(), 3, "a few bytes are not worth it");
     }
 
     #[test]
     fn no_more_is_kept_than_agreed() {
-        let buffers = Buffers::keeping(250 * K);
+        let buffers = Buffers::keeping(300 * K);
         let taken: Vec<_> = (0..3).map(|_| buffers.take(100 * K)).collect();
         drop(taken);
-        assert_eq!(kept(&buffers), [100 * K, 100 * K]);
+        assert_eq!(kept(&buffers), [128 * K, 128 * K]);
         drop(buffers.take(200 * K));
-        assert_eq!(
-            kept(&buffers),
-            [100 * K],
-            "one was too short, and 200 is too long beside the other"
-        );
+        assert_eq!(kept(&buffers), [256 * K], "the older ones made room");
+        drop(buffers.take(400 * K));
+        assert_eq!(kept(&buffers), [256 * K], "this one is over the limit on its own");
     }
 
     #[test]

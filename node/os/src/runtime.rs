@@ -3,7 +3,13 @@
 use std::io;
 use std::thread::available_parallelism;
 
+use node_base::Duration;
 use tokio::runtime::{Builder, Runtime};
+
+/// An idle blocking thread ends after this long, which releases the memory that the allocator
+/// keeps for it. Threads take turns, so with tokio's ten seconds a few calls a second keep all
+/// threads of a past burst alive.
+const THREAD_IDLE_MAX: Duration = Duration::from_secs(1);
 
 /// Makes the runtime of a binary, whose threads bear `name`.
 ///
@@ -19,6 +25,7 @@ pub fn runtime(name: &str) -> io::Result<Runtime> {
         .thread_name(name)
         // A drive that hangs keeps every thread that asks it, and the log needs one all the same.
         .max_blocking_threads(4_096)
+        .thread_keep_alive(THREAD_IDLE_MAX)
         .enable_all()
         .build()
 }
