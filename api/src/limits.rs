@@ -102,6 +102,8 @@ fn units(method: &Method, route: &str) -> u64 {
     match route {
         "/search/semantic" | "/search/context" | "/mcp" => RequestCost::SEMANTIC,
         "/search" => RequestCost::SEARCH,
+        "/uploads/{id}/delta" | "/uploads/{id}/delta/signatures" => RequestCost::CONTENT,
+        "/files/batch/download" => RequestCost::CONTENT,
         _ if is_upload || CONTENT.contains(&last) => RequestCost::CONTENT,
         _ if !is_read => RequestCost::WRITE,
         _ if is_list || matches!(last, "children" | "trash" | "recent" | "snapshot") => {

@@ -37,7 +37,9 @@ pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
         // Each route bounds its own body, while it comes.
         .layer(DefaultBodyLimit::disable())
         .layer(from_fn_with_state(state.clone(), crate::limits::around))
+        .layer(from_fn_with_state(state.clone(), crate::decompress::around))
         .layer(from_fn_with_state(state.clone(), layer::around))
+        .layer(from_fn_with_state(state.clone(), crate::compression::around))
         .with_state(state)
 }
 

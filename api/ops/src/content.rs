@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunkstore::ChunkKey;
+use chunkstore::{ChunkKey, VerifiedChunk};
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use node_base::{FileId, Sha256, Sha256Hasher, TenantId};
 use node_world::Task;
@@ -97,6 +97,16 @@ impl OpenContent {
         range: Range<u64>,
         kind: ReadKind,
     ) -> impl Stream<Item = Result<Bytes, OpError>> + use<> {
+        self.read_stored(range, kind).map_ok(|chunk| chunk.plain)
+    }
+
+    /// Like [`Self::read_as`]. Chunks that lie entirely in the range also have the compressed form
+    /// in which they are stored. Budgets and metrics count uncompressed bytes.
+    pub fn read_stored(
+        &self,
+        range: Range<u64>,
+        kind: ReadKind,
+    ) -> impl Stream<Item = Result<VerifiedChunk, OpError>> + use<> {
         let transfer = self.ops.store.transfers().begin();
         let (file, numbered) = (self.file, Box::new(self.numbered.clone()));
         let (ops, call) = (self.ops.clone(), Box::new(self.call.clone()));
@@ -106,11 +116,11 @@ impl OpenContent {
             ops.wait_for_audit_backlog().await;
             ops.record_read(&call.actor, (file, &numbered), kind, length < numbered.version.size);
             let bytes = read(&ops, ReadFor::Caller(call), numbered.version.content, range);
-            Ok::<_, OpError>(bytes.inspect_ok(move |bytes| {
+            Ok::<_, OpError>(bytes.inspect_ok(move |chunk| {
                 // The transfer goes on until the stream is dropped.
                 let _ = &transfer;
-                ops.meter().count_download(bytes.len());
-                egress.count_sent(bytes.len());
+                ops.meter().count_download(chunk.plain.len());
+                egress.count_sent(chunk.plain.len());
             }))
         });
         stream::once(charged).try_flatten()
@@ -136,7 +146,7 @@ pub(crate) fn read_chunks(
     chunks: Vec<ChunkRef>,
 ) -> impl Stream<Item = Result<Bytes, OpError>> + use<> {
     let size = chunks.iter().map(|chunk| u64::from(chunk.size)).sum();
-    read(ops, ReadFor::Node(tenant), Content::Inline(chunks), 0..size)
+    read(ops, ReadFor::Node(tenant), Content::Inline(chunks), 0..size).map_ok(|chunk| chunk.plain)
 }
 
 /// Whom bytes are read for.
@@ -153,7 +163,7 @@ fn read(
     reader: ReadFor,
     content: Content,
     range: Range<u64>,
-) -> impl Stream<Item = Result<Bytes, OpError>> + use<> {
+) -> impl Stream<Item = Result<VerifiedChunk, OpError>> + use<> {
     let caller = match &reader {
         ReadFor::Caller(call) => Some((call.clone(), ops.admission())),
         ReadFor::Node(_) => None,
@@ -167,11 +177,13 @@ fn read(
     stream::try_unfold(readings, Readings::step).map_ok(stream::iter).try_flatten()
 }
 
+type ReadPieces = Vec<Result<VerifiedChunk, OpError>>;
+
 /// A group of pieces that is being read, for as long as somebody wants it. It is a task of its own:
 /// of a reader who pauses nothing is polled, and what it has begun would keep its place among all
 /// that a node may read at a time.
 struct Reading {
-    task: Task<Vec<Result<Bytes, OpError>>>,
+    task: Task<ReadPieces>,
     /// Where it is ahead of its reader.
     _place: Option<OwnedSemaphorePermit>,
 }
@@ -204,7 +216,7 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> Readings<S> {
         }))
     }
 
-    async fn step(mut self) -> Result<Option<(Vec<Result<Bytes, OpError>>, Self)>, OpError> {
+    async fn step(mut self) -> Result<Option<(ReadPieces, Self)>, OpError> {
         let admission = self.ops.admission();
         if let Some((call, checked)) = &mut self.caller
             && std::mem::replace(checked, admission) != admission
@@ -247,10 +259,10 @@ fn together(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
 }
 
 impl Ops {
-    async fn read_pieces(&self, pieces: Vec<Piece>) -> Vec<Result<Bytes, OpError>> {
-        let chunks = self.store.get_many(pieces.iter().map(|piece| piece.key).collect()).await;
+    async fn read_pieces(&self, pieces: Vec<Piece>) -> ReadPieces {
+        let chunks = self.store.get_verified(pieces.iter().map(|piece| piece.key).collect()).await;
         let each = pieces.iter().zip(chunks);
-        each.map(|(piece, chunk)| Ok(chunk?.slice(piece.from..piece.to))).collect()
+        each.map(|(piece, chunk)| Ok(piece.cut(chunk?))).collect()
     }
 
     /// The hash of a content's `size` bytes, read back from the drives.
@@ -268,7 +280,7 @@ impl Ops {
         let mut whole = Sha256Hasher::new();
         let (mut gathered, mut gathered_bytes) = (Vec::new(), 0);
         loop {
-            let piece = bytes.try_next().await?;
+            let piece = bytes.try_next().await?.map(|chunk| chunk.plain);
             let is_last = piece.is_none();
             gathered_bytes += piece.as_ref().map_or(0, Bytes::len);
             gathered.extend(piece);
@@ -296,6 +308,15 @@ struct Piece {
     key: ChunkKey,
     from: usize,
     to: usize,
+}
+
+impl Piece {
+    fn cut(&self, chunk: VerifiedChunk) -> VerifiedChunk {
+        if self.to - self.from == chunk.plain.len() {
+            return chunk;
+        }
+        VerifiedChunk { plain: chunk.plain.slice(self.from..self.to), zstd: None }
+    }
 }
 
 /// Walks a content's pages, and says which parts of which chunks make up a range.

@@ -42,7 +42,7 @@ mod write;
 pub use background::{Background, BackgroundSettings};
 pub use backup::Copied;
 pub use call::{Call, CallState, Ops, OpsParts};
-pub use chunkstore::{Scrubbed, Stats as StorageStats, Told as NodeDrives};
+pub use chunkstore::{Scrubbed, Stats as StorageStats, Told as NodeDrives, VerifiedChunk};
 pub use cluster::{ClusterStatus, ClusterSummary, NodeStatus};
 pub use content::{OpenContent, Which};
 pub use derived::{Derived, NewPart, ResultState};

@@ -36,6 +36,7 @@ const SCOPES: &[(&str, &str, &str)] = &[
     ("/budgets", "tenant:admin", "tenant:admin"),
     ("/cluster/", "admin:*", "admin:*"),
     ("/enterprise/", "tenant:admin", "tenant:admin"),
+    ("/files/batch/download", "files:read", "files:read"),
     ("/names", "files:read", "files:read"),
     ("/permissions/check", "files:read", "files:read"),
     ("/quotas/partner", "partner:admin", "admin:*"),

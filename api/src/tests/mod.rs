@@ -2,6 +2,7 @@
 
 mod cluster;
 mod connections;
+mod downloads;
 mod expiry;
 mod files;
 mod following;
@@ -29,5 +30,6 @@ mod specification;
 mod tags;
 mod tenancy;
 mod tokens;
+mod uploads;
 mod wait_limits;
 mod waking;

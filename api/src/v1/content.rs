@@ -3,21 +3,24 @@
 use std::ops::Range;
 
 use api_ops::audit::ReadKind;
-use api_ops::{OpError, OpenContent};
-use api_types::v1::download::{Disposition, DispositionQuery};
+use api_ops::{OpError, OpenContent, VerifiedChunk};
+use api_types::v1::download::{
+    ACCEPT_COMPRESSION, COMPRESSION, Disposition, DispositionQuery, UNCOMPRESSED_LENGTH, ZSTD,
+};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::VersionQuery;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use bytes::Bytes;
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use httpdate::HttpDate;
 use node_base::limits::RANGES_MAX;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::files::{file_id, which};
+use crate::compression::{accepts_zstd, stored_frames};
 use crate::error::ApiError;
 use crate::extract::{Authenticated, Query};
 use crate::present::item::media_type;
@@ -35,6 +38,9 @@ use crate::state::ApiState;
         VersionQuery,
         DispositionQuery,
         ("Range" = Option<String>, Header, description = "`bytes=…`, at most 16 ranges"),
+        ("X-Accept-Compression" = Option<String>, Header,
+            description = "`zstd` permits a compressed body, marked by `X-Compression: zstd`. \
+                Ranges and `X-Uncompressed-Length` count uncompressed bytes."),
     ),
     responses(
         (status = 200, content_type = "application/octet-stream", description = "The content."),
@@ -53,7 +59,16 @@ pub(super) async fn get_content(
 ) -> Result<Response, ApiError> {
     let which = which(query.version)?;
     let open = state.ops.files(&call).open(file_id(&text)?, which).await?;
-    serve(&state, &open, &method, &headers, disposition).await
+    let may_compress = accepts_zstd(&headers, ACCEPT_COMPRESSION);
+    send(&state, &open, &method, &headers, Delivery { disposition, only: None, may_compress }).await
+}
+
+/// How a route sends content.
+struct Delivery {
+    disposition: Disposition,
+    /// A range that the URL names.
+    only: Option<Range<u64>>,
+    may_compress: bool,
 }
 
 /// Responds to a request for a file's content, as a download or a preview.
@@ -64,7 +79,8 @@ pub(crate) async fn serve(
     headers: &HeaderMap,
     disposition: Disposition,
 ) -> Result<Response, ApiError> {
-    send(state, open, method, headers, disposition, None).await
+    let delivery = Delivery { disposition, only: None, may_compress: false };
+    send(state, open, method, headers, delivery).await
 }
 
 /// Responds with a download. `only` is a range that the URL names.
@@ -75,7 +91,8 @@ pub(super) async fn respond(
     headers: &HeaderMap,
     only: Option<Range<u64>>,
 ) -> Result<Response, ApiError> {
-    send(state, open, method, headers, Disposition::Attachment, only).await
+    let delivery = Delivery { disposition: Disposition::Attachment, only, may_compress: false };
+    send(state, open, method, headers, delivery).await
 }
 
 /// Returns the bytes of content that [`serve`] sends for a request: 0 for HEAD, a failed
@@ -134,8 +151,7 @@ async fn send(
     open: &OpenContent,
     method: &Method,
     headers: &HeaderMap,
-    disposition: Disposition,
-    only: Option<Range<u64>>,
+    Delivery { disposition, only, may_compress }: Delivery,
 ) -> Result<Response, ApiError> {
     reject_code_request(headers)?;
     let tag = version_tag(open);
@@ -192,14 +208,39 @@ async fn send(
     if method != Method::HEAD {
         let read = if kind == "inline" { ReadKind::Preview } else { ReadKind::Download };
         let parts: Vec<_> = pieces.into_iter().map(|piece| piece.stream(open, read)).collect();
-        let mut body = stream::iter(parts).flatten().boxed();
-        // What cannot be read is said, as far as it is known before the first byte goes out: later
-        // there is nothing left but to break off.
-        let first = body.next().await.transpose()?;
-        let first = stream::iter(first.map(Ok::<_, OpError>));
-        *response.body_mut() = Body::from_stream(first.chain(body));
+        let compressible = may_compress.then_some(length);
+        set_body(&mut response, stream::iter(parts).flatten().boxed(), compressible).await?;
     }
     Ok(response)
+}
+
+type Chunks = stream::BoxStream<'static, Result<VerifiedChunk, OpError>>;
+
+/// `compressible` is the body's length if the client accepts compression. The first chunk decides,
+/// so that content which is stored uncompressed passes through without a copy.
+async fn set_body(
+    response: &mut Response,
+    mut chunks: Chunks,
+    compressible: Option<u64>,
+) -> Result<(), OpError> {
+    // An error before the first byte gets a status. A later one can only abort the response.
+    let first = chunks.next().await.transpose()?;
+    let is_compressed = first.as_ref().is_some_and(|chunk| chunk.zstd.is_some());
+    let chunks = stream::iter(first.map(Ok::<_, OpError>)).chain(chunks);
+    let body = match compressible.filter(|_| is_compressed) {
+        Some(length) => {
+            let headers = response.headers_mut();
+            headers.remove(header::CONTENT_LENGTH);
+            headers.insert(COMPRESSION, HeaderValue::from_static(ZSTD));
+            headers.insert(UNCOMPRESSED_LENGTH, HeaderValue::from(length));
+            // A cache would take the body for the file's bytes.
+            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, no-store"));
+            stored_frames(chunks.boxed())
+        }
+        None => Body::from_stream(chunks.map_ok(|chunk| chunk.plain)),
+    };
+    *response.body_mut() = body;
+    Ok(())
 }
 
 fn set(response: &mut Response, name: HeaderName, value: &str) {
@@ -268,14 +309,12 @@ impl Piece {
         }
     }
 
-    fn stream(
-        self,
-        open: &OpenContent,
-        kind: ReadKind,
-    ) -> futures_util::stream::BoxStream<'static, Result<Bytes, OpError>> {
+    fn stream(self, open: &OpenContent, kind: ReadKind) -> Chunks {
         match self {
-            Self::Text(text) => stream::iter([Ok(Bytes::from(text))]).boxed(),
-            Self::Range(range) => open.read_as(range, kind).boxed(),
+            Self::Text(text) => {
+                stream::iter([Ok(VerifiedChunk { plain: Bytes::from(text), zstd: None })]).boxed()
+            }
+            Self::Range(range) => open.read_stored(range, kind).boxed(),
         }
     }
 }

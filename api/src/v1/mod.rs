@@ -7,12 +7,14 @@ mod archive;
 pub mod audit;
 pub mod auth;
 pub mod batch;
+mod batch_download;
 mod budgets;
 pub mod cluster;
 pub mod conflicts;
 mod connectors;
 pub(crate) mod content;
 mod content_rules;
+mod delta;
 pub mod devices;
 mod entry;
 pub mod files;
@@ -92,7 +94,9 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(archive::routes())
         .merge(transfer::routes())
         .merge(uploads::routes())
+        .merge(delta::routes())
         .merge(batch::routes())
+        .merge(batch_download::routes())
         .merge(versions::routes())
         .merge(locks::routes())
         .merge(crate::wopi::api_routes())

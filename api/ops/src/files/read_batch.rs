@@ -1,0 +1,204 @@
+//! Reads many small files with one query and few trips to the chunk store.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use chunkstore::ChunkKey;
+use futures_util::stream::{self, BoxStream, StreamExt};
+use node_base::FileId;
+use node_base::limits::CDC_MAX;
+use raft::Consistency;
+use raft_meta::access::Viewer;
+use raft_meta::outcome::Noun;
+use raft_meta::query::version::{self, Numbered, Which};
+use raft_meta::query::{Denied, chunk};
+use raft_meta::table::budget::BudgetKind;
+use raft_meta::table::item::ChunkRef;
+use raft_meta::{Actor, Reader, Refusal};
+
+use super::{Files, Operation};
+use crate::audit::ReadKind;
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+use crate::limits::{EgressCharge, RequestCost};
+
+/// The largest file that a batch returns, in bytes.
+pub const BATCH_READ_FILE_MAX: u64 = CDC_MAX as u64;
+/// A group of files is read together. It is full at this many bytes or chunks.
+const GROUP_BYTES: u64 = 1 << 20;
+const GROUP_CHUNKS: usize = 128;
+
+/// The result for one file of a batch.
+#[derive(Debug)]
+pub enum BatchRead {
+    /// The current version, and its chunks with their verified bytes.
+    Content(Box<Numbered>, Vec<(ChunkRef, Bytes)>),
+    /// The file exceeds [`BATCH_READ_FILE_MAX`] or has more than one page of chunks.
+    TooLarge,
+    Failed(OpError),
+}
+
+/// Results in the order of the request, in groups. An error ends the batch.
+pub type BatchReads = BoxStream<'static, Result<Vec<(FileId, BatchRead)>, OpError>>;
+
+impl Files<'_> {
+    /// Reads the current versions of files, as of one snapshot. Each requires READ, and is charged
+    /// to budgets and audited like a single download. Content is read as the stream is polled.
+    pub async fn read_batch(&self, files: Vec<FileId>) -> Result<BatchReads, OpError> {
+        let admission = self.ops.admission();
+        let located = self.ops.query(self.call, move |tables, viewer| {
+            let mut pending = VecDeque::with_capacity(files.len());
+            for file in files {
+                let located = match locate(tables, viewer, file) {
+                    Ok(Some(located)) => Ok(located),
+                    Ok(None) => Err(BatchRead::TooLarge),
+                    Err(Denied::Refused(refusal)) => Err(BatchRead::Failed(refusal.into())),
+                    Err(failed) => return Err(failed),
+                };
+                pending.push_back((file, located));
+            }
+            Ok(pending)
+        });
+        let pending = self.run(Operation::Open, located).await?;
+        let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
+        let (ops, call) = (self.ops.clone(), Box::new(call));
+        let reader = BatchReader { ops, call, admission, pending, is_first: true };
+        Ok(stream::try_unfold(reader, |reader| Box::pin(reader.next_group())).boxed())
+    }
+}
+
+/// A version that the caller may read, and where its content is.
+struct LocatedVersion {
+    numbered: Box<Numbered>,
+    chunks: Vec<(ChunkRef, ChunkKey)>,
+}
+
+/// Returns `None` for a file that is too large for a batch.
+fn locate(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    file: FileId,
+) -> Result<Option<LocatedVersion>, Denied> {
+    let numbered = Box::new(version::get(tables, viewer, file, Which::Current)?);
+    if numbered.version.size > BATCH_READ_FILE_MAX {
+        return Ok(None);
+    }
+    let tenant = viewer.tenant();
+    let mut chunks = Vec::new();
+    if numbered.version.size > 0 {
+        let removed = || Refusal::NotFound(Noun::Version);
+        let page = version::chunks(tables, tenant, &numbered.version.content, 0)?;
+        let page = page.ok_or_else(removed)?;
+        if page.next.is_some() {
+            return Ok(None);
+        }
+        for listed in page.chunks {
+            let row = chunk::present(tables, tenant, listed.hash)?.ok_or_else(removed)?;
+            let key = ChunkKey { tenant, hash: listed.hash, generation: row.generation };
+            chunks.push((listed, key));
+        }
+    }
+    Ok(Some(LocatedVersion { numbered, chunks }))
+}
+
+/// Files that are still to be read, or whose result is known without reading.
+type Pending<T> = VecDeque<(FileId, Result<T, BatchRead>)>;
+
+struct BatchReader {
+    ops: Ops,
+    call: Box<Call>,
+    /// [`Ops::admission`] when the caller was last known to be active.
+    admission: u64,
+    pending: Pending<LocatedVersion>,
+    /// The request itself has paid the `api_units` of one file.
+    is_first: bool,
+}
+
+impl BatchReader {
+    async fn next_group(mut self) -> Result<Option<(Vec<(FileId, BatchRead)>, Self)>, OpError> {
+        if self.pending.is_empty() {
+            return Ok(None);
+        }
+        let admission = self.ops.admission();
+        if std::mem::replace(&mut self.admission, admission) != admission {
+            // Every query fails for a suspended or deleted user, which ends the download.
+            self.ops.query(&self.call, |_, _| Ok(())).await?;
+        }
+        self.ops.wait_for_audit_backlog().await;
+        let (group, keys) = self.charge_group().await;
+        // A task of its own releases the store's read capacity even if the caller stops polling.
+        let store = self.ops.store.clone();
+        let read = self.ops.world.spawn(async move {
+            let _transfer = store.transfers().begin();
+            store.get_many(keys).await
+        });
+        let mut read = read.await.map_err(|_| OpError::unavailable())?.into_iter();
+        let mut results = Vec::with_capacity(group.len());
+        for (file, charged) in group {
+            let result = match charged {
+                Ok((located, egress)) => {
+                    let chunks = read.by_ref().take(located.chunks.len());
+                    let chunks = chunks.map(|chunk| chunk.map_err(OpError::from)).collect();
+                    self.deliver(file, located, egress, chunks)
+                }
+                Err(result) => result,
+            };
+            results.push((file, result));
+        }
+        Ok(Some((results, self)))
+    }
+
+    /// Takes the next group and charges its files. Also returns the chunks to read for it.
+    async fn charge_group(&mut self) -> (Pending<(LocatedVersion, EgressCharge)>, Vec<ChunkKey>) {
+        let (mut group, mut keys, mut bytes) = (VecDeque::new(), Vec::new(), 0);
+        while bytes < GROUP_BYTES && keys.len() < GROUP_CHUNKS {
+            let Some((file, located)) = self.pending.pop_front() else { break };
+            let charged = match located {
+                Ok(located) => match self.charge(file, &located.numbered).await {
+                    Ok(egress) => {
+                        bytes += located.numbered.version.size;
+                        keys.extend(located.chunks.iter().map(|(_, key)| *key));
+                        Ok((located, egress))
+                    }
+                    Err(error) => Err(BatchRead::Failed(error)),
+                },
+                Err(result) => Err(result),
+            };
+            group.push_back((file, charged));
+        }
+        (group, keys)
+    }
+
+    async fn charge(&mut self, file: FileId, numbered: &Numbered) -> Result<EgressCharge, OpError> {
+        let is_paid = std::mem::take(&mut self.is_first);
+        let (ops, call) = (&self.ops, &*self.call);
+        if matches!(call.actor, Actor::Link(_)) {
+            Box::pin(ops.enforce_content_rules(call, (file, numbered))).await?;
+        }
+        if call.actor.as_user().is_some() && !is_paid {
+            let (tenant, user) = (call.tenant(), Some(call.user()));
+            ops.charge_budget(tenant, user, BudgetKind::ApiUnits, RequestCost::CONTENT).await?;
+        }
+        EgressCharge::new(ops.clone(), &call.actor, numbered.version.size).await
+    }
+
+    /// Records the download of a file if all of its chunks were read. Otherwise it is refunded.
+    fn deliver(
+        &self,
+        file: FileId,
+        LocatedVersion { numbered, chunks }: LocatedVersion,
+        mut egress: EgressCharge,
+        read: Vec<Result<Bytes, OpError>>,
+    ) -> BatchRead {
+        let read = match read.into_iter().collect::<Result<Vec<_>, _>>() {
+            Ok(read) => read,
+            Err(error) => return BatchRead::Failed(error),
+        };
+        let size = read.iter().map(Bytes::len).sum();
+        self.ops.record_read(&self.call.actor, (file, &*numbered), ReadKind::Download, false);
+        self.ops.meter().count_download(size);
+        egress.count_sent(size);
+        let listed = chunks.into_iter().map(|(listed, _)| listed);
+        BatchRead::Content(numbered, listed.zip(read).collect())
+    }
+}
