@@ -5,27 +5,28 @@ use reqwest::Response;
 use reqwest::header::ETAG;
 
 use crate::Client;
+use crate::body::BodyReader;
 use crate::error::CallError;
 
 /// Content on its way.
 pub struct Download {
-    answer: Response,
-    client: Client,
+    body: BodyReader,
 }
 
 impl Download {
     pub(crate) fn new(client: &Client, answer: Response) -> Self {
-        Self { answer, client: client.clone() }
+        // The caller takes the parts one by one, and knows how many bytes it expects.
+        Self { body: BodyReader::new(client, answer, u64::MAX) }
     }
 
     /// Whether it is the part that was asked for, not the whole.
     pub fn is_partial(&self) -> bool {
-        self.answer.status().as_u16() == 206
+        self.body.response.status().as_u16() == 206
     }
 
     /// The version that the content is of, where the server says so.
     pub fn version_id(&self) -> Option<&str> {
-        let etag = self.answer.headers().get(ETAG)?.to_str().ok()?;
+        let etag = self.body.response.headers().get(ETAG)?.to_str().ok()?;
         Some(etag.trim_matches('"'))
     }
 
@@ -34,6 +35,6 @@ impl Download {
     /// # Errors
     /// The connection broke; what came before is good.
     pub async fn next(&mut self) -> Result<Option<Bytes>, CallError> {
-        self.client.part(&mut self.answer).await
+        self.body.next().await
     }
 }

@@ -1,5 +1,6 @@
 //! One call, as it is to be sent, as often as it must.
 
+use api_types::v1::download::ZSTD;
 use bytes::Bytes;
 use reqwest::Method;
 use serde::Serialize;
@@ -148,6 +149,11 @@ impl Call {
     pub fn payload(mut self, payload: Payload) -> Self {
         self.payload = payload;
         self
+    }
+
+    /// Lets the server compress the response.
+    pub(crate) fn accepting_zstd(self) -> Self {
+        self.header("accept-encoding", ZSTD.to_owned())
     }
 
     /// How messages name it.

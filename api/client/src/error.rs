@@ -76,6 +76,8 @@ pub enum CallError {
     Unreadable { call: String, source: serde_json::Error },
     #[error("the server's response to {call} is truncated")]
     Truncated { call: String },
+    #[error("the server's response is invalid: {0}")]
+    Malformed(&'static str),
     #[error("cannot encode the request {call}")]
     Unwritable { call: String, source: serde_json::Error },
 }
@@ -92,6 +94,7 @@ impl CallError {
             | Self::Elsewhere { .. }
             | Self::Unreadable { .. }
             | Self::Truncated { .. }
+            | Self::Malformed(_)
             | Self::Unwritable { .. } => None,
         }
     }
@@ -107,6 +110,7 @@ impl CallError {
             | Self::Elsewhere { .. }
             | Self::Unreadable { .. }
             | Self::Truncated { .. }
+            | Self::Malformed(_)
             | Self::Unwritable { .. } => None,
         }
     }
@@ -134,7 +138,10 @@ impl CallError {
             | Self::NotRenewed
             | Self::Interrupted(_)
             | Self::Truncated { .. } => true,
-            Self::Elsewhere { .. } | Self::Unreadable { .. } | Self::Unwritable { .. } => false,
+            Self::Elsewhere { .. }
+            | Self::Unreadable { .. }
+            | Self::Malformed(_)
+            | Self::Unwritable { .. } => false,
         }
     }
 }

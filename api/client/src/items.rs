@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use api_types::v1::download::{ACCEPT_COMPRESSION, ZSTD};
 use api_types::v1::files::{File, Manifest, PatchFile, VersionQuery};
 use api_types::v1::folders::{
     Children, ChildrenQuery, CreateFolder, Folder, FolderQuery, PatchFolder, Target,
@@ -117,6 +118,7 @@ impl Client {
     /// As [`Client::ask`].
     pub async fn content(&self, id: &str, version: Option<u32>) -> Result<Download, CallError> {
         let call = Call::get(&["files", id, "content"]).query(&VersionQuery { version }).briefly();
+        let call = call.header(ACCEPT_COMPRESSION, ZSTD.to_owned());
         let answer = self.send(call).await?;
         Ok(Download::new(self, answer))
     }
@@ -137,6 +139,7 @@ impl Client {
         let mut call = Call::get(&["files", id, "content"])
             .query(&VersionQuery { version })
             .briefly()
+            .header(ACCEPT_COMPRESSION, ZSTD.to_owned())
             .header("range", format!("bytes={}-{last}", range.start));
         if let Some(version_id) = version_id {
             call = call.header("if-range", format!("\"{version_id}\""));

@@ -10,8 +10,11 @@ mod admin;
 mod answer;
 mod audit;
 mod auth;
+mod batch_download;
+mod body;
 mod call;
 mod compliance;
+mod compress;
 mod credentials;
 mod error;
 mod items;
@@ -47,6 +50,7 @@ use reqwest::Url;
 
 pub use answer::Download;
 pub use auth::TokenAnswer;
+pub use batch_download::{BATCH_DOWNLOAD_FILE_MAX, BatchFiles};
 pub use call::{Call, Payload};
 pub use error::{BuildError, CallError, Refusal};
 pub use jobs::Started;
@@ -135,6 +139,8 @@ struct Inner {
     not_renewed: AtomicUsize,
     /// The server has no path lookup.
     lacks_lookup: AtomicBool,
+    /// For each address, whether its last response advertised compressed request bodies.
+    accepts_zstd: Vec<AtomicBool>,
     patience: Patience,
     machine: Box<dyn Machine>,
     counters: Arc<Counters>,
@@ -153,6 +159,7 @@ impl Client {
         let http = tls::client(encrypted, &settings.extra_roots_pem, &settings.user_agent)?;
         Ok(Self(Arc::new(Inner {
             http,
+            accepts_zstd: addresses.iter().map(|_| AtomicBool::new(false)).collect(),
             addresses,
             current: AtomicUsize::new(0),
             credentials: RwLock::new(settings.credentials),

@@ -12,14 +12,17 @@ use reqwest::{Response, Url};
 use serde::de::DeserializeOwned;
 use tracing::debug;
 
+use crate::body::BodyReader;
 use crate::call::{Call, Payload};
 use crate::error::{CallError, Refusal};
 use crate::retry::{Failure, Next};
-use crate::silence::{SILENCE_MAX, patience, within};
+use crate::silence::{patience, within};
 use crate::{Client, Counters};
 
 /// A refusal is read up to here; more is not one of ours.
 const REFUSAL_MAX: usize = 1 << 20;
+/// A compressed response that is read into memory may expand to this many bytes.
+const EXPANDED_MAX: u64 = 256 << 20;
 /// Attempts of a brief call at each address.
 const BRIEF_MAX: u32 = 3;
 /// No server makes us wait longer than this before we say so.
@@ -33,6 +36,8 @@ struct Sending {
     renewed: bool,
     /// The address that was asked last.
     asked: usize,
+    /// Its body may still be sent compressed.
+    may_compress: bool,
 }
 
 impl Client {
@@ -42,7 +47,7 @@ impl Client {
     /// What was refused, or stayed without an answer after all attempts.
     pub async fn ask<T: DeserializeOwned>(&self, call: Call) -> Result<T, CallError> {
         let name = call.name();
-        let body = self.whole(&mut self.begin(call)).await?;
+        let body = self.whole(&mut self.begin(call.accepting_zstd())).await?;
         serde_json::from_slice(&body).map_err(|source| CallError::Unreadable { call: name, source })
     }
 
@@ -52,6 +57,11 @@ impl Client {
     /// As [`Client::ask`].
     pub async fn tell(&self, call: Call) -> Result<(), CallError> {
         self.whole(&mut self.begin(call)).await.map(drop)
+    }
+
+    /// Sends a call and returns the response body as it is.
+    pub(crate) async fn bytes(&self, call: Call) -> Result<Vec<u8>, CallError> {
+        self.whole(&mut self.begin(call)).await
     }
 
     /// Deletes: what a repeated attempt finds gone, an earlier one deleted.
@@ -80,7 +90,7 @@ impl Client {
         if call.keyed {
             call.headers.push(("idempotency-key", format!("{:032x}", self.0.machine.random())));
         }
-        Sending { call, attempts: 0, renewed: false, asked: 0 }
+        Sending { call, attempts: 0, renewed: false, asked: 0, may_compress: true }
     }
 
     /// The body of a good answer. One that breaks off is as good as none: the call is sent again.
@@ -101,10 +111,26 @@ impl Client {
             sending.asked = self.0.current.load(Ordering::Relaxed);
             let address = &self.0.addresses[sending.asked % self.0.addresses.len()];
             let token = self.credentials().access_token.filter(|_| !sending.call.open);
-            let error = match self.attempt(address, &sending.call, token.as_deref()).await {
-                Ok(answer) => return Ok(answer),
+            let compressed = match sending.may_compress {
+                true => self.compress_request(sending.asked, &sending.call),
+                false => None,
+            };
+            let call = compressed.as_ref().unwrap_or(&sending.call);
+            let error = match self.attempt(address, call, token.as_deref()).await {
+                Ok(answer) => {
+                    self.note_accepted_encodings(sending.asked, &answer);
+                    return Ok(answer);
+                }
                 Err(error) => error,
             };
+            // An older node behind the same address takes a compressed body for a malformed one,
+            // and may close the connection before it has read all of it.
+            if compressed.is_some() && !matches!(error.status(), Some(401 | 429 | 503)) {
+                sending.may_compress = false;
+                if matches!(error.status(), Some(400 | 413 | 415 | 422)) {
+                    continue;
+                }
+            }
             if error.status() == Some(401) && !sending.renewed && !sending.call.open {
                 sending.renewed = true;
                 if self.renew(token.as_deref()).await? {
@@ -206,9 +232,9 @@ impl Client {
         Refusal { status, body, oauth, retry_after }
     }
 
-    async fn body_up_to(&self, mut answer: Response, max: usize) -> Option<Vec<u8>> {
-        let mut body = Vec::new();
-        while let Some(part) = self.part(&mut answer).await.ok()? {
+    async fn body_up_to(&self, answer: Response, max: usize) -> Option<Vec<u8>> {
+        let (mut reader, mut body) = (BodyReader::new(self, answer, max as u64), Vec::new());
+        while let Some(part) = reader.next().await.ok()? {
             body.extend_from_slice(&part);
             if body.len() > max {
                 return None;
@@ -217,22 +243,12 @@ impl Client {
         Some(body)
     }
 
-    pub(crate) async fn body(&self, mut answer: Response) -> Result<Vec<u8>, CallError> {
-        let mut body = Vec::new();
-        while let Some(part) = self.part(&mut answer).await? {
+    pub(crate) async fn body(&self, answer: Response) -> Result<Vec<u8>, CallError> {
+        let (mut reader, mut body) = (BodyReader::new(self, answer, EXPANDED_MAX), Vec::new());
+        while let Some(part) = reader.next().await? {
             body.extend_from_slice(&part);
         }
         Ok(body)
-    }
-
-    /// The next bytes of an answer; nothing at its end.
-    pub(crate) async fn part(&self, answer: &mut Response) -> Result<Option<Bytes>, CallError> {
-        let part = within(&*self.0.machine, SILENCE_MAX, answer.chunk()).await;
-        let part = part.ok_or(CallError::Silent)?;
-        let part = part.map_err(|source| CallError::Interrupted(source.without_url()))?;
-        let len = part.as_ref().map_or(0, Bytes::len);
-        self.0.counters.received.fetch_add(len as u64, Ordering::Relaxed);
-        Ok(part)
     }
 }
 

@@ -6,13 +6,15 @@ use api_types::v1::sync::{
     AcknowledgeCursor, Applied, Apply, Changes, ChangesQuery, Device, RegisterDevice, SnapshotEnd,
     SnapshotLine, SnapshotQuery,
 };
-use reqwest::Response;
 
 use crate::Client;
+use crate::body::BodyReader;
 use crate::call::Call;
 use crate::error::CallError;
 
 const SNAPSHOT: &str = "GET /sync/snapshot";
+/// The longest line of a snapshot, in bytes.
+const LINE_MAX: usize = 1 << 20;
 
 impl Client {
     /// # Errors
@@ -32,9 +34,9 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn snapshot(&self, query: &SnapshotQuery) -> Result<SnapshotLines, CallError> {
-        let answer = self.send(Call::get(&["sync", "snapshot"]).query(query)).await?;
-        let client = self.clone();
-        Ok(SnapshotLines { answer, client, pending: Vec::new(), read: 0, ended: false })
+        let call = Call::get(&["sync", "snapshot"]).query(query).accepting_zstd();
+        let body = BodyReader::new(self, self.send(call).await?, u64::MAX);
+        Ok(SnapshotLines { body, pending: Vec::new(), read: 0, ended: false })
     }
 
     /// # Errors
@@ -72,8 +74,7 @@ impl Client {
 
 /// A snapshot on its way.
 pub struct SnapshotLines {
-    answer: Response,
-    client: Client,
+    body: BodyReader,
     pending: Vec<u8>,
     /// How much of `pending` was given out.
     read: usize,
@@ -96,7 +97,10 @@ impl SnapshotLines {
                 }
                 return self.finish(parse(&self.pending[self.read - end - 1..self.read])?);
             }
-            let part = self.client.part(&mut self.answer).await?;
+            if rest.len() > LINE_MAX {
+                return Err(CallError::Malformed("a line of the snapshot is too long"));
+            }
+            let part = self.body.next().await?;
             let Some(part) = part else { return self.last() };
             self.pending.drain(..self.read);
             self.read = 0;

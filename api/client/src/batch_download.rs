@@ -1,0 +1,158 @@
+//! Downloads many small files in one request.
+
+use api_types::v1::download::{BatchDownload, BatchDownloadEntry};
+use bytes::{Buf, Bytes, BytesMut};
+use node_base::limits::CDC_MAX;
+
+use crate::Client;
+use crate::body::BodyReader;
+use crate::call::Call;
+use crate::error::CallError;
+
+const CALL: &str = "POST /files/batch/download";
+/// The longest line of an entry, in bytes.
+const LINE_MAX: usize = 64 << 10;
+/// The largest file of a batch, in bytes.
+pub const BATCH_DOWNLOAD_FILE_MAX: u64 = CDC_MAX as u64;
+
+impl Client {
+    /// Requests the current versions of 1 to 1,000 files of at most [`BATCH_DOWNLOAD_FILE_MAX`]
+    /// bytes each.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]. See [`CallError::is_unknown_route`] for servers without batch downloads.
+    pub async fn download_batch(&self, file_ids: Vec<String>) -> Result<BatchFiles, CallError> {
+        let remaining = file_ids.len();
+        let call = Call::post(&["files", "batch", "download"]).unkeyed().accepting_zstd();
+        let response = self.send(call.json(&BatchDownload { file_ids })?).await?;
+        let expanded_max = remaining as u64 * (LINE_MAX as u64 + BATCH_DOWNLOAD_FILE_MAX);
+        let body = BodyReader::new(self, response, expanded_max);
+        Ok(BatchFiles { body, parser: Parser::default(), remaining })
+    }
+}
+
+/// The files of a batch download, in the order of the request.
+pub struct BatchFiles {
+    body: BodyReader,
+    parser: Parser,
+    remaining: usize,
+}
+
+impl BatchFiles {
+    /// Returns the next entry with its content, which the caller must verify.
+    ///
+    /// # Errors
+    /// If the connection breaks, or the response is malformed or incomplete.
+    pub async fn next(&mut self) -> Result<Option<(BatchDownloadEntry, Bytes)>, CallError> {
+        if self.remaining == 0 {
+            // Reading to the end also keeps the connection usable.
+            if self.parser.buffer.is_empty() && self.body.next().await?.is_none() {
+                return Ok(None);
+            }
+            return Err(CallError::Malformed("it has more files than were requested"));
+        }
+        loop {
+            if let Some(file) = self.parser.pop()? {
+                self.remaining -= 1;
+                return Ok(Some(file));
+            }
+            let truncated = || CallError::Truncated { call: CALL.to_owned() };
+            let part = self.body.next().await?.ok_or_else(truncated)?;
+            self.parser.buffer.extend_from_slice(&part);
+        }
+    }
+}
+
+#[derive(Default)]
+struct Parser {
+    buffer: BytesMut,
+    /// The entry whose content has not fully arrived.
+    entry: Option<BatchDownloadEntry>,
+}
+
+impl Parser {
+    /// Removes the next file from the buffer, if it is complete.
+    fn pop(&mut self) -> Result<Option<(BatchDownloadEntry, Bytes)>, CallError> {
+        if self.entry.is_none() {
+            self.entry = self.pop_entry()?;
+        }
+        let available = self.buffer.len() as u64;
+        let Some(entry) = self.entry.take_if(|entry| entry.size <= available) else {
+            return Ok(None);
+        };
+        // A copy, so that a small file does not keep the buffer's memory alive.
+        let content = Bytes::copy_from_slice(&self.buffer[..entry.size as usize]);
+        self.buffer.advance(content.len());
+        Ok(Some((entry, content)))
+    }
+
+    fn pop_entry(&mut self) -> Result<Option<BatchDownloadEntry>, CallError> {
+        let Some(end) = self.buffer.iter().take(LINE_MAX).position(|byte| *byte == b'\n') else {
+            if self.buffer.len() >= LINE_MAX {
+                return Err(CallError::Malformed("an entry of the batch is too long"));
+            }
+            return Ok(None);
+        };
+        let entry: BatchDownloadEntry = serde_json::from_slice(&self.buffer[..end])
+            .map_err(|source| CallError::Unreadable { call: CALL.to_owned(), source })?;
+        if entry.size > BATCH_DOWNLOAD_FILE_MAX {
+            return Err(CallError::Malformed("a file of the batch is too large"));
+        }
+        self.buffer.advance(end + 1);
+        Ok(Some(entry))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::{ProptestConfig, any, prop_assert_eq, proptest};
+    use proptest::test_runner::RngSeed;
+
+    use super::{LINE_MAX, Parser};
+
+    fn parse(body: &[u8], step: usize) -> Option<Vec<Vec<u8>>> {
+        let (mut parser, mut files) = (Parser::default(), Vec::new());
+        for part in body.chunks(step) {
+            parser.buffer.extend_from_slice(part);
+            while let Some((_, content)) = parser.pop().ok()? {
+                files.push(content.to_vec());
+            }
+        }
+        Some(files)
+    }
+
+    fn line(size: usize) -> Vec<u8> {
+        format!("{{\"id\":\"fil_1\",\"size\":{size},\"chunks\":[]}}\n").into_bytes()
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(45),
+            ..ProptestConfig::with_cases(64)
+        })]
+
+        #[test]
+        fn files_are_parsed_however_the_body_is_split(
+            files in vec(vec(any::<u8>(), 0..300), 1..8),
+            step in 1..500_usize,
+            damage in any::<(usize, u8)>(),
+        ) {
+            let mut body = Vec::new();
+            for file in &files {
+                body.extend(line(file.len()));
+                body.extend_from_slice(file);
+            }
+            prop_assert_eq!(parse(&body, step), Some(files));
+            let at = damage.0 % body.len();
+            body[at] = damage.1;
+            prop_assert_eq!(parse(&body, step), parse(&body, body.len()));
+        }
+    }
+
+    #[test]
+    fn oversized_lines_and_files_are_rejected() {
+        assert_eq!(parse(&b" ".repeat(LINE_MAX), 4_096), None);
+        assert_eq!(parse(&line((1 << 20) + 1), 4_096), None);
+    }
+}
