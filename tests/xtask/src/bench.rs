@@ -7,9 +7,14 @@ mod data;
 mod http;
 mod link_downloads;
 mod listing;
+mod process;
+mod proxy;
 mod row;
+mod scale;
 mod scenario;
 mod search;
+mod small_files;
+mod source_tree;
 mod wake;
 mod yardstick;
 
@@ -23,12 +28,15 @@ use cluster::Place;
 use row::Row;
 use scenario::{Bench, SCENARIOS};
 
+pub(crate) use cluster::{TRANSFERS_TASK, print_transfers};
+
 pub(crate) struct Options {
     yardsticks: bool,
     only: Vec<String>,
     shrink: u64,
     garage: Option<PathBuf>,
     profile: String,
+    binaries: Option<PathBuf>,
 }
 
 /// Returns the names that `--only` accepts.
@@ -46,6 +54,7 @@ impl Options {
             shrink: 1,
             garage: None,
             profile: DIST_PROFILE.to_owned(),
+            binaries: None,
         };
         let mut rest = arguments.iter();
         while let Some(argument) = rest.next() {
@@ -57,6 +66,9 @@ impl Options {
                 }
                 "--garage" => {
                     options.garage = Some(rest.next().ok_or(Failure::Usage)?.into());
+                }
+                "--binaries" => {
+                    options.binaries = Some(rest.next().ok_or(Failure::Usage)?.into());
                 }
                 "--profile" => options.profile.clone_from(rest.next().ok_or(Failure::Usage)?),
                 "--shrink" => {
@@ -88,13 +100,16 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         }
         return remove(&scratch);
     }
-    let binaries = project.build_binaries(&options.profile)?;
+    let binaries = match &options.binaries {
+        Some(folder) => folder.clone(),
+        None => project.build_binaries(&options.profile)?,
+    };
     let mut rows = Vec::new();
     if SCENARIOS.iter().any(|(name, _)| options.wants(name)) {
         let mut bench = Bench::start(&binaries, &scratch, sizes)?;
         for (name, scenario) in SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
             println!("== {name}");
-            rows.extend(scenario(&mut bench)?);
+            rows.extend(show(scenario(&mut bench)?));
         }
     }
     for (name, scenario) in cluster::SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
@@ -109,7 +124,7 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
             sizes,
             garage,
         };
-        rows.extend(scenario(&place)?);
+        rows.extend(show(scenario(&place)?));
         remove(&scratch)?;
     }
     remove(&scratch)?;
@@ -117,12 +132,18 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
     reported.and(search::run(project, options))
 }
 
+/// Prints a scenario's rows at once, so that a later failure does not lose them.
+fn show(rows: Vec<Row>) -> Vec<Row> {
+    print!("{}", row::table(&rows));
+    rows
+}
+
 fn remove(scratch: &Path) -> Result<(), Failure> {
     fs::remove_dir_all(scratch).map_err(Failure::file(scratch))
 }
 
 fn report(project: &Project, options: &Options, rows: &[Row]) -> Result<(), Failure> {
-    print!("{}", row::table(rows));
+    print!("== all\n{}", row::table(rows));
     let file = project.target.join("bench.json");
     let text = format!("{:#}\n", row::json(rows, options.shrink));
     fs::write(&file, text).map_err(Failure::file(&file))?;

@@ -36,10 +36,12 @@ usage: cargo xtask TASK
   upgrade [--from DIR] [rolling | tree FOLDER | fixture FILE]
                             check an upgrade from the last release, whose binaries
                             are in DIR or are built from this repository
-  bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--profile NAME] [--yardsticks]
+  bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--yardsticks]
+        [--profile NAME | --binaries DIR]
                             measure against baselines taken in the same run; prints
                             a table and writes target/bench.json. --yardsticks
-                            measures only the baselines
+                            measures only the baselines; --binaries measures
+                            the server and client in DIR instead of building them
   coverage [--seeds N] [--from SEED]
                             report which lines of Raft and storage the simulator reaches
   cluster [up [N] | status | down | chaos [SECONDS] | ...]
@@ -81,6 +83,7 @@ fn main() -> ExitCode {
         Some("bench") => {
             bench::Options::read(rest).and_then(|options| bench::run(&Project::find()?, &options))
         }
+        Some(bench::TRANSFERS_TASK) => bench::print_transfers(rest),
         Some("coverage") => coverage::Options::read(rest)
             .and_then(|options| coverage::run_seeds(&Project::find()?, &options)),
         Some("cluster") => Project::find().and_then(|project| cluster::obey(&project, rest)),

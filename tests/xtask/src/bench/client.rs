@@ -11,6 +11,7 @@ use serde_json::Value;
 use crate::failure::Failure;
 use crate::project::{describe, output};
 
+use super::process::{self, RESIDENT_PEAK};
 use super::row::Figure;
 
 const USER: &str = "bench@example.org";
@@ -63,6 +64,14 @@ pub(crate) fn token(binaries: &Path, data: &Path) -> Result<String, Failure> {
     Ok(output(&mut command)?.trim().to_owned())
 }
 
+/// Returns the bytes that folders take on the drive.
+pub(crate) fn bytes_on_disk(folders: &[PathBuf]) -> Result<u64, Failure> {
+    let mut du = Command::new("du");
+    let got = output(du.args(["--summarize", "--total", "--block-size=1"]).args(folders))?;
+    let last = got.lines().last().and_then(|line| line.split_whitespace().next()?.parse().ok());
+    last.ok_or_else(|| Failure::Answer { from: describe(&du), wanted: "a total", got })
+}
+
 impl Node {
     pub(crate) fn start(binaries: &Path, scratch: &Path) -> Result<Self, Failure> {
         let data = scratch.join("node");
@@ -73,6 +82,14 @@ impl Node {
 
     pub(crate) fn url(&self) -> &str {
         &self.running.url
+    }
+
+    pub(crate) fn pid(&self) -> u32 {
+        self.running.pid()
+    }
+
+    pub(crate) fn bytes_on_disk(&self) -> Result<u64, Failure> {
+        bytes_on_disk(std::slice::from_ref(&self.data))
     }
 
     /// Ends the process at once, without a word to it, and starts it over the same data.
@@ -94,15 +111,7 @@ impl Node {
 
     /// The most memory that the node ever held.
     pub(crate) fn peak_memory(&self) -> Result<Figure, Failure> {
-        let path = PathBuf::from(format!("/proc/{}/status", self.running.child.id()));
-        let text = fs::read_to_string(&path).map_err(Failure::file(&path))?;
-        let line = text.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let kib = line.and_then(|line| line.trim().strip_suffix(" kB")?.trim().parse::<u64>().ok());
-        kib.map(|kib| Figure::Bytes(kib << 10)).ok_or_else(|| Failure::Answer {
-            from: path.display().to_string(),
-            wanted: "VmHWM",
-            got: text,
-        })
+        process::memory(&[self.pid()], RESIDENT_PEAK).map(Figure::Bytes)
     }
 
     /// Someone at a machine of their own: settings and state are in `home`.
@@ -179,8 +188,7 @@ impl Client {
         Self { program: binaries.join("scaidrive"), home, settings }
     }
 
-    /// A command with `--json`; answers the last JSON document that it prints.
-    pub(crate) fn ask(&self, arguments: &[&str]) -> Result<Value, Failure> {
+    fn command(&self, arguments: &[&str]) -> Result<Command, Failure> {
         fs::create_dir_all(&self.home).map_err(Failure::file(&self.home))?;
         let mut command = Command::new(&self.program);
         command.args(arguments).arg("--json").env("HOME", &self.home);
@@ -193,6 +201,12 @@ impl Client {
             command.env(folder, self.home.join(name));
         }
         command.envs(self.settings.iter().map(|(name, value)| (*name, value.as_str())));
+        Ok(command)
+    }
+
+    /// A command with `--json`; answers the last JSON document that it prints.
+    pub(crate) fn ask(&self, arguments: &[&str]) -> Result<Value, Failure> {
+        let mut command = self.command(arguments)?;
         let answer = output(&mut command)?;
         last_document(&answer).ok_or_else(|| Failure::Answer {
             from: describe(&command),
@@ -213,6 +227,42 @@ impl Client {
             })
         };
         Ok(Transfer { sent: bytes("sent_bytes")?, received: bytes("received_bytes")?, took })
+    }
+
+    fn sync_command(&self, folder: &Path, remote: &str) -> Result<Command, Failure> {
+        fs::create_dir_all(folder).map_err(Failure::file(folder))?;
+        let folder = folder.to_string_lossy();
+        self.command(&["sync", &folder, remote, "--once", "--no-default-excludes"])
+    }
+
+    /// Syncs every file of a folder once, and returns the time. A missing folder is created.
+    pub(crate) fn sync(&self, folder: &Path, remote: &str) -> Result<Figure, Failure> {
+        let mut command = self.sync_command(folder, remote)?;
+        let start = Instant::now();
+        output(&mut command)?;
+        Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
+    }
+
+    /// Like [`Self::sync`], and also returns the client's peak memory.
+    pub(crate) fn sync_with_memory(
+        &self,
+        folder: &Path,
+        remote: &str,
+    ) -> Result<(Figure, Figure), Failure> {
+        let mut command = self.sync_command(folder, remote)?;
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
+        let start = Instant::now();
+        let child = command.spawn().map_err(Failure::io(describe(&command)))?;
+        let pids = [child.id()];
+        let ((exit, took), memory) = process::sample_memory(&pids, RESIDENT_PEAK, || {
+            (child.wait_with_output(), start.elapsed())
+        });
+        let exit = exit.map_err(Failure::io(describe(&command)))?;
+        if !exit.status.success() {
+            let said = String::from_utf8_lossy(&exit.stderr).trim().to_owned();
+            return Err(Failure::Exit { command: describe(&command), status: exit.status, said });
+        }
+        Ok((Figure::Seconds(took.as_secs_f64()), memory))
     }
 
     /// The id of the user's first share.

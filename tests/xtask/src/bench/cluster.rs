@@ -6,10 +6,12 @@ mod failover;
 mod garage;
 mod grpc;
 mod idle;
+mod large;
 mod load;
+mod loss;
 mod nodes;
 mod quic;
-mod upload;
+mod small;
 
 use std::path::{Path, PathBuf};
 
@@ -18,6 +20,8 @@ use crate::project::Project;
 
 use super::data::Sizes;
 use super::row::Row;
+
+pub(crate) use loss::{TRANSFERS_TASK, print_transfers};
 
 /// What the scenarios of clusters have to work with.
 pub(crate) struct Place<'a> {
@@ -35,9 +39,11 @@ pub(crate) struct Place<'a> {
 
 type Scenario = fn(&Place<'_>) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 5] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 7] = [
     ("commits", commits::measure),
-    ("cluster-upload", upload::measure),
+    ("cluster-large", large::measure),
+    ("cluster-small", small::measure),
+    ("loss", loss::measure),
     ("quic", quic::measure),
     ("idle", idle::measure),
     ("failover", failover::measure),
@@ -47,5 +53,3 @@ pub(crate) const SCENARIOS: [(&str, Scenario); 5] = [
 const NODES: usize = 3;
 /// Requests under way at one time.
 const CONNECTIONS: usize = 64;
-/// What the machine's host does besides comes and goes: each is the best of these, in turn.
-const ROUNDS: u64 = 3;

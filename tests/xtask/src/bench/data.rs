@@ -3,8 +3,10 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use crate::failure::Failure;
+use crate::project::run;
 
 /// How much each scenario works on.
 #[derive(Clone, Copy, Debug)]
@@ -21,6 +23,8 @@ pub(crate) struct Sizes {
     pub(crate) small: u64,
     /// Files of a share that holds many.
     pub(crate) many_files: u64,
+    /// Megabytes of the source tree.
+    pub(crate) tree_megabytes: u64,
     /// Commands that a cluster agrees on, in one round.
     pub(crate) commits: u64,
     /// Messages between nodes, in one round.
@@ -40,11 +44,22 @@ impl Sizes {
             small_files: 10_000 / by,
             small: 4096,
             many_files: 1_000_000 / by,
+            tree_megabytes: (200 / by).max(1),
             commits: 30_000 / by,
             messages: (250 / by).max(50),
             idle_seconds: (60 / by).max(10),
             failovers: (50 / by).max(1),
         }
+    }
+}
+
+/// Returns the positive number in an environment variable, or `default` if that is not set.
+pub(crate) fn number_from_env(name: &str, default: u64) -> Result<u64, Failure> {
+    let Some(value) = std::env::var_os(name) else { return Ok(default) };
+    let got = value.to_string_lossy().into_owned();
+    match got.parse::<u64>() {
+        Ok(number @ 1..) => Ok(number),
+        _ => Err(Failure::Answer { from: name.to_owned(), wanted: "a positive number", got }),
     }
 }
 
@@ -107,14 +122,45 @@ pub(crate) fn warm(path: &Path) -> Result<(), Failure> {
     read().map(drop).map_err(Failure::file(path))
 }
 
+/// Reads every file below a folder, like [`warm`].
+pub(crate) fn warm_folder(folder: &Path) -> Result<(), Failure> {
+    visit_files(folder, &mut warm)
+}
+
+/// Calls `visit` for each regular file below a folder, in name order.
+pub(crate) fn visit_files(
+    folder: &Path,
+    visit: &mut dyn FnMut(&Path) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let entries = fs::read_dir(folder).map_err(Failure::file(folder))?;
+    let mut entries = entries.collect::<Result<Vec<_>, _>>().map_err(Failure::file(folder))?;
+    entries.sort_by_cached_key(fs::DirEntry::file_name);
+    for entry in entries {
+        let kind = entry.file_type().map_err(Failure::file(folder))?;
+        if kind.is_dir() {
+            visit_files(&entry.path(), visit)?;
+        } else if kind.is_file() {
+            visit(&entry.path())?;
+        }
+    }
+    Ok(())
+}
+
+/// Fails unless two folders hold the same files, and prints those that differ.
+pub(crate) fn compare_folders(original: &Path, copy: &Path) -> Result<(), Failure> {
+    let flags = ["--recursive", "--brief", "--exclude=.scaidrive*"];
+    run(Command::new("diff").args(flags).arg(original).arg(copy))
+}
+
 /// A folder of `count` files, a hundred to a folder.
 pub(crate) fn small_files(folder: &Path, count: u64, size: u64, seed: u64) -> Result<(), Failure> {
     for index in 0..count {
         let inner = folder.join(format!("folder-{:03}", index / 100));
         fs::create_dir_all(&inner).map_err(Failure::file(&inner))?;
-        file(&inner.join(format!("file-{index:05}.bin")), size, seed.wrapping_add(index))?;
+        let path = inner.join(format!("file-{index:05}.bin"));
+        fs::write(&path, bytes(size, seed.wrapping_add(index))).map_err(Failure::file(&path))?;
     }
-    Ok(())
+    run(Command::new("sync").arg("--file-system").arg(folder))
 }
 
 /// A folder of `count` files, all in it.

@@ -13,6 +13,9 @@ use super::row::Figure;
 /// A body up to this many bytes is sent in one piece with its head.
 const SMALL: u64 = 64 << 10;
 
+/// Large enough that reading a download costs few system calls.
+const READ_BUFFER: usize = 64 << 10;
+
 pub(crate) struct Connection {
     reader: BufReader<TcpStream>,
     host: String,
@@ -35,7 +38,7 @@ impl Connection {
             "" => String::new(),
             token => format!("Authorization: Bearer {token}\r\n"),
         };
-        Ok(Self { reader: BufReader::new(stream), host, bearer })
+        Ok(Self { reader: BufReader::with_capacity(READ_BUFFER, stream), host, bearer })
     }
 
     /// The host and port that it leads to.
@@ -94,6 +97,21 @@ impl Connection {
         }
     }
 
+    /// Downloads a body of `size` bytes without keeping it. Each of the headers ends its line.
+    pub(crate) fn discard(&mut self, path: &str, headers: &str, size: u64) -> Result<(), Failure> {
+        let (host, bearer) = (&self.host, &self.bearer);
+        let head = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n{bearer}{headers}\r\n");
+        let sent = self.reader.get_mut().write_all(head.as_bytes());
+        let (status, received) = sent
+            .and_then(|()| read_response(&mut self.reader, &mut std::io::sink()))
+            .map_err(Failure::io(format!("GET {path}")))?;
+        if (status, received) == (200, size) {
+            return Ok(());
+        }
+        let got = format!("status {status} and {received} bytes of {size}");
+        Err(Failure::Answer { from: format!("GET {path}"), wanted: "the complete content", got })
+    }
+
     /// The seconds within which 99 of 100 of `count` GETs were answered, to the last byte.
     pub(crate) fn p99(&mut self, path: &str, count: usize) -> Result<Figure, Failure> {
         let mut seconds = Vec::with_capacity(count);
@@ -124,6 +142,13 @@ impl Answer {
 }
 
 fn read_answer(reader: &mut impl BufRead) -> std::io::Result<Answer> {
+    let mut body = Vec::new();
+    let (status, _) = read_response(reader, &mut body)?;
+    Ok(Answer { status, body })
+}
+
+/// Copies a response's body to `body`, and returns the status and the body's size.
+fn read_response(reader: &mut impl BufRead, body: &mut impl Write) -> std::io::Result<(u16, u64)> {
     let first = read_line(reader)?;
     let status = first.split(' ').nth(1).and_then(|code| code.parse().ok()).unwrap_or_default();
     let (mut length, mut chunked) = (0, false);
@@ -137,17 +162,16 @@ fn read_answer(reader: &mut impl BufRead) -> std::io::Result<Answer> {
         }
         chunked |= line.starts_with("transfer-encoding:") && line.contains("chunked");
     }
-    let mut body = Vec::new();
     if !chunked {
-        reader.take(length).read_to_end(&mut body)?;
-        return Ok(Answer { status, body });
+        return Ok((status, std::io::copy(&mut reader.take(length), body)?));
     }
+    let mut received = 0;
     loop {
         let size = u64::from_str_radix(&read_line(reader)?, 16).unwrap_or_default();
-        reader.take(size).read_to_end(&mut body)?;
+        received += std::io::copy(&mut reader.take(size), body)?;
         read_line(reader)?;
         if size == 0 {
-            return Ok(Answer { status, body });
+            return Ok((status, received));
         }
     }
 }

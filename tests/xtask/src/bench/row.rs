@@ -11,17 +11,20 @@ pub(crate) enum Figure {
     Bytes(u64),
     /// Of requests or messages. More of it is better.
     PerSecond(f64),
+    /// How many times as long something takes under a fault.
+    Slowdown(f64),
     /// What this machine could not measure.
     Unknown,
 }
 
 impl Figure {
-    fn number(self) -> f64 {
+    pub(crate) fn number(self) -> f64 {
         match self {
             Self::Seconds(seconds) => seconds,
             // A row compares bytes below 2^53.
             Self::Bytes(bytes) => bytes as f64,
             Self::PerSecond(rate) => rate,
+            Self::Slowdown(times) => times,
             Self::Unknown => f64::NAN,
         }
     }
@@ -41,6 +44,7 @@ impl Figure {
             Self::Seconds(_) => "seconds",
             Self::Bytes(_) => "bytes",
             Self::PerSecond(_) => "per second",
+            Self::Slowdown(_) => "times",
             Self::Unknown => "unknown",
         }
     }
@@ -54,6 +58,7 @@ impl fmt::Display for Figure {
             Self::Bytes(bytes) if bytes < 10_000 => format!("{bytes} B"),
             Self::Bytes(_) => format!("{:.2} MB", self.number() / 1e6),
             Self::PerSecond(rate) => format!("{rate:.0} /s"),
+            Self::Slowdown(times) => format!("{times:.2} x"),
             Self::Unknown => "?".to_owned(),
         };
         f.pad(&text)
@@ -73,6 +78,23 @@ pub(crate) struct Row {
 }
 
 impl Row {
+    /// Creates a row that holds if ours is at least `factor_min` times as good as the peer.
+    pub(crate) fn versus(
+        name: &'static str,
+        ours: Figure,
+        peer: Figure,
+        against: &'static str,
+        factor_min: f64,
+    ) -> Self {
+        let bound = if ours.is_rate() { factor_min } else { 1.0 / factor_min };
+        Self { name, ours, yardstick: peer, against, bound }
+    }
+
+    /// Converts the ratio or its bound to a factor, which is above 1 where ours is better.
+    fn factor(&self, ratio: f64) -> f64 {
+        if self.ours.is_rate() { ratio } else { 1.0 / ratio }
+    }
+
     pub(crate) fn ratio(&self) -> f64 {
         self.ours.number() / self.yardstick.number()
     }
@@ -99,19 +121,23 @@ impl Row {
 }
 
 pub(crate) fn table(rows: &[Row]) -> String {
-    let head = ["measured", "ours", "yardstick", "ratio", "bound"];
     let mut text = format!(
-        "{:<22} {:>12} {:>12} {:>8} {:>8}      against\n",
-        head[0], head[1], head[2], head[3], head[4]
+        "{:<22} {:>12} {:>12} {:>8} {:>8} {:>8} {:>8}      against\n",
+        "measured", "ours", "yardstick", "ratio", "bound", "factor", "at least"
     );
     for row in rows {
-        let ratio = if row.is_measured() { format!("{:.4}", row.ratio()) } else { "?".to_owned() };
+        let [ratio, factor] = if row.is_measured() {
+            [format!("{:.4}", row.ratio()), format!("{:.2}", row.factor(row.ratio()))]
+        } else {
+            ["?", "?"].map(str::to_owned)
+        };
         text += &format!(
-            "{:<22} {:>12} {:>12} {ratio:>8} {:>8} {}  {}\n",
+            "{:<22} {:>12} {:>12} {ratio:>8} {:>8.3} {factor:>8} {:>8.2} {}  {}\n",
             row.name,
             row.ours,
             row.yardstick,
             row.bound,
+            row.factor(row.bound),
             row.verdict(),
             row.against,
         );
@@ -131,6 +157,7 @@ pub(crate) fn json(rows: &[Row], shrink: u64) -> Value {
                 "against": row.against,
                 "ratio": row.ratio(),
                 "bound": row.bound,
+                "factor": row.factor(row.ratio()),
                 "holds": row.is_measured().then(|| row.holds()),
             })
         })
@@ -160,6 +187,18 @@ mod tests {
         assert!(row(quick, Figure::PerSecond(1.0)).holds());
         let under = row(slow, Figure::PerSecond(1.0));
         assert!(!under.holds() && table(&[under]).contains("UNDER"));
+    }
+
+    #[test]
+    fn a_factor_above_one_is_better_in_every_unit() {
+        for (ours, peer) in [
+            (Figure::Seconds(1.0), Figure::Seconds(2.0)),
+            (Figure::PerSecond(2.0), Figure::PerSecond(1.0)),
+        ] {
+            let row = Row::versus("a", ours, peer, "b", 2.0);
+            assert!(row.holds() && !Row::versus("a", ours, peer, "b", 2.1).holds());
+            assert_eq!(json(&[row], 1)["rows"][0]["factor"], 2.0);
+        }
     }
 
     #[test]

@@ -9,7 +9,9 @@ use crate::failure::Failure;
 use super::client::{Client, Node};
 use super::data::{self, Sizes};
 use super::http::Connection;
+use super::process::observe;
 use super::row::{Figure, Row};
+use super::small_files::SmallFiles;
 use super::yardstick::{Daemon, openssl_sha256};
 
 /// One node, one share, and a yardstick's daemon beside them.
@@ -25,7 +27,7 @@ pub(crate) struct Bench {
 
 type Scenario = fn(&mut Bench) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 8] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 10] = [
     ("large", large),
     ("memory", memory),
     ("delta", delta),
@@ -34,14 +36,14 @@ pub(crate) const SCENARIOS: [(&str, Scenario); 8] = [
     ("many", many),
     ("wake", wake),
     ("link-downloads", link_downloads),
+    ("source-tree", source_tree),
+    ("scale", scale),
 ];
 
 /// What a node may hold in memory while ten large files go up, and just after its start.
 const MEMORY_MAX: Figure = Figure::Bytes(400_000_000);
 const MEMORY_IDLE_MAX: Figure = Figure::Bytes(120_000_000);
 
-/// 4 MB may be sent where rsync, with the file sizes above, sends 2.12 MB.
-const RSYNC_BOUND: f64 = 1.88;
 /// Requests timed for one figure.
 const REQUESTS: usize = 500;
 
@@ -74,27 +76,33 @@ fn link_downloads(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     super::link_downloads::rows(&bench.binaries, &bench.path("link-downloads"), bench.sizes)
 }
 
+/// A source tree over a slow link, on a node of its own.
+fn source_tree(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
+    super::source_tree::rows(&bench.binaries, &bench.path("source-tree"), bench.sizes)
+}
+
+/// The client in a very large share, on a node of its own.
+fn scale(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
+    super::scale::rows(&bench.binaries, &bench.path("scale"), bench.sizes)
+}
+
 /// A large file up and down.
 fn large(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
-    let mut best = [Figure::Seconds(f64::INFINITY); 3];
-    // What else this machine's host does comes and goes: each is the better of two, in turn.
-    for seed in [12, 13] {
-        let large = bench.path("large.bin");
-        data::file(&large, bench.sizes.large, seed)?;
-        let hashing = openssl_sha256(&large)?;
-        let remote = bench.remote(&format!("large-{seed}.bin"));
-        let up = bench.first.transfer(&["put", text(&large), &remote])?;
-        let back = bench.path(&format!("large-{seed}.back"));
-        let down = bench.first.transfer(&["get", &remote, text(&back)])?;
-        for (best, now) in best.iter_mut().zip([hashing, up.took, down.took]) {
-            *best = best.better(now);
-        }
-    }
-    let [hashing, up, down] = best;
+    let (large, back) = (bench.path("large.bin"), bench.path("large.back"));
+    data::file(&large, bench.sizes.large, 12)?;
+    let hashing = openssl_sha256(&large)?;
+    let copy = || bench.daemon.copy_synced(&large, "large.bin");
+    let rsync = observe("rsync up", &[bench.daemon.pid()], copy)?;
+    let (remote, node) = (bench.remote("large.bin"), [bench.node.pid()]);
+    data::warm(&large)?;
+    let up = observe("ours up", &node, || bench.first.transfer(&["put", text(&large), &remote]))?;
+    let get = || bench.first.transfer(&["get", &remote, text(&back)]);
+    let down = observe("ours down", &node, get)?;
     let against = "openssl dgst -sha256 of it";
     Ok(vec![
-        Row { name: "upload-large", ours: up, yardstick: hashing, against, bound: 3.0 },
-        Row { name: "download-large", ours: down, yardstick: hashing, against, bound: 2.0 },
+        Row { name: "upload-large", ours: up.took, yardstick: hashing, against, bound: 3.0 },
+        Row::versus("upload-large-rsync", up.took, rsync, "rsync --fsync to a daemon", 1.3),
+        Row { name: "download-large", ours: down.took, yardstick: hashing, against, bound: 2.0 },
     ])
 }
 
@@ -165,20 +173,8 @@ fn delta(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     let rsync = "bytes that rsync sent";
     let size = "bytes of the file";
     Ok(vec![
-        Row {
-            name: "sent-after-overwrite",
-            ours: overwrite,
-            yardstick: rsync_overwrite,
-            against: rsync,
-            bound: RSYNC_BOUND,
-        },
-        Row {
-            name: "sent-after-insertion",
-            ours: insert,
-            yardstick: rsync_insert,
-            against: rsync,
-            bound: RSYNC_BOUND,
-        },
+        Row::versus("sent-after-overwrite", overwrite, rsync_overwrite, rsync, 1.0),
+        Row::versus("sent-after-insertion", insert, rsync_insert, rsync, 1.0),
         Row {
             name: "sent-for-known-content",
             ours: again,
@@ -196,21 +192,16 @@ fn delta(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     ])
 }
 
-/// Many small files up.
+/// Many small files up and down.
 fn small(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
-    let folder = bench.path("small");
-    data::small_files(&folder, bench.sizes.small_files, bench.sizes.small, 31)?;
-    let rsync = bench.daemon.copy_synced(&folder, "small")?;
-    let there = bench.remote("small");
-    bench.first.ask(&["mkdir", &there])?;
-    let up = bench.first.transfer(&["sync", text(&folder), &there, "--once"])?;
-    Ok(vec![Row {
-        name: "sync-small-files",
-        ours: up.took,
-        yardstick: rsync,
-        against: "rsync --fsync of them to a daemon",
-        bound: 2.0,
-    }])
+    let files = SmallFiles::create(&bench.scratch, bench.sizes)?;
+    let (rsync_up, rsync_down) = (files.rsync_up(&bench.daemon)?, files.rsync_down(&bench.daemon)?);
+    let downloader = bench.node.client(bench.path("downloader"));
+    let [up, down] = files.sync([&bench.first, &downloader], &[bench.node.pid()])?;
+    Ok(vec![
+        Row::versus("sync-small-files", up, rsync_up, "rsync --fsync to a daemon", 2.5),
+        Row::versus("download-small-files", down, rsync_down, "rsync from a daemon", 0.5),
+    ])
 }
 
 /// Pages of a listing, and path lookup, in a large folder and a small one.

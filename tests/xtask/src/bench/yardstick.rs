@@ -1,5 +1,6 @@
 //! What others do on this machine: openssl's SHA-256, and rsync to a daemon on loopback.
 
+use std::ffi::OsStr;
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::fs::MetadataExt;
@@ -20,10 +21,26 @@ pub(crate) fn openssl_sha256(file: &Path) -> Result<Figure, Failure> {
     Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
 }
 
+/// Runs rsync with flags that are separated by spaces, and returns its time.
+pub(crate) fn rsync(
+    flags: &str,
+    from: impl AsRef<OsStr>,
+    to: impl AsRef<OsStr>,
+) -> Result<Figure, Failure> {
+    let start = Instant::now();
+    output(Command::new("rsync").args(flags.split(' ')).arg(from).arg(to))?;
+    Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
+}
+
+/// Returns the URL of a path in the module of a [`Daemon`], or of a proxy to one.
+pub(crate) fn rsync_url(port: u16, path: &str) -> String {
+    format!("rsync://127.0.0.1:{port}/bench/{path}")
+}
+
 /// An rsync daemon with one writable module, `bench`; ends when dropped.
 pub(crate) struct Daemon {
     child: Child,
-    port: u16,
+    pub(crate) port: u16,
 }
 
 impl Daemon {
@@ -41,7 +58,7 @@ impl Daemon {
             .arg(format!("--config={}", config.display()))
             .stdin(Stdio::null())
             .stdout(Stdio::null());
-        let child = command.spawn().map_err(Failure::io(describe(&command)))?;
+        let child = command.spawn().map_err(Failure::io("starting rsync (apt install rsync)"))?;
         let daemon = Self { child, port };
         daemon.wait_until_it_listens()?;
         Ok(daemon)
@@ -60,23 +77,19 @@ impl Daemon {
         }
     }
 
-    fn address(&self, name: &str) -> String {
-        format!("rsync://127.0.0.1:{}/bench/{name}", self.port)
+    pub(crate) fn pid(&self) -> u32 {
+        self.child.id()
     }
 
-    /// The seconds to copy a folder there, every file synced.
-    pub(crate) fn copy_synced(&self, folder: &Path, name: &str) -> Result<Figure, Failure> {
-        let start = Instant::now();
-        let mut from = folder.as_os_str().to_owned();
-        from.push("/");
-        output(Command::new("rsync").args(["-r", "--fsync"]).arg(from).arg(self.address(name)))?;
-        Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
+    /// Returns the time to copy a file, or a folder whose path ends in a slash, syncing each file.
+    pub(crate) fn copy_synced(&self, source: &Path, name: &str) -> Result<Figure, Failure> {
+        rsync("-r --fsync", source, rsync_url(self.port, name))
     }
 
     /// The bytes sent to bring the daemon's copy of a file to its present content.
     pub(crate) fn send(&self, file: &Path, name: &str) -> Result<Figure, Failure> {
         let mut command = Command::new("rsync");
-        command.args(["--ignore-times", "--stats"]).arg(file).arg(self.address(name));
+        command.args(["--ignore-times", "--stats"]).arg(file).arg(rsync_url(self.port, name));
         // Grouping of digits depends on the locale.
         let answer = output(command.env("LC_ALL", "C"))?;
         bytes_sent(&answer).map(Figure::Bytes).ok_or_else(|| Failure::Answer {
@@ -122,7 +135,7 @@ pub(crate) fn all(scratch: &Path, sizes: &Sizes) -> Result<Vec<(&'static str, Fi
     let daemon = Daemon::start(scratch)?;
     let small: PathBuf = scratch.join("small");
     data::small_files(&small, sizes.small_files, sizes.small, 2)?;
-    let copying = daemon.copy_synced(&small, "small")?;
+    let copying = daemon.copy_synced(&small.join(""), "small")?;
     let edited = scratch.join("edited.bin");
     data::file(&edited, sizes.edited, 3)?;
     let first = daemon.send(&edited, "edited.bin")?;

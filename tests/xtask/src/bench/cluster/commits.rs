@@ -8,10 +8,13 @@ use super::super::http::Connection;
 use super::super::row::{Figure, Row};
 use super::etcd::Etcd;
 use super::nodes::Cluster;
-use super::{CONNECTIONS, Place, ROUNDS, load};
+use super::{CONNECTIONS, NODES, Place, load};
 
 /// Shares that the folders are made in.
 const SHARES: usize = 8;
+
+/// A single connection makes this fraction of the commits at each member.
+const SINGLE_DIVISOR: u64 = 30;
 
 /// A connection, and the folder that it makes folders in.
 struct Maker {
@@ -21,35 +24,41 @@ struct Maker {
 }
 
 pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
-    let row =
-        |ours, yardstick, against| Row { name: "commits", ours, yardstick, against, bound: 1.0 };
-    let Some(etcd) = Etcd::start(place.scratch)? else {
-        let against = "etcd: there is no `etcd` on the PATH";
-        return Ok(vec![row(Figure::Unknown, Figure::Unknown, against)]);
+    let count = place.sizes.commits;
+    let (peer, against) = match Etcd::start(place.scratch)? {
+        Some(etcd) => {
+            let mut channels = etcd.channels(CONNECTIONS)?;
+            let peer = rates("etcd", &mut channels, count, |channel, key| channel.put(key))?;
+            (peer, "puts of 256 bytes to three members of etcd, by gRPC")
+        }
+        None => ([Figure::Unknown; 2], "`etcd` is not on the PATH: apt install etcd-server"),
     };
     let cluster = Cluster::form(place)?;
-    let mut makers = makers(&cluster)?;
-    let mut gateway = etcd.gateway(CONNECTIONS)?;
-    let mut channels = etcd.channels(CONNECTIONS)?;
-    let count = place.sizes.commits;
-    let [mut ours, mut json, mut grpc] = [Figure::PerSecond(0.0); 3];
-    for round in 0..ROUNDS {
-        json = json.better(load::rate(&mut gateway, count, |one, number| {
-            one.put_json(&key(round, number, "json"))
-        })?);
-        grpc = grpc.better(load::rate(&mut channels, count, |one, number| {
-            one.put(&key(round, number, "grpc"))
-        })?);
-        ours = ours.better(load::rate(&mut makers, count, |maker, number| {
-            maker.make(&format!("folder {round}-{number:06}")).map(drop)
-        })?);
-    }
-    println!("etcd: {json} by JSON, {grpc} by gRPC; ours: {ours}");
-    Ok(vec![row(ours, json.better(grpc), "puts of 256 bytes to three members of etcd")])
+    let ours = rates("ours", &mut makers(&cluster)?, count, |one, name| one.make(name).map(drop))?;
+    Ok(vec![
+        Row::versus("commits-single", ours[0], peer[0], against, 1.0),
+        Row::versus("commits", ours[1], peer[1], against, 2.0),
+    ])
 }
 
-fn key(round: u64, number: u64, way: &str) -> String {
-    format!("{way}/{round}/{number:06}")
+/// Returns the commits a second on one connection and on all. The single connection tries each
+/// member and the best counts, so that the result does not depend on which one is the leader.
+fn rates<C: Send>(
+    label: &str,
+    connections: &mut [C],
+    count: u64,
+    commit: impl Fn(&mut C, &str) -> Result<(), Failure> + Sync,
+) -> Result<[Figure; 2], Failure> {
+    let mut single = Figure::PerSecond(0.0);
+    for (member, connection) in connections.chunks_mut(1).take(NODES).enumerate() {
+        let rate = load::rate(connection, count.div_ceil(SINGLE_DIVISOR), |one, number| {
+            commit(one, &format!("single-{member}-{number:06}"))
+        })?;
+        println!("{label}: {rate} on one connection to member {member}");
+        single = single.better(rate);
+    }
+    let all = load::rate(connections, count, |one, number| commit(one, &format!("{number:06}")))?;
+    Ok([single, all])
 }
 
 fn makers(cluster: &Cluster) -> Result<Vec<Maker>, Failure> {

@@ -4,12 +4,9 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
-
 use crate::failure::Failure;
 use crate::project::describe;
 
-use super::super::http::Connection;
 use super::super::yardstick::free_port;
 use super::NODES;
 use super::grpc::Channel;
@@ -26,9 +23,6 @@ pub(super) struct Etcd {
     members: Vec<Child>,
     urls: Vec<String>,
 }
-
-/// A connection to the JSON gateway.
-pub(super) struct Gateway(Connection);
 
 impl Etcd {
     /// Starts the members over fresh data directories, and waits until they take a put; nothing
@@ -64,7 +58,7 @@ impl Etcd {
 
     fn wait_until_it_takes_puts(&self) -> Result<(), Failure> {
         let start = Instant::now();
-        let put = |url: &String| Gateway(Connection::open(url, "")?).put_json("first");
+        let put = |url: &String| Channel::open(url)?.put("first");
         while let Err(failure) = self.urls.iter().try_for_each(put) {
             if start.elapsed() > PATIENCE {
                 return Err(failure);
@@ -74,13 +68,7 @@ impl Etcd {
         Ok(())
     }
 
-    /// So many connections to the JSON gateways, spread over the members.
-    pub(super) fn gateway(&self, count: usize) -> Result<Vec<Gateway>, Failure> {
-        let urls = self.urls.iter().cycle().take(count);
-        urls.map(|url| Connection::open(url, "").map(Gateway)).collect()
-    }
-
-    /// The same, for gRPC.
+    /// Opens gRPC connections, spread over the members.
     pub(super) fn channels(&self, count: usize) -> Result<Vec<Channel>, Failure> {
         self.urls.iter().cycle().take(count).map(|url| Channel::open(url)).collect()
     }
@@ -92,42 +80,6 @@ impl Drop for Etcd {
             // It may have ended already, which is what is wanted.
             let _ = member.kill();
             let _ = member.wait();
-        }
-    }
-}
-
-impl Gateway {
-    pub(super) fn put_json(&mut self, key: &str) -> Result<(), Failure> {
-        let body = json!({ "key": base64(key.as_bytes()), "value": base64(&VALUE) });
-        self.0.post("/v3/kv/put", &body).map(drop)
-    }
-}
-
-/// The gateway's JSON has bytes in base 64 (RFC 4648, 4).
-fn base64(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for part in bytes.chunks(3) {
-        let bits = part.iter().fold(0_u32, |bits, byte| bits << 8 | u32::from(*byte));
-        let bits = bits << (8 * (3 - part.len()));
-        for digit in 0..4 {
-            let value = bits >> (18 - 6 * digit) & 0x3f;
-            let is_there = digit <= part.len();
-            text.push(if is_there { char::from(DIGITS[value as usize]) } else { '=' });
-        }
-    }
-    text
-}
-
-#[cfg(test)]
-mod tests {
-    use super::base64;
-
-    /// RFC 4648, 10.
-    #[test]
-    fn bytes_are_written_in_base_64() {
-        for (bytes, text) in [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foobar", "Zm9vYmFy")] {
-            assert_eq!(base64(bytes.as_bytes()), text);
         }
     }
 }

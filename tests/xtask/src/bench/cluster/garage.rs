@@ -18,6 +18,10 @@ use super::{NODES, Place};
 const PATIENCE: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_millis(200);
 
+/// Stands in for the baseline's description when there is no binary.
+pub(super) const MISSING: &str = "Garage is missing: run `micromamba create -p DIR -c conda-forge \
+                                  garage=2.2`, and add DIR/bin to the PATH or pass --garage";
+
 const BUCKET: &str = "bench";
 /// A key of the form that Garage wants, for a cluster that is gone in minutes.
 const KEY: &str = "GK0123456789abcdef01234567";
@@ -98,6 +102,22 @@ impl Garage {
         self.urls.iter().cycle().take(count).map(|url| Connection::open(url, "")).collect()
     }
 
+    pub(super) fn pids(&self) -> Vec<u32> {
+        self.nodes.iter().map(Child::id).collect()
+    }
+
+    /// Downloads an object of `size` bytes without keeping it.
+    pub(super) fn get(
+        &self,
+        connection: &mut Connection,
+        name: &str,
+        size: u64,
+    ) -> Result<(), Failure> {
+        let path = format!("/{BUCKET}/{name}");
+        let headers = sign("GET", connection.host(), &path, &self.date);
+        connection.discard(&path, &headers, size)
+    }
+
     /// Puts an object.
     pub(super) fn put(
         &self,
@@ -107,7 +127,7 @@ impl Garage {
         size: u64,
     ) -> Result<(), Failure> {
         let path = format!("/{BUCKET}/{name}");
-        let headers = sign(connection.host(), &path, &self.date);
+        let headers = sign("PUT", connection.host(), &path, &self.date);
         connection.send("PUT", &path, &headers, content, size).map(drop)
     }
 }
@@ -132,12 +152,12 @@ fn configuration(home: &Path, [nodes, people]: [u16; 2]) -> String {
     )
 }
 
-/// The headers of a PUT that prove who sends it (AWS Signature Version 4).
-fn sign(host: &str, path: &str, date: &str) -> String {
+/// The headers of a request that prove who sends it (AWS Signature Version 4).
+fn sign(method: &str, host: &str, path: &str, date: &str) -> String {
     const SIGNED: &str = "host;x-amz-content-sha256;x-amz-date";
     const CONTENT: &str = "UNSIGNED-PAYLOAD";
     let headers = format!("x-amz-content-sha256:{CONTENT}\nx-amz-date:{date}\n");
-    let request = format!("PUT\n{path}\n\nhost:{host}\n{headers}\n{SIGNED}\n{CONTENT}");
+    let request = format!("{method}\n{path}\n\nhost:{host}\n{headers}\n{SIGNED}\n{CONTENT}");
     let day = date.split('T').next().unwrap_or_default();
     let scope = format!("{day}/{REGION}/s3/aws4_request");
     let digest = hex(&Sha256::digest(request));
@@ -183,7 +203,7 @@ mod tests {
         let secret = "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY";
         let key = signing_key(secret, ["20120215", "us-east-1", "iam"]);
         assert!(hex(&key).starts_with("f4780e2d9f65fa895f9c67b32ce1baf0"));
-        let headers = sign("127.0.0.1:1", "/bench/a", "20120215T010203Z");
+        let headers = sign("PUT", "127.0.0.1:1", "/bench/a", "20120215T010203Z");
         assert!(headers.starts_with("x-amz-content-sha256:UNSIGNED-PAYLOAD\r\nx-amz-date:2012"));
         assert!(headers.ends_with("\r\n") && !headers.contains("\n\n"));
     }

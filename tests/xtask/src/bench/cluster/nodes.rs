@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::failure::Failure;
-use crate::project::{describe, output};
+use crate::project::output;
 
-use super::super::client::{Addresses, Client, Running, order, token};
+use super::super::client::{Addresses, Client, Running, bytes_on_disk, order, token};
 use super::super::http::Connection;
 use super::super::yardstick::free_port;
 use super::{NODES, Place};
@@ -26,9 +26,9 @@ pub(super) struct Cluster {
     token: String,
 }
 
-fn addresses() -> Result<Addresses, Failure> {
-    let free = || free_port().map(|port| format!("127.0.0.1:{port}"));
-    Ok(Addresses { people: free()?, nodes: free()? })
+fn addresses(cluster_host: &str) -> Result<Addresses, Failure> {
+    let free = |host: &str| free_port().map(|port| format!("{host}:{port}"));
+    Ok(Addresses { people: free("127.0.0.1")?, nodes: free(cluster_host)? })
 }
 
 /// What a command about a data directory prints.
@@ -40,15 +40,20 @@ fn ask(binaries: &Path, data: &Path, arguments: &[&str]) -> Result<String, Failu
 impl Cluster {
     /// Forms it, and waits until every node is up and votes, and no earlier map is needed.
     pub(super) fn form(place: &Place<'_>) -> Result<Self, Failure> {
-        let (binaries, home) = (place.binaries.to_owned(), place.scratch.join("cluster"));
+        Self::form_on(place.binaries, place.scratch, "127.0.0.1")
+    }
+
+    /// Like [`Self::form`], with the traffic between nodes on the loopback address `host`.
+    pub(super) fn form_on(binaries: &Path, scratch: &Path, host: &str) -> Result<Self, Failure> {
+        let (binaries, home) = (binaries.to_owned(), scratch.join("cluster"));
         let data = |number: usize| home.join(format!("node{number}"));
-        let first = addresses()?;
+        let first = addresses(host)?;
         output(&mut order(&binaries, "init", &data(1), &first))?;
         let mut nodes = vec![Running::start(&binaries, &data(1), &first)?.0];
         let uses = (NODES - 1).to_string();
         let secret = ask(&binaries, &data(1), &["join-token", "--uses", &uses])?;
         for number in 2..=NODES {
-            let own = addresses()?;
+            let own = addresses(host)?;
             let mut join = order(&binaries, "join", &data(number), &own);
             output(join.args(["--via", &first.nodes, "--token", secret.trim()]))?;
             nodes.push(Running::start(&binaries, &data(number), &own)?.0);
@@ -83,26 +88,21 @@ impl Cluster {
         nodes.map(|node| Connection::open(&node.url, &self.token)).collect()
     }
 
-    /// Someone who knows all nodes.
-    pub(super) fn client(&self) -> Client {
+    pub(super) fn pids(&self) -> Vec<u32> {
+        self.nodes.iter().map(Running::pid).collect()
+    }
+
+    /// Returns a client that knows all nodes. Each name has its own state.
+    pub(super) fn client(&self, name: &str) -> Client {
         let urls: Vec<&str> = self.nodes.iter().map(|node| node.url.as_str()).collect();
-        Client::new(&self.binaries, self.home.join("client"), &urls.join(","), &self.token)
+        Client::new(&self.binaries, self.home.join(name), &urls.join(","), &self.token)
     }
 
     /// Bytes that the nodes' data directories take on the drive.
     pub(super) fn bytes_on_disk(&self) -> Result<u64, Failure> {
-        let mut command = Command::new("du");
-        command.args(["--summarize", "--total", "--block-size=1"]);
-        command.args((1..=self.nodes.len()).map(|number| self.home.join(format!("node{number}"))));
-        total(&mut command)
+        let data = |number| self.home.join(format!("node{number}"));
+        bytes_on_disk(&(1..=self.nodes.len()).map(data).collect::<Vec<_>>())
     }
-}
-
-/// The last figure that `du` prints.
-pub(super) fn total(du: &mut Command) -> Result<u64, Failure> {
-    let said = output(du)?;
-    let last = said.lines().last().and_then(|line| line.split_whitespace().next()?.parse().ok());
-    last.ok_or_else(|| Failure::Answer { from: describe(du), wanted: "a total", got: said })
 }
 
 fn is_settled(status: &Value) -> bool {

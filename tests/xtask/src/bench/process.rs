@@ -1,0 +1,152 @@
+//! The CPU time and memory of running processes, read from `/proc`.
+
+use std::fs;
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use crate::failure::Failure;
+use crate::project::run;
+
+use super::row::Figure;
+
+/// Linux reports CPU time in hundredths of a second, on every machine.
+const TICKS_PER_SECOND: f64 = 100.0;
+/// Servers are idle when they use less than a tenth of a core for this long.
+const IDLE_WINDOW: Duration = Duration::from_millis(400);
+/// How long a measurement waits for the background work of the previous one.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The field of `/proc/PID/status` with the current resident memory.
+pub(super) const RESIDENT: &str = "VmRSS:";
+/// The field with the most resident memory since the process started.
+pub(super) const RESIDENT_PEAK: &str = "VmHWM:";
+
+/// What a process and its finished children have used since its start.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Usage {
+    pub(super) cpu_seconds: f64,
+    pub(super) written_bytes: u64,
+}
+
+fn read(pid: u32, name: &str) -> Result<String, Failure> {
+    let path = format!("/proc/{pid}/{name}");
+    fs::read_to_string(&path).map_err(Failure::io(path))
+}
+
+pub(super) fn usage(pid: u32) -> Result<Usage, Failure> {
+    let (stat, io) = (read(pid, "stat")?, read(pid, "io")?);
+    parse_usage(&stat, &io).ok_or_else(|| Failure::Answer {
+        from: format!("/proc/{pid}"),
+        wanted: "CPU time and bytes written",
+        got: stat + &io,
+    })
+}
+
+fn parse_usage(stat: &str, io: &str) -> Option<Usage> {
+    // The second field is the program's name in parentheses, which may have anything in it.
+    let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+    let ticks = |field: usize| fields.get(field - 3)?.parse::<f64>().ok();
+    let written = io.lines().find_map(|line| line.strip_prefix("write_bytes: "))?;
+    Some(Usage {
+        cpu_seconds: (ticks(14)? + ticks(15)? + ticks(16)? + ticks(17)?) / TICKS_PER_SECOND,
+        written_bytes: written.parse().ok()?,
+    })
+}
+
+fn cpu_seconds(pids: &[u32]) -> Result<f64, Failure> {
+    pids.iter().map(|pid| usage(*pid).map(|usage| usage.cpu_seconds)).sum()
+}
+
+/// Returns the sum of a memory field over the processes, in bytes.
+pub(super) fn memory(pids: &[u32], field: &'static str) -> Result<u64, Failure> {
+    let mut total = 0;
+    for pid in pids {
+        let status = read(*pid, "status")?;
+        let line = status.lines().find_map(|line| line.strip_prefix(field));
+        let kib = line.and_then(|line| line.trim().strip_suffix(" kB")?.parse::<u64>().ok());
+        let Some(kib) = kib else {
+            let from = format!("/proc/{pid}/status");
+            return Err(Failure::Answer { from, wanted: field, got: status });
+        };
+        total += kib << 10;
+    }
+    Ok(total)
+}
+
+/// Runs `work`, and returns its result with the largest sample of [`memory`] taken meanwhile.
+pub(super) fn sample_memory<T>(
+    pids: &[u32],
+    field: &'static str,
+    work: impl FnOnce() -> T,
+) -> (T, Figure) {
+    let is_done = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        let sampler = scope.spawn(|| {
+            let mut peak = None;
+            loop {
+                // A process that has exited has no memory to report.
+                peak = memory(pids, field).ok().max(peak);
+                if is_done.load(Ordering::Relaxed) {
+                    return peak;
+                }
+                std::thread::sleep(SAMPLE_INTERVAL);
+            }
+        });
+        let result = work();
+        is_done.store(true, Ordering::Relaxed);
+        let peak = sampler.join().expect("the sampler ignores errors");
+        (result, peak.map_or(Figure::Unknown, Figure::Bytes))
+    })
+}
+
+/// Waits for background work such as indexing to end, but no longer than `timeout`.
+pub(super) fn wait_until_idle(servers: &[u32], timeout: Duration) -> Result<(), Failure> {
+    let start = Instant::now();
+    while start.elapsed() < timeout {
+        let before = cpu_seconds(servers)?;
+        std::thread::sleep(IDLE_WINDOW);
+        if cpu_seconds(servers)? - before < IDLE_WINDOW.as_secs_f64() / 10.0 {
+            return Ok(());
+        }
+    }
+    println!("the servers are still busy after {} s; measuring anyway", timeout.as_secs());
+    Ok(())
+}
+
+/// Runs `work` once the servers and the disk are idle, and prints the CPU time of both sides.
+pub(super) fn observe<T>(
+    label: &str,
+    servers: &[u32],
+    work: impl FnOnce() -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    wait_until_idle(servers, IDLE_TIMEOUT)?;
+    run(&mut Command::new("sync"))?;
+    let client = [std::process::id()];
+    let before = (cpu_seconds(servers)?, cpu_seconds(&client)?);
+    let start = Instant::now();
+    let result = work()?;
+    println!(
+        "{label}: {:.2} s; CPU: servers {:.2} s, client {:.2} s",
+        start.elapsed().as_secs_f64(),
+        cpu_seconds(servers)? - before.0,
+        cpu_seconds(&client)? - before.1,
+    );
+    Ok(result)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_usage_of_a_process_is_read() {
+        let stat = "7 (a) b) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 75 25 20 0 9 0 33 0 0";
+        let io = "rchar: 9\nwrite_bytes: 8192\ncancelled_write_bytes: 0\n";
+        assert_eq!(parse_usage(stat, io), Some(Usage { cpu_seconds: 3.0, written_bytes: 8_192 }));
+        assert!(usage(std::process::id()).is_ok());
+        let sampled = sample_memory(&[std::process::id()], RESIDENT, || 7);
+        assert!(matches!(sampled, (7, Figure::Bytes(1..))));
+    }
+}

@@ -1,0 +1,172 @@
+//! A TCP proxy on loopback that counts bytes and delays them like a slow link.
+//!
+//! All connections share the link's rate in each direction, and a new connection waits one round
+//! trip for its handshake. Slow start, loss and packet headers are not modelled.
+
+use std::io::{self, Read, Write};
+use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
+
+use crate::failure::Failure;
+
+/// The most bytes that are delayed as one piece.
+const PIECE_BYTES: usize = 16 << 10;
+/// The most pieces in flight in one direction of a connection.
+const PIECES_MAX: usize = 4_096;
+/// A sender is not read while the link has this much to transmit.
+const QUEUE_MAX: Duration = Duration::from_millis(20);
+
+#[derive(Clone, Copy)]
+pub(super) struct Link {
+    pub(super) round_trip: Duration,
+    /// In each direction.
+    pub(super) bits_per_second: f64,
+}
+
+/// One direction of the link.
+struct Lane {
+    link: Link,
+    /// When everything accepted so far has been transmitted.
+    free_at: Mutex<Instant>,
+    bytes: AtomicU64,
+}
+
+impl Lane {
+    fn new(link: Link) -> Self {
+        Self { link, free_at: Mutex::new(Instant::now()), bytes: AtomicU64::new(0) }
+    }
+
+    /// Queues bytes at `now`, and returns when the last of them has been transmitted.
+    fn transmit(&self, bytes: usize, now: Instant) -> Instant {
+        self.bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+        let duration = Duration::from_secs_f64(bytes as f64 * 8.0 / self.link.bits_per_second);
+        let mut free_at = self.free_at.lock().expect("no thread panics with the lock");
+        *free_at = now.max(*free_at) + duration;
+        *free_at
+    }
+
+    /// Copies one direction of a connection until either side closes it.
+    fn relay(&self, mut from: &TcpStream, mut to: &TcpStream) {
+        let (queue, pieces) = mpsc::sync_channel::<(Instant, Vec<u8>)>(PIECES_MAX);
+        std::thread::scope(|scope| {
+            scope.spawn(move || {
+                for (arrival, piece) in pieces {
+                    std::thread::sleep(arrival.saturating_duration_since(Instant::now()));
+                    if to.write_all(&piece).is_err() {
+                        break;
+                    }
+                }
+                // This fails only if the receiver has already closed the connection.
+                let _ = to.shutdown(Shutdown::Write);
+            });
+            let mut buffer = [0; PIECE_BYTES];
+            while let Ok(count @ 1..) = from.read(&mut buffer) {
+                let sent = self.transmit(count, Instant::now());
+                let arrival = sent + self.link.round_trip / 2;
+                if queue.send((arrival, buffer[..count].to_vec())).is_err() {
+                    break;
+                }
+                std::thread::sleep(sent.saturating_duration_since(Instant::now() + QUEUE_MAX));
+            }
+            drop(queue);
+        });
+    }
+}
+
+struct State {
+    up: Lane,
+    down: Lane,
+    is_stopped: AtomicBool,
+}
+
+impl State {
+    fn serve(&self, client: &TcpStream, server_port: u16) -> io::Result<()> {
+        std::thread::sleep(self.up.link.round_trip);
+        let server = TcpStream::connect((Ipv4Addr::LOCALHOST, server_port))?;
+        client.set_nodelay(true)?;
+        server.set_nodelay(true)?;
+        std::thread::scope(|scope| {
+            scope.spawn(|| self.up.relay(client, &server));
+            self.down.relay(&server, client);
+        });
+        Ok(())
+    }
+}
+
+/// Stops accepting connections when dropped.
+pub(super) struct Proxy {
+    pub(super) port: u16,
+    state: Arc<State>,
+}
+
+impl Proxy {
+    /// Starts a proxy to a port on loopback.
+    pub(super) fn start(server_port: u16, link: Link) -> Result<Self, Failure> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0));
+        let listener = listener.map_err(Failure::io("starting the proxy"))?;
+        let port = listener.local_addr().map_err(Failure::io("starting the proxy"))?.port();
+        let (up, down) = (Lane::new(link), Lane::new(link));
+        let state = Arc::new(State { up, down, is_stopped: AtomicBool::new(false) });
+        let proxy = Self { port, state: Arc::clone(&state) };
+        std::thread::spawn(move || {
+            for client in listener.incoming().map_while(Result::ok) {
+                if state.is_stopped.load(Ordering::SeqCst) {
+                    break;
+                }
+                let state = Arc::clone(&state);
+                std::thread::spawn(move || {
+                    if let Err(error) = state.serve(&client, server_port) {
+                        eprintln!("the proxy dropped a connection: {error}");
+                    }
+                });
+            }
+        });
+        Ok(proxy)
+    }
+
+    /// Returns the bytes towards the server and towards the client since the previous call.
+    pub(super) fn take_counts(&self) -> [u64; 2] {
+        [&self.state.up, &self.state.down].map(|lane| lane.bytes.swap(0, Ordering::Relaxed))
+    }
+}
+
+impl Drop for Proxy {
+    fn drop(&mut self) {
+        self.state.is_stopped.store(true, Ordering::SeqCst);
+        // The connection wakes the accepting thread, unless that has already ended.
+        let _ = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pieces_queue_behind_each_other() {
+        let lane = Lane::new(Link { round_trip: Duration::ZERO, bits_per_second: 8_000.0 });
+        let start = Instant::now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        assert_eq!(lane.transmit(1_000, at(0)), at(1));
+        assert_eq!(lane.transmit(2_000, at(0)), at(3));
+        assert_eq!(lane.transmit(1_000, at(10)), at(11), "idle time is not saved up");
+    }
+
+    #[test]
+    fn bytes_are_relayed_and_counted() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let link = Link { round_trip: Duration::from_millis(2), bits_per_second: 1e9 };
+        let proxy = Proxy::start(listener.local_addr().unwrap().port(), link).unwrap();
+        let mut client = TcpStream::connect((Ipv4Addr::LOCALHOST, proxy.port)).unwrap();
+        client.write_all(b"request").unwrap();
+        client.shutdown(Shutdown::Write).unwrap();
+        let (mut server, _) = listener.accept().unwrap();
+        assert_eq!(io::read_to_string(&server).unwrap(), "request");
+        server.write_all(b"ok").unwrap();
+        drop(server);
+        assert_eq!(io::read_to_string(&client).unwrap(), "ok");
+        assert_eq!((proxy.take_counts(), proxy.take_counts()), ([7, 2], [0, 0]));
+    }
+}
