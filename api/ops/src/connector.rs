@@ -81,7 +81,8 @@ impl ConnectorSession {
     /// # Errors
     /// If any of them cannot be stored.
     pub async fn store_small(&self, files: Vec<Bytes>) -> Result<Vec<StoredContent>, OpError> {
-        let stored = Box::pin(self.ops.write_small_files(self.lease.tenant, files)).await?;
+        let (tenant, ticket) = (self.lease.tenant, self.ops.lease.ticket());
+        let stored = Box::pin(self.ops.write_small_files(tenant, ticket, files)).await?;
         Ok(stored.into_iter().map(StoredContent).collect())
     }
 

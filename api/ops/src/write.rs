@@ -198,9 +198,10 @@ impl Ops {
     pub(crate) async fn write_small_files(
         &self,
         tenant: TenantId,
+        ticket: Ticket,
         files: Vec<Bytes>,
     ) -> Result<Vec<Finished>, OpError> {
-        let (ticket, mut chunks) = (self.lease.ticket(), Vec::new());
+        let mut chunks = Vec::new();
         for plain in files.iter().filter(|file| !file.is_empty()).cloned() {
             self.meter().count_upload(plain.len());
             let generation = ticket.next().ok_or(OpError::unavailable())?;

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use node_base::{Sha256, ShareId, limits};
+use node_world::Task;
 use raft_meta::Refusal;
 use raft_meta::command::item::CommitFiles;
 use raft_meta::command::{BatchFile, BatchTarget, ParentRef};
@@ -13,12 +15,16 @@ use super::{FileDetails, Files, Operation};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::lease::Ticket;
-use crate::write::{FileWriter, Unnamed};
+use crate::write::{FileWriter, Finished, Unnamed};
 
 /// The largest file of a batch: its manifest fits into its version's row however it is chunked.
 const BATCH_FILE_MAX: u64 = (limits::MANIFEST_PAGE * limits::CDC_MIN) as u64;
-/// The files of a batch that are written at a time, and their bytes. They share disk syncs.
-const IN_FLIGHT_FILES_MAX: usize = 256;
+/// Files of one chunk are written in groups of this many files or bytes. A group shares one
+/// message to each node and one sync of each drive.
+const GROUP_FILES: usize = 256;
+const GROUP_BYTES: u64 = 1 << 20;
+/// The groups and larger files of a batch that are written at a time, and their bytes.
+const IN_FLIGHT_WRITES_MAX: usize = 256;
 const IN_FLIGHT_BYTES_MAX: u64 = 16 << 20;
 
 /// A file of a batch, without its content.
@@ -36,8 +42,10 @@ pub struct FileBatch {
     call: Call,
     share: ShareId,
     ticket: Ticket,
-    /// Received files whose content is not yet known to be durable, with their sizes.
-    in_flight: VecDeque<(BatchItem, FileWriter, u64)>,
+    /// Received files of one chunk whose write has not started.
+    group: Vec<(BatchItem, Bytes)>,
+    group_bytes: u64,
+    in_flight: VecDeque<InFlight>,
     files: Vec<BatchFile>,
     uncommitted: Vec<Arc<Unnamed>>,
     /// Files rejected before the commit, by their position in the batch.
@@ -46,11 +54,20 @@ pub struct FileBatch {
     hashes: Vec<u8>,
 }
 
+/// Received files whose content is not yet known to be durable.
+struct InFlight {
+    items: Vec<BatchItem>,
+    bytes: u64,
+    written: Task<Result<Vec<Finished>, OpError>>,
+}
+
 /// One file of a batch that is being written.
 pub struct BatchFileWrite<'a> {
     batch: &'a mut FileBatch,
     item: BatchItem,
-    writer: FileWriter,
+    /// The content, until it may be longer than one chunk. From then on it goes to `writer`.
+    buffered: Vec<u8>,
+    writer: Option<Box<FileWriter>>,
     size: u64,
 }
 
@@ -63,6 +80,8 @@ impl Files<'_> {
                 call: self.call.clone(),
                 share,
                 ticket: self.ops.lease.ticket(),
+                group: Vec::new(),
+                group_bytes: 0,
                 in_flight: VecDeque::new(),
                 files: Vec::new(),
                 uncommitted: Vec::new(),
@@ -82,7 +101,19 @@ impl BatchFileWrite<'_> {
     /// Why a chunk could not be stored.
     pub async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
         self.size += bytes.len() as u64;
-        if self.size > BATCH_FILE_MAX { Ok(()) } else { self.writer.push(bytes).await }
+        if self.size > BATCH_FILE_MAX {
+            return Ok(());
+        }
+        if self.size <= limits::CDC_MIN as u64 {
+            self.buffered.extend_from_slice(bytes);
+            return Ok(());
+        }
+        let batch = &*self.batch;
+        let writer = self.writer.get_or_insert_with(|| {
+            Box::new(FileWriter::new(&batch.ops, batch.call.tenant(), batch.ticket.clone()))
+        });
+        writer.push(&std::mem::take(&mut self.buffered)).await?;
+        writer.push(bytes).await
     }
 
     /// Adds the file to its batch, as rejected if it is too large.
@@ -90,8 +121,9 @@ impl BatchFileWrite<'_> {
     /// # Errors
     /// Why a chunk could not be stored.
     pub async fn finish(self) -> Result<(), OpError> {
-        let Self { batch, item, mut writer, size } = self;
+        let Self { batch, item, buffered, writer, size } = self;
         if size > BATCH_FILE_MAX {
+            batch.write_group();
             batch.settle(0).await?;
             let rule =
                 format!("a file of more than {BATCH_FILE_MAX} bytes needs an upload session");
@@ -101,34 +133,59 @@ impl BatchFileWrite<'_> {
             batch.hashes.extend(Sha256([0; 32]).0);
             return Ok(());
         }
-        writer.close().await?;
-        batch.in_flight.push_back((item, writer, size));
-        batch.settle(IN_FLIGHT_FILES_MAX).await
+        if let Some(writer) = writer {
+            // Files are committed in the order in which their writes start.
+            batch.write_group();
+            let finish = async move { (*writer).finish().await.map(|finished| vec![finished]) };
+            let written = batch.ops.world.spawn(finish);
+            batch.in_flight.push_back(InFlight { items: vec![item], bytes: size, written });
+        } else {
+            batch.group.push((item, Bytes::from(buffered)));
+            batch.group_bytes += size;
+            if batch.group.len() < GROUP_FILES && batch.group_bytes < GROUP_BYTES {
+                return Ok(());
+            }
+            batch.write_group();
+        }
+        batch.settle(IN_FLIGHT_WRITES_MAX).await
     }
 }
 
 impl FileBatch {
-    /// Waits for the oldest files until at most `left` are in flight, within the byte limit.
+    /// Starts writing the files of one chunk that were gathered.
+    fn write_group(&mut self) {
+        if self.group.is_empty() {
+            return;
+        }
+        let (items, contents): (Vec<BatchItem>, Vec<Bytes>) = self.group.drain(..).unzip();
+        let (ops, tenant, ticket) = (self.ops.clone(), self.call.tenant(), self.ticket.clone());
+        let write = async move { ops.write_small_files(tenant, ticket, contents).await };
+        let (bytes, written) = (std::mem::take(&mut self.group_bytes), self.ops.world.spawn(write));
+        self.in_flight.push_back(InFlight { items, bytes, written });
+    }
+
+    /// Waits for the oldest writes until at most `left` are in flight, within the byte limit.
     async fn settle(&mut self, left: usize) -> Result<(), OpError> {
-        let mut bytes: u64 = self.in_flight.iter().map(|(.., size)| size).sum();
-        while (self.in_flight.len() > left || bytes > IN_FLIGHT_BYTES_MAX)
-            && let Some((item, writer, size)) = self.in_flight.pop_front()
+        let mut total: u64 = self.in_flight.iter().map(|write| write.bytes).sum();
+        while (self.in_flight.len() > left || total > IN_FLIGHT_BYTES_MAX)
+            && let Some(InFlight { items, bytes, written }) = self.in_flight.pop_front()
         {
-            bytes -= size;
-            let finished = Box::pin(writer.finish()).await?;
-            self.hashes.extend(finished.sha256.0);
-            self.uncommitted.push(Arc::clone(&finished.unnamed));
-            let BatchItem { client_ref, target, details } = item;
-            let content = details.with_content(finished);
-            self.files.push(BatchFile { client_ref, target, content });
+            total -= bytes;
+            let written = written.await.map_err(|_| OpError::unavailable())??;
+            for (item, finished) in items.into_iter().zip(written) {
+                self.hashes.extend(finished.sha256.0);
+                self.uncommitted.push(Arc::clone(&finished.unnamed));
+                let BatchItem { client_ref, target, details } = item;
+                let content = details.with_content(finished);
+                self.files.push(BatchFile { client_ref, target, content });
+            }
         }
         Ok(())
     }
 
     /// Starts writing the next file.
     pub fn next_file(&mut self, item: BatchItem) -> BatchFileWrite<'_> {
-        let writer = FileWriter::new(&self.ops, self.call.tenant(), self.ticket.clone());
-        BatchFileWrite { batch: self, item, writer, size: 0 }
+        BatchFileWrite { batch: self, item, buffered: Vec::new(), writer: None, size: 0 }
     }
 
     /// Commits the files, and returns one result per file in the order they were added.
@@ -139,6 +196,7 @@ impl FileBatch {
     /// # Errors
     /// Why the batch as a whole could not be committed.
     pub async fn commit(mut self, request: &[u8]) -> Result<Vec<BatchResult>, OpError> {
+        self.write_group();
         self.settle(0).await?;
         let Self { ops, call, share, ticket, files, uncommitted, rejected, hashes, .. } = self;
         let mut results = Vec::new();
