@@ -8,9 +8,14 @@ use api_ops::meta::outcome::{BatchResult as Row, BatchStatus as RowStatus};
 use api_ops::meta::table::item::Parent;
 use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
-use api_types::v1::uploads::{BatchItem, BatchResult, BatchResults, BatchStatus, FileBatchQuery};
+use api_types::v1::uploads::{
+    BatchItem, BatchResult, BatchResults, BatchStatus, FileBatchQuery, MinimalBatchResult,
+    MinimalBatchResults,
+};
 use axum::Json;
 use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use http::HeaderMap;
 use http::request::Parts;
 use node_base::{TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
@@ -45,10 +50,15 @@ struct BatchForm {
 ///
 /// The part `items` describes the files in JSON, and the `content` parts have the same order. At
 /// most 16 MiB of content may come before `items`. Each file gets its own result, and the accepted
-/// files are committed together.
+/// files are committed together. With `Prefer: return=minimal`, each `file` of the response has
+/// only `id`, `folder_id`, `name` and `version_id`.
 #[utoipa::path(
     post, path = "/files/batch", operation_id = "create_files",
-    tag = "uploads", params(FileBatchQuery),
+    tag = "uploads",
+    params(
+        FileBatchQuery,
+        ("Prefer" = Option<String>, Header, description = "`return=minimal` shortens the results"),
+    ),
     request_body(content = BatchForm, content_type = "multipart/form-data"),
     responses((status = 200, description = "One result per file.", body = BatchResults)),
 )]
@@ -58,7 +68,7 @@ async fn create(
     Query(query): Query<FileBatchQuery>,
     parts: Parts,
     mut form: Form,
-) -> Result<Json<BatchResults>, ApiError> {
+) -> Result<Response, ApiError> {
     let share = id("query", "share_id", &query.share_id)?;
     let mut batch = state.ops.files(&call).write_batch(share).await?;
     let (mut items, mut early) = (VecDeque::new(), VecDeque::new());
@@ -95,8 +105,20 @@ async fn create(
     }
     let tenant = call.tenant();
     let committed = batch.commit(&digest).await?;
-    let results = committed.into_iter().map(|row| result(&state, tenant, row)).collect();
-    Ok(Json(BatchResults { results }))
+    let results = committed.into_iter().map(|row| result(&state, tenant, row));
+    Ok(if prefers_minimal(&parts.headers) {
+        let results = results.map(MinimalBatchResult::from).collect();
+        Json(MinimalBatchResults { results }).into_response()
+    } else {
+        Json(BatchResults { results: results.collect() }).into_response()
+    })
+}
+
+/// Whether the request has `Prefer: return=minimal` (RFC 7240).
+fn prefers_minimal(headers: &HeaderMap) -> bool {
+    let values = headers.get_all("prefer").iter().filter_map(|value| value.to_str().ok());
+    let mut preferences = values.flat_map(|value| value.split(','));
+    preferences.any(|preference| preference.trim().eq_ignore_ascii_case("return=minimal"))
 }
 
 /// How much of each kind a request has brought so far.

@@ -110,11 +110,11 @@ fn destination(body: &CreateUpload, share: ShareId) -> Result<FileDestination, A
     }
 }
 
-fn declared(chunks: &[api_types::v1::uploads::DeclaredChunk]) -> Vec<Declared> {
+pub(super) fn declared(chunks: &[api_types::v1::uploads::DeclaredChunk]) -> Vec<Declared> {
     chunks.iter().map(|chunk| Declared { hash: chunk.sha256.into(), size: chunk.size }).collect()
 }
 
-fn upload_id(text: &str) -> Result<UploadId, ApiError> {
+pub(super) fn upload_id(text: &str) -> Result<UploadId, ApiError> {
     path_id(text, Noun::Upload)
 }
 
@@ -322,7 +322,7 @@ impl<'a> Frames<'a> {
     }
 }
 
-fn chunk_result(chunk: BatchedChunk) -> ChunkResult {
+pub(super) fn chunk_result(chunk: BatchedChunk) -> ChunkResult {
     let (status, error) = match chunk.outcome {
         ChunkOutcome::Stored => (ChunkStatus::Stored, None),
         ChunkOutcome::Known => (ChunkStatus::Known, None),

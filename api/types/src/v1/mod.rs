@@ -13,6 +13,7 @@ pub mod connectors;
 pub mod console;
 pub mod content_rules;
 pub mod credentials;
+pub mod delta;
 pub mod download;
 pub mod editor;
 pub mod error;

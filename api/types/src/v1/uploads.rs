@@ -241,3 +241,49 @@ pub struct BatchResult {
 pub struct BatchResults {
     pub results: Vec<BatchResult>,
 }
+
+/// The most bytes of a request body with `Content-Encoding: zstd`, before and after decoding.
+pub const COMPRESSED_BODY_MAX: usize = 16 << 20;
+
+/// The fields of a [`File`] that the uploader cannot know beforehand.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MinimalFile {
+    pub id: String,
+    pub folder_id: Option<String>,
+    pub name: String,
+    pub version_id: String,
+}
+
+impl From<File> for MinimalFile {
+    fn from(file: File) -> Self {
+        let File { id, folder_id, name, version_id, .. } = file;
+        Self { id, folder_id, name, version_id }
+    }
+}
+
+/// A [`BatchResult`] with a [`MinimalFile`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MinimalBatchResult {
+    pub client_ref: String,
+    pub status: BatchStatus,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<MinimalFile>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conflict: Option<Conflict>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<ItemError>,
+}
+
+impl From<BatchResult> for MinimalBatchResult {
+    fn from(result: BatchResult) -> Self {
+        let BatchResult { client_ref, status, file, conflict, error } = result;
+        Self { client_ref, status, file: file.map(MinimalFile::from), conflict, error }
+    }
+}
+
+/// The results of a batch of files with `Prefer: return=minimal`. The fields are a subset of those
+/// of [`BatchResults`], so this also reads the response of a server that ignores the header.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MinimalBatchResults {
+    pub results: Vec<MinimalBatchResult>,
+}
