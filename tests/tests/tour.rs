@@ -53,11 +53,11 @@ fn a_big_file_travels_once_and_then_only_what_changed() {
     content.splice(middle..middle + (2 << 20), random_bytes(2 << 20));
     fs::write(&file, &content).expect("writable");
     let second = ann.json(&["put", "disk.img", "Team:/disk.img"]);
-    assert!(second["sent_bytes"].as_u64() <= Some(4 << 20), "{second}");
+    assert!(second["sent_bytes"].as_u64() <= Some((2 << 20) + 40_000), "{second}");
     content.splice(100_000..100_000, random_bytes(2 << 20));
     fs::write(&file, &content).expect("writable");
     let third = ann.json(&["put", "disk.img", "Team:/disk.img"]);
-    assert!(third["sent_bytes"].as_u64() <= Some(4 << 20), "{third}");
+    assert!(third["sent_bytes"].as_u64() <= Some((2 << 20) + 40_000), "{third}");
 
     // Under another name nothing but its description is sent.
     fs::write(ann.path("copy.img"), &content).expect("writable");

@@ -1,10 +1,13 @@
 //! Uploads and batches.
 
+use std::ops::Range;
+
 use api_types::Hash;
+use api_types::v1::delta::{DeclareDelta, SignaturesQuery};
 use api_types::v1::uploads::{
     BatchFrame, BatchItem, BatchResults, ChunkResults, CompleteUpload, CompletedUpload,
-    CreateUpload, DeclareChunks, DeclaredChunks, FileBatchQuery, ReceivedChunk, Upload,
-    UploadState,
+    CreateUpload, DeclareChunks, DeclaredChunks, FileBatchQuery, MinimalBatchResults,
+    ReceivedChunk, Upload, UploadState,
 };
 use bytes::Bytes;
 
@@ -120,32 +123,90 @@ impl Client {
         items: &[BatchItem],
         contents: Vec<Bytes>,
     ) -> Result<BatchResults, CallError> {
+        self.ask(self.file_batch(share_id, items, &contents)?).await
+    }
+
+    /// Like [`Client::put_files`], with only those fields of each file that the caller cannot know.
+    ///
+    /// # Errors
+    /// As [`Client::put_files`].
+    pub async fn put_files_minimal(
+        &self,
+        share_id: &str,
+        items: &[BatchItem],
+        contents: Vec<Bytes>,
+    ) -> Result<MinimalBatchResults, CallError> {
+        let call = self.file_batch(share_id, items, &contents)?;
+        drop(contents);
+        self.ask(call.header("prefer", "return=minimal".to_owned())).await
+    }
+
+    fn file_batch(
+        &self,
+        share_id: &str,
+        items: &[BatchItem],
+        contents: &[Bytes],
+    ) -> Result<Call, CallError> {
         let call = Call::post(&["files", "batch"])
             .query(&FileBatchQuery { share_id: share_id.to_owned() });
         let json = serde_json::to_vec(items)
             .map_err(|source| CallError::Unwritable { call: call.name(), source })?;
         // Contents may hold anything, so the boundary is random: 128 bits meet none of them.
         let boundary = format!("{:032x}", self.0.machine.random());
-        let payload = multipart(&boundary, json.into(), contents);
-        self.ask(call.payload(payload)).await
+        Ok(call.payload(multipart(&boundary, &json, contents)))
+    }
+
+    /// Declares chunks by their position in the session's base version.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]; see [`Client::supports_deltas`].
+    pub async fn declare_delta(
+        &self,
+        session: &str,
+        delta: &DeclareDelta,
+    ) -> Result<DeclaredChunks, CallError> {
+        self.ask(Call::post(&["uploads", session, "delta", "chunks"]).json(delta)?).await
+    }
+
+    /// Returns the signatures of blocks of the session's base version.
+    ///
+    /// # Errors
+    /// As [`Client::declare_delta`].
+    pub async fn base_signatures(
+        &self,
+        session: &str,
+        blocks: Range<u64>,
+    ) -> Result<Vec<u8>, CallError> {
+        let (first_block, blocks) = (blocks.start, blocks.end.saturating_sub(blocks.start));
+        let call = Call::get(&["uploads", session, "delta", "signatures"]).briefly();
+        self.bytes(call.query(&SignaturesQuery { first_block, blocks })).await
+    }
+
+    /// Sends chunks as a delta against the session's base version.
+    ///
+    /// # Errors
+    /// As [`Client::declare_delta`].
+    pub async fn put_delta(&self, session: &str, delta: Bytes) -> Result<ChunkResults, CallError> {
+        let call = Call::post(&["uploads", session, "delta"]).unkeyed().briefly();
+        self.ask(call.payload(Payload::Whole(delta, OCTETS.to_owned()))).await
     }
 }
 
-fn multipart(boundary: &str, items: Bytes, contents: Vec<Bytes>) -> Payload {
-    let mut parts = Vec::with_capacity(contents.len() * 2 + 3);
-    parts.push(Bytes::from(format!(
+/// Builds the form in one buffer: hundreds of short parts would each cost a write or a frame.
+fn multipart(boundary: &str, items: &[u8], contents: &[Bytes]) -> Payload {
+    let first = format!(
         "--{boundary}\r\nContent-Disposition: form-data; name=\"items\"\r\n\
          Content-Type: application/json\r\n\r\n"
-    )));
-    parts.push(items);
-    let head = Bytes::from(format!(
+    );
+    let head = format!(
         "\r\n--{boundary}\r\nContent-Disposition: form-data; name=\"file\"; filename=\"file\"\r\n\
          Content-Type: {OCTETS}\r\n\r\n"
-    ));
+    );
+    let last = format!("\r\n--{boundary}--\r\n");
+    let mut parts: Vec<&[u8]> = vec![first.as_bytes(), items];
     for content in contents {
-        parts.push(head.clone());
-        parts.push(content);
+        parts.extend([head.as_bytes(), &content[..]]);
     }
-    parts.push(Bytes::from(format!("\r\n--{boundary}--\r\n")));
-    Payload::Parts(parts, format!("multipart/form-data; boundary={boundary}"))
+    parts.push(last.as_bytes());
+    Payload::Whole(Bytes::from(parts.concat()), format!("multipart/form-data; boundary={boundary}"))
 }

@@ -168,6 +168,11 @@ impl Feed {
         self.enter(item);
     }
 
+    /// Like [`Feed::note`], for a file that this run uploaded.
+    pub(crate) fn note_upload(&mut self, parent: Option<String>, name: String, file: RemoteFile) {
+        self.put(file.id.clone(), Node { parent, name, file: Some(file) });
+    }
+
     fn put(&mut self, id: String, node: Node) {
         // Names come from outside; one that could lead elsewhere on a disk is not taken.
         let sound = Name::new(&node.name, NamePolicy::Any).is_ok();

@@ -60,7 +60,7 @@ pub(crate) async fn send(
         Some(Item::File(file)) => {
             let is_copy =
                 result.status == ApplyStatus::Conflict && Some(&file.id) != file_id.as_ref();
-            Ok(is_copy.then_some(Sent { file, chunks }))
+            Ok(is_copy.then(|| Sent::new(file, chunks)))
         }
         Some(Item::Folder(_)) | None => Err(TransferError::Unseen(source.path.clone())),
     }

@@ -54,6 +54,10 @@ pub(crate) fn cut(path: &Path, mut take: impl FnMut(Group) -> bool) -> io::Resul
         for (piece, hash) in pieces.into_iter().zip(hashes) {
             group.push((named(&piece, hash), piece));
         }
+        if read < READ {
+            // The last piece joins this group, so a short file needs one declaration.
+            break;
+        }
         reads += 1;
         if reads >= GROUP_READS && !group.is_empty() {
             reads = 0;
@@ -69,6 +73,22 @@ pub(crate) fn cut(path: &Path, mut take: impl FnMut(Group) -> bool) -> io::Resul
         take(group);
     }
     Ok(total)
+}
+
+/// Returns the chunks of a file that is in memory.
+pub(crate) fn chunks_of(mut bytes: &[u8]) -> Vec<Chunk> {
+    let mut lengths = Vec::new();
+    if bytes.len() as u64 > SMALL_MAX {
+        Cutter::by_content().feed(bytes, &mut lengths);
+    }
+    let mut chunks = Vec::new();
+    for len in lengths {
+        let (piece, rest) = bytes.split_at(len);
+        chunks.push(chunk(piece));
+        bytes = rest;
+    }
+    chunks.extend((!bytes.is_empty()).then(|| chunk(bytes)));
+    chunks
 }
 
 /// The piece that these bytes are.
@@ -111,7 +131,7 @@ pub(crate) fn seen_again(path: &Path, was: Seen, chunks: impl FnOnce() -> Vec<Ch
 
 #[cfg(test)]
 mod tests {
-    use super::{chunk, consists_of, cut};
+    use super::{chunk, chunks_of, consists_of, cut};
     use crate::local::disk;
     use crate::state::Chunk;
 
@@ -149,6 +169,7 @@ mod tests {
         }
         assert_eq!(offset, bytes.len());
         let all: Vec<Chunk> = all.into_iter().map(|(piece, _)| piece).collect();
+        assert_eq!(chunks_of(&bytes), all);
         assert!(consists_of(&path, &all).expect("read"));
         assert!(!consists_of(&path, &all[1..]).expect("read"));
         assert!(!consists_of(&path, &all[..all.len() - 1]).expect("read"));

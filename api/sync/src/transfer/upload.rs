@@ -9,22 +9,26 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use api_client::{CallError, ChunkFrame};
-use api_sync_core::Stamp;
+use api_sync_core::{RemoteFile, Stamp};
+use api_types::v1::delta::DeclareDelta;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
 use api_types::v1::uploads::{
     BatchItem, BatchStatus, ChunkStatus, CompleteUpload, CreateUpload, DeclareChunks,
-    DeclaredChunk, UploadStatus,
+    DeclaredChunk, MinimalFile, UploadStatus,
 };
 use api_types::{Hash, Time};
 use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt};
+use node_base::{Sha256, sha256};
 use tokio::sync::mpsc;
 
 use crate::failure::Exit;
 use crate::local::disk::{self, Reader};
+use crate::remote::feed::remote_file;
 use crate::state::{Chunk, Resume};
 use crate::transfer::cutting::{self, Group, SMALL_MAX};
+use crate::transfer::delta::{self, BaseVersion, Hint, Search};
 use crate::transfer::engine::{Engine, TransferError};
 
 /// Bytes of chunks in one request.
@@ -37,6 +41,14 @@ const IN_FLIGHT: usize = 8;
 const DECLARED_AHEAD: usize = 4;
 /// Chunks that are read again from the file together.
 const PLACES_AT_ONCE: usize = 16;
+/// A new file up to this size travels in a batch. A session could skip chunks that the server has,
+/// but it takes three round trips and three commits.
+const NEW_IN_BATCH_MAX: u64 = 256 << 10;
+
+/// Whether a file is sent in a batch with others, instead of in a session of its own.
+pub(crate) fn fits_batch(size: u64, is_new: bool) -> bool {
+    size <= if is_new { NEW_IN_BATCH_MAX } else { SMALL_MAX }
+}
 
 /// A file here, as it was seen.
 #[derive(Debug, Clone)]
@@ -62,8 +74,31 @@ pub(crate) struct Destination {
 /// Content that arrived.
 #[derive(Debug, Clone)]
 pub(crate) struct Sent {
-    pub(crate) file: File,
+    pub(crate) file: RemoteFile,
+    /// The file's folder and name on the server.
+    pub(crate) folder_id: Option<String>,
+    pub(crate) name: String,
     pub(crate) chunks: Vec<Chunk>,
+}
+
+impl Sent {
+    pub(crate) fn new(file: File, chunks: Vec<Chunk>) -> Self {
+        Self { file: remote_file(&file), folder_id: file.folder_id, name: file.name, chunks }
+    }
+
+    /// Completes a batch's result with what the client sent.
+    fn in_batch(file: MinimalFile, source: &Source, hashes: Hashes) -> Self {
+        let MinimalFile { id, folder_id, name, version_id } = file;
+        let file = RemoteFile {
+            id,
+            version_id,
+            size: source.stamp.size,
+            checksum: Some(hashes.file),
+            modified: Some(disk::moment_of(&source.stamp)),
+            executable: Some(source.executable),
+        };
+        Self { file, folder_id, name, chunks: hashes.chunks }
+    }
 }
 
 /// A session, and what it lacks.
@@ -188,6 +223,8 @@ async fn fill<'a>(
     session: Option<Session>,
     keep: Keep<'_>,
 ) -> Result<Sender<'a>, TransferError> {
+    let replaces = destination.replaces.as_ref();
+    let base = BaseVersion::fetch(engine, replaces, source.stamp.size).await?;
     let (groups, taken) = mpsc::channel(1);
     let disk = source.disk.clone();
     let cutting = engine.world.blocking(move || {
@@ -195,7 +232,7 @@ async fn fill<'a>(
         cutting::cut(&disk, |group| groups.blocking_send(group).is_ok())
     });
     let chunks = Vec::new();
-    let mut sender = Sender { engine, source, stamp, destination, session, chunks };
+    let mut sender = Sender { engine, source, stamp, destination, session, chunks, base };
     let (cut, sent) = tokio::join!(cutting, sender.send_groups(taken, keep));
     let total = cut.map_err(|error| reading(source, error))?;
     // The server refuses what is longer than it was told: that is no fault of the request's.
@@ -234,12 +271,15 @@ struct Sender<'a> {
     session: Option<Session>,
     /// All that was cut so far.
     chunks: Vec<Chunk>,
+    /// The version that it replaces, if a delta against that is possible.
+    base: Option<BaseVersion>,
 }
 
 /// Chunks that travel in one request, and their session.
 struct Batch {
     session: String,
     frames: Vec<ChunkFrame>,
+    search: Option<Search>,
 }
 
 impl Sender<'_> {
@@ -286,7 +326,16 @@ impl Sender<'_> {
         let sent: usize = frames.iter().map(|frame| frame.bytes.len()).sum();
         self.engine.count_known((group.len() - missing.len()) as u64);
         self.engine.bar.inc((all - sent) as u64);
-        Ok(self.batches(frames))
+        let mut batches = self.batches(frames);
+        if let Some(base) = &mut self.base {
+            let hints = base.align(&self.chunks[first..]);
+            for batch in &mut batches {
+                let indexes = batch.frames.iter().map(|frame| frame.index as usize - first);
+                let hints: Vec<&Hint> = indexes.map(|at| &hints[at]).collect();
+                batch.search = base.search(&hints);
+            }
+        }
+        Ok(batches)
     }
 
     /// Tells the server of the chunks from `first` on; the indexes it wants.
@@ -297,11 +346,9 @@ impl Sender<'_> {
         let missing = session.missing.range(first as u64..end as u64);
         let mut missing: Vec<u64> = missing.copied().collect();
         if told < end {
-            let chunks = declared(&self.chunks[told..]);
-            let answer =
-                self.engine.client.declare_chunks(&session.id, &DeclareChunks { chunks }).await?;
+            let (base, chunks) = (self.base.as_ref(), &self.chunks[told..]);
+            missing.extend(declare_more(self.engine, &session.id, base, chunks).await?);
             session.declared = end;
-            missing.extend(answer.missing);
         }
         self.checked(missing, first)
     }
@@ -351,7 +398,7 @@ impl Sender<'_> {
         for _ in 0..COMPLETIONS_MAX {
             let complete = CompleteUpload::default();
             match sender.engine.client.complete_upload(&id, &complete).await {
-                Ok(Some(done)) => return Ok(Sent { file: done.file, chunks: sender.chunks }),
+                Ok(Some(done)) => return Ok(Sent::new(done.file, sender.chunks)),
                 Ok(None) => {
                     sender.engine.count_file(sender.source.stamp.size);
                     return Err(TransferError::Unseen(sender.source.path.clone()));
@@ -402,12 +449,32 @@ impl Sender<'_> {
                 }
                 _ => {
                     room = BATCH_BYTES.saturating_sub(size);
-                    batches.push(Batch { session: id.clone(), frames: vec![frame] });
+                    batches.push(Batch { session: id.clone(), frames: vec![frame], search: None });
                 }
             }
         }
         batches
     }
+}
+
+/// Appends chunks to a session, by reference to the base version where it has them. Returns the
+/// indexes that the server wants.
+async fn declare_more(
+    engine: &Engine,
+    session: &str,
+    base: Option<&BaseVersion>,
+    chunks: &[Chunk],
+) -> Result<Vec<u64>, CallError> {
+    let segments = base.map(|base| base.segments(chunks)).unwrap_or_default();
+    if segments.iter().any(|segment| segment.base_count > 0) {
+        match engine.client.declare_delta(session, &DeclareDelta { segments }).await {
+            // The node is older, or the base version is no longer readable.
+            Err(error) if matches!(error.status(), Some(403 | 404 | 405 | 410)) => {}
+            result => return result.map(|session| session.missing),
+        }
+    }
+    let chunks = DeclareChunks { chunks: declared(chunks) };
+    Ok(engine.client.declare_chunks(session, &chunks).await?.missing)
 }
 
 /// The chunks that a completion found missing.
@@ -447,11 +514,18 @@ async fn send_batches(
 }
 
 async fn send_batch(engine: Engine, path: String, batch: Batch) -> Result<(), TransferError> {
-    let Batch { session, frames } = batch;
+    let Batch { session, frames, search } = batch;
     let chunks = frames.len() as u64;
     let bytes = frames.iter().map(|frame| frame.bytes.len() as u64).sum();
-    let answer = engine.client.put_chunks(&session, frames).await?;
-    for result in &answer.results {
+    let is_sent = match search {
+        Some(search) => Box::pin(delta::send(&engine, &session, frames.clone(), search)).await?,
+        None => false,
+    };
+    let results = match is_sent {
+        true => Vec::new(),
+        false => engine.client.put_chunks(&session, frames).await?.results,
+    };
+    for result in &results {
         if result.status == ChunkStatus::Rejected {
             let error = result.error.as_ref();
             if error.is_some_and(|error| error.code == ErrorCode::ChecksumMismatch) {
@@ -499,30 +573,30 @@ pub(crate) async fn send_small(
 ) -> Result<Vec<Result<Sent, TransferError>>, TransferError> {
     let (read, files) = engine.world.blocking(move || (read_all(&files), files)).await;
     let mut outcomes: Vec<Option<Result<Sent, TransferError>>> = Vec::new();
-    let (mut items, mut contents, mut chunks) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut items, mut contents, mut all_hashes) = (Vec::new(), Vec::new(), Vec::new());
     for (at, (small, read)) in files.iter().zip(read).enumerate() {
         match read {
-            Ok(bytes) => {
+            Ok((bytes, hashes)) => {
                 outcomes.push(None);
                 items.push(item(at, small));
-                chunks.push(bytes.1);
-                contents.push(bytes.0);
+                all_hashes.push(hashes);
+                contents.push(bytes);
             }
             Err(error) => outcomes.push(Some(Err(error))),
         }
     }
     if !items.is_empty() {
-        let answer = engine.client.put_files(share_id, &items, contents).await?;
-        for (result, chunk) in answer.results.into_iter().zip(chunks) {
+        let answer = engine.client.put_files_minimal(share_id, &items, contents).await?;
+        for (result, hashes) in answer.results.into_iter().zip(all_hashes) {
             let at: Option<usize> = result.client_ref.parse().ok();
             let Some(at) = at.filter(|&at| at < files.len()) else { continue };
             let source = &files[at].source;
             let outcome = match (result.status, result.file, result.error) {
                 (BatchStatus::Created | BatchStatus::Replaced, file, _) => {
                     engine.count_file(source.stamp.size);
-                    engine.count_sent(chunk.len() as u64);
+                    engine.count_sent(hashes.chunks.len() as u64);
                     engine.bar.inc(source.stamp.size);
-                    let sent = file.map(|file| Sent { file, chunks: chunk });
+                    let sent = file.map(|file| Sent::in_batch(file, source, hashes));
                     sent.ok_or_else(|| TransferError::Unseen(source.path.clone()))
                 }
                 (BatchStatus::Conflict, _, _) => {
@@ -553,22 +627,29 @@ fn item(at: usize, small: &Small) -> BatchItem {
     }
 }
 
-type Content = (Bytes, Vec<Chunk>);
+/// The hashes of a file of a batch.
+struct Hashes {
+    file: Sha256,
+    chunks: Vec<Chunk>,
+}
+
+type Content = (Bytes, Hashes);
 
 fn read_all(files: &[Small]) -> Vec<Result<Content, TransferError>> {
     files
         .iter()
         .map(|small| {
             let source = &small.source;
-            let bytes = disk::read_small(&source.disk, SMALL_MAX as usize)
+            let bytes = disk::read_small(&source.disk, source.stamp.size as usize)
                 .map_err(|error| reading(source, error))?
                 .filter(|bytes| bytes.len() as u64 == source.stamp.size)
                 .ok_or_else(|| TransferError::ChangedHere(source.path.clone()))?;
             if still(source)? != Some(source.stamp) {
                 return Err(TransferError::ChangedHere(source.path.clone()));
             }
-            let chunks = if bytes.is_empty() { Vec::new() } else { vec![cutting::chunk(&bytes)] };
-            Ok((Bytes::from(bytes), chunks))
+            let chunks = cutting::chunks_of(&bytes);
+            let file = if let [only] = chunks[..] { only.hash } else { sha256(&bytes) };
+            Ok((Bytes::from(bytes), Hashes { file, chunks }))
         })
         .collect()
 }

@@ -25,8 +25,12 @@ use crate::transfer::upload::{self, Destination, Small, Source};
 /// Small files in one request, and their bytes; requests under way.
 const BATCH_FILES: usize = 250;
 const BATCH_BYTES: u64 = 4 << 20;
-const IN_FLIGHT: usize = 4;
+const IN_FLIGHT: usize = 12;
+/// Files with a session that are sent at once. A shorter one is a single request of chunks and
+/// mostly waits for round trips; a large one has several requests in flight by itself.
+const MEDIUM_IN_FLIGHT: usize = 16;
 const LARGE_IN_FLIGHT: usize = 2;
+const LARGE_MIN: u64 = 4 << 20;
 
 /// A file and where it goes.
 struct Work {
@@ -278,8 +282,8 @@ async fn plan_folder(
 }
 
 async fn send_all(engine: &Engine, target: &Place, work: Vec<Work>, problems: &mut Vec<Failure>) {
-    let (small, large): (Vec<Work>, Vec<Work>) =
-        work.into_iter().partition(|work| work.source.stamp.size <= SMALL_MAX);
+    let is_small = |work: &Work| upload::fits_batch(work.source.stamp.size, work.there.is_none());
+    let (small, single): (Vec<Work>, Vec<Work>) = work.into_iter().partition(is_small);
     let share_id = &target.share.id;
     let batches = batches(small).into_iter();
     let sent = batches.map(|batch| send_batch(engine, share_id, batch));
@@ -287,13 +291,17 @@ async fn send_all(engine: &Engine, target: &Place, work: Vec<Work>, problems: &m
     if problems.iter().any(|problem| problem.exit == Exit::Unavailable) {
         return;
     }
-    let state = &if large.is_empty() { None } else { open_transfers() };
-    let sent = large.into_iter().map(|work| async move {
-        let path = work.source.path.clone();
-        let sent = send_large(engine, share_id, work, state.as_ref()).await;
-        sent.err().map(|error| (path, error)).into_iter().collect()
-    });
-    gather(Box::pin(stream::iter(sent).buffer_unordered(LARGE_IN_FLIGHT)), problems).await;
+    let state = &if single.is_empty() { None } else { open_transfers() };
+    let (medium, large): (Vec<Work>, Vec<Work>) =
+        single.into_iter().partition(|work| work.source.stamp.size < LARGE_MIN);
+    for (files, in_flight) in [(medium, MEDIUM_IN_FLIGHT), (large, LARGE_IN_FLIGHT)] {
+        let sent = files.into_iter().map(|work| async move {
+            let path = work.source.path.clone();
+            let sent = send_large(engine, share_id, work, state.as_ref()).await;
+            sent.err().map(|error| (path, error)).into_iter().collect()
+        });
+        gather(Box::pin(stream::iter(sent).buffer_unordered(in_flight)), problems).await;
+    }
 }
 
 fn batches(work: Vec<Work>) -> Vec<Vec<Work>> {
