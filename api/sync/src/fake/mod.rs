@@ -83,6 +83,10 @@ pub(crate) struct Server {
     pub(crate) secret: BTreeSet<&'static str>,
     /// Paths whose bytes the server cannot read.
     pub(crate) damaged: BTreeSet<&'static str>,
+    /// The server has the route for batch downloads.
+    pub(crate) serves_batches: bool,
+    /// Paths whose bytes a batch download alters.
+    pub(crate) altered_in_batch: BTreeSet<&'static str>,
     /// Nobody may change Unix bits.
     pub(crate) refuses_marks: bool,
     /// Nothing new may come into this folder.

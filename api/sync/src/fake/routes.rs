@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api_types::v1::conflicts::{Conflict, ConflictStatus, ConflictType, Strategy};
+use api_types::v1::download::{BatchDownload, BatchDownloadEntry};
 use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo, ItemError};
 use api_types::v1::files::{Manifest, ManifestChunk, PatchFile};
 use api_types::v1::folders::ROOT;
@@ -43,6 +44,7 @@ pub(crate) async fn serve() -> (String, Shared) {
         .route("/api/v1/sync/devices", post(register))
         .route("/api/v1/sync/conflicts/{id}/resolve", post(resolve))
         .route("/api/v1/files/batch", post(files_batch))
+        .route("/api/v1/files/batch/download", post(download_batch))
         .route("/api/v1/files/{id}", patch(patch_file).get(item))
         .route("/api/v1/folders/{id}", get(item))
         .route("/api/v1/files/{id}/content", get(content))
@@ -366,6 +368,35 @@ async fn content(
         }
         None => response.body(Body::from(content.bytes)).expect("well-formed"),
     }
+}
+
+async fn download_batch(
+    State(server): State<Shared>,
+    Json(request): Json<BatchDownload>,
+) -> Response {
+    let server = lock(&server);
+    if !server.serves_batches {
+        return StatusCode::NOT_FOUND.into_response();
+    }
+    let mut body = Vec::new();
+    for id in request.file_ids {
+        let content = server.nodes[&id].content.as_ref().expect("a file");
+        let mut bytes = content.bytes.to_vec();
+        let mut entry = BatchDownloadEntry { id: id.clone(), ..BatchDownloadEntry::default() };
+        entry.version_id = Some(server.version_id(&id, content.version));
+        for chunk in &content.chunks {
+            let (sha256, size) = (chunk.sha256, chunk.size);
+            entry.chunks.push(ManifestChunk { sha256, offset: entry.size, size });
+            entry.size += u64::from(size);
+        }
+        if server.altered_in_batch.contains(server.path(&id).trim_start_matches('/')) {
+            bytes[0] ^= 1;
+        }
+        serde_json::to_writer(&mut body, &entry).expect("writable");
+        body.push(b'\n');
+        body.extend(bytes);
+    }
+    body.into_response()
 }
 
 async fn manifest(State(server): State<Shared>, Path(id): Path<String>) -> Response {

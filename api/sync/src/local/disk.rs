@@ -10,6 +10,7 @@ use api_sync_core::{Inode, Stamp};
 use node_base::Timestamp;
 use node_os::uncached::{self, Stretch};
 
+use crate::local::durable::GroupSync;
 use crate::local::permissions;
 use crate::local::platform::{self, inode_at, inode_of, rename_to_free};
 
@@ -264,6 +265,24 @@ impl Part {
         Ok(part)
     }
 
+    /// Like [`Self::claim`], but fails if the file exists.
+    pub(crate) fn create(path: &Path, private: bool) -> io::Result<Self> {
+        let mut options = File::options();
+        options.write(true).create_new(true).read(true);
+        if private {
+            owner_only(&mut options);
+        }
+        let part = Self { file: options.open(path)?, path: path.to_owned() };
+        if part.lock()? { Ok(part) } else { Err(io::ErrorKind::WouldBlock.into()) }
+    }
+
+    /// Removes it. If that fails, a later sync clears it away.
+    pub(crate) fn discard(self) {
+        if self.is_in_place().unwrap_or(false) {
+            let _ = remove_part(&self.path);
+        }
+    }
+
     /// Whether it was not locked by anybody else. Where there are no locks, nobody has one.
     fn lock(&self) -> io::Result<bool> {
         match self.file.try_lock() {
@@ -320,6 +339,18 @@ impl Part {
         like: &Path,
     ) -> io::Result<Stamp> {
         self.file.set_len(size)?;
+        self.set_attributes(modified, executable, like)?;
+        self.file.sync_all()?;
+        self.stamp()
+    }
+
+    /// Sets its time and Unix bit, and the permissions of the file at `like`.
+    pub(crate) fn set_attributes(
+        &self,
+        modified: Option<Timestamp>,
+        executable: bool,
+        like: &Path,
+    ) -> io::Result<()> {
         if let Some(modified) = modified {
             where_possible(self.file.set_modified(moment(modified)))?;
         }
@@ -329,7 +360,14 @@ impl Part {
         if self::executable(&self.file.metadata()?) != executable {
             where_possible(mark(&self.path, executable))?;
         }
-        self.file.sync_all()?;
+        Ok(())
+    }
+
+    pub(crate) fn sync_in(&self, group: &mut GroupSync) -> io::Result<()> {
+        group.sync_file(&self.file)
+    }
+
+    pub(crate) fn stamp(&self) -> io::Result<Stamp> {
         let metadata = self.file.metadata()?;
         match kind_of(&metadata, inode_of(&self.file, &metadata)) {
             Kind::File { seen, .. } => Ok(seen.stamp),

@@ -1,6 +1,7 @@
 //! The synced folder on this machine: file-system calls, scanning and watching.
 
 pub(crate) mod disk;
+pub(crate) mod durable;
 pub(crate) mod filter;
 mod permissions;
 pub(crate) mod platform;

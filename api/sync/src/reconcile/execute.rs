@@ -16,6 +16,7 @@ use node_base::limits::BATCH_ITEMS_MAX;
 
 use crate::failure::{Exit, Failure};
 use crate::local::disk::{self, Kind};
+use crate::local::durable::GroupSync;
 use crate::local::trash::Trash;
 use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::pair::Pair;
@@ -155,8 +156,10 @@ impl<'a> Executor<'a> {
         let write = move || {
             // What is written down as in step must not be lost with the power: then it would be
             // taken for deleted, or its old content for an edit.
+            let mut group = GroupSync::new(touched.len());
             for folder in touched {
-                disk::sync_folder(&folder)
+                group
+                    .sync_folder(&folder)
                     .map_err(|error| Failure::file("writing", &folder, &error))?;
             }
             Ok(state.write(&edits)?)

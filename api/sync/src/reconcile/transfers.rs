@@ -1,9 +1,9 @@
 //! Executes the steps that transfer content, many at a time, and records their results.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, join, split};
-use api_types::v1::Item;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use node_base::{Duration, Timestamp};
@@ -13,11 +13,12 @@ use crate::local::disk;
 use crate::reconcile::execute::Executor;
 use crate::reconcile::recover;
 use crate::state::Edit;
+use crate::transfer::batch_download;
 use crate::transfer::conflict_copy::Original;
 use crate::transfer::cutting::SMALL_MAX;
 use crate::transfer::engine::TransferError;
 use crate::transfer::jobs::{self, Batch, Job, Moved};
-use crate::transfer::upload::{Destination, Sent, Small, Source};
+use crate::transfer::upload::{Destination, Sent, Small, Source, fits_batch};
 
 /// Begins the part of a conflict copy's name that goes before the extension.
 pub(super) const CONFLICT_MARK: &str = " (conflict of ";
@@ -27,7 +28,7 @@ const FILES_IN_FLIGHT: usize = 12;
 const LARGE_IN_FLIGHT: usize = 2;
 /// Results that are written down together, and how long they may wait: a file that is in step and
 /// not known to be would come back after a deletion, and be taken for another one after an edit.
-const WRITE_EVERY: usize = 256;
+const WRITE_EVERY: usize = 2_048;
 const WRITE_AFTER: Duration = Duration::from_secs(2);
 
 /// The bytes that a step transfers.
@@ -66,7 +67,7 @@ impl Executor<'_> {
     async fn run_jobs(&mut self, steps: &[Step]) -> Result<(), Failure> {
         let (large, others): (Vec<_>, Vec<_>) =
             self.jobs(steps).into_iter().partition(|job| job.is_large);
-        let (mut large, mut others) = (large.into_iter(), others.into_iter());
+        let (mut large, mut others) = (large.into_iter(), VecDeque::from(others));
         let mut large_running = 0;
         let world = self.engine.world.clone();
         let mut running = FuturesUnordered::new();
@@ -76,7 +77,7 @@ impl Executor<'_> {
             // it would go on beside the next round.
             while !self.done.stopped && running.len() < FILES_IN_FLIGHT {
                 let next_large = if large_running < LARGE_IN_FLIGHT { large.next() } else { None };
-                let Some(job) = next_large.or_else(|| others.next()) else { break };
+                let Some(job) = next_large.or_else(|| others.pop_front()) else { break };
                 large_running += usize::from(job.is_large);
                 running.push(world.spawn(async move { (job.is_large, (job.work)().await) }));
             }
@@ -98,9 +99,13 @@ impl Executor<'_> {
                 continue;
             };
             large_running -= usize::from(was_large);
-            unwritten += results.len();
             for (step, result) in results {
-                self.take(&step, result);
+                if matches!(result, Ok(Moved::Deferred)) {
+                    others.push_back(self.download(&step));
+                } else {
+                    unwritten += 1;
+                    self.take(&step, result);
+                }
             }
             if unwritten >= WRITE_EVERY || world.now().since(written_at) >= WRITE_AFTER {
                 self.write().await?;
@@ -135,7 +140,7 @@ impl Executor<'_> {
                 self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
             }
             Ok(Moved::Marked) => self.adopt(path),
-            Ok(Moved::Nothing) => {}
+            Ok(Moved::Nothing | Moved::Deferred) => {}
             Err(error) if matches!(step, Step::Download { .. }) => self.fail(path, error),
             Err(error) => self.fail_sending(step, error),
         }
@@ -146,7 +151,7 @@ impl Executor<'_> {
     fn took_copy(&mut self, step: &Step, sent: Option<Box<Sent>>) -> std::io::Result<()> {
         let from = step.path();
         let Some(sent) = sent else { return self.remove_file(from).map(drop) };
-        let to = join(split(from).0, &sent.file.name);
+        let to = join(split(from).0, &sent.name);
         if to != from {
             disk::shift(&self.disk(from), &self.disk(&to))?;
             self.round.scan.moved(from, &to);
@@ -168,21 +173,32 @@ impl Executor<'_> {
             executable: *executable,
         });
         self.edits.push(Edit::Base { path: path.to_owned(), base, chunks: Some(sent.chunks) });
-        self.feed.note(Item::File(sent.file));
+        self.feed.note_upload(sent.folder_id, sent.name, sent.file);
     }
 
     fn jobs(&mut self, steps: &[Step]) -> Vec<Job> {
         let (mut jobs, mut small) = (Vec::new(), Batch::default());
+        let (mut downloads, is_mostly_new) = (Vec::new(), self.is_mostly_new(steps));
         for step in steps {
             let original = self.original(step);
             match step {
-                Step::Upload { stamp, .. } if stamp.size <= SMALL_MAX && original.is_none() => {
+                Step::Upload { stamp, replaces, .. }
+                    if fits_batch(stamp.size, replaces.is_none()) && original.is_none() =>
+                {
                     let Some(file) = self.small(step) else { continue };
                     if let Some(full) = small.push(step.clone(), file, stamp.size) {
                         jobs.push(self.batch(full));
                     }
                 }
                 Step::Upload { .. } => jobs.extend(self.single(step, original)),
+                Step::Download { size, over, executable: Some(_), .. }
+                    if *size <= SMALL_MAX
+                        || (is_mostly_new
+                            && over.is_none()
+                            && *size <= batch_download::FILE_MAX) =>
+                {
+                    downloads.push((step.clone(), self.target(step)));
+                }
                 Step::Download { .. } => jobs.push(self.download(step)),
                 Step::Adopt { path } => self.adopt(path),
                 Step::MarkLocal { path, executable } => self.mark_local(path, *executable),
@@ -197,7 +213,24 @@ impl Executor<'_> {
         if !small.files.is_empty() {
             jobs.push(self.batch(small.files));
         }
+        for batch in batch_download::batches(downloads, |(step, _)| volume(step)) {
+            jobs.push(jobs::download_batch(self.engine.clone(), Arc::clone(&self.state), batch));
+        }
         jobs
+    }
+
+    /// Whether the downloads are much larger than what is synced already. Then few of their chunks
+    /// can be copied from local files, and looking for them is not worth a request for each file.
+    fn is_mostly_new(&self, steps: &[Step]) -> bool {
+        let downloads = steps.iter().filter(|step| matches!(step, Step::Download { .. }));
+        let planned = downloads.map(volume).fold(0, u64::saturating_add);
+        let mut synced = 0_u64;
+        self.round.trees.base.values().all(|base| {
+            if let Base::File(file) = base {
+                synced = synced.saturating_add(file.stamp.size);
+            }
+            synced < planned / 4
+        })
     }
 
     /// The item that a new file lost its name to, if it is a conflict copy made by this device. The
@@ -299,10 +332,12 @@ impl Executor<'_> {
 
     fn download(&self, step: &Step) -> Job {
         let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
+        jobs::download(engine, state, step.clone(), self.target(step))
+    }
+
+    fn target(&self, step: &Step) -> jobs::Target {
         let over = self.round.scan.seen.get(step.path()).copied();
-        let here =
-            jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over };
-        jobs::download(engine, state, step.clone(), here)
+        jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over }
     }
 
     fn batch(&self, files: Vec<(Step, Small)>) -> Job {

@@ -2,6 +2,7 @@
 //! sessions that are not finished. One database for each pair of folder and share.
 
 pub(crate) mod records;
+mod rows;
 pub(crate) mod status;
 mod upgrade;
 
@@ -322,7 +323,12 @@ impl State {
     fn write_all(&self, edits: &[Edit]) -> Result<(), StateError> {
         let mut write = self.database.begin_write().map_err(failed)?;
         write.set_quick_repair(true);
-        edits.iter().try_for_each(|edit| apply(&write, edit))?;
+        for run in edits.chunk_by(|a, b| rows::is_row_edit(a) && rows::is_row_edit(b)) {
+            match run {
+                [edit] => apply(&write, edit)?,
+                run => rows::apply(&write, run)?,
+            }
+        }
         write.commit().map_err(failed)
     }
 
@@ -335,16 +341,8 @@ impl State {
 
 fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
     match edit {
-        Edit::Base { path, base, chunks } => {
-            if matches!(base, Base::File(_)) && chunks.is_some() {
-                forget(write, path)?;
-            }
-            put(write, BASE, path, base)?;
-            if let Some(chunks) = chunks {
-                put(write, CHUNKS, path, chunks)?;
-                note_places(write, path, chunks)?;
-            }
-            Ok(())
+        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } => {
+            rows::apply(write, std::slice::from_ref(edit))
         }
         Edit::Forget { path } => forget(write, path),
         Edit::Rebase(paths) => {
@@ -369,8 +367,6 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             set_cursor(write, None)
         }
         Edit::ForgetBase => clear(write, &[BASE, CHUNKS, DOWNLOADS]),
-        Edit::Node { id, node: Some(node) } => put(write, NODES, id, node),
-        Edit::Node { id, node: None } => take(write, NODES, id),
         Edit::Folder(folder) => set_meta(write, "folder", folder),
         Edit::Habits(Habits { keeps_marks, folds_case }) => {
             let told = |kept| if kept { "kept" } else { "lost" };
@@ -381,11 +377,6 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         Edit::ForgetOwn(at) => {
             let mut own = write.open_table(OWN).map_err(failed)?;
             own.retain(|_, noted| noted >= *at).map_err(failed)
-        }
-        Edit::Own { path, noted } => {
-            let mut own = write.open_table(OWN).map_err(failed)?;
-            own.insert(path.as_str(), *noted).map_err(failed)?;
-            Ok(())
         }
         Edit::Cursor(cursor) => set_cursor(write, cursor.as_deref()),
         Edit::Upload { path, resume: Some(resume) } => put(write, UPLOADS, path, resume),
@@ -436,17 +427,6 @@ fn set_cursor(write: &WriteTransaction, cursor: Option<&str>) -> Result<(), Stat
         Some(cursor) => meta.insert("cursor", cursor).map_err(failed)?,
         None => meta.remove("cursor").map_err(failed)?,
     };
-    Ok(())
-}
-
-fn note_places(write: &WriteTransaction, path: &str, chunks: &[Chunk]) -> Result<(), StateError> {
-    let mut table = write.open_table(PLACES).map_err(failed)?;
-    let mut offset = 0;
-    for chunk in chunks {
-        let place = postcard::to_allocvec(&Place { path: path.to_owned(), offset })?;
-        table.insert(chunk.hash.0.as_slice(), place.as_slice()).map_err(failed)?;
-        offset += u64::from(chunk.size);
-    }
     Ok(())
 }
 

@@ -62,6 +62,31 @@ async fn what_came_of_a_file_is_kept_for_the_next_run_though_others_move_after_i
     alike(&ann, &shared);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn small_files_come_in_a_batch_and_those_that_fail_there_come_singly() {
+    let (address, shared) = fake::serve().await;
+    let ann = Person::new(&address);
+    server(&shared).serves_batches = true;
+    for i in 0..20 {
+        server(&shared).write(&format!("small {i}"), format!("content {i}").as_bytes());
+    }
+    server(&shared).write("empty", b"");
+    server(&shared).write("medium", &noise(1, 900 << 10));
+    server(&shared).write("medium, altered", &noise(2, 900 << 10));
+    server(&shared).altered_in_batch = ["small 3", "medium, altered"].into();
+    let count = |end: &str| server(&shared).asked.iter().filter(|it| it.ends_with(end)).count();
+    assert_eq!(ann.sync().await.files, 23);
+    alike(&ann, &shared);
+    assert_eq!((count("/download"), count("/manifest"), count("/content")), (1, 1, 2));
+
+    server(&shared).forget_requests();
+    server(&shared).write("small 1", b"edited");
+    server(&shared).write("small 2", b"edited too");
+    assert_eq!(ann.sync().await.files, 2);
+    alike(&ann, &shared);
+    assert_eq!((count("/download"), count("/content")), (1, 0));
+}
+
 #[test]
 fn a_part_is_written_by_one_and_takes_its_place_only_if_it_still_is_itself() {
     let folder = tempfile::tempdir().expect("a folder");

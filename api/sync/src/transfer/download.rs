@@ -139,6 +139,15 @@ async fn blocking<T: Send + 'static>(
 /// that.
 fn settle(wanted: &Wanted, part: &Part) -> io::Result<Option<(Stamp, i64)>> {
     let stamp = part.finish(wanted.size, wanted.modified, wanted.executable, &wanted.target)?;
+    place(wanted, part, stamp)
+}
+
+/// Renames a durable part to its target. Returns `None` if the target has changed.
+pub(super) fn place(
+    wanted: &Wanted,
+    part: &Part,
+    stamp: Stamp,
+) -> io::Result<Option<(Stamp, i64)>> {
     let chunks = || {
         let here = wanted.sources.iter().find(|here| here.disk == wanted.target);
         here.map(|here| here.chunks.clone()).unwrap_or_default()
@@ -429,18 +438,20 @@ async fn receive(
     }
     bytes.begin(start, len);
     let mut missing = len;
-    while missing > 0 {
+    // A response that is not read to its end closes its connection.
+    loop {
         match download.next().await {
+            Ok(Some(some)) if some.len() > missing => {
+                return Err(TransferError::NotAsAnnounced(wanted.path.clone()));
+            }
             Ok(Some(some)) => {
-                let some = &some[..some.len().min(missing)];
-                bytes.push(some);
+                bytes.push(&some);
                 missing -= some.len();
             }
-            Ok(None) => break,
+            Ok(None) => return Ok(None),
             Err(error) => return Ok(Some(error)),
         }
     }
-    Ok(None)
 }
 
 /// Writes the pieces that are whole in `bytes`; how many those are, and the memory back.

@@ -70,6 +70,8 @@ pub(crate) struct Engine {
     refused: Arc<AtomicU64>,
     /// A disk here had no room for what came.
     disk_full: Arc<AtomicBool>,
+    /// The server, or a proxy before it, does not serve batch downloads.
+    no_batch_download: Arc<AtomicBool>,
     /// What the connection had moved before this run.
     before: Traffic,
     /// Who is told of each step.
@@ -95,6 +97,7 @@ impl Engine {
             tally,
             refused,
             disk_full,
+            no_batch_download: Arc::default(),
             before,
             listener,
             raised,
@@ -161,6 +164,15 @@ impl Engine {
 
     pub(crate) fn is_disk_full(&self) -> bool {
         self.disk_full.load(Ordering::Relaxed)
+    }
+
+    /// Makes the rest of this run download files one by one.
+    pub(crate) fn note_no_batch_download(&self) {
+        self.no_batch_download.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn lacks_batch_download(&self) -> bool {
+        self.no_batch_download.load(Ordering::Relaxed)
     }
 
     /// Takes note of a conflict that the server keeps open.

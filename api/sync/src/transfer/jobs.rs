@@ -17,6 +17,7 @@ use crate::local::scan;
 use crate::remote::device::Device;
 use crate::remote::feed::remote_file;
 use crate::state::{Edit, State};
+use crate::transfer::batch_download;
 use crate::transfer::conflict_copy::{self, Original};
 use crate::transfer::download::{self, Fetched, Finder, Here, Wanted};
 use crate::transfer::engine::{Engine, TransferError};
@@ -32,6 +33,8 @@ pub(crate) enum Moved {
     /// A conflict copy under the name that the server gave it; `None` if none was needed.
     Copy(Option<Box<Sent>>),
     Down(RemoteFile, Fetched),
+    /// A batch did not bring it, so it needs a download of its own.
+    Deferred,
     /// Its Unix bit went up.
     Marked,
     Nothing,
@@ -188,6 +191,34 @@ pub(crate) fn download(engine: Engine, state: Arc<State>, step: Step, target: Ta
     })
 }
 
+/// Fetches small files together.
+pub(crate) fn download_batch(engine: Engine, state: Arc<State>, files: Vec<(Step, Target)>) -> Job {
+    job(0, move || async move {
+        let (mut results, mut batched, mut wanted) = (Vec::new(), Vec::new(), Vec::new());
+        for (step, target) in files {
+            let Some(remote) = planned_version(&step) else { continue };
+            match describe(&state, target, &step, &remote) {
+                Ok(file) => {
+                    wanted.push(file);
+                    batched.push((step, remote));
+                }
+                Err(error) => results.push((step, Err(error))),
+            }
+        }
+        match batch_download::fetch(&engine, wanted).await {
+            Ok(fetched) => {
+                for ((step, remote), (_, fetched)) in batched.into_iter().zip(fetched) {
+                    let moved = fetched.map_or(Moved::Deferred, |it| Moved::Down(remote, it));
+                    results.push((step, Ok(moved)));
+                }
+            }
+            // The error ends the run, so the other files count as not started.
+            Err(error) => results.extend(batched.pop().map(|(step, _)| (step, Err(error)))),
+        }
+        results
+    })
+}
+
 fn refused_together(
     steps: Vec<Step>,
     error: TransferError,
@@ -249,40 +280,59 @@ async fn fetch(
     here: Target,
     step: &Step,
 ) -> Result<Moved, TransferError> {
-    let Step::Download { path, id, version_id, size, checksum, modified, executable, over } = step
-    else {
-        return Ok(Moved::Nothing);
+    let Some(mut remote) = planned_version(step) else { return Ok(Moved::Nothing) };
+    if remote.executable.is_none() {
+        remote = remote_file(&engine.client.file(&remote.id).await?);
+    }
+    let finder = finder(state, &here.root);
+    let wanted = describe(state, here, step, &remote)?;
+    let fetched = download::fetch(engine, wanted, Some(finder)).await?;
+    Ok(Moved::Down(remote, fetched))
+}
+
+/// Returns the version that a step downloads, or `None` for other steps.
+fn planned_version(step: &Step) -> Option<RemoteFile> {
+    let Step::Download { id, version_id, size, checksum, modified, executable, .. } = step else {
+        return None;
     };
-    let mut remote = RemoteFile {
+    Some(RemoteFile {
         id: id.clone(),
         version_id: version_id.clone(),
         size: *size,
         checksum: *checksum,
         modified: *modified,
         executable: *executable,
-    };
-    if remote.executable.is_none() {
-        remote = remote_file(&engine.client.file(id).await?);
+    })
+}
+
+fn describe(
+    state: &State,
+    here: Target,
+    step: &Step,
+    remote: &RemoteFile,
+) -> Result<Wanted, TransferError> {
+    let Target { path: target, over: seen, .. } = here;
+    let path = step.path();
+    let over = if let Step::Download { over, .. } = step { *over } else { None };
+    let mut sources = Vec::new();
+    if seen.is_some() {
+        let chunks = state.chunks(path)?.unwrap_or_default();
+        sources.push(Here { disk: target.clone(), chunks });
     }
-    let Target { root, path: target, over: seen } = here;
-    let chunks = state.chunks(path)?.unwrap_or_default();
-    let part = target.with_file_name(scan::part_name(path, &remote.version_id));
-    let wanted = Wanted {
-        path: path.clone(),
-        id: id.clone(),
+    Ok(Wanted {
+        path: path.to_owned(),
+        id: remote.id.clone(),
         version: None,
         version_id: Some(remote.version_id.clone()),
         size: remote.size,
         checksum: remote.checksum,
         modified: remote.modified,
         executable: remote.executable.unwrap_or_default(),
-        sources: vec![Here { disk: target.clone(), chunks }],
+        sources,
+        part: target.with_file_name(scan::part_name(path, &remote.version_id)),
         target,
-        part,
-        over: seen.filter(|seen| *over == Some(seen.stamp)),
-    };
-    let fetched = download::fetch(engine, wanted, Some(finder(state, &root))).await?;
-    Ok(Moved::Down(remote, fetched))
+        over: seen.filter(|seen| over == Some(seen.stamp)),
+    })
 }
 
 /// Looks chunks up in what was in step before.

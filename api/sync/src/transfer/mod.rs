@@ -1,7 +1,9 @@
 //! Uploads and downloads of file content.
 
+pub(crate) mod batch_download;
 pub(crate) mod conflict_copy;
 pub(crate) mod cutting;
+mod delta;
 pub(crate) mod download;
 pub(crate) mod engine;
 pub(crate) mod jobs;

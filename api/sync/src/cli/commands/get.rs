@@ -15,6 +15,7 @@ use crate::failure::{Exit, Failure};
 use crate::local::disk::{self, Kind};
 use crate::local::scan;
 use crate::state::Chunk;
+use crate::transfer::batch_download;
 use crate::transfer::cutting::{self, SMALL_MAX};
 use crate::transfer::download::{self, Here, Wanted};
 use crate::transfer::engine::{Engine, TransferError};
@@ -234,6 +235,7 @@ async fn fetch_folder(
         }
     }
     engine.bar.inc_length(wanted.iter().map(|wanted| wanted.size).sum());
+    let wanted = fetch_batches(engine, wanted).await?;
     let fetched = wanted.into_iter().map(|wanted| async move {
         let path = wanted.path.clone();
         let fetched = fetch(engine, wanted).await;
@@ -241,4 +243,22 @@ async fn fetch_folder(
     });
     gather(Box::pin(stream::iter(fetched).buffer_unordered(IN_FLIGHT)), problems).await;
     Ok(())
+}
+
+/// Downloads the small files that do not exist locally, in batches. Returns all other files.
+async fn fetch_batches(engine: &Engine, files: Vec<Wanted>) -> Result<Vec<Wanted>, TransferError> {
+    let (small, mut others): (Vec<Wanted>, Vec<Wanted>) = files.into_iter().partition(|wanted| {
+        wanted.size <= batch_download::FILE_MAX && matches!(disk::look(&wanted.target), Ok(None))
+    });
+    let batches = batch_download::batches(small, |wanted| wanted.size);
+    let fetches = stream::iter(batches).map(|batch| batch_download::fetch(engine, batch));
+    let mut fetches = Box::pin(fetches.buffer_unordered(IN_FLIGHT));
+    while let Some(results) = fetches.next().await {
+        for (wanted, fetched) in results? {
+            if fetched.is_none() {
+                others.push(wanted);
+            }
+        }
+    }
+    Ok(others)
 }
