@@ -102,24 +102,29 @@ pub struct Assembly {
     shape: Shape,
     /// The data shards one behind the other, so that a whole set needs no copying.
     data: Buffer,
-    parity: Vec<(usize, Vec<u8>)>,
+    parity: Vec<(usize, Buffer)>,
+    buffers: Option<Buffers>,
     filled: Vec<bool>,
+}
+
+fn allocate(buffers: Option<&Buffers>, len: usize) -> Buffer {
+    buffers.map_or_else(|| Buffer::new(len), |buffers| buffers.take(len))
 }
 
 impl Assembly {
     /// Room for a chunk of this shape.
     pub fn new(shape: Shape) -> Self {
-        Self::within(shape, Buffer::new)
+        Self::within(shape, None)
     }
 
     /// The same, in memory that was used before.
     pub fn reusing(shape: Shape, buffers: &Buffers) -> Self {
-        Self::within(shape, |len| buffers.take(len))
+        Self::within(shape, Some(buffers.clone()))
     }
 
-    fn within(shape: Shape, room: impl FnOnce(usize) -> Buffer) -> Self {
-        let data = room(shape.shard_len() * shape.needed());
-        Self { shape, data, parity: Vec::new(), filled: vec![false; shape.shards()] }
+    fn within(shape: Shape, buffers: Option<Buffers>) -> Self {
+        let data = allocate(buffers.as_ref(), shape.shard_len() * shape.needed());
+        Self { shape, data, parity: Vec::new(), buffers, filled: vec![false; shape.shards()] }
     }
 
     /// Whether enough shards are in.
@@ -141,8 +146,8 @@ impl Assembly {
             }
             Form::Stripe => {
                 self.parity.retain(|(held, _)| *held != index);
-                self.parity.push((index, vec![0; len]));
-                self.parity.last_mut().map(|(_, shard)| shard.as_mut_slice())
+                self.parity.push((index, allocate(self.buffers.as_ref(), len)));
+                self.parity.last_mut().map(|(_, shard)| shard.as_mut())
             }
         }
     }
@@ -184,7 +189,7 @@ impl Assembly {
             }
         }
         for (index, shard) in self.parity.iter().filter(|(index, _)| self.filled[*index]) {
-            shards[*index] = Some(shard);
+            shards[*index] = Some(shard.as_ref());
         }
         codec(self.shape.profile)?.reconstruct(&shards, &wanted, &mut out)
     }

@@ -4,11 +4,14 @@
 //! whoever waits for it waits in vain, and tried in the background until it answers again.
 
 mod collect;
+mod fetch;
+mod outbox;
 mod serve;
 mod spread;
 mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 
 use bytes::Bytes;
@@ -18,6 +21,7 @@ use node_world::{Class, NetError, Peer, World};
 
 use crate::store::{Inner, Store, held, stats};
 pub(crate) use collect::Collected;
+pub(crate) use fetch::Fetch;
 pub(crate) use serve::Server;
 pub(crate) use spread::spread;
 pub(crate) use wire::{Found, KEYS_MAX, Kept, Key, Reply, Request, Shard};
@@ -31,6 +35,8 @@ const BYTES_PER_SECOND_MIN: u64 = 1 << 20;
 /// What a question may take where the node did not answer lately: a machine that is off lets each
 /// one wait, and repair asks for chunk after chunk.
 const AWAY_MAX: Duration = Duration::from_millis(500);
+/// The feature level from which every node can read [`Request::GetMany`].
+const GET_MANY_LEVEL: u32 = 2;
 
 /// What is known of the other nodes.
 #[derive(Default)]
@@ -38,6 +44,14 @@ pub(crate) struct Peers {
     addresses: RwLock<BTreeMap<NodeId, Peer>>,
     suspects: Mutex<BTreeSet<NodeId>>,
     pace: Mutex<Pace>,
+    outbox: outbox::Outbox,
+    level: AtomicU32,
+}
+
+impl Peers {
+    pub(crate) fn support_batched_reads(&self) -> bool {
+        self.level.load(Ordering::Relaxed) >= GET_MANY_LEVEL
+    }
 }
 
 /// Why another node's answer is none.
@@ -52,6 +66,12 @@ pub(crate) enum AskError {
 }
 
 impl Store {
+    /// Sets the cluster's feature level. Until this is called, the store sends only messages that
+    /// every release can read.
+    pub fn set_level(&self, level: u32) {
+        self.0.peers.level.store(level, Ordering::Relaxed);
+    }
+
     /// Where other nodes are reached from now on. One that is missing here is not asked, and counts
     /// as one that does not answer.
     pub fn set_peers(&self, peers: impl IntoIterator<Item = Peer>) {
@@ -120,7 +140,8 @@ impl Inner {
         };
         // Several large chunks at once need their time on a slow network. Who waits for one of them
         // asks another node long before.
-        let reply_max = if matches!(request, Request::Get { .. }) { limits::CHUNK_MAX } else { 0 };
+        let is_read = matches!(request, Request::Get { .. } | Request::GetMany { .. });
+        let reply_max = if is_read { limits::CHUNK_MAX } else { 0 };
         let by_size = (len + reply_max) as u64 / BYTES_PER_SECOND_MIN;
         let reply = self
             .world

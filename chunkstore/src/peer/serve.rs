@@ -4,19 +4,22 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use chunkstore_core::shard::ChunkKey;
+use chunkstore_core::shard::{ChunkKey, HEADER_LEN};
+use node_base::limits::CHUNK_MAX;
 use node_base::{DriveId, NodeId};
 use node_world::{BoxFuture, Class, Handler, Refusal};
 use tokio::sync::Semaphore;
 
-use super::wire::{self, Found, Kept, Reply, Request, Shard};
+use super::wire::{self, Found, Kept, Reply, Request, SHARDS_MAX, Shard, Wanted};
 use crate::drive::index::Note;
-use crate::drive::{AppendError, Ticket, shard_record};
+use crate::drive::{AppendError, Held, Ticket, shard_record};
 use crate::store::read::read_checked;
 use crate::store::{Inner, Store, fresh, stats};
 
 /// Bytes of shards that others' requests of one class have in memory.
 const IN_FLIGHT: u32 = 64 << 20;
+/// Bytes of shards in the reply to [`Request::GetMany`]. The largest shard fits.
+const REPLY_BYTES_MAX: u64 = CHUNK_MAX as u64 + (1 << 20);
 
 /// Answers other nodes.
 pub(crate) struct Server {
@@ -66,6 +69,9 @@ impl Inner {
 
     /// How many bytes of shards an answer takes into memory, at most.
     fn weight(&self, request: &Request) -> u64 {
+        if let Request::GetMany { wanted } = request {
+            return self.select_shards(wanted).1;
+        }
         let Request::Get { key, count, .. } = request else { return 0 };
         let sources = self.sources(&(*key).into());
         sources.iter().take(usize::from(*count)).map(|(_, held)| held.slot.record_len()).sum()
@@ -91,6 +97,12 @@ impl Inner {
             }
             Request::Get { key, skip, count, check } => {
                 (Reply::Get, self.hand_out(key.into(), skip, count, check).await)
+            }
+            Request::GetMany { wanted } => {
+                let inner = Arc::clone(&self);
+                let (reply, damaged) = self.world.blocking(move || inner.read_many(&wanted)).await;
+                damaged.into_iter().for_each(|key| self.mend_soon(key));
+                return reply;
             }
             Request::Find { keys } => {
                 let keys: Vec<ChunkKey> = keys.into_iter().map(ChunkKey::from).collect();
@@ -191,6 +203,56 @@ impl Inner {
             self.mend_soon(key);
         }
         shards
+    }
+
+    /// Returns the wanted shards that fit one reply, each with its drive, and an upper bound of
+    /// their size with headers.
+    fn select_shards(&self, wanted: &[Wanted]) -> (Vec<(ChunkKey, usize, Held)>, u64) {
+        let (mut selected, mut bytes) = (Vec::new(), 0);
+        for one in wanted {
+            let (key, mut skip) = (ChunkKey::from(one.key), one.skip.clone());
+            let end = (selected.len() + usize::from(one.count)).min(SHARDS_MAX);
+            for (drive, held) in self.sources(&key) {
+                let (index, len) = (held.print.index(), held.slot.record_len());
+                let fits = selected.len() < end && bytes + len <= REPLY_BYTES_MAX;
+                if fits && !skip.contains(&index) {
+                    skip.push(index);
+                    selected.push((key, drive, held));
+                    bytes += len;
+                }
+            }
+        }
+        (selected, bytes)
+    }
+
+    /// Reads shards directly into the reply to [`Request::GetMany`]. Also returns the chunks with
+    /// a shard that could not be read. Blocks.
+    fn read_many(&self, wanted: &[Wanted]) -> (Bytes, Vec<ChunkKey>) {
+        let (selected, bytes) = self.select_shards(wanted);
+        let frame = wire::encode(self.settings.cluster, &Reply::Get, &[]).concat();
+        let mut reply = self.buffers.take(frame.len() + bytes as usize);
+        let (mut len, mut damaged) = (frame.len(), Vec::new());
+        reply.as_mut()[..len].copy_from_slice(&frame);
+        for (key, at, held) in selected {
+            let drive = &self.drives[at];
+            // A record is longer than a header and its shard.
+            let room = &mut reply.as_mut()[len..len + held.slot.record_len() as usize];
+            let (head, body) = room.split_at_mut(HEADER_LEN);
+            let body_max = body.len();
+            match drive.read(held.print, move |header| body.get_mut(..header.shape.shard_len())) {
+                Ok(header) if header.shape.shard_len() <= body_max => {
+                    head.copy_from_slice(&header.encode());
+                    len += HEADER_LEN + header.shape.shard_len();
+                }
+                // The shard was replaced by a longer one after it was selected.
+                Ok(_) => {}
+                Err(_) => {
+                    self.note_unread(drive, &held);
+                    damaged.push(key);
+                }
+            }
+        }
+        (reply.freeze(len), damaged)
     }
 
     /// Up to `count` shards of a chunk on this node's drives, and whether damage was met; blocks.

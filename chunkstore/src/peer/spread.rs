@@ -14,11 +14,12 @@ use chunkstore_core::stripe::Shape;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use node_base::limits::CHUNK_MAX;
-use node_base::{DriveId, NodeId};
+use node_base::{DriveId, NodeId, Profile};
 use node_world::{BoxFuture, Class};
 use tokio::sync::oneshot;
 
-use super::{Kept, Reply, Request, Shard};
+use super::outbox::Put;
+use super::{Kept, Shard};
 use crate::store::Inner;
 use crate::store::error::PutError;
 use crate::store::layout::Layout;
@@ -54,6 +55,7 @@ struct Sent {
 struct Spread {
     inner: Arc<Inner>,
     layout: Arc<Layout>,
+    profile: Profile,
     class: Class,
     chunks: Vec<Option<Chunk>>,
     pending: Vec<Pending>,
@@ -78,11 +80,14 @@ pub(crate) async fn spread(
     let layout = inner.layout();
     let mut answers = Vec::with_capacity(chunks.len());
     let mut waiting = Vec::with_capacity(chunks.len());
-    for (at, chunk) in chunks.into_iter().enumerate() {
+    let mut keys = vec![None; chunks.len()];
+    for shard in &pending {
+        keys[shard.chunk] = Some(shard.header.key);
+    }
+    for (key, chunk) in keys.into_iter().zip(chunks) {
         let (chunk, answer) = match chunk {
             Ok((stored, shape)) => {
                 let (sender, receiver) = oneshot::channel();
-                let key = pending.iter().find(|shard| shard.chunk == at).map(|s| s.header.key);
                 let ranked = key.map(|key| {
                     rank(layout.current(), key.tenant, key.hash, TRIED_MAX)
                         .into_iter()
@@ -104,6 +109,7 @@ pub(crate) async fn spread(
     let weak = weak.collect();
     let spread = Spread {
         inner: Arc::clone(&inner),
+        profile: layout.current().profile(),
         layout,
         class,
         chunks: waiting,
@@ -182,8 +188,8 @@ impl Spread {
         let nodes = |drives: &[(DriveId, NodeId)]| {
             distinct(&drives.iter().map(|(_, node)| *node).collect::<Vec<_>>())
         };
-        let profile = self.layout.current().profile();
-        let suffice = is_reachable(profile, nodes(&chunk.ranked), nodes(&sound));
+        let suffice = sound.len() == chunk.ranked.len()
+            || is_reachable(self.profile, nodes(&chunk.ranked), nodes(&sound));
         let candidates = if suffice { sound } else { usable };
         let on = |drive: &DriveId| chunk.placed.get(drive).copied().unwrap_or(0);
         let homes = &chunk.ranked[..chunk.shape.shards().min(chunk.ranked.len())];
@@ -209,16 +215,7 @@ impl Spread {
         let bodies: Vec<Shard> =
             shards.iter().map(|(_, shard)| (shard.header, shard.body.clone())).collect();
         Box::pin(async move {
-            if node == inner.settings.node {
-                let kept = Some(inner.keep(drives, bodies, false).await);
-                return Sent { node, shards, kept };
-            }
-            let request = Request::Put { drives, away };
-            let reply = inner.ask(node, class, &request, &bodies).await;
-            let kept = match reply {
-                Ok((Reply::Put(kept), _)) => Some(kept),
-                _ => None,
-            };
+            let kept = inner.put_shards(node, class, Put { drives, shards: bodies, away }).await;
             Sent { node, shards, kept }
         })
     }
@@ -256,6 +253,9 @@ impl Spread {
     fn answer(&mut self, is_end: bool) {
         for at in 0..self.chunks.len() {
             let Some(chunk) = &self.chunks[at] else { continue };
+            if chunk.answer.is_none() {
+                continue;
+            }
             let result = match self.is_safe(chunk) {
                 true => Ok(chunk.stored),
                 false if !is_end => continue,
@@ -272,6 +272,9 @@ impl Spread {
     fn is_safe(&self, chunk: &Chunk) -> bool {
         let nodes = distinct(&chunk.durable);
         let is_whole = chunk.durable.len() == chunk.shape.shards() || nodes > chunk.shape.needed();
+        if !is_whole {
+            return false;
+        }
         let takes = |(drive, node): &&(DriveId, NodeId)| {
             !self.failed.contains(drive)
                 && !self.failed_nodes.contains(node)
@@ -282,9 +285,8 @@ impl Spread {
             chunk.ranked.iter().filter(takes).map(|(_, node)| *node).collect();
         let usable = distinct(&usable).max(nodes);
         let all: Vec<NodeId> = chunk.ranked.iter().map(|(_, node)| *node).collect();
-        is_whole
-            && is_acknowledged(chunk.shape, nodes, usable)
-            && is_reachable(self.layout.current().profile(), distinct(&all), usable)
+        is_acknowledged(chunk.shape, nodes, usable)
+            && is_reachable(self.profile, distinct(&all), usable)
     }
 }
 

@@ -86,6 +86,17 @@ pub(crate) enum Request {
     Tell,
     /// Put these chunks into the trash, as of then.
     Trash { keys: Vec<Key>, at: Timestamp },
+    /// Return unverified shards of several chunks, as many as fit one [`Reply::Get`]. Needs feature
+    /// level 2.
+    GetMany { wanted: Vec<Wanted> },
+}
+
+/// Up to `count` shards of a chunk, other than those with an index in `skip`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Wanted {
+    pub(crate) key: Key,
+    pub(crate) skip: Vec<u8>,
+    pub(crate) count: u8,
 }
 
 /// What became of a shard that was sent.
@@ -204,6 +215,10 @@ pub(crate) fn request(cluster: u128, message: Bytes) -> Result<(Request, Vec<Sha
         Request::Find { keys } | Request::Purge { keys } | Request::Trash { keys, .. } => {
             (keys.len() <= KEYS_MAX, 0)
         }
+        Request::GetMany { wanted } => {
+            let are_short = wanted.iter().all(|one| one.skip.len() <= OF_CHUNK_MAX);
+            (wanted.len() <= KEYS_MAX && are_short, 0)
+        }
         Request::Keep { .. } | Request::Tell => (true, 0),
     };
     match lists && shards.len() == expected {
@@ -225,6 +240,9 @@ pub(crate) fn reply(
             found.len() == keys.len() && found.iter().all(|found| found.len() <= SHARDS_MAX)
         }
         (Request::Get { count, .. }, Reply::Get) => shards.len() <= usize::from(*count),
+        (Request::GetMany { wanted }, Reply::Get) => {
+            shards.len() <= wanted.iter().map(|one| usize::from(one.count)).sum::<usize>()
+        }
         (Request::Keep { .. }, Reply::Keep(_))
         | (Request::Purge { .. }, Reply::Purge(_))
         | (Request::Tell, Reply::Told(_))
@@ -246,7 +264,8 @@ mod tests {
     use proptest::prelude::{any, prop_assert_eq, proptest};
     use serde::Serialize;
 
-    use super::{Found, KEYS_MAX, Kept, Reply, Request, Shard, Told, WireError, reply, request};
+    use super::{Found, KEYS_MAX, Kept, Reply, Request, Shard, Told, Wanted, WireError};
+    use super::{reply, request};
 
     const CLUSTER: u128 = 7;
 
@@ -373,6 +392,22 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_batched_read_round_trips_within_its_limits(
+            chunks in proptest::sample::select(&[0, 1, 2, KEYS_MAX, KEYS_MAX + 1][..]),
+            skipped in proptest::sample::select(&[0_usize, 3, 256][..]),
+        ) {
+            // Long lists of both kinds together would only be slow.
+            let skipped = if chunks > 2 { 0 } else { skipped };
+            let one = Wanted { key: key().into(), skip: vec![1; skipped], count: 1 };
+            let asked = Request::GetMany { wanted: vec![one; chunks] };
+            let is_valid = chunks == 0 || (chunks <= KEYS_MAX && skipped < 256);
+            let expected = is_valid.then(|| (asked.clone(), Vec::new()));
+            prop_assert_eq!(request(CLUSTER, encode(CLUSTER, &asked, &[])).ok(), expected);
+            let two = encode(CLUSTER, &Reply::Get, &[shard(0), shard(1)]);
+            prop_assert_eq!(reply(CLUSTER, &asked, two).is_ok(), chunks >= 2);
+        }
+
         #[test]
         fn any_bytes_are_answered(
             noise in vec(any::<u8>(), 0..300), which in 0..6_usize, at: usize, value: u8,

@@ -67,7 +67,7 @@ pub(crate) struct Inner {
     /// Drives that did not take what was made for them, and when that was.
     refusing: Mutex<BTreeMap<DriveId, Instant>>,
     packers: Mutex<Vec<Packer>>,
-    buffers: Buffers,
+    pub(crate) buffers: Buffers,
     care: Mutex<BTreeMap<DriveId, scrub::Progress>>,
     /// Shards that were rotten when the node ended, each with the place of its drive.
     doubted: Mutex<Vec<(usize, Print)>>,

@@ -4,6 +4,7 @@
 use api_ops::{OpError, Ops};
 use node_base::{ClusterMap, Duration};
 use node_world::{Peer, Task};
+use raft_meta::query::level;
 use raft_meta::table::cluster::{Maps, Nodes, Seat};
 use raft_meta::{TableError, command, table};
 
@@ -20,6 +21,7 @@ struct Known {
     /// shard of them itself, and may be back before anybody has missed it.
     incarnations: Vec<u64>,
     maps: Vec<ClusterMap>,
+    level: u32,
 }
 
 /// Keeps the chunk store told.
@@ -69,12 +71,13 @@ async fn look(ops: &Ops) -> Result<Known, OpError> {
         for map in &mut maps {
             map.drives.retain(|drive| peers.iter().any(|peer| peer.node == drive.node));
         }
-        Ok::<_, TableError>(Known { peers, incarnations, maps })
+        Ok::<_, TableError>(Known { peers, incarnations, maps, level: level::agreed(tables)? })
     })
     .await
 }
 
 fn tell(ops: &Ops, known: &Known) {
+    ops.store().set_level(known.level);
     ops.store().set_peers(known.peers.iter().cloned());
     if !known.maps.is_empty() {
         ops.store().set_maps(known.maps.clone());

@@ -1,5 +1,6 @@
 //! Stories of several nodes: each title tells cluster, fault and outcome.
 
+mod batching;
 mod lasting;
 mod mending;
 mod reading;
@@ -51,6 +52,7 @@ impl Cluster {
             store.expect("the drives are ours")
         })
         .await;
+        store.set_level(node_base::LEVELS.newest);
         self.nodes.insert(node, (world, store));
         self.tell();
     }

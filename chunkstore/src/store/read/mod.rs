@@ -4,6 +4,8 @@
 //! computed when the chunk's SHA-256 had been, from the same bytes; what is put together of several
 //! is hashed again and compared with the chunk's own hash.
 
+mod batch;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -59,6 +61,9 @@ impl Store {
     /// Like [`Self::get_many`], and also returns the compressed form in which chunks are stored.
     pub async fn get_verified(&self, keys: Vec<ChunkKey>) -> Vec<Result<VerifiedChunk, GetError>> {
         if self.0.is_shared() {
+            if self.0.peers.support_batched_reads() {
+                return Box::pin(self.get_batched(keys)).await;
+            }
             return join_all(keys.into_iter().map(|key| self.get_shared(key))).await;
         }
         let inner = Arc::clone(&self.0);

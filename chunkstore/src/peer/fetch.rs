@@ -1,0 +1,135 @@
+//! Fetches the missing shards of many chunks with one message per peer.
+//!
+//! Peers are asked in the same order as for a single chunk. Nothing is verified or diagnosed here:
+//! the caller reads a chunk again through [`Inner::collect`] if these shards do not restore it.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use chunkstore_core::shard::ChunkKey;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use node_base::{Duration, NodeId};
+use node_world::Class;
+
+use super::wire::Wanted;
+use super::{FOREGROUND_MAX, Reply, Request, Shard};
+use crate::store::{Inner, held};
+
+/// The shortest wait before a hedged request, which may repeat a whole message.
+const HEDGE_AFTER_MIN: Duration = Duration::from_millis(20);
+
+/// A chunk of which this node has too few shards.
+pub(crate) struct Fetch {
+    key: ChunkKey,
+    /// The shard indexes that are present, locally or in `shards`.
+    indexes: Vec<u8>,
+    /// How many shards restore the chunk. Unknown until there is one.
+    needed: Option<usize>,
+    /// The peers that have not been asked yet, best first.
+    peers: VecDeque<NodeId>,
+    requests_in_flight: usize,
+    /// A peer returned no shard, so the chunk may need repair.
+    is_abandoned: bool,
+    pub(crate) shards: Vec<Shard>,
+}
+
+impl Fetch {
+    pub(crate) fn new(key: ChunkKey, indexes: Vec<u8>, needed: Option<usize>) -> Self {
+        let (peers, shards) = (VecDeque::new(), Vec::new());
+        Self { key, indexes, needed, peers, requests_in_flight: 0, is_abandoned: false, shards }
+    }
+
+    /// The number of shards still to fetch. Most chunks of unknown shape are small full copies.
+    fn missing(&self) -> usize {
+        if self.is_abandoned {
+            return 0;
+        }
+        self.needed.unwrap_or(1).saturating_sub(self.indexes.len())
+    }
+
+    fn add(&mut self, shards: &[Shard]) {
+        self.is_abandoned |= shards.is_empty();
+        for (header, body) in shards {
+            self.needed.get_or_insert(header.shape.needed());
+            if !self.indexes.contains(&header.index) {
+                self.indexes.push(header.index);
+                self.shards.push((*header, body.clone()));
+            }
+        }
+    }
+}
+
+/// One message: the positions of its chunks in the batch, and what is wanted of each.
+type Planned = (Vec<usize>, Vec<Wanted>);
+
+/// Chooses peers until each chunk has `hedges` more requests in flight than it is missing shards.
+fn plan(chunks: &mut [Fetch], hedges: usize) -> BTreeMap<NodeId, Planned> {
+    let mut by_peer: BTreeMap<NodeId, Planned> = BTreeMap::new();
+    for (position, chunk) in chunks.iter_mut().enumerate() {
+        let missing = chunk.missing();
+        while missing > 0 && chunk.requests_in_flight < missing + hedges {
+            let Some(peer) = chunk.peers.pop_front() else { break };
+            chunk.requests_in_flight += 1;
+            let (positions, wanted) = by_peer.entry(peer).or_default();
+            let count = u8::try_from(missing).unwrap_or(u8::MAX);
+            positions.push(position);
+            wanted.push(Wanted { key: chunk.key.into(), skip: chunk.indexes.clone(), count });
+        }
+    }
+    by_peer
+}
+
+impl Inner {
+    /// Adds to each chunk the shards that peers return in time.
+    pub(crate) async fn fetch_shards(self: &Arc<Self>, chunks: &mut [Fetch]) {
+        for chunk in chunks.iter_mut() {
+            chunk.peers = self.peers_to_read(&chunk.key).into();
+        }
+        // After a timeout, the caller finds that shards are missing.
+        let _ = self.world.within(FOREGROUND_MAX, Box::pin(self.run_fetch(chunks))).await;
+    }
+
+    async fn run_fetch(self: &Arc<Self>, chunks: &mut [Fetch]) {
+        let hedge_after = (held(&self.peers.pace).spare_after() * 2).max(HEDGE_AFTER_MIN);
+        let (mut running, mut hedges) = (FuturesUnordered::new(), 0);
+        while chunks.iter().any(|chunk| chunk.missing() > 0) {
+            for (peer, planned) in plan(chunks, hedges) {
+                running.push(Arc::clone(self).get_from(peer, planned));
+            }
+            let (positions, shards) = match self.world.within(hedge_after, running.next()).await {
+                Ok(Some(response)) => response,
+                Ok(None) => return,
+                Err(_) => {
+                    hedges += 1;
+                    continue;
+                }
+            };
+            for position in positions {
+                let chunk = &mut chunks[position];
+                chunk.requests_in_flight -= 1;
+                if let Some(shards) = &shards {
+                    let found = shards.get(&chunk.key);
+                    chunk.add(found.map(Vec::as_slice).unwrap_or_default());
+                }
+            }
+        }
+    }
+
+    /// Returns the positions again, and the peer's shards by chunk if it responded.
+    async fn get_from(
+        self: Arc<Self>,
+        peer: NodeId,
+        (positions, wanted): Planned,
+    ) -> (Vec<usize>, Option<BTreeMap<ChunkKey, Vec<Shard>>>) {
+        let (request, started) = (Request::GetMany { wanted }, self.world.now());
+        let reply = self.ask(peer, Class::ShardForeground, &request, &[]).await;
+        let Ok((Reply::Get, shards)) = reply else { return (positions, None) };
+        held(&self.peers.pace).record(self.world.now().since(started));
+        let mut by_chunk: BTreeMap<ChunkKey, Vec<Shard>> = BTreeMap::new();
+        for shard in shards {
+            by_chunk.entry(shard.0.key).or_default().push(shard);
+        }
+        (positions, Some(by_chunk))
+    }
+}
