@@ -27,6 +27,7 @@ mod machine;
 mod members;
 mod network;
 mod noted;
+mod notice;
 mod older;
 mod proof;
 mod propose;

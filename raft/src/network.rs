@@ -21,6 +21,7 @@ use crate::deposed::HigherVote;
 use crate::log::LogStore;
 use crate::machine::Durable;
 use crate::members::REMOVED;
+use crate::notice::CommitNotices;
 use crate::older::Acknowledged;
 use crate::snapshot::{Note, SnapshotData, part};
 use crate::tables::{Row, Snapshot};
@@ -66,7 +67,7 @@ impl RaftNetworkFactory<Types> for Network {
 
     async fn new_client(&mut self, target: u64, address: &String) -> Way {
         let peer = Peer { node: NodeId(target), address: address.clone() };
-        Way { network: self.clone(), peer, under_way: None }
+        Way { network: self.clone(), peer, under_way: None, notices: CommitNotices::default() }
     }
 }
 
@@ -75,6 +76,7 @@ pub(crate) struct Way {
     network: Network,
     peer: Peer,
     under_way: Option<UnderWay>,
+    notices: CommitNotices,
 }
 
 /// Entries that were sent, and whose reply openraft may have stopped waiting for.
@@ -185,6 +187,20 @@ impl Way {
         let last = under_way.last;
         self.under_way = None;
         Ok((reply.map_err(|_| CallError::Unasked)??, last))
+    }
+
+    /// Defers a request that only raises the commit index, and returns whether it did.
+    fn defer_notice(&mut self, request: &AppendEntriesRequest<Types>, limit: Duration) -> bool {
+        let world = self.network.world.clone();
+        if !self.notices.may_defer(request, world.now()) {
+            return false;
+        }
+        let (peer, message, sender) = (self.peer.clone(), self.append(request), world.clone());
+        self.notices.defer(&world, async move {
+            // The next message gets the same reply, and acts on it.
+            let _ = sender.net().call(peer, Class::Consensus, message, limit).await;
+        });
+        true
     }
 
     /// Answers the vote that another node has, once the core knows of it where it deposes this
@@ -327,6 +343,9 @@ impl RaftNetwork<Types> for Way {
         // What the others agreed on is not agreed on before it is on this drive too.
         let committed = request.leader_commit.map(|id| id.index);
         Durable::reach(&self.network.log.durable(), committed).await.map_err(CallError::Log)?;
+        if self.defer_notice(&request, option.hard_ttl()) {
+            return Ok(AppendEntriesResponse::Success);
+        }
         let (node, leadership, previous) = (self.peer.node, request.vote, request.prev_log_id);
         let acknowledged = self.network.acknowledged.clone();
         let had_previous = acknowledged.has(node, leadership, previous);
@@ -349,6 +368,7 @@ impl RaftNetwork<Types> for Way {
         match reply {
             ConsensusReply::Appended => {
                 acknowledged.note(node, leadership, sent);
+                self.notices.record_ack(&request, sent, self.network.world.now());
                 Ok(match wanted {
                     Some(_) if sent != wanted => AppendEntriesResponse::PartialSuccess(sent),
                     _ => AppendEntriesResponse::Success,
