@@ -83,6 +83,15 @@ impl File for RealFile {
         self.run_uncached(|| self.uncached.write_at(&self.file, pieces, offset))
     }
 
+    /// Page by page: a larger write gets a larger unit of the page cache, and each small write
+    /// would then dirty all of it.
+    fn write_zeros_at(&self, len: usize, offset: u64) -> io::Result<()> {
+        let page = [0; 4096];
+        (0..len).step_by(page.len()).try_for_each(|done| {
+            self.file.write_all_at(&page[..page.len().min(len - done)], offset + done as u64)
+        })
+    }
+
     fn len(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len())
     }

@@ -50,6 +50,13 @@ pub trait File: Send + Sync {
         }
         Ok(())
     }
+    /// Writes `len` zeros at `offset`, as room for small writes that follow.
+    ///
+    /// # Errors
+    /// As for [`write_at`](Self::write_at).
+    fn write_zeros_at(&self, len: usize, offset: u64) -> io::Result<()> {
+        self.write_at(&vec![0; len], offset)
+    }
     /// The length.
     fn len(&self) -> io::Result<u64>;
     /// Cuts the file or fills it with zeros to this length.

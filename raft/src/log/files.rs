@@ -13,6 +13,10 @@ use super::{LogError, LogSettings};
 use crate::folder;
 use crate::types::{Entry, LogId, LogIdShape, decode_entry_id, encode, encode_entry};
 
+/// How far the last segment is filled with zeros ahead of its frames. A sync of blocks that the
+/// file already has need not write its size and extents as well.
+const PREALLOCATED_BYTES: u64 = 128 << 10;
+
 /// Where an entry is.
 #[derive(Clone)]
 pub(super) struct Place {
@@ -136,7 +140,7 @@ impl Files {
                     length: bytes.len() - start,
                 });
             }
-            write(segment, &bytes)?;
+            write(segment, &bytes, files.segment_bytes)?;
             Ok(places)
         })
     }
@@ -149,7 +153,7 @@ impl Files {
             put(&mut bytes, Kind::Truncate, segment.len, |out| {
                 out.extend_from_slice(&since.to_le_bytes());
             });
-            write(segment, &bytes)
+            write(segment, &bytes, files.segment_bytes)
         })
     }
 
@@ -193,13 +197,20 @@ impl Files {
     }
 }
 
-fn write(segment: &mut Segment, bytes: &[u8]) -> Result<(), LogError> {
-    segment
-        .file
-        .write_at(bytes, segment.len)
-        .and_then(|()| segment.file.sync_data())
-        .map_err(|source| LogError::disk("write", &segment.path, source))?;
-    segment.len += bytes.len() as u64;
+fn write(segment: &mut Segment, bytes: &[u8], segment_bytes: u64) -> Result<(), LogError> {
+    let failed = |source| LogError::disk("write", &segment.path, source);
+    let end = segment.len + bytes.len() as u64;
+    segment.file.write_at(bytes, segment.len).map_err(failed)?;
+    // Large batches would use the zeros up at once, and so be written twice.
+    let is_small = (bytes.len() as u64) < PREALLOCATED_BYTES / 4;
+    if is_small && end > segment.zeroed_to && end < segment_bytes {
+        // A segment is closed only once its frames reach that size, so it never ends in zeros.
+        segment.zeroed_to = (end + PREALLOCATED_BYTES).min(segment_bytes);
+        // The log works without the zeros, and a full drive may still have room for entries.
+        let _ = segment.file.write_zeros_at((segment.zeroed_to - end) as usize, end);
+    }
+    segment.file.sync_data().map_err(failed)?;
+    segment.len = end;
     Ok(())
 }
 
@@ -290,14 +301,17 @@ impl Replay {
             }
         };
         if torn {
-            if !is_last || scan.was_synced(at)? {
+            let is_preallocated = is_last && scan.is_zero_from(at)?;
+            if !is_preallocated && (!is_last || scan.was_synced(at)?) {
                 return Err(damaged(at, "a record fails its checksum"));
             }
-            tracing::warn!(
-                path = %path.display(),
-                offset = at,
-                "truncated an incomplete write at the end of the Raft log"
-            );
+            if !is_preallocated {
+                tracing::warn!(
+                    path = %path.display(),
+                    offset = at,
+                    "truncated an incomplete write at the end of the Raft log"
+                );
+            }
             segment.file.set_len(at).map_err(|source| LogError::disk("cut", &path, source))?;
         }
         if is_last {

@@ -1,7 +1,7 @@
 //! The log of entries, in files of our own.
 //!
 //! Entries are appended to segment files as checksummed frames; truncation is one more frame, and
-//! purging removes whole segments, so a byte once written is never written again. The vote and the
+//! purging removes whole segments, so a frame once written is never written again. The vote and the
 //! purged index lie beside them in a small file of their own. Everything but a purge is synced
 //! before it is acknowledged, and all entries that wait are written and synced together.
 //!

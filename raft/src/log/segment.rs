@@ -26,6 +26,7 @@ const SUFFIX: &str = ".log";
 /// 24  first    u64     the index after the last entry when the file was begun
 /// 32  zero     8 bytes
 /// 40  frames
+///     zeros             in the last file only; cut off when the log is opened
 /// ```
 ///
 /// `first` tells when older files are not needed: once everything below it is purged.
@@ -37,6 +38,8 @@ pub(super) struct Segment {
     pub(super) file: Arc<dyn File>,
     /// Up to where it is written, and synced.
     pub(super) len: u64,
+    /// Up to where zeros were written ahead of the frames.
+    pub(super) zeroed_to: u64,
 }
 
 fn header(number: u64, first: u64) -> Vec<u8> {
@@ -78,7 +81,7 @@ impl Segment {
             Ok(file)
         };
         let file = begin().map_err(|source| LogError::disk("begin", &path, source))?;
-        Ok(Self { number, first, path, file, len: START })
+        Ok(Self { number, first, path, file, len: START, zeroed_to: 0 })
     }
 
     /// Opens a file. Nothing when a crash left it before its header was durable.
@@ -100,7 +103,7 @@ impl Segment {
         }
         let first = (&bytes[24.min(bytes.len())..]).try_get_u64_le().unwrap_or(0);
         if bytes == header(number, first) {
-            return Ok(Some(Self { number, first, path, file, len }));
+            return Ok(Some(Self { number, first, path, file, len, zeroed_to: 0 }));
         }
         if len <= START { Ok(None) } else { Err(damaged("its header is invalid")) }
     }
@@ -165,6 +168,18 @@ impl<'a> Scan<'a> {
         }
         let next = at + frame.len() as u64;
         Ok(Found::Frame { kind: head.kind, payload: &frame[HEAD..], next })
+    }
+
+    /// Whether the file has only zeros from `at` on.
+    pub(super) fn is_zero_from(&mut self, mut at: u64) -> Result<bool, LogError> {
+        while at < self.segment.len {
+            let piece = self.bytes(at, PIECE)?;
+            if piece.iter().any(|byte| *byte != 0) {
+                return Ok(false);
+            }
+            at += piece.len() as u64;
+        }
+        Ok(true)
     }
 
     /// Whether a good frame behind `damage` knows that the place was synced once.

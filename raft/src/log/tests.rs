@@ -486,6 +486,20 @@ async fn written(world: &World) -> u64 {
     last.iter().filter(|entry| entry.name.ends_with("2.log")).map(|entry| entry.len).sum()
 }
 
+#[test]
+fn zeros_ahead_of_the_frames_stay_within_the_segment_and_are_cut_at_startup() {
+    run(1, async |world| {
+        let path = Path::new(FOLDER).join("0000000000000001.log");
+        let mut log = reopen(&world).await;
+        log.blocking_append([entry(1, 1, 60)]).await.expect("it can be written");
+        let file = world.disk().open(&path, OpenMode::Read).expect("it is there");
+        assert_eq!(file.len().expect("a length"), SETTINGS.segment_bytes);
+        let mut log = reopen(&world).await;
+        assert_eq!(ids(&mut log).await, [id(1, 1)]);
+        assert_eq!(file.len().expect("a length"), log.bytes());
+    });
+}
+
 /// Opens the log with one bit turned.
 fn rotten(file: &'static str, offset: u64) -> Result<usize, LogError> {
     Simulation::new(9, Options::default()).run(async move |sim| {

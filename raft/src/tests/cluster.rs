@@ -249,7 +249,7 @@ fn a_leader_whose_drive_fails_leaves_the_agreement_at_once() {
         sim.set_disk_faults(NodeId(leader as u64 + 1), full);
         let begun = sim.elapsed();
         let proposing = Arc::clone(raft);
-        drop(world.spawn(async move { proposing.propose_bytes(key(8, 0)).await }));
+        drop(world.spawn(async move { proposing.propose_bytes(super::long_key()).await }));
         let why = dead.await.expect("it ends").to_string();
         assert!(why.contains("the Raft log cannot write"), "{why}");
         let took = sim.elapsed() - begun;

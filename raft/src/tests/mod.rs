@@ -78,6 +78,11 @@ fn key(client: u64, count: u64) -> Bytes {
     Bytes::from(key)
 }
 
+/// A proposal that is larger than a segment, so that it needs more than the preallocated space.
+fn long_key() -> Bytes {
+    Bytes::from(vec![KEY; 4 << 10])
+}
+
 /// All rows under keys of these tests.
 fn rows(tables: &dyn Reader) -> Result<Vec<Row>, TableError> {
     let mut rows = Vec::new();

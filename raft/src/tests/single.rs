@@ -186,7 +186,7 @@ fn a_node_whose_drive_fails_leaves_the_agreement_and_says_so() {
         let dead = world.spawn(raft.dead());
         sim.set_disk_faults(NODE, DiskFaults { capacity: Some(1), ..DiskFaults::default() });
         let proposing = Arc::clone(&raft);
-        let proposed = world.spawn(async move { proposing.propose_bytes(key(0, 0)).await });
+        let proposed = world.spawn(async move { proposing.propose_bytes(super::long_key()).await });
         let why = dead.await.expect("it ends").to_string();
         assert!(why.starts_with("this node has stopped replicating: "), "{why}");
         assert!(why.contains("the Raft log cannot write"), "{why}");
