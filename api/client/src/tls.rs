@@ -13,7 +13,6 @@ use rustls::pki_types::pem::PemObject;
 use rustls::{CertificateError, ClientConfig, InvalidMessage, RootCertStore};
 
 use crate::error::BuildError;
-use crate::silence::SILENCE_MAX;
 use crate::trust::{ExtraTrust, is_chain_error};
 
 const CONNECT_MAX: Duration = Duration::from_secs(10);
@@ -39,7 +38,7 @@ pub(crate) fn client(
     // By itself the library gives up after half a minute in which the other end takes nothing: a
     // server whose drives are busy may need longer.
     #[cfg(any(target_os = "android", target_os = "linux"))]
-    let builder = builder.tcp_user_timeout(SILENCE_MAX);
+    let builder = builder.tcp_user_timeout(crate::silence::SILENCE_MAX);
     let builder = if encrypted { trusting(builder, extra_roots_pem)? } else { plain(builder)? };
     builder.build().map_err(BuildError::Tls)
 }

@@ -18,7 +18,7 @@ mod tests;
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use api::auth::{Authenticator, IssuerSettingsError};
 use api::issuer::OwnIssuer;
@@ -113,6 +113,8 @@ pub struct Node {
     care: Task<()>,
     map: Map,
     state: ApiState,
+    /// Built on first use, because that takes milliseconds.
+    router: OnceLock<Router>,
     /// How long it says that it is not ready before it stops.
     notice: Duration,
     /// How to sign in for the first time; only at the node's very first start.
@@ -253,12 +255,13 @@ impl Node {
             _ => None,
         };
         let notice = Duration::from_secs(settings.http.leave_seconds);
-        Ok(Self { world, raft, ops, background, care, map, state, notice, first_sign_in })
+        let router = OnceLock::new();
+        Ok(Self { world, raft, ops, background, care, map, state, router, notice, first_sign_in })
     }
 
     /// The public HTTP surface.
     pub fn router(&self) -> Router {
-        api::router(self.state.clone())
+        self.router.get_or_init(|| api::router(self.state.clone())).clone()
     }
 
     /// The public HTTP surface, with the web app.
@@ -332,7 +335,7 @@ impl Node {
     /// # Errors
     /// When the tables could not be made durable; the log has it all.
     pub async fn stop(self) -> Result<(), TableError> {
-        let Self { world, mut raft, ops, background, mut care, map, state, .. } = self;
+        let Self { world, mut raft, ops, background, mut care, map, state, router, .. } = self;
         ops.stop_waiting();
         // Without a quorum, the last second's use of budgets stays uncounted.
         let _ = world.within(Duration::from_secs(1), Box::pin(ops.report_budget_use())).await;
@@ -341,7 +344,7 @@ impl Node {
         map.stop();
         care.abort();
         ops.store().close().await;
-        drop((ops, state));
+        drop((ops, state, router));
         // Requests that were cut off still hold the operations for a moment.
         for _ in 0..STOP_TRIES {
             match Arc::try_unwrap(raft) {

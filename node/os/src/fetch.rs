@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 use node_base::Duration;
 use node_world::{BoxFuture, Fetch, FetchError, FetchReply, FetchRequest};
+use reqwest::header::HeaderValue;
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, Response};
 use tokio::sync::OnceCell;
@@ -38,7 +39,7 @@ impl RealFetch {
         }
         let answer = asked.send().await.map_err(|error| failure(&error))?;
         let status = answer.status().as_u16();
-        let text = |value: &http::HeaderValue| String::from_utf8_lossy(value.as_bytes()).into();
+        let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into();
         let headers = answer
             .headers()
             .iter()

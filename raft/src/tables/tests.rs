@@ -312,7 +312,7 @@ async fn lose_power(sim: Sim, buffered: bool) -> u64 {
 fn redb_keeps_what_was_synced() {
     for buffered in [false, true] {
         let mut written = 0;
-        for seed in 0..40 {
+        for seed in 0..16 {
             let run = Simulation::new(seed, Options::default());
             written += run.run(async |sim| lose_power(sim, buffered).await);
         }

@@ -58,6 +58,7 @@ pub(crate) struct Entry {
 
 impl Entry {
     /// The same once more; nothing for what could not be looked at.
+    #[cfg(target_os = "linux")]
     pub(crate) fn again(&self) -> Option<Self> {
         let kind = *self.kind.as_ref().ok()?;
         Some(Self { name: self.name.clone(), shown: self.shown.clone(), kind: Ok(kind) })

@@ -19,6 +19,8 @@ fn replacing_a_dead_node_re_encodes_nothing() {
     run(21, async |sim| {
         let mut cluster = Cluster::of(sim.clone(), 3).await;
         cluster.voters(&[1, 2, 3]).await;
+        // A file written before the layout has all three nodes would rightly be re-encoded.
+        sim.sleep(Duration::from_secs(5)).await;
         let share = cluster.share(1).await;
         let mut files = Vec::new();
         for salt in 0..4 {
