@@ -23,7 +23,7 @@ test('a restore, a legal hold and a retention policy', async ({ page, startNode,
   await button(restore, 'Undo').click();
   await expect(restore).toContainText('The last restore was undone.');
 
-  await page.goto('/admin/legal-holds');
+  await page.goto(`${admin.node.url}/admin/legal-holds`);
   await button(page, 'Add hold').click();
   await submit(dialog(page, 'Add hold'), 'Add hold', { Name: 'Dispute' });
   await pick(dialog(page, 'Add scope'), 'User', 'Site Admin');
