@@ -61,6 +61,7 @@ const ACCESSIBILITY: Record<string, Record<string, string>> = {
   '.information-container': { role: 'region', 'aria-label': text.introduction },
   '.scheme-container': { role: 'region', 'aria-label': text.authorization },
   '.close-modal': { 'aria-label': text.close },
+  '#servers': { 'aria-label': text.server },
   'textarea.body-param__text': { 'aria-label': text.requestBody },
   'h3.opblock-tag': { 'aria-level': '2' },
   '.opblock h4': { 'aria-level': '3' },

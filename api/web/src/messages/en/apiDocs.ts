@@ -8,4 +8,5 @@ export const apiDocsText = {
   authorization: 'Authorization',
   close: 'Close',
   requestBody: 'Request body',
+  server: 'Server',
 };
