@@ -177,6 +177,9 @@ fn nextcloudcmd_on_two_nodes_and_our_client_converge_without_losing_an_edit() {
     let large = digest(&a.join("large.bin"));
     sync_own();
     kill_during_upload(&mut bench, first, &ann);
+    // This round moves the large file, which may take longer than the wait allows.
+    sync_all(&bench);
+    sync_own();
     wait("the trees are equal", || {
         sync_all(&bench);
         sync_own();
