@@ -1,6 +1,7 @@
-//! Measurements, each a ratio of ours to a yardstick that was taken in the same run on the same
+//! Measurements, each a ratio of ours to a baseline that was taken in the same run on the same
 //! machine, so that a figure means the same everywhere.
 
+mod baseline;
 mod client;
 mod cluster;
 mod data;
@@ -16,7 +17,6 @@ mod search;
 mod small_files;
 mod source_tree;
 mod wake;
-mod yardstick;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -95,7 +95,7 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
     fs::create_dir_all(&scratch).map_err(Failure::file(&scratch))?;
     let sizes = data::Sizes::shrunk(options.shrink);
     if options.yardsticks {
-        for (name, figure) in yardstick::all(&scratch, &sizes)? {
+        for (name, figure) in baseline::all(&scratch, &sizes)? {
             println!("{name}: {figure}");
         }
         return remove(&scratch);
@@ -149,7 +149,7 @@ fn report(project: &Project, options: &Options, rows: &[Row]) -> Result<(), Fail
     fs::write(&file, text).map_err(Failure::file(&file))?;
     println!("written to {}", file.display());
     for row in rows.iter().filter(|row| !row.is_measured()) {
-        eprintln!("NOT MEASURED: {}, for want of a yardstick. {}", row.name, row.against);
+        eprintln!("NOT MEASURED: {}, for want of a baseline. {}", row.name, row.against);
     }
     let missed = rows.iter().filter(|row| row.is_measured() && !row.holds());
     let missed: Vec<String> = missed.map(|row| row.name.to_owned()).collect();

@@ -40,7 +40,7 @@ Example:
 Keep the anchor outside ScaiDrive. Passing it to a later run also detects a log whose hashes were \
 recomputed or whose end was cut off. Exits with 1 if the log is broken.")]
     Verify {
-        /// An earlier run's anchor, or the number and chain of an event from your SIEM
+        /// An anchor that you saved, or the number and chain of an event from your SIEM
         #[arg(long, value_name = "NUMBER:HASH", value_parser = anchor)]
         anchor: Option<(u64, String)>,
     },

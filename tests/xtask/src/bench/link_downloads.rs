@@ -50,9 +50,9 @@ fn large_file(node: &Node, share: &str, scratch: &Path, size: u64) -> Result<Row
             *best = best.better(download(url, token, Path::new("/dev/null"))?);
         }
     }
-    let [ours, yardstick] = best;
+    let [ours, baseline] = best;
     let against = "the signed-in download of it";
-    Ok(Row { name: "link-download", ours, yardstick, against, bound: 1.0 / 0.9 })
+    Ok(Row { name: "link-download", ours, baseline, against, bound: 1.0 / 0.9 })
 }
 
 fn archive(node: &mut Node, share: &str, scratch: &Path, files: u64) -> Result<[Row; 2], Failure> {
@@ -81,19 +81,19 @@ fn archive(node: &mut Node, share: &str, scratch: &Path, files: u64) -> Result<[
             *best = best.better(first_byte(&format!("{url}{query}"))?);
         }
     }
-    let [ours, yardstick] = best;
+    let [ours, baseline] = best;
     Ok([
         Row {
             name: "zip-first-byte",
             ours,
-            yardstick,
+            baseline,
             against: "the first byte of one of its files",
             bound: 3.0,
         },
         Row {
             name: "zip-memory-growth",
             ours: growth,
-            yardstick: MEMORY_GROWTH_MAX,
+            baseline: MEMORY_GROWTH_MAX,
             against: "the limit for one archive",
             bound: 1.0,
         },

@@ -151,12 +151,12 @@ impl Lister<'_> {
                 seconds.push(start.elapsed().as_secs_f64());
             }
         }
-        let [ours, yardstick] = seconds.map(|mut seconds| {
+        let [ours, baseline] = seconds.map(|mut seconds| {
             seconds.sort_by(f64::total_cmp);
             Figure::Seconds(seconds[REQUESTS / 2])
         });
         let against = "median of the same in a folder a tenth of the size";
-        Ok(Row { name, ours, yardstick, against, bound: BOUND })
+        Ok(Row { name, ours, baseline, against, bound: BOUND })
     }
 }
 

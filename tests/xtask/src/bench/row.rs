@@ -65,13 +65,13 @@ impl fmt::Display for Figure {
     }
 }
 
-/// Ours against a yardstick.
+/// Ours against a baseline.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
     pub(crate) name: &'static str,
     pub(crate) ours: Figure,
-    pub(crate) yardstick: Figure,
-    /// What the yardstick is.
+    pub(crate) baseline: Figure,
+    /// What the baseline is.
     pub(crate) against: &'static str,
     /// The ratio may be this at most; of rates, it must be this at least.
     pub(crate) bound: f64,
@@ -87,7 +87,7 @@ impl Row {
         factor_min: f64,
     ) -> Self {
         let bound = if ours.is_rate() { factor_min } else { 1.0 / factor_min };
-        Self { name, ours, yardstick: peer, against, bound }
+        Self { name, ours, baseline: peer, against, bound }
     }
 
     /// Converts the ratio or its bound to a factor, which is above 1 where ours is better.
@@ -96,10 +96,10 @@ impl Row {
     }
 
     pub(crate) fn ratio(&self) -> f64 {
-        self.ours.number() / self.yardstick.number()
+        self.ours.number() / self.baseline.number()
     }
 
-    /// False as well when a yardstick of nothing makes no ratio.
+    /// False as well when a baseline of nothing makes no ratio.
     pub(crate) fn holds(&self) -> bool {
         let ratio = self.ratio();
         if self.ours.is_rate() { ratio >= self.bound } else { ratio <= self.bound }
@@ -107,7 +107,7 @@ impl Row {
 
     /// Whether this machine has what it takes to measure it.
     pub(crate) fn is_measured(&self) -> bool {
-        self.ours != Figure::Unknown && self.yardstick != Figure::Unknown
+        self.ours != Figure::Unknown && self.baseline != Figure::Unknown
     }
 
     fn verdict(&self) -> &'static str {
@@ -123,7 +123,7 @@ impl Row {
 pub(crate) fn table(rows: &[Row]) -> String {
     let mut text = format!(
         "{:<22} {:>12} {:>12} {:>8} {:>8} {:>8} {:>8}      against\n",
-        "measured", "ours", "yardstick", "ratio", "bound", "factor", "at least"
+        "measured", "ours", "baseline", "ratio", "bound", "factor", "at least"
     );
     for row in rows {
         let [ratio, factor] = if row.is_measured() {
@@ -135,7 +135,7 @@ pub(crate) fn table(rows: &[Row]) -> String {
             "{:<22} {:>12} {:>12} {ratio:>8} {:>8.3} {factor:>8} {:>8.2} {}  {}\n",
             row.name,
             row.ours,
-            row.yardstick,
+            row.baseline,
             row.bound,
             row.factor(row.bound),
             row.verdict(),
@@ -153,7 +153,7 @@ pub(crate) fn json(rows: &[Row], shrink: u64) -> Value {
                 "name": row.name,
                 "unit": row.ours.unit(),
                 "ours": row.ours.number(),
-                "yardstick": row.yardstick.number(),
+                "yardstick": row.baseline.number(),
                 "against": row.against,
                 "ratio": row.ratio(),
                 "bound": row.bound,
@@ -169,8 +169,8 @@ pub(crate) fn json(rows: &[Row], shrink: u64) -> Value {
 mod tests {
     use super::*;
 
-    fn row(ours: Figure, yardstick: Figure) -> Row {
-        Row { name: "a", ours, yardstick, against: "b", bound: 2.0 }
+    fn row(ours: Figure, baseline: Figure) -> Row {
+        Row { name: "a", ours, baseline, against: "b", bound: 2.0 }
     }
 
     #[test]

@@ -40,7 +40,7 @@ pub(super) fn rows(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<
     let row = |index: usize| Row {
         name: ROWS[index],
         ours: after[index],
-        yardstick: before[index],
+        baseline: before[index],
         against,
         bound: GROWTH as f64,
     };

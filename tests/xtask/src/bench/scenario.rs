@@ -1,4 +1,4 @@
-//! The stories that are measured. Each makes its data, takes its yardstick, then has ours do it.
+//! The stories that are measured. Each makes its data, takes its baseline, then has ours do it.
 
 use std::path::{Path, PathBuf};
 
@@ -6,15 +6,15 @@ use serde_json::json;
 
 use crate::failure::Failure;
 
+use super::baseline::{Daemon, openssl_sha256};
 use super::client::{Client, Node};
 use super::data::{self, Sizes};
 use super::http::Connection;
 use super::process::observe;
 use super::row::{Figure, Row};
 use super::small_files::SmallFiles;
-use super::yardstick::{Daemon, openssl_sha256};
 
-/// One node, one share, and a yardstick's daemon beside them.
+/// One node, one share, and a baseline's daemon beside them.
 pub(crate) struct Bench {
     node: Node,
     daemon: Daemon,
@@ -100,9 +100,9 @@ fn large(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     let down = observe("ours down", &node, get)?;
     let against = "openssl dgst -sha256 of it";
     Ok(vec![
-        Row { name: "upload-large", ours: up.took, yardstick: hashing, against, bound: 3.0 },
+        Row { name: "upload-large", ours: up.took, baseline: hashing, against, bound: 3.0 },
         Row::versus("upload-large-rsync", up.took, rsync, "rsync --fsync to a daemon", 1.3),
-        Row { name: "download-large", ours: down.took, yardstick: hashing, against, bound: 2.0 },
+        Row { name: "download-large", ours: down.took, baseline: hashing, against, bound: 2.0 },
     ])
 }
 
@@ -121,14 +121,14 @@ fn memory(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
         Row {
             name: "memory-idle",
             ours: idle,
-            yardstick: MEMORY_IDLE_MAX,
+            baseline: MEMORY_IDLE_MAX,
             against: "what it may hold after its start",
             bound: 1.0,
         },
         Row {
             name: "memory-uploading",
             ours: bench.node.peak_memory()?,
-            yardstick: MEMORY_MAX,
+            baseline: MEMORY_MAX,
             against: "what it may hold while ten such files go up",
             bound: 1.0,
         },
@@ -178,14 +178,14 @@ fn delta(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
         Row {
             name: "sent-for-known-content",
             ours: again,
-            yardstick: whole,
+            baseline: whole,
             against: size,
             bound: 0.001,
         },
         Row {
             name: "fetched-for-one-byte",
             ours: seen,
-            yardstick: whole,
+            baseline: whole,
             against: size,
             bound: 0.004,
         },
@@ -241,12 +241,12 @@ fn many(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
         Row {
             name: "poll-idle",
             ours: idle_after,
-            yardstick: idle_before,
+            baseline: idle_before,
             against: "p99 of the same before the files came",
             bound: 3.0,
         },
-        Row { name: "start-many-files", ours: stopped, yardstick: empty, against, bound: 2.5 },
-        Row { name: "start-after-kill", ours: killed, yardstick: empty, against, bound: 2.5 },
+        Row { name: "start-many-files", ours: stopped, baseline: empty, against, bound: 2.5 },
+        Row { name: "start-after-kill", ours: killed, baseline: empty, against, bound: 2.5 },
     ])
 }
 

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use crate::failure::Failure;
 
+use super::baseline::{Daemon, rsync, rsync_url};
 use super::client::Client;
 use super::data::{self, Sizes};
 use super::process::observe;
 use super::row::Figure;
-use super::yardstick::{Daemon, rsync, rsync_url};
 
 pub(super) struct SmallFiles {
     folder: PathBuf,

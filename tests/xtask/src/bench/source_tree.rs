@@ -9,13 +9,13 @@ use serde_json::json;
 
 use crate::failure::Failure;
 
+use super::baseline::{Daemon, rsync, rsync_url};
 use super::client::{Client, Node};
 use super::data::{self, Sizes};
 use super::http::Connection;
 use super::process;
 use super::proxy::{Link, Proxy};
 use super::row::{Figure, Row};
-use super::yardstick::{Daemon, rsync, rsync_url};
 
 const LINK: Link = Link { round_trip: Duration::from_millis(50), bits_per_second: 100e6 };
 const TREE_VARIABLE: &str = "SCAIDRIVE_TEST_TREE";

@@ -56,7 +56,7 @@ pub(super) fn measure(binaries: &Path, data: &Path) -> Result<Vec<Row>, Failure>
     Ok(vec![Row {
         name: "wake-beside-idle",
         ours: beside_idle,
-        yardstick: alone,
+        baseline: alone,
         against: "median time from a write to its long poll's response, without 4,000 idle polls",
         bound: 3.0,
     }])

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use crate::failure::Failure;
 use crate::project::describe;
 
-use super::super::yardstick::free_port;
+use super::super::baseline::free_port;
 use super::NODES;
 use super::grpc::Channel;
 

@@ -43,8 +43,8 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
     };
     let against = "what may pass after a leader is ended; p95";
     let row = |name, what: &str, seconds| {
-        let yardstick = Figure::Seconds(seconds);
-        Ok(Row { name, ours: figure(what)?, yardstick, against, bound: 1.0 })
+        let baseline = Figure::Seconds(seconds);
+        Ok(Row { name, ours: figure(what)?, baseline, against, bound: 1.0 })
     };
     Ok(vec![
         row("failover-folders", "folder", 3.0)?,

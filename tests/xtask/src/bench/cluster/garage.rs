@@ -10,8 +10,8 @@ use sha2::{Digest, Sha256};
 use crate::failure::Failure;
 use crate::project::{describe, output};
 
+use super::super::baseline::free_port;
 use super::super::http::Connection;
-use super::super::yardstick::free_port;
 use super::{NODES, Place};
 
 /// How long its nodes may take to find one another.

@@ -31,14 +31,14 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
         Row {
             name: "idle-processor",
             ours: Figure::Seconds(processor),
-            yardstick: Figure::Seconds(passed.as_secs_f64()),
+            baseline: Figure::Seconds(passed.as_secs_f64()),
             against: "the time that passed; the busiest of three nodes",
             bound: 0.02,
         },
         Row {
             name: "idle-written",
             ours: Figure::Bytes(written),
-            yardstick: Figure::Bytes(WRITTEN_PER_SECOND * passed.as_secs()),
+            baseline: Figure::Bytes(WRITTEN_PER_SECOND * passed.as_secs()),
             against: "a page a second; the node that writes most",
             bound: 1.0,
         },

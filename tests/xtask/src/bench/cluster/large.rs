@@ -36,7 +36,7 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
         Row {
             name: "cluster-disk",
             ours: Figure::Bytes(on_disk),
-            yardstick: Figure::Bytes(place.sizes.large),
+            baseline: Figure::Bytes(place.sizes.large),
             against: "bytes of the large file",
             bound: 1.6,
         },

@@ -9,9 +9,9 @@ use serde_json::Value;
 use crate::failure::Failure;
 use crate::project::output;
 
+use super::super::baseline::free_port;
 use super::super::client::{Addresses, Client, Running, bytes_on_disk, order, token};
 use super::super::http::Connection;
-use super::super::yardstick::free_port;
 use super::{NODES, Place};
 
 /// How long a cluster may take to form, and to become quiet.

@@ -27,7 +27,7 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
             })
         };
         let against = "messages of 1 MiB by bare quinn with the same settings";
-        Ok(Row { name, ours: rate("ours")?, yardstick: rate("quinn")?, against, bound: 0.8 })
+        Ok(Row { name, ours: rate("ours")?, baseline: rate("quinn")?, against, bound: 0.8 })
     };
     Ok(vec![row("quic-write", "write")?, row("quic-read", "read")?])
 }

@@ -2,12 +2,12 @@
 
 use crate::failure::Failure;
 
+use super::super::baseline::Daemon;
 use super::super::data;
 use super::super::http::Connection;
 use super::super::process::observe;
 use super::super::row::{Figure, Row};
 use super::super::small_files::SmallFiles;
-use super::super::yardstick::Daemon;
 use super::garage::{self, Garage};
 use super::nodes::Cluster;
 use super::{CONNECTIONS, Place, load};

@@ -127,7 +127,7 @@ fn bytes_sent(stats: &str) -> Option<u64> {
     line.chars().filter(|c| *c != ',').collect::<String>().trim().parse().ok()
 }
 
-/// Every yardstick by itself, to see what a machine gives.
+/// Every baseline by itself, to see what a machine gives.
 pub(crate) fn all(scratch: &Path, sizes: &Sizes) -> Result<Vec<(&'static str, Figure)>, Failure> {
     let large = scratch.join("large.bin");
     data::file(&large, sizes.large, 1)?;
