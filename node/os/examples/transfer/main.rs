@@ -11,6 +11,8 @@
 )]
 
 mod bare;
+#[path = "../../src/quic/congestion.rs"]
+mod congestion;
 mod ours;
 /// The very settings of the transport.
 #[path = "../../src/quic/settings.rs"]
