@@ -18,6 +18,7 @@ mod input;
 mod listener;
 mod mail;
 mod manual;
+mod memory;
 mod outcome;
 mod output;
 mod progress;

@@ -115,6 +115,7 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     let http = within_limit(&settings.http, files);
     let serving = Serving::start(&real.world, sockets, private, (&node, app), &http)?;
     say_ready(&ready, json);
+    drop(real.world.spawn(crate::memory::release_when_idle(real.world.clone())));
     // A task of its own: this thread would be woken at each step of the agreement.
     let dead = real.world.spawn(node.dead());
     let died = tokio::select! {

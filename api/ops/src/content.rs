@@ -1,5 +1,6 @@
 //! Contents, streamed out: any range of any version, a few chunks ahead of who reads.
 
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -27,6 +28,8 @@ const HASHED_AT_ONCE: usize = 4 << 20;
 const READ_AT_ONCE: usize = 1 << 20;
 /// Readings on a node that are ahead of who reads: their bytes wait for as long as that takes.
 pub(crate) const AHEAD_MAX: usize = 64;
+/// The same for one reader. With several, fetching, hashing and sending overlap.
+const AHEAD_PER_READER: usize = 3;
 
 /// A version that its reader may read.
 pub struct OpenContent {
@@ -172,8 +175,8 @@ fn read(
     let groups = stream::try_unfold(walk, Walk::step)
         .map_ok(|pieces| stream::iter(together(pieces).into_iter().map(Ok::<_, OpError>)))
         .try_flatten();
-    let readings =
-        Readings { ops: ops.clone(), caller, groups: Box::pin(groups.fuse()), ahead: None };
+    let groups = Box::pin(groups.fuse());
+    let readings = Readings { ops: ops.clone(), caller, groups, ahead: VecDeque::new() };
     stream::try_unfold(readings, Readings::step).map_ok(stream::iter).try_flatten()
 }
 
@@ -194,13 +197,13 @@ impl Drop for Reading {
     }
 }
 
-/// Reads one group after the other, and the next one ahead where the node has a place for it.
+/// Reads one group after the other, and the next ones ahead where the node has places for them.
 struct Readings<S> {
     ops: Ops,
     /// The caller, and [`Ops::admission`] when it was last known to be active.
     caller: Option<(Box<Call>, u64)>,
     groups: S,
-    ahead: Option<Result<Reading, OpError>>,
+    ahead: VecDeque<Result<Reading, OpError>>,
 }
 
 impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> Readings<S> {
@@ -224,13 +227,16 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> Readings<S> {
             // Every query fails for a suspended or deleted user, which ends the download.
             self.ops.query(call, |_, _| Ok(())).await?;
         }
-        let now = match self.ahead.take() {
+        let now = match self.ahead.pop_front() {
             None => self.begin(None).await,
             ahead => ahead,
         };
         let Some(mut now) = now.transpose()? else { return Ok(None) };
-        if let Ok(place) = Arc::clone(self.ops.ahead()).try_acquire_owned() {
-            self.ahead = self.begin(Some(place)).await;
+        while self.ahead.len() < AHEAD_PER_READER
+            && let Ok(place) = Arc::clone(self.ops.ahead()).try_acquire_owned()
+            && let Some(next) = self.begin(Some(place)).await
+        {
+            self.ahead.push_back(next);
         }
         let read = (&mut now.task).await.map_err(|_| OpError::unavailable())?;
         Ok(Some((read, self)))

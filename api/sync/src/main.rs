@@ -31,7 +31,15 @@ use crate::cli::output::Output;
 use crate::cli::{commands, input};
 use crate::failure::{Exit, Failure};
 
+/// With glibc's allocator, allocation takes a tenth of the time of a sync of small files.
+#[cfg(target_os = "linux")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
+    // One small object in use would keep a huge page resident.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     // clap ends the process with 2 for wrong usage, as the manual says.
     let arguments = Arguments::parse();
     // What is wrong with a certificate is told with the failure, once.

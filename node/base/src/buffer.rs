@@ -3,7 +3,7 @@
 //! Fresh memory has to be cleared before it is read into, and costs a fault for each page: for
 //! bytes that are only passed on, that is dearer than checking them.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use bytes::Bytes;
 
@@ -12,6 +12,15 @@ const KEPT_MIN: usize = 64 << 10;
 /// Capacities up to this are powers of two. With few sizes, a free buffer usually fits, and the
 /// allocator does not keep pages for dozens of size classes on every thread.
 const ROUNDED_MAX: usize = 4 << 20;
+
+/// The pools of this process, for [`release_unused`].
+static POOLS: Mutex<Vec<Weak<Mutex<Free>>>> = Mutex::new(Vec::new());
+
+/// Empties every pool that was not used since the previous call. Returns the bytes freed.
+pub fn release_unused() -> usize {
+    let pools: Vec<_> = held(&POOLS).iter().filter_map(Weak::upgrade).collect();
+    pools.iter().map(|pool| held(pool).release_if_unused()).sum()
+}
 
 /// Buffers that wait to be used again. Clones are the same ones.
 #[derive(Clone)]
@@ -23,12 +32,19 @@ struct Free {
     /// Bytes that may still be kept; beyond, buffers are given back to the machine.
     room: usize,
     kept_max: usize,
+    /// Whether a buffer came back since the last [`release_unused`].
+    is_used: bool,
 }
 
 impl Buffers {
     /// None yet; at most `kept_max` bytes of them will be kept.
     pub fn keeping(kept_max: usize) -> Self {
-        Self(Arc::new(Mutex::new(Free { buffers: Vec::new(), room: kept_max, kept_max })))
+        let free = Free { buffers: Vec::new(), room: kept_max, kept_max, is_used: false };
+        let pool = Arc::new(Mutex::new(free));
+        let mut pools = held(&POOLS);
+        pools.retain(|pool| pool.strong_count() > 0);
+        pools.push(Arc::downgrade(&pool));
+        Self(pool)
     }
 
     /// A buffer of this length. What is in it, nobody knows.
@@ -75,6 +91,15 @@ impl Free {
         }
         self.room -= bytes.capacity();
         self.buffers.push(bytes);
+        self.is_used = true;
+    }
+
+    fn release_if_unused(&mut self) -> usize {
+        if std::mem::take(&mut self.is_used) {
+            return 0;
+        }
+        self.buffers.clear();
+        self.kept_max - std::mem::replace(&mut self.room, self.kept_max)
     }
 }
 
@@ -148,9 +173,9 @@ impl Drop for Buffer {
     }
 }
 
-fn held(free: &Mutex<Free>) -> MutexGuard<'_, Free> {
+fn held<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     // Nothing panics while it is held.
-    free.lock().unwrap_or_else(PoisonError::into_inner)
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -196,6 +221,18 @@ mod tests {
         assert_eq!(kept(&buffers), [256 * K], "the older ones made room");
         drop(buffers.take(400 * K));
         assert_eq!(kept(&buffers), [256 * K], "this one is over the limit on its own");
+    }
+
+    #[test]
+    fn a_pool_is_emptied_after_a_period_without_use() {
+        let buffers = Buffers::keeping(300 * K);
+        let release = || held(&buffers.0).release_if_unused();
+        for _ in 0..2 {
+            drop([buffers.take(100 * K), buffers.take(100 * K)]);
+            assert_eq!((release(), kept(&buffers).len()), (0, 2));
+            assert_eq!((release(), kept(&buffers).len()), (256 * K, 0));
+            assert_eq!(release(), 0);
+        }
     }
 
     #[test]

@@ -340,7 +340,7 @@ impl Part {
         like: &Path,
     ) -> io::Result<Stamp> {
         self.file.set_len(size)?;
-        self.set_attributes(modified, executable, like)?;
+        self.set_attributes(modified, executable, Some(like))?;
         self.file.sync_all()?;
         self.stamp()
     }
@@ -350,12 +350,14 @@ impl Part {
         &self,
         modified: Option<Timestamp>,
         executable: bool,
-        like: &Path,
+        like: Option<&Path>,
     ) -> io::Result<()> {
         if let Some(modified) = modified {
             where_possible(self.file.set_modified(moment(modified)))?;
         }
-        if let Some(old) = fs::symlink_metadata(like).ok().filter(fs::Metadata::is_file) {
+        if let Some(like) = like
+            && let Some(old) = fs::symlink_metadata(like).ok().filter(fs::Metadata::is_file)
+        {
             where_possible(permissions::copy(like, &old, &self.file))?;
         }
         if self::executable(&self.file.metadata()?) != executable {

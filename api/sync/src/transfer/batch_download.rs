@@ -171,5 +171,5 @@ fn store(files: &[Wanted], mut contents: Vec<Option<Content>>) -> Vec<Option<Fet
 
 fn write_part(wanted: &Wanted, part: &Part, bytes: &[u8]) -> io::Result<()> {
     part.write_at(bytes, 0)?;
-    part.set_attributes(wanted.modified, wanted.executable, &wanted.target)
+    part.set_attributes(wanted.modified, wanted.executable, wanted.over.and(Some(&wanted.target)))
 }
