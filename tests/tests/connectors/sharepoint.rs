@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tests_remote::{Fault, Graph, Resync};
 
-use super::{Admin, assert_run, checksum, node, text};
+use super::{ADMIN, Admin, assert_run, checksum, node, text};
 
 const ROUTES: &str = "/sharepoint-connectors";
 
@@ -56,4 +56,39 @@ fn a_library_is_synchronized_with_versions_and_permissions() {
     assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 2)]);
     assert_eq!(graph.files().into_keys().collect::<Vec<_>>(), ["archive/a.txt"]);
     assert!(!server.log().contains(Graph::SECRET));
+}
+
+#[test]
+fn a_rollback_is_remembered_until_a_run_has_handled_it() {
+    let (home, graph) = (tempfile::tempdir().unwrap(), Graph::start());
+    let server = node(home.path());
+    let mut admin = Admin::new(&server);
+    graph.write("kept.txt", b"kept");
+    graph.write("lost.txt", b"lost");
+    let connector = admin.connect(ROUTES, graph.connector(), json!({ "target_path": "Library" }));
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 2)]);
+    let roll_back = || {
+        graph.delete("lost.txt");
+        graph.inject(Fault::Resync(Resync::UploadDifferences));
+    };
+
+    // The run that receives the signal fails after its scan, and then the node is killed.
+    roll_back();
+    let folder = admin.route(&connector, "Library");
+    admin.call(200, "PATCH", &folder, json!({ "name": "Moved" }));
+    assert_run(&admin.sync(&connector), "failed", &[]);
+    admin.call(200, "PATCH", &folder, json!({ "name": "Library" }));
+    let server = server.kill().ready();
+    admin.token = server.token(ADMIN);
+    admin.turn_to(&server);
+    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+
+    // A dry run receives the signal.
+    roll_back();
+    assert_run(&admin.run(&connector, "dry-run", Value::Null), "succeeded", &[("pushed", 1)]);
+    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+
+    // Afterwards, a missing file is a deletion again.
+    graph.delete("lost.txt");
+    assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 1)]);
 }
