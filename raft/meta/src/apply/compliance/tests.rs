@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{Duration, JobId, LegalHoldId, NodeId, UserId};
+use node_base::{ConflictId, Duration, FileId, JobId, LegalHoldId, NodeId, Timestamp, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
@@ -12,9 +12,10 @@ use crate::command::compliance::ComplianceCommand;
 use crate::command::lock::{EditorAction, LockCommand};
 use crate::command::{
     Command, FileDestination, ItemCommand, JobCommand, JobLease, LeaseStatus, ParentRef,
-    SubtreeOperation, Upkeep,
+    SubtreeOperation, SyncCommand, Upkeep,
 };
 use crate::outcome::{Answer, Refusal};
+use crate::query::compliance::export::held_files;
 use crate::query::feed::tests::Tree;
 use crate::table::acl::Target;
 use crate::table::compliance::{
@@ -22,6 +23,7 @@ use crate::table::compliance::{
 };
 use crate::table::item::{Body, Content, ItemId, Items, Parent, Versions};
 use crate::table::job::{Job, JobFailure, JobState};
+use crate::table::share::ConflictStrategy;
 use crate::{query, table};
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
@@ -171,6 +173,71 @@ fn a_purge_job_stops_for_a_hold_on_a_file_that_it_has_already_checked() {
     let refusal = Refusal::Compliance(ComplianceRefusal::LegalHold);
     assert_eq!(finish(&mut tree, lease).failure, Some(JobFailure::Refused(refusal)));
     assert!(files.iter().all(|file| chain(&tree, ItemId::File(*file)).is_some()));
+}
+
+/// Returns a file with versions of 2 and 3 bytes, and its open conflict with 4 bytes.
+fn conflicted_file(tree: &mut Tree) -> (FileId, ConflictId) {
+    let (ann, tenant) = (tree.fixture.ann, tree.fixture.tenant);
+    let file = tree.file(None, "a.txt", 1);
+    let first = table::get::<Versions>(&tree.fixture.tables, &(tenant, file, 1)).expect("memory");
+    let base = first.map(|version| version.id);
+    tree.commit(ann, FileDestination::Replace { file, base }, 2).expect("ann may");
+    match tree.commit(ann, FileDestination::Replace { file, base }, 3) {
+        Ok(Answer::Conflicted { conflict, .. }) => (file, conflict),
+        other => panic!("no conflict: {other:?}"),
+    }
+}
+
+fn resolve(tree: &mut Tree, conflict: ConflictId, strategy: ConflictStrategy) {
+    let command = Command::Sync(SyncCommand::ResolveConflict { conflict, strategy });
+    tree.fixture.run(tree.fixture.ann, command).expect("ann may");
+}
+
+/// Returns the sorted sizes of everything in an export that is created at `until`.
+fn exported_sizes(tree: &Tree, id: LegalHoldId, until: Timestamp) -> Vec<u64> {
+    let viewer = tree.viewer(tree.fixture.root);
+    let page = held_files(&tree.fixture.tables, &viewer, (id, until), None).expect("root may");
+    let versions = page.files.into_iter().flat_map(|file| file.versions);
+    let mut sizes: Vec<u64> = versions.map(|version| version.row.size).collect();
+    sizes.sort_unstable();
+    sizes
+}
+
+#[test]
+fn an_export_contains_the_open_conflicts_of_a_held_file() {
+    let mut tree = Tree::new();
+    let (file, _) = conflicted_file(&mut tree);
+    let id = hold(&mut tree, Subject::File(file));
+    let now = tree.fixture.now;
+    assert_eq!(exported_sizes(&tree, id, now), [2, 3, 4]);
+    assert_eq!(exported_sizes(&tree, id, Timestamp::from_millis(now.millis() - 1)), [2, 3]);
+}
+
+#[test]
+fn the_content_of_a_conflict_stays_held_after_any_resolution() {
+    for strategy in [
+        ConflictStrategy::ServerWins,
+        ConflictStrategy::ClientWins,
+        ConflictStrategy::LastWriterWins,
+        ConflictStrategy::KeepBoth,
+    ] {
+        let mut tree = Tree::new();
+        let (ann, root) = (tree.fixture.ann, tree.fixture.root);
+        let (file, conflict) = conflicted_file(&mut tree);
+        let id = hold(&mut tree, Subject::File(file));
+        resolve(&mut tree, conflict, strategy);
+        for (item, _) in tree.items() {
+            let refusal = Refusal::Compliance(ComplianceRefusal::LegalHold);
+            assert_eq!(tree.run(ann, ItemCommand::Purge { item }), Err(refusal), "{strategy:?}");
+        }
+        pass(&mut tree, 400);
+        assert_eq!(exported_sizes(&tree, id, tree.fixture.now), [2, 3, 4], "{strategy:?}");
+        run(&mut tree, root, ComplianceCommand::ReleaseHold { id });
+        for (item, _) in tree.items() {
+            tree.run(ann, ItemCommand::Purge { item }).expect("the hold has ended");
+        }
+        tree.check();
+    }
 }
 
 /// Returns the location and content of every item outside the trash.
