@@ -46,7 +46,10 @@ struct Manifest {
 /// checksums can be verified wherever the archive is extracted. The manifest has the exact name.
 fn archive_path(file: &HeldFile, version: &HeldVersion) -> String {
     let name = file.name.replace(|c: char| c.is_control() || "\\:*?\"<>|".contains(c), "_");
-    format!("files/{}/v{}/{name}", file.id, version.number)
+    match version.conflict {
+        Some(conflict) => format!("files/{}/conflicts/{conflict}/{name}", file.id),
+        None => format!("files/{}/v{}/{name}", file.id, version.number),
+    }
 }
 
 impl Manifest {
@@ -80,7 +83,7 @@ impl Manifest {
             hash,
             version.row.size.to_string(),
             file.id.to_string(),
-            version.number.to_string(),
+            version.conflict.map_or_else(|| version.number.to_string(), |_| String::new()),
             version.row.id.to_string(),
             file.share_name,
             file.path,

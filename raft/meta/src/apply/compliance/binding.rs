@@ -3,9 +3,10 @@
 //! A move, a rename, a new owner or the end of a group membership adds one binding for the thing
 //! that leaves, however many files it contains.
 
-use node_base::{GroupId, ShareId, TenantId, UserId};
+use node_base::{FileId, GroupId, ShareId, TenantId, UserId};
 
 use crate::apply::Step;
+use crate::chain::Chain;
 use crate::query::compliance::coverage::{self, Coverage, Rule, Rules};
 use crate::table;
 use crate::table::compliance::{
@@ -112,6 +113,21 @@ pub(crate) fn item_changes(
     };
     let (before, after) = (rules_of(&old)?, rules_of(new)?);
     pin(step, &mut coverage, id.into(), (&before, &after))
+}
+
+/// Pins a conflict copy to the legal holds on the file at the bottom of `original`. The copy's
+/// name, owner or folder may be outside their scopes.
+pub(crate) fn hold_conflict_copy(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    original: &Chain,
+    copy: FileId,
+) -> Result<(), TableError> {
+    let Some((ItemId::File(file), item)) = original.items.first() else { return Ok(()) };
+    let Some(mut coverage) = Coverage::of(step.reader(), tenant)? else { return Ok(()) };
+    let mut holds = coverage.of_file(step.reader(), *file, item)?;
+    holds.retain(|rule, _| matches!(rule, RuleId::Hold(..)));
+    pin(step, &mut coverage, Subject::File(copy), (&holds, &Rules::new()))
 }
 
 /// Deletes the bindings of an item that no longer exists.

@@ -10,6 +10,7 @@ use node_base::{
 
 use super::apply::Batch;
 use crate::access;
+use crate::apply::compliance::binding;
 use crate::apply::item::commit::{
     self, Prepared, bytes, create, file_item, file_of, insert_below, new_version, supersede,
 };
@@ -376,7 +377,10 @@ fn keep_both(
         client_modified_at: version.client_modified_at,
         executable: version.executable,
     };
-    let file = ItemId::File(create(step, &folder, name, prepared)?);
+    let (tenant, _) = step.who()?;
+    let copy = create(step, &folder, name, prepared)?;
+    binding::hold_conflict_copy(step, tenant, chain, copy)?;
+    let file = ItemId::File(copy);
     // Where a name was the matter, the item is another's, and this was to lie beside it.
     let like = if row.kind == ConflictKind::Name { Like::Beside } else { Like::Itself };
     permission::liken(step, file, chain, like)?;

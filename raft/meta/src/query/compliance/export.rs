@@ -1,6 +1,6 @@
 //! The files and versions of an eDiscovery export.
 
-use node_base::{ExportId, FileId, LegalHoldId, Timestamp, UserId};
+use node_base::{ConflictId, ExportId, FileId, LegalHoldId, Timestamp, UserId};
 
 use super::coverage::Coverage;
 use super::{administered_tenant, files_after, path, subject_name};
@@ -10,6 +10,7 @@ use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
 use crate::query::Denied;
 use crate::table::compliance::{Export, Exports, LegalHold, RuleId, Subject};
+use crate::table::conflict::{Conflicts, ItemConflicts};
 use crate::table::item::{ItemId, Version, Versions};
 use crate::table::{self, Rows};
 use crate::tables::Reader;
@@ -27,13 +28,16 @@ pub struct HeldFile {
     /// The owner's e-mail address.
     pub owner: String,
     pub is_trashed: bool,
-    /// Oldest first.
+    /// Oldest first, followed by the contents of unresolved conflicts.
     pub versions: Vec<HeldVersion>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HeldVersion {
+    /// 0 for the content of a conflict.
     pub number: u32,
+    /// The unresolved conflict that has this content.
+    pub conflict: Option<ConflictId>,
     pub row: Version,
     /// The author's e-mail address.
     pub author: String,
@@ -73,7 +77,7 @@ pub(crate) fn require_active(hold: &LegalHold) -> Result<(), Refusal> {
     }
 }
 
-/// Returns the next files under a hold, with the versions that were created until `until`.
+/// Returns the next files under a hold, with the versions and conflicts created until `until`.
 ///
 /// # Errors
 /// If the viewer is no administrator, or the hold is unknown or released.
@@ -100,7 +104,17 @@ pub fn held_files(
         let mut versions = Vec::new();
         for ((_, _, number), row) in table::all::<Versions>(tables, &(tenant, id))? {
             if row.created_at <= until {
-                versions.push(HeldVersion { number, author: email(row.created_by)?, row });
+                let author = email(row.created_by)?;
+                versions.push(HeldVersion { number, conflict: None, author, row });
+            }
+        }
+        let key = (tenant, ItemId::File(id));
+        for ((_, _, conflict), ()) in table::all::<ItemConflicts>(tables, &key)? {
+            let content =
+                table::get::<Conflicts>(tables, &(tenant, conflict))?.and_then(|row| row.content);
+            if let Some(row) = content.filter(|row| row.created_at <= until) {
+                let author = email(row.created_by)?;
+                versions.push(HeldVersion { number: 0, conflict: Some(conflict), author, row });
             }
         }
         files.push(HeldFile {
