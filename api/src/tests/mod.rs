@@ -33,3 +33,4 @@ mod tokens;
 mod uploads;
 mod wait_limits;
 mod waking;
+mod webdav;

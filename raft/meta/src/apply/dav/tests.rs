@@ -1,5 +1,6 @@
 use node_base::{Duration, FileId, TenantId};
 
+use crate::caller::Caller;
 use crate::command::dav::{DavCommand, PropertyPatch};
 use crate::command::{Command, FileDestination, ItemCommand, Upkeep};
 use crate::outcome::{Noun, Outcome, Refusal};
@@ -68,6 +69,23 @@ fn a_document_that_was_renamed_to_a_backup_is_moved_back() {
     assert_eq!(sizes(&tree, target), [1, 2]);
     assert_eq!(names(&tree), [("a.docx".to_owned(), true), ("~WRL0001.tmp".to_owned(), true)]);
     tree.check();
+}
+
+#[test]
+fn the_precondition_of_an_overwrite_applies_to_its_source() {
+    let mut tree = Tree::new();
+    let (target, source) = (tree.file(None, "~WRL0001.tmp", 0), tree.file(None, "new.tmp", 1));
+    let (_, item) = tree.items().into_iter().find(|(id, _)| *id == ItemId::File(source)).unwrap();
+    let stale = (item.revision - 1, Some(Refusal::PreconditionFailed));
+    for (revision, expected) in [stale, (item.revision, None)] {
+        let move_back = Some((tree.place(None), "a.docx".to_owned()));
+        let command = DavCommand::Overwrite { source, target, keep_source: false, move_back };
+        let caller = Caller::User(tree.fixture.caller(tree.fixture.ann));
+        let mut proposal = tree.fixture.proposal(caller, Command::Dav(command));
+        proposal.if_revision = Some(vec![revision]);
+        assert_eq!(tree.fixture.apply(&proposal).err(), expected);
+    }
+    assert_eq!(sizes(&tree, target), [1, 2]);
 }
 
 #[test]
