@@ -46,6 +46,13 @@ impl DavRequest {
         self.state.ops.files(&self.local_call)
     }
 
+    /// Returns the call of [`Self::local_files`]. If `names_etag` is set and `entry` is a file, its
+    /// commands fail when the file has changed since it was looked up.
+    pub(super) fn conditional_call(&self, entry: &Entry, names_etag: bool) -> Call {
+        let if_revision = (names_etag && entry.file.is_some()).then(|| vec![entry.revision]);
+        Call { if_revision, ..self.local_call.clone() }
+    }
+
     pub(super) fn is_nextcloud(&self) -> bool {
         self.address.area != Area::Files(Layout::Shares)
     }

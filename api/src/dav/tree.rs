@@ -46,8 +46,10 @@ pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     if matches!(item, ItemId::Folder(_)) && !is_deep(request) {
         return Err(DavError::bad_request("A folder is deleted with Depth: infinity."));
     }
-    Conditions::check(request, &resource, None).await?.require_tokens(&resource, Effect::Remove)?;
-    request.files().delete(item).await?;
+    let conditions = Conditions::check(request, &resource, None).await?;
+    conditions.require_tokens(&resource, Effect::Remove)?;
+    let call = request.conditional_call(resource.existing()?, conditions.names_etag);
+    request.state.ops.files(&call).delete(item).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -77,11 +79,13 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
         conditions.require_tokens(&source, Effect::Remove)?;
     }
     conditions.require_tokens(&destination, Effect::Remove)?;
+    let call = request.conditional_call(transfer.source, conditions.names_etag);
+    let transfer = Transfer { files: request.state.ops.files(&call), ..transfer };
     let view = match (item, replaced) {
         (ItemId::File(source), Some(ItemId::File(target))) => {
-            request.files().overwrite(source, target, !is_move).await?
+            transfer.files.overwrite(source, target, !is_move).await?
         }
-        (_, Some(replaced)) => Box::pin(transfer.replace(replaced)).await?,
+        (_, Some(replaced)) => Box::pin(transfer.replace(request.local_files(), replaced)).await?,
         (_, None) => Box::pin(transfer.run()).await?,
     };
     let status = if replaced.is_some() { StatusCode::NO_CONTENT } else { StatusCode::CREATED };
@@ -183,12 +187,13 @@ impl Transfer<'_> {
     }
 
     /// Moves what is at the destination to the trash, and restores it if the transfer is refused.
-    async fn replace(&self, replaced: ItemId) -> Result<ItemView, OpError> {
-        self.files.delete(replaced).await?;
+    /// Both steps use `files`, which must not carry the source's precondition.
+    async fn replace(&self, files: Files<'_>, replaced: ItemId) -> Result<ItemView, OpError> {
+        files.delete(replaced).await?;
         let result = Box::pin(self.run()).await;
         if matches!(result, Err(OpError::Refused(_))) {
             // If this fails too, the item stays in the trash.
-            let _ = self.files.restore(replaced).await;
+            let _ = files.restore(replaced).await;
         }
         result
     }

@@ -14,7 +14,7 @@ commands! {
         /// Applies all changes or none. Requires WRITE.
         SetProperties { target: Target, patch: PropertyPatch } -> (), level 2, by User;
         /// Makes the content of `source` the next version of `target`, which keeps its id, history
-        /// and permissions.
+        /// and permissions. A precondition applies to `source`.
         Overwrite {
             source: FileId,
             target: FileId,

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 
 use node_base::{FileId, Permission, TenantId};
 
+use crate::access;
 use crate::apply::item::commit::{self, Prepared};
 use crate::apply::item::place::{bottom, live};
 use crate::apply::item::subtree::Descendants;
@@ -29,6 +30,9 @@ pub(super) fn run(
     let (from, to) = (ItemId::File(source), ItemId::File(target));
     let source_chain = live(step, from, Permission::Read)?;
     let target_chain = live(step, to, Permission::Write)?;
+    access::require_revision(step, bottom(&source_chain)?.1.revision)?;
+    // The precondition is about the source. The steps below would compare it with the target too.
+    step.if_revision = None;
     let number = commit::file_of(&source_chain)?.version;
     let version = table::get::<Versions>(step.reader(), &(tenant, source, number))?;
     let version = version.ok_or(TableError::Invariant("a current version is not there"))?;

@@ -36,6 +36,8 @@ pub struct Entry {
     pub modified_at: Timestamp,
     /// Changes with a file's content, and with anything below a folder.
     pub tag: u128,
+    /// The item's revision, for the precondition of a command. 0 for a share or the root.
+    pub revision: u64,
     /// `None` for a folder.
     pub file: Option<File>,
     pub properties: Properties,
@@ -144,6 +146,7 @@ fn root(tables: &dyn Reader, viewer: &Viewer, top: &Top) -> Result<Location, Den
             created_at: Timestamp::default(),
             modified_at: Timestamp::default(),
             tag: 0,
+            revision: 0,
             file: None,
             properties: Properties::default(),
         },
@@ -318,6 +321,7 @@ fn item_entry(
         created_at: item.created_at,
         modified_at,
         tag,
+        revision: item.revision,
         file,
         properties,
     })
@@ -346,6 +350,7 @@ fn share_entry(
         created_at: root.share.created_at,
         modified_at: last.map_or(root.share.modified_at, |change| change.at),
         tag: scope(tables, viewer, root)?.tag(0, feed.last),
+        revision: 0,
         file: None,
         properties: properties.unwrap_or_default(),
     })
