@@ -37,6 +37,18 @@ async function signIn(page: Page, url: string, email: string, password: string):
   await expect(button(page, 'Account menu')).toBeVisible();
 }
 
+test('every section is visible on a desktop and reachable on a phone', async ({ page, admin }) => {
+  await admin.signIn(page, '/admin');
+  const links = navigation(page).getByRole('link');
+  await expect(links.last()).toHaveText('Cluster');
+  for (const link of await links.all()) await expect(link).toBeInViewport({ ratio: 0.9 });
+
+  await page.setViewportSize({ width: 390, height: 800 });
+  await links.last().click();
+  await expect(links.last()).toHaveAttribute('aria-current', 'page');
+  await expect(links.last()).toBeInViewport({ ratio: 0.9 });
+});
+
 test('users, groups, tenants, partners and the audit log', async ({ page, admin, newPage }) => {
   await admin.signIn(page, '/admin');
   await button(page, 'Add user').click();
