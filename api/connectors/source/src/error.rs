@@ -16,6 +16,8 @@ pub enum ErrorKind {
     Configuration,
     /// The server asks for no requests during this time.
     Throttled(Duration),
+    /// The server reports that it may have lost changes, so a missing item is not a deletion.
+    RolledBack,
     NotFound,
     AlreadyExists,
     /// The item is no longer as it was listed, or it changed while it was read.
@@ -59,6 +61,11 @@ impl SourceError {
         Self::new(ErrorKind::Malformed, format!("the server sent a malformed {what}"))
     }
 
+    pub(crate) fn rolled_back() -> Self {
+        let message = "the server reports that it may have lost changes; the next run continues";
+        Self::new(ErrorKind::RolledBack, message)
+    }
+
     pub(crate) fn too_many_items() -> Self {
         let message = format!("the source holds more than {ITEMS_MAX} items, which is the limit");
         Self::new(ErrorKind::Configuration, message)
@@ -80,6 +87,7 @@ impl SourceError {
                 | ErrorKind::Authentication
                 | ErrorKind::Configuration
                 | ErrorKind::Throttled(_)
+                | ErrorKind::RolledBack
         )
     }
 }

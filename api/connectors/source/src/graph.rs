@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use api_egress::{EgressPolicy, Method, Request};
+use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -171,6 +172,12 @@ impl Source for SharePointSource {
             let (library, base) = self.base().await?;
             let mut tree = self.tree.lock().await;
             Box::pin(tree.scan(&library, base, descend)).await
+        })
+    }
+
+    fn acknowledge_rollback(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.tree.lock().await.acknowledge_rollback();
         })
     }
 

@@ -78,8 +78,6 @@ pub struct Listing {
     /// Sorted by path, so a folder comes before its contents.
     pub entries: Vec<Entry>,
     pub problems: Vec<ScanProblem>,
-    /// The server reports that it may have lost changes, so a missing item is not a deletion.
-    pub rolled_back: bool,
 }
 
 /// New content for a path whose parent folder exists.
@@ -114,10 +112,19 @@ pub trait Source: Send + Sync {
 
     /// Lists everything. A folder for which `descend` returns false is listed without its contents.
     /// Keep the source between scans: it may then fetch only what changed.
+    ///
+    /// Once the server has reported a rollback, every scan fails with `RolledBack` until
+    /// [`Self::acknowledge_rollback`] is called.
     fn scan<'a>(
         &'a self,
         descend: &'a (dyn Fn(&Entry) -> bool + Send + Sync),
     ) -> SourceFuture<'a, Listing>;
+
+    /// Lets scans continue after a rollback. The server reports it only once, so the caller must
+    /// have stored the fact durably.
+    fn acknowledge_rollback(&self) -> BoxFuture<'_, ()> {
+        Box::pin(std::future::ready(()))
+    }
 
     /// Returns what is at a path now.
     fn stat<'a>(&'a self, path: &'a str) -> SourceFuture<'a, Option<Entry>>;

@@ -15,6 +15,7 @@ mod planning;
 mod pull;
 mod push;
 mod records;
+mod rollback;
 mod source_tree;
 mod worker;
 
@@ -22,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use api_connectors_source::{Entry, Source};
+use api_connectors_source::{Entry, ErrorKind, Source};
 use api_ops::Ops;
 use api_ops::connector::ConnectorSession;
 use api_ops::meta::command::ParentRef;
@@ -89,7 +90,7 @@ impl Run {
         self.scan(progress).await?;
         for _ in 0..PASSES_MAX {
             if !Box::pin(self.pass(progress)).await? {
-                return Ok(());
+                return Box::pin(self.clear_rollback()).await;
             }
         }
         let message = "Files kept changing during the run. The next run continues.";
@@ -135,7 +136,13 @@ impl Run {
     async fn scan(&self, progress: &mut Progress) -> Result<(), Stop> {
         let planner = Arc::clone(&self.planner);
         let descend = move |entry: &Entry| !planner.filter.excludes_entry(entry);
-        let listing = self.source.scan(&descend).await?;
+        let listing = match self.source.scan(&descend).await {
+            Err(error) if error.kind == ErrorKind::RolledBack => {
+                Box::pin(self.store_rollback()).await?;
+                self.source.scan(&descend).await?
+            }
+            result => result?,
+        };
         if let Some(problem) = listing.problems.iter().find(|problem| problem.path.is_empty()) {
             return Err(problem.error.clone().into());
         }
@@ -145,7 +152,7 @@ impl Run {
         progress.scans += 1;
         progress.report.found = tree.file_count();
         let mut current = lock(&self.tree);
-        tree.rolled_back |= current.rolled_back;
+        tree.rolled_back = current.rolled_back;
         *current = tree;
         Ok(())
     }
@@ -155,7 +162,8 @@ impl Run {
         let read =
             self.ops().read_linearizable(move |tables| connector::target_tree(tables, &view));
         let gone = "The target share is deleted. Restore it, or delete the connector.";
-        let target = read.await?.ok_or_else(|| Stop::Failed(gone.to_owned()))?;
+        let mut target = read.await?.ok_or_else(|| Stop::Failed(gone.to_owned()))?;
+        self.load_rollback(&mut target);
         if self.planner.mode != RunMode::DryRun {
             lock(&self.connectors.0.feed_positions).insert(self.view.id, target.feed_position);
         }

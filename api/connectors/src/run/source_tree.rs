@@ -19,12 +19,13 @@ pub(super) struct SourceTree {
     pub(super) excluded: BTreeSet<String>,
     /// Paths whose state is unknown, with the reason.
     pub(super) problems: BTreeMap<String, String>,
+    /// The source may have lost changes, so a missing item is not a deletion.
     pub(super) rolled_back: bool,
 }
 
 impl SourceTree {
     pub(super) fn new(listing: Listing, filter: &Filter, policy: NamePolicy) -> Self {
-        let mut tree = Self { rolled_back: listing.rolled_back, ..Self::default() };
+        let mut tree = Self::default();
         tree.entries.insert(String::new(), listing.root);
         for problem in listing.problems {
             tree.problems.insert(normalized(&problem.path, policy), problem.error.message);

@@ -30,6 +30,7 @@ pub(super) struct DriveTree {
     items: BTreeMap<String, Item>,
     /// Where the feed continues, also after an interrupted round. `None` enumerates the drive.
     link: Option<Url>,
+    /// The server has reported a rollback, and the caller has not acknowledged it.
     rolled_back: bool,
     /// The app may not ask for sharing changes, so permissions cannot be kept.
     lacks_sharing_changes: bool,
@@ -52,9 +53,11 @@ impl DriveTree {
         self.resolve_missing_parents(library).await?;
         self.check_for_cycles()?;
         self.forget_changed_acls();
-        let mut listing = self.listing(&base, descend);
-        listing.rolled_back = std::mem::take(&mut self.rolled_back);
-        Ok(listing)
+        Ok(self.listing(&base, descend))
+    }
+
+    pub(super) fn acknowledge_rollback(&mut self) {
+        self.rolled_back = false;
     }
 
     /// Also called with the result of our own change, which the feed may report only later.
@@ -91,6 +94,10 @@ impl DriveTree {
     async fn follow_feed(&mut self, library: &Library) -> Result<(), SourceError> {
         let mut resyncs = 0;
         for _ in 0..PAGES_MAX {
+            // The caller stores a rollback before the enumeration, which can take hours.
+            if self.rolled_back {
+                return Err(SourceError::rolled_back());
+            }
             let response = self.request_page(library).await?;
             if response.status == 410 && resyncs < RESYNCS_MAX {
                 resyncs += 1;
@@ -254,7 +261,7 @@ impl DriveTree {
         }
         entries.sort_unstable_by(|a, b| a.path.cmp(&b.path));
         problems.sort_unstable_by(|a, b| a.path.cmp(&b.path));
-        Listing { root: base.entry(String::new()), entries, problems, rolled_back: false }
+        Listing { root: base.entry(String::new()), entries, problems }
     }
 }
 

@@ -41,7 +41,7 @@ pub(super) async fn scan(share: &Arc<Share>, descend: Descend<'_>) -> Result<Lis
     let base = open_base(share).await?;
     let root = base.attributes.entry(String::new());
     let top = Folder { path: String::new(), lineage: vec![root.id.clone()] };
-    let listing = Listing { root, entries: Vec::new(), problems: Vec::new(), rolled_back: false };
+    let listing = Listing { root, entries: Vec::new(), problems: Vec::new() };
     let mut scan = Scan { listing, waiting: Vec::new(), descend };
     scan.add(&top, base.list().await?)?;
     base.close().await?;

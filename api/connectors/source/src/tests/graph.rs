@@ -148,11 +148,16 @@ fn check_resync(resync: Resync, rolled_back: bool) {
     graph.delete("a/b");
     graph.write("new", b"new");
     graph.inject(Fault::Resync(resync));
+    if rolled_back {
+        for _ in 0..2 {
+            assert_eq!(library.scan().unwrap_err().kind, ErrorKind::RolledBack);
+        }
+        library.run(library.source.acknowledge_rollback());
+    }
     let listing = library.scan().unwrap();
     let paths: Vec<&str> = listing.entries.iter().map(|entry| entry.path.as_str()).collect();
     assert_eq!(paths, ["a", "a/one.txt", "new", "top.txt"]);
-    assert_eq!((listing.rolled_back, &listing.entries[3]), (rolled_back, &kept));
-    assert!(!library.scan().unwrap().rolled_back);
+    assert_eq!(listing.entries[3], kept);
 }
 
 #[test]
@@ -161,7 +166,7 @@ fn a_resync_that_applies_differences_enumerates_again() {
 }
 
 #[test]
-fn a_resync_that_uploads_differences_marks_the_listing() {
+fn a_resync_that_uploads_differences_must_be_acknowledged() {
     check_resync(Resync::UploadDifferences, true);
 }
 
