@@ -1,6 +1,7 @@
 //! Connectors against a real Samba server and a fake of Microsoft Graph.
 
 mod bad_input;
+mod conflict_copies;
 mod permissions;
 mod rules;
 mod sharepoint;

@@ -1,0 +1,86 @@
+//! A conflict copy at the source is never open to more users than its original.
+
+use serde_json::{Value, json};
+use tests_remote::{Ace, Samba};
+
+use super::{Admin, Connector, SMB, assert_error, assert_run, local_tree, node, text};
+
+const READER: &str = Samba::USERS[0];
+const OUTSIDER: &str = Samba::USERS[1];
+
+/// Imports a folder that everyone may read, with an `a.txt` that only [`READER`] may read.
+fn connect_private_file(admin: &Admin, samba: &Samba, folder: &str) -> Connector {
+    let (owner, file) = (samba.user(Samba::ADMIN), format!("{folder}/a.txt"));
+    owner.create_folder(folder).expect("a new folder");
+    owner.set_acl(folder, true, &[Ace::allow("everyone", Ace::FULL, Ace::BOTH)]).expect("a folder");
+    owner.write(&file, b"first").expect("a new file");
+    owner.set_acl(&file, true, &[Ace::allow(READER, Ace::MODIFY, 0)]).expect("a file");
+    let settings = json!({ "base_path": folder, "conflict_resolution": "MANUAL" });
+    let connector = admin.connect(SMB, samba.connector(), settings);
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 1)]);
+    connector
+}
+
+/// Makes a conflict copy of `a.txt` that is not at the source yet, and returns its name.
+fn create_copy(admin: &Admin, samba: &Samba, connector: &Connector, folder: &str) -> String {
+    admin.write(connector, "a.txt", "ours");
+    samba.user(Samba::ADMIN).write(&format!("{folder}/a.txt"), b"theirs").expect("a file");
+    assert_eq!(admin.sync(connector)["conflicts"], 1);
+    let open = admin.get(&format!("/sync/conflicts?share_id={}", connector.share));
+    let id = text(&open["conflicts"][0]["id"]);
+    let resolve = format!("/sync/conflicts/{id}/resolve?resolution=KEEP_BOTH");
+    admin.call(200, "POST", &resolve, Value::Null);
+    admin.items(connector).into_keys().find(|name| name.starts_with("a (")).expect("a copy")
+}
+
+#[track_caller]
+fn assert_private(samba: &Samba, path: &str) {
+    assert!(samba.user(READER).can_read(path), "{path} is missing or closed");
+    assert!(!samba.user(OUTSIDER).can_read(path), "{path} has its folder's permissions");
+}
+
+#[test]
+fn a_conflict_copy_gets_the_permissions_of_its_renamed_original() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    for (folder, is_name_reused) in [("renamed", false), ("reused", true)] {
+        let connector = connect_private_file(&admin, &samba, folder);
+        let copy = create_copy(&admin, &samba, &connector, folder);
+        admin.call(200, "PATCH", &admin.route(&connector, "a.txt"), json!({ "name": "b.txt" }));
+        if is_name_reused {
+            admin.write(&connector, "a.txt", "public");
+        }
+        let run = admin.sync(&connector);
+        assert_eq!(run["status"], "succeeded", "{run:#}");
+        assert_private(&samba, &format!("{folder}/{copy}"));
+    }
+}
+
+#[test]
+fn a_conflict_copy_without_an_original_stays_in_the_share() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let connector = connect_private_file(&admin, &samba, "docs");
+    let copy = "gone (conflict of laptop 2026-11-23 14.05.09).txt";
+    admin.write(&connector, copy, "secret");
+    assert_error(&admin.sync(&connector), copy, "its original");
+    assert!(!local_tree(&samba.path().join("docs")).contains_key(copy));
+    admin.call(200, "PATCH", &admin.route(&connector, copy), json!({ "name": "gone.txt" }));
+    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+}
+
+#[test]
+fn an_interrupted_export_keeps_the_permissions_of_the_file_it_renamed() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let connector = connect_private_file(&admin, &samba, "docs");
+    admin.change(&connector, json!({ "sync_direction": "scaidrive_to_smb" }));
+    // A run leaves this behind if it fails between the rename and the upload.
+    let aside = "docs/a (conflict 2026-11-23 14.05.09).txt";
+    samba.user(Samba::ADMIN).rename("docs/a.txt", aside).unwrap();
+    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+    assert_private(&samba, "docs/a.txt");
+}
