@@ -169,6 +169,22 @@ fn kept(admin: &Admin, connector: &Connector) -> BTreeSet<String> {
     kept
 }
 
+/// Renames the conflict copies that the run held back because their originals were deleted, as the
+/// error advises. Returns whether there were any.
+fn release_copies(admin: &Admin, connector: &Connector, run: &Value) -> bool {
+    let mut has_any = false;
+    for error in list(&run["errors"]) {
+        if text(&error["message"]).contains("its original") {
+            let path = text(&error["path"]);
+            let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
+            let name = name.replace("(conflict of ", "(copy of ");
+            admin.call(200, "PATCH", &admin.route(connector, path), json!({ "name": name }));
+            has_any = true;
+        }
+    }
+    has_any
+}
+
 #[test]
 fn both_sides_converge_and_lose_no_edit_despite_kills() {
     let (home, mut samba) = (tempfile::tempdir().unwrap(), Samba::start());
@@ -208,7 +224,9 @@ fn both_sides_converge_and_lose_no_edit_despite_kills() {
     wait("a run has nothing left to do", || {
         run = admin.sync(&connector);
         let counts = ["pulled", "pushed", "moved", "deleted"];
-        run["status"] != "failed" && counts.iter().all(|name| run[*name] == 0)
+        !release_copies(&admin, &connector, &run)
+            && run["status"] != "failed"
+            && counts.iter().all(|name| run[*name] == 0)
     });
     assert_run(&run, "succeeded", &[]);
     let mut theirs = local_tree(&root);

@@ -6,6 +6,7 @@
 //! interrupted run by starting it over.
 
 mod commit;
+mod copies;
 mod dry_run;
 mod error;
 mod moves;
@@ -110,7 +111,7 @@ impl Run {
             self.commit_all(decision.repairs).await?;
             return Ok(true);
         }
-        let pass = Pass::new(self, snapshot);
+        let mut pass = Pass::new(self, snapshot);
         if !decision.moves.steps.is_empty() {
             Box::pin(pass.move_items(decision.moves, &mut progress.stuck)).await?;
             return Ok(true);
@@ -123,6 +124,7 @@ impl Run {
             return Ok(true);
         }
         Box::pin(pass.import_permissions(&steps)).await?;
+        Box::pin(pass.find_originals(&steps)).await?;
         let has_steps = !steps.is_empty();
         self.announce(&pass, &steps, progress).await?;
         Box::pin(pass.execute(steps)).await?;

@@ -33,6 +33,8 @@ pub(super) struct Pass<'a> {
     /// The share's folders by path, including those that this pass has created.
     pub(super) folders: Mutex<BTreeMap<String, Parent>>,
     pub(super) streamed: Semaphore,
+    /// For each conflict copy that this pass writes, the path of its original, if that is known.
+    pub(super) originals: BTreeMap<String, Option<String>>,
 }
 
 /// Consecutive steps of one group do not depend on each other.
@@ -54,15 +56,13 @@ impl<'a> Pass<'a> {
             }
         }
         let streamed = Semaphore::new(STREAMED_BYTES_MAX as usize);
-        Self { run, snapshot, folders: Mutex::new(folders), streamed }
+        Self { run, snapshot, folders: Mutex::new(folders), streamed, originals: BTreeMap::new() }
     }
 
     fn group(&self, step: &Step) -> Group {
         match step {
             // The original must not be in the middle of a replacement when its ACL is read.
-            Step::Download { path, over: None, .. } if self.original_of(path).is_some() => {
-                Group::InOrder
-            }
+            Step::Download { path, .. } if self.originals.contains_key(path) => Group::InOrder,
             _ if self.is_transfer(step) => Group::Transfers,
             Step::MakeLocalFolder { path, .. }
             | Step::MakeRemoteFolder { path }
@@ -112,7 +112,7 @@ impl<'a> Pass<'a> {
                 return Ok(vec![Box::pin(self.pull(path, replaces.is_some())).await?]);
             }
             Step::Download { path, over, .. } => {
-                let original = self.original_of(path).filter(|_| over.is_none());
+                let original = self.original_of(path)?;
                 Some(Box::pin(self.push(path, over.is_some(), original.as_ref())).await?)
             }
             Step::KeepBeside { from, to } => {

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::Ordering;
 
-use api_connectors_source::{Entry, EntryKind, ErrorKind, SourceError, Upload};
+use api_connectors_source::{Entry, ErrorKind, SourceError, Upload};
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
-use api_ops::meta::table::connector::{ConnectorKind, RunCounts, SyncRecord};
+use api_ops::meta::table::connector::{RunCounts, SyncRecord};
 use api_ops::meta::table::item::{File, ItemId};
 use api_ops::meta::table::share::ConflictStrategy;
 use api_ops::meta::{Actor, SystemService};
@@ -40,17 +40,6 @@ impl Pass<'_> {
         Ok(ConnectorChange { record, counts, ..ChangeAction::Keep(ItemId::File(id)).into() })
     }
 
-    /// If `path` is named like a conflict copy, returns its original at the source.
-    pub(super) fn original_of(&self, path: &str) -> Option<Entry> {
-        let (folder, name) = split(path);
-        let (stem, rest) = name.rsplit_once(" (conflict of ")?;
-        // The device's name and the extension can hold parentheses too.
-        rest.match_indices(')').find_map(|(end, _)| {
-            let original = join(folder, &format!("{stem}{}", &rest[end + 1..]));
-            self.entry(&original).ok().filter(|entry| entry.kind == EntryKind::File)
-        })
-    }
-
     /// Writes a file. The source refuses if the file to replace has changed since the scan. A new
     /// file is restricted like its `original`.
     pub(super) async fn push(
@@ -59,9 +48,6 @@ impl Pass<'_> {
         replaces: bool,
         original: Option<&Entry>,
     ) -> Result<ConnectorChange, Failure> {
-        // Reading SharePoint's permissions needs a right that only `sync_permissions` asks for.
-        let reads_permissions =
-            self.run.view.row.source.kind() == ConnectorKind::Smb || self.run.permissions.is_some();
         let (id, file) = self.file(path)?;
         let replaced = if replaces { Some(self.entry(path)?) } else { None };
         let target = match &replaced {
@@ -80,7 +66,7 @@ impl Pass<'_> {
         let upload = Upload {
             path: &target,
             replaces: replaced.as_ref(),
-            original: original.filter(|_| reads_permissions),
+            original: original.filter(|_| self.reads_permissions()),
             size: file.size,
             modified_ms: self.item(path)?.modified_ms,
             content: content.boxed(),

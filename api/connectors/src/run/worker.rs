@@ -17,6 +17,7 @@ use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
 use node_base::{ConnectorId, Duration, JobId, NamePolicy, TenantId, Timestamp, limits};
 
+use super::copies::aside_mark;
 use super::error::Stop;
 use super::permissions::Permissions;
 use super::planning::Planner;
@@ -133,14 +134,12 @@ impl RunWorker {
         let source = self.0.source(&setup.view).await?;
         let Setup { view, mode, started_at, policy, size_max, identities, .. } = *setup;
         let names: Arc<dyn Source> = Arc::clone(&source);
-        // `2026-11-23T14:05:09.000Z` becomes `2026-11-23 14.05.09`.
-        let time: String = started_at.to_string().chars().take(19).collect();
         let planner = Planner {
             filter: Filter::new(&view.row.rules).map_err(Stop::Failed)?,
             direction: view.row.rules.direction,
             mode,
             has_held_deletions: view.state.held_deletions > 0,
-            mark: format!(" (conflict {})", time.replace('T', " ").replace(':', ".")),
+            mark: aside_mark(started_at),
             check_name: Box::new(move |path: &str| {
                 names.check_path(path).err().map(|error| error.message)
             }),
