@@ -6,6 +6,7 @@
 //! interrupted run by starting it over.
 
 mod commit;
+mod copies;
 mod dry_run;
 mod error;
 mod moves;
@@ -15,6 +16,7 @@ mod planning;
 mod pull;
 mod push;
 mod records;
+mod rollback;
 mod source_tree;
 mod worker;
 
@@ -22,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use api_connectors_source::{Entry, Source};
+use api_connectors_source::{Entry, ErrorKind, Source};
 use api_ops::Ops;
 use api_ops::connector::ConnectorSession;
 use api_ops::meta::command::ParentRef;
@@ -89,7 +91,7 @@ impl Run {
         self.scan(progress).await?;
         for _ in 0..PASSES_MAX {
             if !Box::pin(self.pass(progress)).await? {
-                return Ok(());
+                return Box::pin(self.clear_rollback()).await;
             }
         }
         let message = "Files kept changing during the run. The next run continues.";
@@ -109,7 +111,7 @@ impl Run {
             self.commit_all(decision.repairs).await?;
             return Ok(true);
         }
-        let pass = Pass::new(self, snapshot);
+        let mut pass = Pass::new(self, snapshot);
         if !decision.moves.steps.is_empty() {
             Box::pin(pass.move_items(decision.moves, &mut progress.stuck)).await?;
             return Ok(true);
@@ -122,6 +124,7 @@ impl Run {
             return Ok(true);
         }
         Box::pin(pass.import_permissions(&steps)).await?;
+        Box::pin(pass.find_originals(&steps)).await?;
         let has_steps = !steps.is_empty();
         self.announce(&pass, &steps, progress).await?;
         Box::pin(pass.execute(steps)).await?;
@@ -135,7 +138,13 @@ impl Run {
     async fn scan(&self, progress: &mut Progress) -> Result<(), Stop> {
         let planner = Arc::clone(&self.planner);
         let descend = move |entry: &Entry| !planner.filter.excludes_entry(entry);
-        let listing = self.source.scan(&descend).await?;
+        let listing = match self.source.scan(&descend).await {
+            Err(error) if error.kind == ErrorKind::RolledBack => {
+                Box::pin(self.store_rollback()).await?;
+                self.source.scan(&descend).await?
+            }
+            result => result?,
+        };
         if let Some(problem) = listing.problems.iter().find(|problem| problem.path.is_empty()) {
             return Err(problem.error.clone().into());
         }
@@ -145,7 +154,7 @@ impl Run {
         progress.scans += 1;
         progress.report.found = tree.file_count();
         let mut current = lock(&self.tree);
-        tree.rolled_back |= current.rolled_back;
+        tree.rolled_back = current.rolled_back;
         *current = tree;
         Ok(())
     }
@@ -155,7 +164,8 @@ impl Run {
         let read =
             self.ops().read_linearizable(move |tables| connector::target_tree(tables, &view));
         let gone = "The target share is deleted. Restore it, or delete the connector.";
-        let target = read.await?.ok_or_else(|| Stop::Failed(gone.to_owned()))?;
+        let mut target = read.await?.ok_or_else(|| Stop::Failed(gone.to_owned()))?;
+        self.load_rollback(&mut target);
         if self.planner.mode != RunMode::DryRun {
             lock(&self.connectors.0.feed_positions).insert(self.view.id, target.feed_position);
         }
