@@ -6,7 +6,7 @@ use crate::project::{Project, cargo};
 
 pub(crate) const WINDOWS: &str = "x86_64-pc-windows-msvc";
 /// Names a sysroot with the target's standard library, if rustup has not installed it.
-const SYSROOT_VARIABLE: &str = "SCAIDRIVE_CROSS_SYSROOT";
+const SYSROOT_VARIABLE: &str = "SCAIDRIVE_TEST_SYSROOT";
 
 /// Returns the command that checks the client for a target triple.
 pub(crate) fn check(project: &Project, target: &str) -> Command {
