@@ -19,7 +19,8 @@ use node_world::World;
 
 use crate::state::ApiState;
 
-const LEVEL: i32 = 3;
+/// The highest level with zstd's fastest strategy.
+const LEVEL: i32 = 2;
 /// Shorter bodies are sent as they are.
 const LENGTH_MIN: u64 = 4 << 10;
 const MEDIA_TYPES: [&str; 3] = ["application/json", "application/x-ndjson", BATCH_MEDIA_TYPE];

@@ -10,8 +10,8 @@ use reqwest::header::ACCEPT_ENCODING;
 use crate::Client;
 use crate::call::{Call, Payload};
 
-/// zstd's default. The network is usually slower than the compressor.
-const LEVEL: i32 = 3;
+/// The highest level with zstd's fastest strategy.
+const LEVEL: i32 = 2;
 /// A shorter body fits into one packet anyway.
 const BODY_MIN: usize = 1 << 10;
 /// Samples from all over a body decide whether it is worth compressing.

@@ -18,7 +18,7 @@ const PASS_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// Users count as active for this long after a change or a transfer.
 const ACTIVE_FOR: Duration = Duration::from_millis(400);
 /// While users are active, indexing rests this many times as long as it works.
-const REST_FACTOR: u32 = 7;
+const REST_FACTOR: u32 = 15;
 const REST_MAX: Duration = Duration::from_millis(1_500);
 
 /// The cursor is the catalog's own position, so following the feed writes nothing to Raft.
