@@ -29,6 +29,10 @@ const MEDIA_TYPES: [&str; 3] = ["application/json", "application/x-ndjson", BATC
 const RAW_FRAME_HEADER: [u8; 6] = [0x28, 0xB5, 0x2F, 0xFD, 0x00, 0x38];
 const RAW_BLOCK_MAX: usize = 128 << 10;
 
+/// Samples from all over a part of a batch download decide whether it is worth compressing.
+const SAMPLES: usize = 16;
+const SAMPLE_LEN: usize = 1 << 10;
+
 type Encoder = zstd::stream::write::Encoder<'static, Vec<u8>>;
 
 /// Compresses large responses for clients that accept it.
@@ -84,7 +88,9 @@ fn compress(world: World, response: Response) -> Response {
     if let Some(length) = length {
         parts.headers.insert(UNCOMPRESSED_LENGTH, HeaderValue::from(length));
     }
-    let compression = Compression { world, source: body.into_data_stream(), encoder };
+    let is_batch = parts.headers.get(header::CONTENT_TYPE).is_some_and(|it| it == BATCH_MEDIA_TYPE);
+    let frames = Frames { encoder, may_split: is_batch && length.is_none() };
+    let compression = Compression { world, source: body.into_data_stream(), frames };
     let compressed = stream::try_unfold(Some(compression), next_part);
     Response::from_parts(parts, Body::from_stream(compressed))
 }
@@ -99,23 +105,47 @@ fn new_encoder(length: Option<u64>) -> io::Result<Box<Encoder>> {
 struct Compression {
     world: World,
     source: BodyDataStream,
-    encoder: Box<Encoder>,
+    frames: Frames,
 }
 
-/// Compresses and flushes one part of the body, so that the client can use it at once.
+struct Frames {
+    encoder: Box<Encoder>,
+    /// Whether the body may have several frames. Some HTTP libraries decode only the first.
+    may_split: bool,
+}
+
+impl Frames {
+    /// Encodes and flushes one part of the body, so that the client can use it at once.
+    fn encode(&mut self, plain: &[u8]) -> io::Result<Bytes> {
+        if self.may_split && is_incompressible(plain) {
+            let mut encoded = std::mem::replace(&mut self.encoder, new_encoder(None)?).finish()?;
+            append_raw_frame(&mut encoded, plain);
+            return Ok(Bytes::from(encoded));
+        }
+        self.encoder.write_all(plain)?;
+        self.encoder.flush()?;
+        Ok(Bytes::from(std::mem::take(self.encoder.get_mut())))
+    }
+}
+
+/// Returns whether samples of a large part shrink by less than a tenth, as those of photos do.
+fn is_incompressible(plain: &[u8]) -> bool {
+    let stride = plain.len() / SAMPLES;
+    if stride < 4 * SAMPLE_LEN {
+        return false;
+    }
+    let samples: Vec<&[u8]> = plain.chunks_exact(stride).map(|it| &it[..SAMPLE_LEN]).collect();
+    let samples = samples.concat();
+    zstd::bulk::compress(&samples, 1).is_ok_and(|frame| frame.len() * 10 > samples.len() * 9)
+}
+
 async fn next_part(state: Option<Compression>) -> io::Result<Option<(Bytes, Option<Compression>)>> {
-    let Some(Compression { world, mut source, mut encoder }) = state else { return Ok(None) };
+    let Some(Compression { world, mut source, mut frames }) = state else { return Ok(None) };
     let Some(plain) = source.next().await.transpose().map_err(io::Error::other)? else {
-        return Ok(Some((Bytes::from(encoder.finish()?), None)));
+        return Ok(Some((Bytes::from(frames.encoder.finish()?), None)));
     };
-    let write = move || -> io::Result<Box<Encoder>> {
-        encoder.write_all(&plain)?;
-        encoder.flush()?;
-        Ok(encoder)
-    };
-    let mut encoder = world.blocking(write).await?;
-    let compressed = Bytes::from(std::mem::take(encoder.get_mut()));
-    Ok(Some((compressed, Some(Compression { world, source, encoder }))))
+    let (encoded, frames) = world.blocking(move || (frames.encode(&plain), frames)).await;
+    Ok(Some((encoded?, Some(Compression { world, source, frames }))))
 }
 
 /// Returns a body of zstd frames, one for each chunk. Nothing is compressed here.
@@ -128,25 +158,30 @@ pub(crate) fn stored_frames(
 
 /// Wraps bytes in a zstd frame of uncompressed blocks. No bytes need no frame.
 fn raw_frame(plain: &[u8]) -> Bytes {
+    let mut frame = Vec::new();
+    append_raw_frame(&mut frame, plain);
+    Bytes::from(frame)
+}
+
+fn append_raw_frame(frame: &mut Vec<u8>, plain: &[u8]) {
     if plain.is_empty() {
-        return Bytes::new();
+        return;
     }
     let blocks = plain.len().div_ceil(RAW_BLOCK_MAX);
-    let mut frame = Vec::with_capacity(RAW_FRAME_HEADER.len() + 3 * blocks + plain.len());
+    frame.reserve(RAW_FRAME_HEADER.len() + 3 * blocks + plain.len());
     frame.extend_from_slice(&RAW_FRAME_HEADER);
     for (index, block) in plain.chunks(RAW_BLOCK_MAX).enumerate() {
         let block_header = (block.len() << 3) | usize::from(index + 1 == blocks);
         frame.extend_from_slice(&block_header.to_le_bytes()[..3]);
         frame.extend_from_slice(block);
     }
-    Bytes::from(frame)
 }
 
 #[cfg(test)]
 mod tests {
     use http::{HeaderMap, HeaderValue};
 
-    use super::{RAW_BLOCK_MAX, accepts_zstd, raw_frame};
+    use super::{Frames, RAW_BLOCK_MAX, accepts_zstd, new_encoder, raw_frame};
 
     #[test]
     fn zstd_is_accepted_only_by_name_and_with_a_weight() {
@@ -161,6 +196,25 @@ mod tests {
             let mut headers = HeaderMap::new();
             headers.insert("accept-encoding", HeaderValue::from_static(value));
             assert_eq!(accepts_zstd(&headers, "accept-encoding"), expected, "{value}");
+        }
+    }
+
+    #[test]
+    fn incompressible_parts_of_a_batch_are_sent_as_raw_frames() {
+        let hashes = (0..8_192_u32).flat_map(|at| node_base::sha256(&at.to_le_bytes()).0);
+        let (noise, text) = (hashes.collect::<Vec<u8>>(), b"some text ".repeat(20_000));
+        let parts = [&noise, &text, &noise, &noise, &text];
+        for may_split in [true, false] {
+            let mut frames = Frames { encoder: new_encoder(None).expect("memory"), may_split };
+            let mut body = Vec::new();
+            for part in parts {
+                let encoded = frames.encode(part).expect("memory");
+                assert_eq!(encoded.ends_with(&raw_frame(part)), may_split && *part == noise);
+                body.extend(encoded);
+            }
+            body.extend(frames.encoder.finish().expect("memory"));
+            let decoded = zstd::decode_all(&body[..]).expect("valid frames");
+            assert!(decoded == parts.map(Vec::as_slice).concat());
         }
     }
 

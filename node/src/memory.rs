@@ -2,13 +2,17 @@
 //!
 //! The allocator releases pages only while it is busy, so an idle node would stay at its peak.
 
+use futures_util::future::join_all;
 use node_base::{Duration, buffer};
 use node_world::World;
+use tokio::runtime::Handle;
 
 /// Buffers that are unused for this long are freed.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// Collections after buffers were freed. The blocking threads of a transfer end a little later.
+/// Collections after buffers were freed. A thread that is busy at the first gets a later one.
 const COLLECTIONS: u32 = 3;
+/// A job holds its thread for this long, so that the next job runs on another.
+const THREAD_HOLD: Duration = Duration::from_millis(10);
 
 /// Runs until the process ends.
 pub(crate) async fn release_when_idle(world: World) {
@@ -20,9 +24,20 @@ pub(crate) async fn release_when_idle(world: World) {
         }
         if remaining > 0 {
             remaining -= 1;
+            collect_on_idle_threads(&world).await;
             collect();
         }
     }
+}
+
+/// A thread can release only its own pages, and periodic work keeps some blocking threads alive.
+async fn collect_on_idle_threads(world: &World) {
+    let threads = Handle::current().metrics().num_idle_blocking_threads();
+    let job = || {
+        collect();
+        std::thread::park_timeout(THREAD_HOLD);
+    };
+    join_all((0..threads).map(|_| world.blocking(job))).await;
 }
 
 #[expect(unsafe_code, reason = "the allocator has no safe wrapper for this call")]

@@ -20,6 +20,9 @@ use crate::error::ApiError;
 use crate::extract::{AuthenticatedJson, id};
 use crate::state::ApiState;
 
+/// Room for the line of JSON of a file with one chunk.
+const ENTRY_BYTES: usize = 256;
+
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(download_files))
 }
@@ -56,9 +59,10 @@ async fn download_files(
 }
 
 fn encode_group(group: Vec<(FileId, BatchRead)>) -> Bytes {
-    let mut encoded = Vec::new();
-    for (file, read) in group {
-        let (entry, content) = present(file, read);
+    let files: Vec<_> = group.into_iter().map(|(file, read)| present(file, read)).collect();
+    let length = files.iter().map(|(entry, _)| ENTRY_BYTES + entry.size as usize).sum();
+    let mut encoded = Vec::with_capacity(length);
+    for (entry, content) in files {
         serde_json::to_writer(&mut encoded, &entry).expect("entries are plain data");
         encoded.push(b'\n');
         for bytes in content {
