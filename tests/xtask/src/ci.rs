@@ -77,7 +77,15 @@ const READING: [Step; 2] = [
 const BUILD: Step = Step {
     name: "lints and build",
     program: Program::Cargo,
-    arguments: &["build", "--workspace", "--bins", "--tests", "--locked", "--keep-going"],
+    arguments: &[
+        "build",
+        "--workspace",
+        "--bins",
+        "--tests",
+        "--examples",
+        "--locked",
+        "--keep-going",
+    ],
 };
 
 const TESTS: Step = Step {
@@ -122,12 +130,13 @@ const BACKGROUND: [Step; 9] = [
 
 fn run_steps<'a>(
     commands: impl IntoIterator<Item = (&'a str, Command)>,
+    run: fn(&mut Command) -> Result<(), Failure>,
 ) -> Result<Vec<(&'a str, Duration)>, Failure> {
     let mut took = Vec::new();
     for (name, mut command) in commands {
         println!("== {name}: {}", describe(&command));
         let start = Instant::now();
-        let done = project::run(&mut command);
+        let done = run(&mut command);
         let span = start.elapsed();
         if let Err(failure) = done {
             println!("== {name}: FAILED after {:.1} s", span.as_secs_f64());
@@ -149,12 +158,12 @@ fn in_parallel<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce
 
 pub(crate) fn run(project: &Project) -> Result<(), Failure> {
     let start = Instant::now();
-    let mut took = run_steps(READING.iter().map(|step| step.command(project)))?;
+    let mut took = run_steps(READING.iter().map(|step| step.command(project)), project::run)?;
 
     let windows = ("client for Windows", cross::check(project, cross::WINDOWS));
     let ((python, checked), built) = in_parallel(
-        || (python::prepare(project).map(OsString::from), run_steps([windows])),
-        || run_steps([BUILD.command(project)]),
+        || (python::prepare(project).map(OsString::from), run_steps([windows], project::run)),
+        || run_steps([BUILD.command(project)], project::run),
     );
     took.extend(built?);
     took.extend(checked?);
@@ -164,9 +173,11 @@ pub(crate) fn run(project: &Project) -> Result<(), Failure> {
         command.env(python::VARIABLE, &python);
         (name, command)
     });
+    // The background steps are quiet, so that the log ends with the failure of a test.
+    let background = BACKGROUND.iter().map(|step| step.background_command(project));
     let (simulated, tested) = in_parallel(
-        || run_steps(BACKGROUND.iter().map(|step| step.background_command(project))),
-        || run_steps(tests),
+        || run_steps(background, project::run_quietly),
+        || run_steps(tests, project::run),
     );
     took.extend(tested?);
     took.extend(simulated?);
@@ -195,14 +206,23 @@ mod tests {
             started.push(*line);
             (*line, command(line))
         });
-        let failure = run_steps(commands).expect_err("the second one fails");
+        let failure = run_steps(commands, project::run).expect_err("the second one fails");
         assert!(matches!(&failure, Failure::Exit { command, .. } if command == "false"));
         assert_eq!(started, ["true", "false"]);
     }
 
     #[test]
+    fn a_quiet_step_reports_its_output_when_it_fails() {
+        let step = [("a", command("ls -d / /nonexistent"))];
+        let failure = run_steps(step, project::run_quietly).expect_err("one path is missing");
+        let Failure::Exit { said, .. } = failure else { panic!("{failure}") };
+        assert!(said.starts_with("/\n") && said.contains("/nonexistent"), "{said}");
+    }
+
+    #[test]
     fn every_step_is_timed() {
-        let took = run_steps([("a", command("true")), ("b", command("true"))]).expect("both pass");
+        let took = run_steps([("a", command("true")), ("b", command("true"))], project::run)
+            .expect("both pass");
         assert_eq!(took.iter().map(|(name, _)| *name).collect::<Vec<_>>(), ["a", "b"]);
     }
 }

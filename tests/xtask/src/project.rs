@@ -75,6 +75,16 @@ pub(crate) fn run(command: &mut Command) -> Result<(), Failure> {
     Err(Failure::Exit { command: describe(command), status, said: String::new() })
 }
 
+/// Runs a command, and keeps its output only for the error.
+pub(crate) fn run_quietly(command: &mut Command) -> Result<(), Failure> {
+    let output = command.output().map_err(Failure::io(describe(command)))?;
+    if output.status.success() {
+        return Ok(());
+    }
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    Err(Failure::Exit { command: describe(command), status: output.status, said })
+}
+
 /// Runs a command and answers what it printed.
 pub(crate) fn output(command: &mut Command) -> Result<String, Failure> {
     let output = command
