@@ -4,7 +4,8 @@ import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, submit } from './support/forms';
 
 test('nodes are added, watched, drained and removed', async ({ page, startNode, createUser }) => {
-  const env = { SCAIDRIVE_CHUNKS_CARE_SECONDS: '1' };
+  // Re-encoding must not pause because the machine's disk is nearly full.
+  const env = { SCAIDRIVE_CHUNKS_CARE_SECONDS: '1', SCAIDRIVE_UPKEEP_FREE_PERCENT: '0' };
   const first = await startNode({ env });
   const admin = await createUser({ role: 'super_admin' }, first);
   const content = randomBytes(300_000);
