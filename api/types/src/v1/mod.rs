@@ -27,6 +27,7 @@ pub mod listing;
 pub mod locks;
 pub mod partners;
 pub mod permissions;
+pub mod predecessors;
 pub mod quotas;
 pub mod realtime;
 pub mod restores;

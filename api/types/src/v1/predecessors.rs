@@ -1,0 +1,48 @@
+//! Naming the item that new content comes from, so that its restrictions carry over.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The most declarations in one request.
+pub const PREDECESSORS_MAX: usize = 100;
+
+/// Declares where the content that the caller is about to write comes from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DeclarePredecessors {
+    /// The share that the content is written to.
+    pub share_id: String,
+    #[schema(max_items = 100)]
+    pub declarations: Vec<PredecessorDeclaration>,
+}
+
+/// A name that is about to be written, and the item that its content comes from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PredecessorDeclaration {
+    /// The folder that the name is in. Omit it for the share's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent_id: Option<String>,
+    pub name: String,
+    /// The id of a file or folder, which may be in the trash. Omit it for a restricted item whose
+    /// permissions the server no longer has: only the caller then has access to the result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub predecessor_id: Option<String>,
+}
+
+/// One result for each declaration, in the same order.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DeclaredPredecessors {
+    pub results: Vec<PredecessorStatus>,
+}
+
+/// `restricted`: the result will be no more open than the predecessor. `open`: the predecessor has
+/// no restrictions. `unknown`: it does not exist, or the caller may not read it. `rejected`: the
+/// caller may not write or restrict this name, and should not send the content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum PredecessorStatus {
+    Restricted,
+    Open,
+    Unknown,
+    Rejected,
+}
