@@ -16,6 +16,7 @@ pub mod map;
 pub mod name;
 pub mod permission;
 pub mod plant;
+pub mod save_names;
 pub mod time;
 
 pub use hash::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
