@@ -414,6 +414,14 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
             Code::AuthTokenInvalid,
             "The API key or app password is unknown, revoked or expired. Create a new one.",
         ),
+        Refusal::PasswordChanged => {
+            (Code::AuthTokenInvalid, "Your password has changed. Sign in again.")
+        }
+        Refusal::CredentialExpires => (
+            Code::PermissionDenied,
+            "This grants access that would outlast your key or delegated token. Sign in as an \
+             administrator, or use a key without an expiry.",
+        ),
         Refusal::SignInRequired => (
             Code::PermissionDenied,
             "An API key or app password cannot be used for this. Sign in as a user instead.",

@@ -176,14 +176,7 @@ impl Fixture {
 
     /// An access token with these scopes.
     pub(crate) async fn token_with(&self, user: UserId, scopes: Scopes) -> String {
-        let caller = UserCaller {
-            tenant: self.tenant,
-            user,
-            scopes,
-            service_account: None,
-            ip: None,
-            user_agent: None,
-        };
+        let caller = UserCaller::new(self.tenant, user, scopes);
         let own = self.state.identity.own().expect("the built-in issuer is on");
         let hour = Duration::from_secs(3_600);
         own.mint(&self.state.ops, &caller, hour).await.expect("keys are there")

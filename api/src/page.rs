@@ -27,6 +27,11 @@ static STYLE: LazyLock<InlineSource> = LazyLock::new(|| {
     )
 });
 
+/// Returns the style sheet, for a page that needs another frame.
+pub(crate) fn style_sheet() -> &'static str {
+    &STYLE.text
+}
+
 /// A style sheet or script of ours, with the hash that allows it.
 pub(crate) struct InlineSource {
     text: String,

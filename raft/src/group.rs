@@ -29,6 +29,8 @@ pub(crate) struct Group {
     pub(crate) log: LogStore,
     /// The cluster's number, which stands in every message.
     pub(crate) cluster: watch::Sender<Option<u128>>,
+    /// A feature level that the cluster has reached. It saves most proposals a read.
+    pub(crate) known_level: std::sync::atomic::AtomicU32,
     /// Whether this version can apply an encoded proposal.
     pub(crate) check: fn(&[u8]) -> bool,
     pub(crate) folder: tokio::sync::Mutex<Option<Folder>>,

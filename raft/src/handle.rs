@@ -524,6 +524,7 @@ async fn start(
         log,
         cluster,
         check,
+        known_level: node_base::FIRST_LEVEL.into(),
         folder: tokio::sync::Mutex::new(Some(folder)),
         incoming: Arc::default(),
         proposals,

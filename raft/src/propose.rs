@@ -93,12 +93,13 @@ impl Group {
     /// Refuses what needs a level that not all nodes know. Apply judges so too, but it would be too
     /// late: a node that cannot read an entry of the log has to end.
     async fn too_early(&self, needed: u32) -> Option<Refusal> {
-        if needed <= FIRST_LEVEL {
+        if needed <= self.known_level.load(Ordering::Relaxed) {
             return None;
         }
         let look = |tables: &dyn Engine| level::agreed(&*tables.snapshot()?);
         let agreed: Result<u32, TableError> = self.machine.on_tables(look).await;
         let agreed = agreed.unwrap_or(FIRST_LEVEL);
+        self.known_level.fetch_max(agreed, Ordering::Relaxed);
         (needed > agreed).then_some(Refusal::LevelTooLow { needed, agreed })
     }
 

@@ -340,7 +340,14 @@ impl Ops {
     }
 
     async fn submit(&self, proposal: &Proposal) -> Result<Answer, OpError> {
-        Ok(self.raft.propose(proposal).await??)
+        let outcome = self.raft.propose(proposal).await?;
+        // Below level 3 every password epoch is 0, so there is nothing to check.
+        if matches!(outcome, Err(Refusal::LevelTooLow { .. }))
+            && let Some(older) = proposal.without_password_epoch().map(Box::new)
+        {
+            return Ok(Box::pin(self.raft.propose(&older)).await??);
+        }
+        Ok(outcome?)
     }
 
     /// Runs a query for an actor on one snapshot of the tables. An administrator's override of an

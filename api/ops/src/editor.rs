@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{CredentialId, FileId, TenantId, Timestamp, UserId};
+use node_base::{CredentialId, FileId, Name, TenantId, Timestamp, UserId};
 use raft_meta::query::editor::{self, EditorFile};
 use raft_meta::table::item::ItemId;
 use raft_meta::table::{self, cluster::Clusters};
@@ -17,7 +17,8 @@ const TAG_BYTES: usize = 32;
 
 /// Lets an editor act as a user on one file. Permissions are still checked on every request.
 ///
-/// The token is base64url of the postcard bytes and their HMAC-SHA256.
+/// The token is base64url of the postcard bytes and their HMAC-SHA256. Nodes of release 0.2.0
+/// neither write nor read the fields after `expires_at`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EditorGrant {
     pub tenant: TenantId,
@@ -28,6 +29,20 @@ pub struct EditorGrant {
     /// The app password or API key that requested the grant. Revoking it ends the grant.
     pub credential: Option<CredentialId>,
     pub expires_at: Timestamp,
+    /// That of the token which requested the grant. A new password ends the grant.
+    pub password_epoch: Option<u64>,
+    /// The file's name, if the user could write to it. A refused save is kept under this name.
+    pub writable_name: Option<Name>,
+}
+
+impl EditorGrant {
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        postcard::from_bytes(bytes).ok().or_else(|| {
+            // A token of release 0.2.0 has password epoch 0 and no name.
+            let added = (Some(0_u64), None::<Name>);
+            postcard::from_bytes(&postcard::to_extend(&added, bytes.to_vec()).ok()?).ok()
+        })
+    }
 }
 
 impl Ops {
@@ -51,7 +66,7 @@ impl Ops {
         let bytes = URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
         let signed = bytes.split_last_chunk::<TAG_BYTES>();
         let signed = signed.filter(|&(claims, tag)| hmac::verify(&key, claims, tag).is_ok());
-        let grant = signed.and_then(|(claims, _)| postcard::from_bytes::<EditorGrant>(claims).ok());
+        let grant = signed.and_then(|(claims, _)| EditorGrant::decode(claims));
         Ok(grant.filter(|grant| self.world.wall() < grant.expires_at))
     }
 
@@ -79,5 +94,20 @@ impl Files<'_> {
             .ops
             .query(self.call, move |tables, viewer| editor::sibling(tables, viewer, file, &name));
         self.run(Operation::Resolve, found).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::{CredentialId, FileId, TenantId, Timestamp, UserId};
+
+    use super::EditorGrant;
+
+    #[test]
+    fn a_grant_of_the_previous_release_is_valid_until_the_next_password() {
+        let (file, end) = (FileId::from(3), Timestamp::from_millis(4));
+        let old = (TenantId::from(1), UserId::from(2), file, true, None::<CredentialId>, end);
+        let grant = EditorGrant::decode(&postcard::to_allocvec(&old).unwrap()).unwrap();
+        assert_eq!((grant.file, grant.expires_at, grant.password_epoch), (file, end, Some(0)));
     }
 }

@@ -65,6 +65,7 @@ pub(crate) struct FileWriter {
 }
 
 /// A content whose chunks are all durable, and that no commit names yet.
+#[derive(Clone)]
 pub(crate) struct Finished {
     pub(crate) size: u64,
     pub(crate) sha256: Sha256,

@@ -30,7 +30,7 @@ pub(super) struct CredentialCache {
 pub(super) fn caller_of(credential: &ResolvedCredential) -> UserCaller {
     let (tenant, user, id) = credential.key;
     let (scopes, service_account) = (credential.scopes, Some(id.to_string()));
-    UserCaller { tenant, user, scopes, service_account, ip: None, user_agent: None }
+    UserCaller { service_account, ..UserCaller::new(tenant, user, scopes) }
 }
 
 fn admit(

@@ -52,6 +52,8 @@ struct Believed {
     actor: Option<String>,
     /// The key of the built-in issuer that signed it; nothing where another issuer's did.
     kid: Option<String>,
+    /// Only for tokens of the built-in issuer.
+    password_epoch: Option<u64>,
     until: Timestamp,
     /// [`Ops::admission`] before its user was looked up and admitted: while that stays, it need not
     /// be looked up again.
@@ -69,6 +71,7 @@ impl Believed {
             service_account: self.actor.clone(),
             ip: None,
             user_agent: None,
+            password_epoch: self.password_epoch,
         }
     }
 }
@@ -287,7 +290,17 @@ impl Authenticator {
         let actor = claims.actor().map(str::to_owned);
         let kid = Some(token.header.kid.clone().unwrap_or_default());
         let until = claims.valid_until();
-        Ok(Believed { tenant, user, scopes, actor, kid, until, admitted: None, external: None })
+        Ok(Believed {
+            tenant,
+            user,
+            scopes,
+            actor,
+            kid,
+            password_epoch: Some(claims.password_epoch()),
+            until,
+            admitted: None,
+            external: None,
+        })
     }
 
     async fn outside_claims(&self, mut profile: Profile<'_>) -> Result<Believed, ApiError> {
@@ -318,7 +331,17 @@ impl Authenticator {
         let claims = &profile.claims;
         let scopes = Scopes::parse(&claims.scopes()).unwrap_or(default);
         let (actor, until) = (claims.actor().map(str::to_owned), claims.valid_until());
-        Ok(Believed { tenant, user, scopes, actor, kid: None, until, admitted: None, external })
+        Ok(Believed {
+            tenant,
+            user,
+            scopes,
+            actor,
+            kid: None,
+            password_epoch: None,
+            until,
+            admitted: None,
+            external,
+        })
     }
 
     /// Makes the user's memberships follow the token. Writes only if they differ.

@@ -290,6 +290,11 @@ impl Claims {
         }
     }
 
+    /// Returns the built-in issuer's claim. Tokens of earlier releases lack it.
+    pub(super) fn password_epoch(&self) -> u64 {
+        self.0.get("password_epoch").and_then(Value::as_u64).unwrap_or(0)
+    }
+
     pub(super) fn issued_at(&self) -> Option<Timestamp> {
         let seconds = self.0.get("iat")?.as_f64()? as i64;
         Some(Timestamp::from_millis(seconds.saturating_mul(1_000)))

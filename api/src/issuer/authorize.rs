@@ -1,5 +1,6 @@
 //! Signing in at a browser, for a code (RFC 6749 4.1, RFC 7636, OpenID Connect Core 3.1).
 
+use api_ops::meta::Refusal;
 use api_ops::meta::table::identity::GrantKind;
 use axum::body::Body;
 use axum::extract::State;
@@ -284,7 +285,12 @@ pub(super) async fn answer(
     }
     match answer.choice.as_str() {
         "continue" => match session_of(&state, &headers).await? {
-            Some(user) => finish(&state, issuer, &request, user).await,
+            Some(user) => {
+                let response = finish(&state, issuer, &request, user).await?;
+                // A password reset in between has ended the session, but not the new code.
+                session_of(&state, &headers).await?.ok_or(Refusal::PasswordChanged)?;
+                Ok(response)
+            }
             None => {
                 Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default()))
             }
@@ -296,11 +302,12 @@ pub(super) async fn answer(
             .metrics
             .sign_in(issuer.sign_in(&state.ops, &answer.email, &answer.password, &client).await)
         {
-            Ok(user) => {
-                let mut response = finish(&state, issuer, &request, user).await?;
+            Ok(known) => {
+                let mut response = finish(&state, issuer, &request, known.user).await?;
                 if !request.is_for_web_app() {
-                    begin_session(&state, issuer, user, &mut response).await?;
+                    begin_session(&state, issuer, known.user, &mut response).await?;
                 }
+                known.require_current(&state.ops).await?;
                 Ok(response)
             }
             Err(error) => {

@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
 
 use api_ops::OpError;
-use api_ops::meta::command;
+use api_ops::meta::Refusal;
+use api_ops::meta::command::identity::{AnswerDevice, ApproveDevice};
 use api_ops::meta::table::identity::GrantKind;
 use api_types::v1::auth::{DeviceAuthorization, DeviceAuthorizationRequest};
 use api_types::v1::error::ErrorCode;
@@ -223,7 +224,9 @@ pub(super) async fn answer(
     }
     if matches!(answer.choice.as_str(), "allow" | "deny") {
         return match session_of(&state, &headers).await? {
-            Some(user) => settle(&state, issuer, &code, user, answer.choice == "allow").await,
+            Some(user) => {
+                settle(&state, issuer, &headers, &code, user, answer.choice == "allow").await
+            }
             None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, &SignInForm::default())),
         };
     }
@@ -231,9 +234,10 @@ pub(super) async fn answer(
         .metrics
         .sign_in(issuer.sign_in(&state.ops, &answer.email, &answer.password, &client).await)
     {
-        Ok(user) => {
-            let mut response = confirm_page(&state, issuer, &code, user, "").await?;
-            begin_session(&state, issuer, user, &mut response).await?;
+        Ok(known) => {
+            let mut response = confirm_page(&state, issuer, &code, known.user, "").await?;
+            begin_session(&state, issuer, known.user, &mut response).await?;
+            known.require_current(&state.ops).await?;
             Ok(response)
         }
         Err(error) => {
@@ -247,15 +251,23 @@ pub(super) async fn answer(
 async fn settle(
     state: &ApiState,
     issuer: &OwnIssuer,
+    headers: &HeaderMap,
     code: &str,
     user: (TenantId, UserId),
     allowed: bool,
 ) -> Result<Response, ApiError> {
-    let command = command::identity::AnswerDevice {
-        user_code: code.to_owned(),
-        user: allowed.then_some(user),
+    let answer =
+        |user| state.ops.propose_as_node(AnswerDevice { user_code: code.to_owned(), user });
+    let answered = if allowed {
+        let (user_code, session) = (code.to_owned(), form::session_key(headers));
+        match state.ops.propose_as_node(ApproveDevice { user_code, session }).await {
+            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => answer(Some(user)).await,
+            approved => approved,
+        }
+    } else {
+        answer(None).await
     };
-    match state.ops.propose_as_node(command).await {
+    match answered {
         Ok(()) => {
             let heading =
                 if allowed { "The device is connected" } else { "The device was not connected" };

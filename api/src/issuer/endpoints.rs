@@ -42,6 +42,7 @@ pub(super) async fn discovery(State(state): State<ApiState>) -> Result<Response,
         "scopes_supported": [
             "openid", "profile", "email", "offline_access",
             "files:read", "files:write", "tenant:admin", "partner:admin", "admin:*",
+            "tenant:provision",
         ],
     });
     Ok(([(header::CACHE_CONTROL, "max-age=300")], Json(document)).into_response())

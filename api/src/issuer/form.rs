@@ -177,6 +177,11 @@ pub(super) async fn session_of(
     }
 }
 
+/// Returns the key of the browser's session among the grants.
+pub(super) fn session_key(headers: &HeaderMap) -> node_base::Sha256 {
+    node_base::sha256(cookie(headers, SESSION_COOKIE).unwrap_or_default().as_bytes())
+}
+
 /// Keeps a browser signed in.
 pub(super) async fn begin_session(
     state: &ApiState,

@@ -174,7 +174,13 @@ async fn by_code(
         return Err(INVALID.into());
     }
     let user = grant.user.ok_or(INVALID)?;
-    tokens(issuer, ops, user, Asked::all(&grant.scope), nonce.as_deref(), refresh).await
+    let given =
+        tokens(issuer, ops, user, Asked::all(&grant.scope), nonce.as_deref(), refresh).await?;
+    // After a password reset in between, the access token would have the new epoch. Signing it has
+    // then seen the reset on this replica, which also removed the refresh token.
+    let stored = ops.read_local(move |tables| query::directory::stored_grant(tables, replacement));
+    stored.await?.ok_or(INVALID)?;
+    Ok(given)
 }
 
 async fn by_device(
@@ -274,13 +280,14 @@ pub(super) async fn give_code(
     Ok(code)
 }
 
-/// A user who may come in.
+/// Returns a user who may sign in. A service account may not: it would exceed its scopes.
 pub(super) async fn active_user(
     ops: &Ops,
     key: (TenantId, UserId),
 ) -> Result<Option<User>, OpError> {
     let user =
         ops.read_linearizable(move |tables| query::directory::user(tables, key.0, key.1)).await?;
+    let user = user.filter(|user| !user.is_service_account);
     Ok(user.filter(|user| matches!(user.status, UserStatus::Active | UserStatus::Pending)))
 }
 
@@ -322,8 +329,7 @@ async fn tokens(
 ) -> Result<Tokens, ExchangeError> {
     let user = active_user(ops, (tenant, id)).await?.ok_or(INVALID)?;
     let scopes = asked.scopes(user.admin_role);
-    let caller =
-        UserCaller { tenant, user: id, scopes, service_account: None, ip: None, user_agent: None };
+    let caller = UserCaller::new(tenant, id, scopes);
     let access_token = issuer.mint(ops, &caller, ACCESS_LIFETIME).await?;
     let id_token = if asked.opens() {
         Some(issuer.mint_id(ops, id, &user, nonce, ACCESS_LIFETIME).await?)

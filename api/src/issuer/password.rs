@@ -40,6 +40,24 @@ pub enum SignInError {
 #[error("the password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long")]
 pub struct PasswordError;
 
+/// A password that a client has proved to know.
+pub(crate) struct KnownPassword {
+    pub(crate) user: (TenantId, UserId),
+    pub(crate) phc: String,
+}
+
+impl KnownPassword {
+    /// Fails if the password has been replaced. Call this after storing a grant and before sending
+    /// its secret: a reset while the hash was being checked could not remove that grant.
+    pub(crate) async fn require_current(&self, ops: &Ops) -> Result<(), OpError> {
+        let (tenant, user) = self.user;
+        let row =
+            ops.read_linearizable(move |tables| query::identity::password(tables, tenant, user));
+        let is_current = row.await?.is_some_and(|row| row.phc == self.phc);
+        if is_current { Ok(()) } else { Err(Refusal::PasswordChanged.into()) }
+    }
+}
+
 struct Candidate {
     tenant: TenantId,
     user: UserId,
@@ -50,9 +68,9 @@ struct Candidate {
 fn candidates(tables: &dyn Reader, email: &str) -> Result<Vec<Candidate>, TableError> {
     let mut found = Vec::new();
     for (tenant, _) in query::directory::tenants(tables)? {
-        let Some(user) = query::directory::user_by_email(tables, tenant, email)? else {
-            continue;
-        };
+        let user = query::people::user_by_email(tables, tenant, email)?;
+        // Earlier releases could store a password for a service account.
+        let Some((user, _)) = user.filter(|(_, row)| !row.is_service_account) else { continue };
         let password = query::identity::password(tables, tenant, user)?;
         found.extend(password.map(|password| Candidate { tenant, user, password }));
         if found.len() == TENANTS_MAX {
@@ -115,7 +133,7 @@ impl OwnIssuer {
         email: &str,
         password: &str,
         client: &ClientInfo,
-    ) -> Result<(TenantId, UserId), SignInError> {
+    ) -> Result<KnownPassword, SignInError> {
         self.verify_password(ops, email, password, None, client).await
     }
 
@@ -138,7 +156,7 @@ impl OwnIssuer {
         password: &str,
         only: Option<(TenantId, UserId)>,
         client: &ClientInfo,
-    ) -> Result<(TenantId, UserId), SignInError> {
+    ) -> Result<KnownPassword, SignInError> {
         let email = email.trim().to_lowercase();
         if email.len() > limits::EMAIL_MAX || password.len() > PASSWORD_MAX {
             return Err(SignInError::Wrong);
@@ -171,7 +189,7 @@ impl OwnIssuer {
             if fits {
                 fitted = true;
                 match note(ops, (tenant, user), true, client).await? {
-                    None => return Ok((tenant, user)),
+                    None => return Ok(KnownPassword { user: (tenant, user), phc: row.phc }),
                     Some(why) => refused = why,
                 }
             } else {

@@ -39,6 +39,8 @@ struct AccessClaims<'a> {
     iat: i64,
     exp: i64,
     jti: String,
+    /// A new password ends the tokens with a lower number.
+    password_epoch: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     act: Option<Actor<'a>>,
 }
@@ -97,6 +99,11 @@ impl OwnIssuer {
     ) -> Result<String, MintError> {
         let now = ops.world.wall().millis().div_euclid(1_000);
         let actor = user.service_account.as_deref();
+        let (tenant, id) = (user.tenant, user.user);
+        // Every caller has just read the user linearizably, so the replica is recent enough.
+        let epoch =
+            ops.read_local(move |tables| query::identity::password_epoch(tables, tenant, id));
+        let password_epoch = epoch.await?;
         let claims = AccessClaims {
             iss: &self.issuer,
             aud: AUDIENCE,
@@ -107,6 +114,7 @@ impl OwnIssuer {
             iat: now,
             exp: now.saturating_add(seconds(lifetime)),
             jti: format!("{:032x}", ops.world.random()),
+            password_epoch,
             act: actor.map(|client_id| Actor { client_id }),
         };
         self.sign(ops, ACCESS_TYPE, &claims).await

@@ -55,7 +55,24 @@ pub const fn challenge(challenge: Challenge) -> LinkChallenge {
     }
 }
 
-pub fn link(public_url: &str, ManagedLink { state, name }: ManagedLink) -> Link {
+pub fn link(public_url: &str, managed: ManagedLink) -> Link {
+    let has_full_control = managed.has_full_control;
+    let link = unredacted(public_url, managed);
+    if has_full_control {
+        return link;
+    }
+    Link {
+        token: String::new(),
+        short_code: String::new(),
+        url: String::new(),
+        short_url: String::new(),
+        custom_name: None,
+        custom_message: None,
+        ..link
+    }
+}
+
+fn unredacted(public_url: &str, ManagedLink { state, name, .. }: ManagedLink) -> Link {
     let (share, link_status, refusal) = (state.share(), state.status(), state.refusal());
     let (resource_type, resource_id) = target(state.link.root);
     let (secrets, settings) = (state.link.secrets, state.link.settings);

@@ -34,7 +34,7 @@ async fn configuration(State(state): State<ApiState>, _: Provisioner) -> Respons
         "authenticationSchemes": [{
             "type": "oauthbearertoken",
             "name": "Bearer token",
-            "description": "An API key or access token with the scope tenant:admin.",
+            "description": "An API key or access token with the scope tenant:provision.",
             "primary": true,
         }],
         "meta": {

@@ -19,6 +19,7 @@ use std::fmt::Display;
 
 use api_ops::Call;
 use api_ops::meta::Scope;
+use api_ops::meta::query::credential::may_provision;
 use api_ops::meta::table::people::AdminRole;
 use axum::Router;
 use axum::extract::FromRequestParts;
@@ -44,7 +45,7 @@ pub(crate) fn routes() -> Router<ApiState> {
     Router::new().nest(PREFIX, routes)
 }
 
-/// A call by a tenant administrator.
+/// A call with the scope `tenant:provision`, which `tenant:admin` includes.
 struct Provisioner(Call);
 
 impl FromRequestParts<ApiState> for Provisioner {
@@ -55,8 +56,11 @@ impl FromRequestParts<ApiState> for Provisioner {
         parts.headers.remove("idempotency-key");
         parts.headers.remove(header::IF_MATCH);
         let Authenticated(call) = Authenticated::from_request_parts(parts, state).await?;
-        let is_allowed = state.ops.query(&call, |_, viewer| {
-            Ok(viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?)
+        let is_allowed = state.ops.query(&call, |tables, viewer| {
+            if may_provision(tables, viewer)? {
+                return Ok(());
+            }
+            Ok(viewer.require_role(Scope::Provision, AdminRole::TenantAdmin)?)
         });
         is_allowed.await?;
         Ok(Self(call))

@@ -71,14 +71,7 @@ pub(super) async fn token(
         return Err(ApiError::new(ErrorCode::AuthzUserSuspended, "The user is suspended."));
     }
     let scopes = asked.unwrap_or_else(|| scopes_of(found.row.admin_role));
-    let caller = UserCaller {
-        tenant: found.tenant,
-        user: found.id,
-        scopes,
-        service_account: None,
-        ip: None,
-        user_agent: None,
-    };
+    let caller = UserCaller::new(found.tenant, found.id, scopes);
     Ok(Json(Token {
         access_token: issuer.mint(&state.ops, &caller, lifetime).await?,
         expires_in: lifetime.as_secs(),

@@ -24,6 +24,7 @@ pub(super) fn call(desk: &Desk, user: UserId) -> Call {
         service_account: None,
         ip: None,
         user_agent: None,
+        password_epoch: None,
     })
 }
 

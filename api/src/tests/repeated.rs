@@ -283,6 +283,7 @@ async fn late(desk: &Desk, key: &str) -> Outcome {
             service_account: None,
             ip: None,
             user_agent: None,
+            password_epoch: None,
         }),
         remember: Some(Remember::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,

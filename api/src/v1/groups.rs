@@ -128,6 +128,8 @@ async fn delete_group(
     Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     let command = command::people::DeleteGroup { group: path_id(&id, Noun::Group)? };
+    // The command also accepts the scope of SCIM.
+    super::app_passwords::require_admin(&state, &call).await?;
     state.ops.propose(&call, command).await?;
     Ok(Done)
 }

@@ -1,10 +1,10 @@
 //! Handlers that set passwords of the built-in identity provider.
 
-use api_ops::Call;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
 use api_ops::meta::table::people::AdminRole;
-use api_ops::meta::{Scope, command};
+use api_ops::meta::{Refusal, Scope, command};
+use api_ops::{Call, OpError};
 use api_types::v1::console::{CreateAdministrator, CreatedAdministrator};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::session::{ChangePassword, GeneratedPassword, ResetPassword};
@@ -17,7 +17,7 @@ use utoipa_axum::routes;
 
 use crate::error::ApiError;
 use crate::extract::{Authenticated, JsonBody, path_id};
-use crate::issuer::password::{SignInError, generate};
+use crate::issuer::password::{KnownPassword, SignInError, generate};
 use crate::issuer::{self, OwnIssuer};
 use crate::present;
 use crate::session::SessionCookies;
@@ -43,8 +43,8 @@ async fn hash(state: &ApiState, field: &str, password: &str) -> Result<String, A
 
 /// Change the caller's password
 ///
-/// Revokes the user's refresh tokens, so other browsers and devices must sign in again within an
-/// hour. The browser session that makes the request stays signed in.
+/// Ends the user's access, refresh and editor tokens, so other browsers and devices must sign in
+/// again. App passwords stay valid, and the browser session that makes the request stays signed in.
 #[utoipa::path(post, path = "/users/me/password", tag = "sign-in", request_body = ChangePassword,
     responses((status = 204, description = "The password was changed.")))]
 async fn change_password(
@@ -64,13 +64,22 @@ async fn change_password(
         SignInError::Wrong => ApiError::invalid("body", &["current_password"], "is not correct"),
         error => ApiError::invalid("body", &["current_password"], error.to_string()),
     })?;
-    state.ops.propose_as_node(command::identity::SetPassword { tenant, user, phc }).await?;
+    let known = KnownPassword { user: (tenant, user), phc: phc.clone() };
+    let change = command::identity::ChangePassword { phc: phc.clone() };
+    match state.ops.propose(&Call::new(call.actor), change).await {
+        Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
+            state.ops.propose_as_node(command::identity::SetPassword { tenant, user, phc }).await?;
+        }
+        changed => changed?,
+    }
     let mut response = StatusCode::NO_CONTENT.into_response();
     let cookies = SessionCookies::new(&state);
     if !headers.contains_key(header::AUTHORIZATION) && cookies.refresh(&headers).is_some() {
         let scope = super::auth::OWN_SCOPE;
         // The password is changed either way. Without new tokens, the user signs in again.
-        if let Ok(tokens) = issuer::issue_tokens(issuer, &state.ops, (tenant, user), scope).await {
+        if let Ok(tokens) = issuer::issue_tokens(issuer, &state.ops, (tenant, user), scope).await
+            && known.require_current(&state.ops).await.is_ok()
+        {
             cookies.store(&tokens, &headers, &mut response)?;
         }
     }
@@ -79,8 +88,9 @@ async fn change_password(
 
 /// Set a user's password
 ///
-/// Revokes the user's refresh tokens. Administrators cannot reset their own password, or that of a
-/// user with a higher role. `Idempotency-Key` is ignored, because the password is never stored.
+/// Ends the user's sessions, tokens and app passwords at once. Also requires `files:write`.
+/// Administrators cannot reset their own password, that of a user with a higher role, or that of a
+/// service account. `Idempotency-Key` is ignored, because the password is never stored.
 #[utoipa::path(post, path = "/admin/users/{id}/password", tag = "people",
     params(("id" = String, Path)), request_body = ResetPassword,
     responses((status = 200, description = "The password was set.", body = GeneratedPassword)))]

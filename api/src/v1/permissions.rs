@@ -347,6 +347,8 @@ async fn set_inheritance(
 }
 
 /// Transfer ownership
+///
+/// The new owner of a file or folder must be able to read it.
 #[utoipa::path(post, path = "/permissions/ownership/{resource_type}/{resource_id}/transfer",
     tag = "permissions", request_body = TransferOwnership,
     responses((status = 204, description = "The ownership was transferred.")))]

@@ -199,6 +199,8 @@ async fn delete_user(
     Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     let command = command::people::DeleteUser { user: path_id(&id, Noun::User)? };
+    // The command also accepts the scope of SCIM.
+    super::app_passwords::require_admin(&state, &call).await?;
     state.ops.propose(&call, command).await?;
     Ok(Done)
 }

@@ -12,7 +12,7 @@ use node_base::VersionId;
 use serde_json::{Value, json};
 
 use super::request::{EditorRequest, WopiError, lock_header};
-use super::{launch, save};
+use super::{discovery, launch, save_as};
 use crate::state::ApiState;
 
 pub(super) async fn check_file_info(
@@ -39,6 +39,7 @@ pub(super) async fn check_file_info(
         "SupportsExtendedLockLength": true,
         "HostEditUrl": page,
         "HostViewUrl": page,
+        "PostMessageOrigin": discovery::origin(&state.public_url),
         "BreadcrumbBrandName": "ScaiDrive",
         "BreadcrumbBrandUrl": state.public_url,
     })))
@@ -73,7 +74,9 @@ pub(super) async fn operation(
         (Some("REFRESH_LOCK"), _) => EditorAction::Refresh,
         (Some("UNLOCK"), _) => EditorAction::Unlock,
         (Some("GET_LOCK"), _) => return get_lock(&state, &request).await,
-        (Some("PUT_RELATIVE"), _) => return save::put_relative_file(&state, &request, body).await,
+        (Some("PUT_RELATIVE"), _) => {
+            return save_as::put_relative_file(&state, &request, body).await;
+        }
         _ => {
             let message = "This host does not support the operation in X-WOPI-Override.";
             return Err(WopiError::new(StatusCode::NOT_IMPLEMENTED, message));

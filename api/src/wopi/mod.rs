@@ -5,10 +5,12 @@
 
 mod discovery;
 mod files;
+mod host_page;
 mod launch;
 mod proof;
 mod request;
 mod save;
+mod save_as;
 mod utf7;
 
 use axum::Router;
@@ -24,7 +26,7 @@ pub(crate) fn routes() -> Router<ApiState> {
     Router::new()
         .route("/wopi/files/{id}", get(files::check_file_info).post(files::operation))
         .route("/wopi/files/{id}/contents", get(files::get_file).post(save::put_file))
-        .route("/wopi/edit/{id}", get(launch::host_page))
+        .route("/wopi/edit/{id}", get(host_page::show))
 }
 
 /// Returns this server's URL as the editor's server reaches it, without a final slash.

@@ -68,6 +68,7 @@ impl FromRequestParts<ApiState> for EditorRequest {
             ip: ClientAddress::of(&parts.extensions).map(|ip| ip.to_string()),
             user_agent: header(&parts.headers, "user-agent")
                 .map(|agent| agent.chars().take(256).collect()),
+            password_epoch: grant.password_epoch,
         });
         crate::limits::admit(&parts.extensions, state, &call, Some(token)).await?;
         Ok(Self { call, grant, headers: parts.headers.clone() })
@@ -147,6 +148,15 @@ impl From<OpError> for WopiError {
                 Self::wrong_lock(current.as_deref())
             }
             OpError::Refused(Refusal::FileLocked { .. }) => Self::locked_elsewhere(),
+            // Collabora asks the user what to do when it receives this code.
+            OpError::Refused(Refusal::PreconditionFailed) => Self::json(
+                StatusCode::CONFLICT,
+                serde_json::json!({
+                    "detail": "The file was changed outside the editor.",
+                    "COOLStatusCode": 1010,
+                    "LOOLStatusCode": 1010,
+                }),
+            ),
             other => ApiError::from(other).into(),
         }
     }

@@ -1,30 +1,30 @@
-import { once } from 'node:events';
-import { createServer, type IncomingMessage } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
+import type { Page } from '@playwright/test';
 
 import { act, button, item } from './support/app';
+import { startCollabora } from './support/collabora';
 import { checkScreen, expect, test } from './support/fixtures';
 import { dialog, submit } from './support/forms';
 
-/** An office editor that shows the text of the document that it was given. */
-async function editorResponse(request: IncomingMessage): Promise<string> {
-  const url = new URL(request.url ?? '', `http://${request.headers.host}`);
-  const source = url.searchParams.get('WOPISrc');
-  if (!source) {
-    const action = `<action name="edit" ext="odt" urlsrc="${url.origin}/edit?"/>`;
-    return `<wopi-discovery><net-zone name="external-http">${action}</net-zone></wopi-discovery>`;
-  }
-  const token = new URLSearchParams(await text(request)).get('access_token');
-  return (await fetch(`${source}/contents?access_token=${token}`)).text();
+async function checkSaveAs(tab: Page): Promise<void> {
+  const editor = tab.frameLocator('iframe');
+  await expect(editor.getByRole('textbox')).toHaveValue('The plan');
+  await editor.getByRole('textbox').fill('A better plan');
+  await editor.getByText('Save as').click();
+  await expect(tab.getByLabel('File name')).toHaveValue('plan.odt');
+  await checkScreen(tab, 'editor-save-as');
+  await submit(dialog(tab, 'Save as'), 'Cancel');
+  await editor.getByText('Save as').click();
+  await submit(dialog(tab, 'Save as'), 'Save', { 'File name': 'plan v1.2' });
+  await expect(tab).toHaveTitle('plan v1.2.odt · ScaiDrive');
+  await editor.getByText('Export as PDF').click();
+  await submit(dialog(tab, 'Export as'), 'Save');
+  await expect(editor.getByRole('status')).toHaveText('plan v1.2.pdf');
+  await tab.reload();
+  await expect(editor.getByRole('textbox')).toHaveValue('A better plan');
 }
 
 test('locks, the editor and connecting a device', async ({ page, startNode, createUser }) => {
-  const editor = createServer((request, response) => {
-    void editorResponse(request).then((body) => response.end(body));
-  });
-  await once(editor.listen(0, '127.0.0.1').unref(), 'listening');
-  const discovery = `http://127.0.0.1:${(editor.address() as AddressInfo).port}/discovery`;
+  const discovery = await startCollabora();
   const node = await startNode({ env: { SCAIDRIVE_WOPI_DISCOVERY_URL: discovery } });
   const [ann, bob] = [
     await createUser({ name: 'Ann' }, node),
@@ -53,8 +53,10 @@ test('locks, the editor and connecting a device', async ({ page, startNode, crea
   const opening = page.context().waitForEvent('page');
   await act(page, 'plan.odt', 'Open in editor');
   const tab = await opening;
-  await expect(tab.frameLocator('iframe').locator('body')).toHaveText('The plan');
+  await checkSaveAs(tab);
   await tab.close();
+  await expect(item(page, 'plan v1.2.pdf')).toBeVisible();
+  await expect(item(page, 'plan (2).odt')).toHaveCount(0);
 
   await page.goto(`${node.url}/connect?platform=macos`);
   await button(page, 'Create an app password').click();
@@ -66,5 +68,4 @@ test('locks, the editor and connecting a device', async ({ page, startNode, crea
   const listing = await fetch(await value('WebDAV address'), { method: 'PROPFIND', headers });
   expect(await listing.text()).toContain('Team');
   await checkScreen(page, 'connect');
-  editor.close();
 });

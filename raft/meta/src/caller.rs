@@ -70,7 +70,9 @@ impl Caller {
 
     fn level(&self) -> u32 {
         match self {
-            Self::Node(_) | Self::User(_) => FIRST_LEVEL,
+            Self::Node(_) => FIRST_LEVEL,
+            Self::User(user) if user.password_epoch.is_some() => 3,
+            Self::User(user) => user.scopes.level(),
             Self::Link(_) | Self::System(_) => 2,
         }
     }
@@ -96,9 +98,26 @@ pub struct UserCaller {
     pub service_account: Option<String>,
     pub ip: Option<String>,
     pub user_agent: Option<String>,
+    /// The user's [password epoch](crate::table::identity::PasswordEpochs) when the token was
+    /// issued, if a new password ends the token. [`Proposal::encode`] stores it; job rows do not.
+    #[serde(skip)]
+    pub password_epoch: Option<u64>,
 }
 
 impl UserCaller {
+    /// Returns a caller of whom only the user and the scopes are known.
+    pub const fn new(tenant: TenantId, user: UserId, scopes: Scopes) -> Self {
+        Self {
+            tenant,
+            user,
+            scopes,
+            service_account: None,
+            ip: None,
+            user_agent: None,
+            password_epoch: None,
+        }
+    }
+
     /// Returns the API key, app password or external identity that the caller authenticated with.
     /// Its id is in `service_account`, so audit events name it.
     pub fn credential(&self) -> Option<CredentialId> {
@@ -117,11 +136,19 @@ pub enum Scope {
     TenantAdmin,
     PartnerAdmin,
     AdminAll,
+    /// SCIM, and nothing else.
+    Provision,
 }
 
 impl Scope {
-    pub const ALL: [Self; 5] =
-        [Self::FilesRead, Self::FilesWrite, Self::TenantAdmin, Self::PartnerAdmin, Self::AdminAll];
+    pub const ALL: [Self; 6] = [
+        Self::FilesRead,
+        Self::FilesWrite,
+        Self::TenantAdmin,
+        Self::PartnerAdmin,
+        Self::AdminAll,
+        Self::Provision,
+    ];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -130,6 +157,7 @@ impl Scope {
             Self::TenantAdmin => "tenant:admin",
             Self::PartnerAdmin => "partner:admin",
             Self::AdminAll => "admin:*",
+            Self::Provision => "tenant:provision",
         }
     }
 }
@@ -164,6 +192,7 @@ impl Scopes {
                 Scope::FilesRead => has(Scope::FilesWrite),
                 Scope::TenantAdmin => has(Scope::PartnerAdmin) || has(Scope::AdminAll),
                 Scope::PartnerAdmin => has(Scope::AdminAll),
+                Scope::Provision => self.contains(Scope::TenantAdmin),
                 Scope::FilesWrite | Scope::AdminAll => false,
             }
     }
@@ -180,13 +209,21 @@ impl Scopes {
         Self(both.fold(0, |bits, scope| bits | (1 << scope as u8)))
     }
 
+    /// Returns the feature level at which nodes know all of these scopes.
+    fn level(self) -> u32 {
+        if self.iter().any(|scope| scope == Scope::Provision) { 3 } else { FIRST_LEVEL }
+    }
+
     pub fn iter(self) -> impl Iterator<Item = Scope> {
         Scope::ALL.into_iter().filter(move |scope| self.0 & (1 << *scope as u8) != 0)
     }
 }
 
-/// The versions of a proposal in the log.
+/// Version 1 of a proposal in the log.
 type ProposalFormat = Initial<Proposal>;
+/// Version 2 is version 1 followed by the caller's password epoch. It does not use
+/// [`Upgrade`](crate::format::Upgrade), which would copy every command.
+const WITH_PASSWORD_EPOCH: u8 = 2;
 
 impl Proposal {
     /// A command of a node itself.
@@ -197,12 +234,30 @@ impl Proposal {
 
     /// Returns the feature level that a node needs to decode and apply the proposal.
     pub fn level(&self) -> u32 {
-        self.command.spec().level.max(self.caller.level())
+        let granted = match &self.command {
+            Command::Credential(command) => command.scopes().unwrap_or_default(),
+            _ => Scopes::NONE,
+        };
+        self.command.spec().level.max(self.caller.level()).max(granted.level())
+    }
+
+    /// Returns the proposal for a cluster below level 3, or `None` if it has no password epoch.
+    pub fn without_password_epoch(&self) -> Option<Self> {
+        let Caller::User(user @ UserCaller { password_epoch: Some(_), .. }) = &self.caller else {
+            return None;
+        };
+        let caller = Caller::User(UserCaller { password_epoch: None, ..user.clone() });
+        Some(Self { caller, ..self.clone() })
     }
 
     /// Returns the bytes that the log stores.
     pub fn encode(&self) -> Vec<u8> {
-        ProposalFormat::encode(self).expect("a proposal is plain data in memory").bytes
+        let mut bytes = ProposalFormat::encode(self).expect("a proposal is plain data").bytes;
+        let Caller::User(UserCaller { password_epoch: Some(epoch), .. }) = &self.caller else {
+            return bytes;
+        };
+        bytes[0] = WITH_PASSWORD_EPOCH;
+        postcard::to_extend(epoch, bytes).expect("a number is plain data")
     }
 
     /// Decodes a proposal of this or an earlier release.
@@ -210,7 +265,12 @@ impl Proposal {
     /// # Errors
     /// If the bytes are corrupt or have an unknown version.
     pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
-        ProposalFormat::decode(bytes)
+        let [WITH_PASSWORD_EPOCH, body @ ..] = bytes else { return ProposalFormat::decode(bytes) };
+        let (mut proposal, epoch): (Self, u64) = postcard::from_bytes(body)?;
+        if let Caller::User(user) = &mut proposal.caller {
+            user.password_epoch = Some(epoch);
+        }
+        Ok(proposal)
     }
 }
 
@@ -256,6 +316,17 @@ mod tests {
     });
 
     proptest! {
+        #[test]
+        fn a_password_epoch_is_stored_and_needs_level_3(which: Index, epoch: u64) {
+            let old = which.get(&ALL);
+            let mut proposal = Proposal::decode(old).unwrap();
+            let Caller::User(user) = &mut proposal.caller else { unreachable!() };
+            user.password_epoch = Some(epoch);
+            prop_assert_eq!(proposal.level(), 3);
+            prop_assert_eq!(&proposal.without_password_epoch().unwrap().encode(), old);
+            prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
+        }
+
         #[test]
         fn any_bytes_are_answered(bytes: Vec<u8>) {
             let _ = Proposal::decode(&bytes);

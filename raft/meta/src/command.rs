@@ -16,6 +16,7 @@ pub mod content_rule;
 pub mod credential;
 pub mod dav;
 pub mod derived;
+pub mod editor;
 pub mod identity;
 pub mod item;
 pub mod job;
@@ -97,6 +98,7 @@ pub enum Command {
     Dav(dav::DavCommand),
     Compliance(compliance::ComplianceCommand),
     Credential(credential::CredentialCommand),
+    Editor(editor::EditorCommand),
 }
 
 impl Command {
@@ -125,6 +127,7 @@ impl Command {
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),
             Self::Dav(command) => command.spec(),
+            Self::Editor(command) => command.spec(),
             Self::Derived(command) => command.spec(),
             Self::Access(command) => command.spec(),
             Self::Audit(command) => command.spec(),

@@ -17,7 +17,7 @@ use crate::outcome::{Answer, Outcome};
 use crate::table::acl::Target;
 use crate::table::cluster::AgreedLevels;
 use crate::table::item::ItemId;
-use crate::table::people::{AdminRole, Principal, ProvisioningSource, Tenants};
+use crate::table::people::{AdminRole, Principal, ProvisioningSource, Tenants, Users};
 use crate::table::share::ShareKind;
 use crate::table::{self};
 use crate::tables::MemoryTables;
@@ -109,6 +109,15 @@ impl Fixture {
         }
     }
 
+    /// Makes a user a person. The fixture creates service accounts, which have no password.
+    pub(crate) fn allow_password(&mut self, user: UserId) {
+        let key = (self.tenant, user);
+        let row = table::get::<Users>(&self.tables, &key).expect("memory never fails");
+        let mut row = row.expect("the user exists");
+        row.is_service_account = false;
+        table::put::<Users>(&mut self.tables, &key, &row).expect("memory never fails");
+    }
+
     /// A new project share of this user.
     pub(crate) fn project(&mut self, owner: UserId, name: &str) -> ShareId {
         let create = ShareCommand::Create {
@@ -135,14 +144,7 @@ impl Fixture {
 
     /// The user with every scope.
     pub(crate) fn caller(&self, user: UserId) -> UserCaller {
-        UserCaller {
-            tenant: self.tenant,
-            user,
-            scopes: Scopes::ALL,
-            service_account: None,
-            ip: None,
-            user_agent: None,
-        }
+        UserCaller::new(self.tenant, user, Scopes::ALL)
     }
 
     /// A visitor of a link that this user created.

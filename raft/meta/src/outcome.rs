@@ -322,6 +322,10 @@ pub enum Refusal {
     EditorLockMismatch { current: Option<String> },
     #[error(transparent)]
     Compliance(crate::table::compliance::ComplianceRefusal),
+    #[error("the user's password has changed since the token was issued")]
+    PasswordChanged,
+    #[error("a credential that expires cannot grant access that does not")]
+    CredentialExpires,
 }
 
 /// How full a quota is, for who may know: what others use is not told.

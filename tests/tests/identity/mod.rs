@@ -3,6 +3,8 @@
 //! The providers and the browser are the scripts in `tests/oidc`.
 
 mod credentials;
+mod delegation;
+mod passwords;
 mod real;
 mod recipes;
 

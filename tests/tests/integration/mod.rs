@@ -62,7 +62,7 @@ impl Http {
     /// Uses the API key of a new service account, as the manual sets up an identity provider.
     fn provisioner(server: &Server) -> Self {
         let (admin, accounts) = (Self::of(server, ADMIN), "/api/v1/admin/service-accounts");
-        let account = json!({ "name": "Directory", "scopes": ["tenant:admin"] });
+        let account = json!({ "name": "Directory", "scopes": ["tenant:provision"] });
         let account = admin.send("POST", accounts, &account).expect(201);
         let keys = format!("{accounts}/{}/keys", text(&account["id"]));
         let key = admin.send("POST", &keys, &json!({ "name": "SCIM" })).expect(201);

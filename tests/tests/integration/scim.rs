@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tests::{Server, Start};
 
-use super::{GROUPS, Http, USERS, text};
+use super::{ADMIN, GROUPS, Http, USERS, text};
 
 const ENTERPRISE: &str = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:User";
 
@@ -31,7 +31,7 @@ fn account(http: &Http, id: &str) -> Value {
     http.get(&format!("/api/v1/admin/users/{id}")).expect(200)
 }
 
-fn entra_manages_a_user(http: &Http) -> String {
+fn entra_manages_a_user(http: &Http, admin: &Http) -> String {
     let user = json!({
         "externalId": "0a21f0f2",
         "userName": "upn@example.net",
@@ -58,7 +58,7 @@ fn entra_manages_a_user(http: &Http) -> String {
     ]);
     let patched = patch(http, &format!("{USERS}/{id}"), &operations);
     assert_eq!(patched[ENTERPRISE]["manager"]["value"], "usr_x", "{patched}");
-    let account = account(http, &id);
+    let account = account(admin, &id);
     let fields = ["email", "display_name", "status", "provisioning_source"];
     let fields = fields.map(|field| text(&account[field]));
     assert_eq!(fields, ["lund@example.com", "Eva Lund", "suspended", "scim"]);
@@ -82,7 +82,7 @@ fn okta_manages_a_user(http: &Http, server: &Server) -> String {
     id
 }
 
-fn groups_follow_both_dialects(http: &Http, eva: &str, ola: &str) {
+fn groups_follow_both_dialects(http: &Http, admin: &Http, eva: &str, ola: &str) {
     let group = json!({ "displayName": "Sales", "externalId": "g1", "members": [{"value": eva}] });
     let id = text(&http.send("POST", GROUPS, &group).expect(201)["id"]).to_owned();
     http.send("POST", GROUPS, &json!({ "displayName": "sales" })).expect(409);
@@ -98,7 +98,7 @@ fn groups_follow_both_dialects(http: &Http, eva: &str, ola: &str) {
         (json!({ "op": "add", "value": { "members": one(ola) } }), vec![ola]),
     ] {
         patch(http, &path, &json!([operation]));
-        let members = http.get(&format!("/api/v1/admin/groups/{id}/members")).expect(200);
+        let members = admin.get(&format!("/api/v1/admin/groups/{id}/members")).expect(200);
         assert_eq!(members["total"], expected.len(), "{operation}: {members}");
         assert!(expected.iter().all(|user| members.to_string().contains(*user)), "{operation}");
     }
@@ -137,9 +137,9 @@ fn other_tenants_see_nothing(server: &Server, eva: &str) {
 fn providers_manage_users_and_groups() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let server = Start::at(&home.path().join("data")).ready();
-    let http = Http::provisioner(&server);
-    let (eva, ola) = (entra_manages_a_user(&http), okta_manages_a_user(&http, &server));
-    groups_follow_both_dialects(&http, &eva, &ola);
+    let (http, admin) = (Http::provisioner(&server), Http::of(&server, ADMIN));
+    let (eva, ola) = (entra_manages_a_user(&http, &admin), okta_manages_a_user(&http, &server));
+    groups_follow_both_dialects(&http, &admin, &eva, &ola);
     let page = http.get(&format!("{USERS}?startIndex=2&count=1")).expect(200);
     assert_eq!((&page["totalResults"], text(&page["Resources"][0]["id"])), (&json!(3), &*eva));
     accounts_are_adopted_and_names_reused(&http, &server);

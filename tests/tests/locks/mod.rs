@@ -3,6 +3,8 @@
 mod client;
 mod cluster;
 mod editor;
+mod products;
+mod refused_saves;
 mod wopi;
 
 use std::fs;

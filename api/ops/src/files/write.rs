@@ -64,6 +64,14 @@ pub struct StagedContent {
 }
 
 impl StagedContent {
+    /// Makes the content durable.
+    pub(super) async fn finish(self) -> Result<Finished, OpError> {
+        if self.size > self.size_max {
+            return Err(Refusal::FileTooLarge { limit: self.size_max }.into());
+        }
+        self.writer.finish().await
+    }
+
     /// Like [`FileWrite::push`].
     ///
     /// # Errors
@@ -278,7 +286,7 @@ impl Ops {
         self.abort_if_refused(staging, upload, filled).await.map(|()| upload)
     }
 
-    async fn abort_if_refused<T>(
+    pub(super) async fn abort_if_refused<T>(
         &self,
         staging: &Call,
         upload: UploadId,
@@ -291,7 +299,7 @@ impl Ops {
         result
     }
 
-    async fn fill_upload(
+    pub(super) async fn fill_upload(
         &self,
         staging: &Call,
         upload: UploadId,

@@ -98,7 +98,8 @@ pub struct ServiceAccountList {
 #[schema(examples(json!({"name": "Nightly export", "scopes": ["files:read"]})))]
 pub struct CreateServiceAccount {
     pub name: String,
-    /// Any of `files:read`, `files:write` and `tenant:admin`. Defaults to the first two.
+    /// Any of `files:read`, `files:write`, `tenant:admin` and `tenant:provision` that the caller
+    /// has. Defaults to the first two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scopes: Option<Vec<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

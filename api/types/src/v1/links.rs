@@ -46,6 +46,8 @@ pub struct Link {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub content_warnings: Vec<String>,
     pub link_type: LinkType,
+    /// Empty, like the short code and both URLs, for a manager who cannot read all that the link
+    /// serves. Such a manager can only disable and revoke it.
     pub token: String,
     pub short_code: String,
     pub url: String,

@@ -70,8 +70,9 @@ function KeysDialog({ account, onClose }: { account: Account; onClose: () => voi
   const dialogs = useDialogs();
   const { id, name, scopes } = account;
   const words = credentialsText.keys;
+  const held = scopes.includes('tenant:admin') ? [...scopes, 'tenant:provision'] : scopes;
   const allowed = Object.entries(credentialsText.levels).filter(([level]) =>
-    level.split(' ').every((scope) => scopes.includes(scope)),
+    level.split(' ').every((scope) => held.includes(scope)),
   );
   const levels = { '': credentialsText.accountAccess, ...Object.fromEntries(allowed) };
   const add = () =>

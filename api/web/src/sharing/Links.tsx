@@ -33,7 +33,8 @@ export const linkPolicyQuery = queryOptions({
 
 const STATUS_TONES = { active: 'success', disabled: 'warning', expired: '', revoked: '' };
 
-const nameOf = (link: Link) => link.custom_name ?? link.resource_name ?? text.deletedItem;
+const nameOf = (link: Link) =>
+  link.custom_name ?? link.resource_name ?? (link.url ? text.deletedItem : text.hiddenItem);
 
 function showAddress(dialogs: Dialogs, title: string, link: Link): void {
   const hint = link.password_required ? text.passwordReminder : undefined;
@@ -79,14 +80,24 @@ function Actions({ link, policy, dialogs }: { link: Link; policy: Policy; dialog
       refreshes,
       onSubmit: () => api.DELETE(path, { params }),
     });
+  const disableItem = { label: text.disable, icon: Pause, onSelect: toggle };
+  const revokeItem = { label: text.revoke, icon: Ban, danger: true, onSelect: revoke };
+  if (!link.url) {
+    const items = link.disabled ? [revokeItem] : [disableItem, revokeItem];
+    return (
+      link.status !== 'revoked' && (
+        <div className="row">
+          <RowMenu {...{ name, items }} />
+        </div>
+      )
+    );
+  }
   const changes = [
     { label: text.showAddress, icon: Link2, onSelect: () => showAddress(dialogs, name, link) },
     { label: formsText.edit, icon: Pencil, onSelect: edit },
-    link.disabled
-      ? { label: text.enable, icon: Play, onSelect: toggle }
-      : { label: text.disable, icon: Pause, onSelect: toggle },
+    link.disabled ? { label: text.enable, icon: Play, onSelect: toggle } : disableItem,
     { label: text.regenerate, icon: RefreshCw, onSelect: regenerate },
-    { label: text.revoke, icon: Ban, danger: true, onSelect: revoke },
+    revokeItem,
   ];
   const log = { label: text.log, icon: ScrollText, onSelect: showLog };
   return (
@@ -110,6 +121,7 @@ function Summary({ link, linksToItem }: { link: Link; linksToItem: boolean }) {
     link.password_required && text.hasPassword,
     (link.require_email || link.allowed_emails.length > 0) && text.hasEmail,
     link.allowed_ips.length > 0 && text.hasNetworks,
+    !link.url && text.addressHidden,
   ];
   return (
     <div className="link-summary">

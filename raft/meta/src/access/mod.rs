@@ -38,8 +38,8 @@ pub use explain::{Explained, Reason, explain};
 pub use filter::{FolderFilter, Memo};
 pub use pass::{Extent, Pass};
 pub(crate) use require::{
-    id_text, noun, require, require_admin, require_below, require_partner_admin, require_revision,
-    require_row, require_verdict,
+    id_text, noun, require, require_admin, require_below, require_partner_admin,
+    require_provisioner, require_revision, require_row, require_verdict,
 };
 
 use filter::Lists;
@@ -90,9 +90,7 @@ impl Viewer {
         tenant: TenantId,
         user: UserId,
     ) -> Result<Self, TableError> {
-        let scopes = Scopes::ALL;
-        let (service_account, ip, user_agent) = (None, None, None);
-        Self::of(tables, now, &UserCaller { tenant, user, scopes, service_account, ip, user_agent })
+        Self::of(tables, now, &UserCaller::new(tenant, user, Scopes::ALL))
     }
 
     pub fn actor(&self) -> &Actor {

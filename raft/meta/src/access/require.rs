@@ -122,6 +122,12 @@ pub(crate) fn require_admin(step: &Step<'_>) -> Result<(), Stop> {
     require_role(step, Scope::TenantAdmin, AdminRole::TenantAdmin)
 }
 
+/// Requires an administrator, or a caller with the scope for provisioning.
+pub(crate) fn require_provisioner(step: &Step<'_>) -> Result<(), Stop> {
+    let may_provision = query::credential::may_provision(step.reader(), &step.viewer()?)?;
+    if may_provision { Ok(()) } else { require_admin(step) }
+}
+
 /// Goes on only for who administers this partner, or, without one, all of them.
 pub(crate) fn require_partner_admin(
     step: &Step<'_>,

@@ -8,14 +8,15 @@ use node_base::{Duration, Sha256, TenantId, UserId, sha256};
 
 use super::audit::{self, Draft};
 use super::people::{field, user};
-use super::{Step, Stop};
+use super::{Step, Stop, credential};
 use crate::command::IdentityCommand;
 use crate::command::audit::Origin;
 use crate::outcome::{Answer, Expired, Noun, Refusal};
 use crate::query;
 use crate::table::audit::Category;
 use crate::table::identity::{
-    Grant, GrantKind, Grants, GrantsByAge, Password, Passwords, SigningKey, SigningKeys,
+    Grant, GrantKind, Grants, GrantsByAge, Password, PasswordEpochs, Passwords, SigningKey,
+    SigningKeys,
 };
 use crate::table::people::{UserStatus, Users};
 use crate::table::{self};
@@ -31,7 +32,19 @@ const GRANT_TEXT_MAX: usize = 2_048;
 pub(crate) fn run(step: &mut Step<'_>, command: &IdentityCommand) -> Result<Answer, Stop> {
     match command {
         IdentityCommand::SetPassword { tenant, user, phc } => {
+            if step.level()? >= 3 {
+                credential::revoke_app_passwords(step, *tenant, *user)?;
+            }
             set_password(step, *tenant, *user, phc)
+        }
+        IdentityCommand::ChangePassword { phc } => {
+            let (tenant, user) = step.who()?;
+            set_password(step, tenant, user, phc)
+        }
+        IdentityCommand::ApproveDevice { user_code, session } => {
+            let grant = query::identity::grant(step.reader(), step.now, *session)?;
+            let grant = grant.filter(|grant| grant.kind == GrantKind::Session);
+            answer_device(step, user_code, grant.ok_or(Refusal::NotFound(Noun::Grant))?.user)
         }
         IdentityCommand::NoteAttempt { tenant, user, succeeded } => {
             note_attempt(step, (*tenant, *user), *succeeded, None)
@@ -60,8 +73,15 @@ pub(super) fn set_password(
 ) -> Result<Answer, Stop> {
     user::check_phc(phc)?;
     let row = table::get::<Users>(step.reader(), &(tenant, id))?;
-    if row.is_none_or(|row| row.status == UserStatus::Deleted) {
-        return Err(Refusal::NotFound(Noun::User).into());
+    let row = row.filter(|row| row.status != UserStatus::Deleted);
+    let row = row.ok_or(Refusal::NotFound(Noun::User))?;
+    if step.level()? >= 3 {
+        if row.is_service_account {
+            let rule = "is a service account, which has no password; create an API key for it";
+            return Err(field::rule("user_id", rule).into());
+        }
+        let epoch = query::identity::password_epoch(step.reader(), tenant, id)?;
+        table::put::<PasswordEpochs>(step.tables, &(tenant, id), &(epoch + 1))?;
     }
     let (phc, changed_at) = (phc.to_owned(), step.now);
     let row = Password { phc, changed_at, failures: 0, failed_at: None };
@@ -473,6 +493,7 @@ mod tests {
     fn wrong_passwords_wait_longer_and_longer() {
         let mut fixture = Fixture::new();
         let (tenant, user) = (fixture.tenant, fixture.ann);
+        fixture.allow_password(user);
         let phc = |text: &str| IdentityCommand::SetPassword { tenant, user, phc: text.to_owned() };
         assert!(matches!(run(&mut fixture, phc("plain")), Err(Refusal::Invalid { .. })));
         assert_eq!(run(&mut fixture, phc("$argon2id$v=19$x")), Ok(Answer::Done));
@@ -513,6 +534,7 @@ mod tests {
                     assert!(fixture.run(root, Command::People(set)).is_ok());
                 }
             } else {
+                fixture.allow_password(user);
                 let phc = "$argon2id$v=19$y".to_owned();
                 let set = IdentityCommand::SetPassword { tenant, user, phc };
                 assert!(run(&mut fixture, set).is_ok());

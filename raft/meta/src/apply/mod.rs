@@ -16,6 +16,7 @@ mod content_rule;
 pub(crate) mod credential;
 pub(crate) mod dav;
 pub(crate) mod derived;
+mod editor;
 pub(crate) mod feed;
 pub(crate) mod identity;
 pub(crate) mod item;
@@ -189,6 +190,7 @@ fn apply_to(
     let outcome = step.attempt(|step| {
         admit(step, &proposal.command)?;
         levels::require(step, proposal.level())?;
+        credential::delegation::check(step, &proposal.command)?;
         run(step, &proposal.command)
     })?;
     debug_assert!(
@@ -228,6 +230,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Connector(command) => connector::run(step, command),
         Command::Credential(command) => credential::run(step, command),
         Command::Dav(command) => dav::run(step, command),
+        Command::Editor(command) => editor::run(step, command),
         Command::Derived(command) => derived::run(step, command),
         Command::Access(command) => tool_call::run(step, command),
         Command::Audit(command) => audit_trail::run(step, command),

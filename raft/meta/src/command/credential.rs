@@ -35,6 +35,21 @@ commands! {
     }
 }
 
+impl CredentialCommand {
+    /// Returns the scopes that the command names.
+    pub(crate) fn scopes(&self) -> Option<Scopes> {
+        match self {
+            Self::CreateServiceAccount { scopes, .. } => Some(*scopes),
+            Self::UpdateServiceAccount { scopes, .. } => *scopes,
+            Self::CreateApiKey { new, .. } | Self::CreateAppPassword { new } => new.scopes,
+            Self::DeleteServiceAccount { .. }
+            | Self::RevokeCredential { .. }
+            | Self::RecordCredentialUse { .. }
+            | Self::ApplyGroupClaim { .. } => None,
+        }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewCredential {
     pub name: String,

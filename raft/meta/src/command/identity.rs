@@ -8,6 +8,7 @@ use crate::table::identity::{Grant, SigningKey};
 commands! {
     /// What the built-in issuer keeps.
     pub enum IdentityCommand in Command::Identity {
+        /// An operator resets a password. From level 3, this revokes the app passwords too.
         SetPassword { tenant: TenantId, user: UserId, phc: String } -> (), level 1, by Node;
         /// A wrong or right attempt to sign in.
         NoteAttempt { tenant: TenantId, user: UserId, succeeded: bool } -> (), level 1, by Node;
@@ -28,5 +29,9 @@ commands! {
             replacement: Option<Sha256>,
         } -> Option<Grant>, level 1, by Node;
         RevokeGrant { secret: Sha256 } -> (), level 1, by Node;
+        /// Sets the caller's own password. The proposer has checked the current one.
+        ChangePassword { phc: String } -> (), level 3, by User;
+        /// Approves a device for the user of a browser session, unless that session has ended.
+        ApproveDevice { user_code: String, session: Sha256 } -> (), level 3, by Node;
     }
 }

@@ -50,6 +50,7 @@ pub fn caller(tenant: TenantId, id: ConnectorId, state: &ConnectorState) -> User
         service_account: Some(id.to_string()),
         ip: None,
         user_agent: None,
+        password_epoch: None,
     }
 }
 

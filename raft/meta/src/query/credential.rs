@@ -55,10 +55,13 @@ fn effective_scopes(
     row: &Credential,
 ) -> Result<Scopes, TableError> {
     let own = row.scopes.unwrap_or(Scopes::ALL);
-    if row.kind == CredentialKind::AppPassword {
+    let account = table::get::<ServiceAccounts>(tables, &(tenant, owner))?;
+    // Below level 3, a service account could be given a password and create app passwords.
+    if row.kind == CredentialKind::AppPassword
+        && (account.is_none() || super::level::agreed(tables)? < 3)
+    {
         return Ok(own);
     }
-    let account = table::get::<ServiceAccounts>(tables, &(tenant, owner))?;
     Ok(account.map_or(Scopes::NONE, |account| own.capped_by(account.scopes)))
 }
 
@@ -136,6 +139,18 @@ pub(crate) fn require_sign_in(viewer: &Viewer) -> Result<(), Refusal> {
 /// If it lacks the role or the scope.
 pub fn require_admin(viewer: &Viewer) -> Result<(), Refusal> {
     viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)
+}
+
+/// Returns whether the viewer may manage users and groups through SCIM.
+///
+/// A service account needs no role for that: with one, `files:read` would bypass every ACL.
+pub fn may_provision(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
+    if !viewer.actor().scopes().contains(Scope::Provision) {
+        return Ok(false);
+    }
+    let account = table::get::<ServiceAccounts>(tables, &(viewer.tenant(), viewer.user()))?;
+    let mut granted = account.into_iter().flat_map(|account| account.scopes.iter());
+    Ok(viewer.admin_role().is_some() || granted.any(|scope| scope == Scope::Provision))
 }
 
 /// Returns a user's app passwords, oldest first. Those of other users are for administrators.

@@ -9,6 +9,7 @@ use crate::access::Viewer;
 use crate::command::ParentRef;
 use crate::outcome::{Noun, Refusal};
 use crate::table;
+use crate::table::acl::Listed;
 use crate::table::item::{Body, Item, ItemId, Versions};
 use crate::table::lock::FileLock;
 use crate::tables::{Reader, TableError};
@@ -27,6 +28,8 @@ pub struct EditorFile {
     pub user_name: String,
     pub can_write: bool,
     pub can_create_sibling: bool,
+    /// Whether its permissions may differ from those of a new file in its folder.
+    pub has_own_acl: bool,
     pub editor_lock: Option<FileLock>,
     /// Whether a lock that is not an editor's keeps the viewer from editing.
     pub is_locked_elsewhere: bool,
@@ -61,6 +64,7 @@ pub fn file(tables: &dyn Reader, viewer: &Viewer, id: FileId) -> Result<EditorFi
         user_name: user.map(|user| user.display_name).unwrap_or_default(),
         can_write: viewer.mask(tables, &chain)?.contains(Permission::Write),
         can_create_sibling: viewer.mask(tables, &chain.parent())?.contains(Permission::Create),
+        has_own_acl: table::has::<Listed>(tables, &(tenant, item.share, ItemId::File(id)))?,
         editor_lock: editors.pop(),
         is_locked_elsewhere: others.iter().any(FileLock::needs_token)
             || lock::blocking(viewer, &others).is_some(),

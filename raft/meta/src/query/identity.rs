@@ -6,7 +6,7 @@ use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
 
 use crate::apply::identity::user_code_key;
 use crate::table::identity::{
-    Grant, GrantKind, Grants, Password, Passwords, SigningKey, SigningKeys,
+    Grant, GrantKind, Grants, Password, PasswordEpochs, Passwords, SigningKey, SigningKeys,
 };
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
@@ -22,6 +22,15 @@ pub fn password(
     user: UserId,
 ) -> Result<Option<Password>, TableError> {
     table::get::<Passwords>(tables, &(tenant, user))
+}
+
+/// Returns the number that a token must carry to be valid under the user's current password.
+pub fn password_epoch(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    user: UserId,
+) -> Result<u64, TableError> {
+    Ok(table::get::<PasswordEpochs>(tables, &(tenant, user))?.unwrap_or(0))
 }
 
 /// Until when no attempt is taken after so many wrong ones; nothing when there were few.

@@ -1,9 +1,12 @@
 //! External links: whether one works now, what a session has used of it, and its owners' lists.
 
+mod control;
+
 use std::ops::ControlFlow;
 
 use node_base::{Duration, LinkId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId};
 
+pub(crate) use self::control::LinkControl;
 use super::page::{Page, Pager};
 use super::{Denied, directory, item, path, people};
 use crate::access::Viewer;
@@ -264,6 +267,8 @@ pub struct ManagedLink {
     pub state: LinkState,
     /// The linked item's name, if the user may read it.
     pub name: Option<String>,
+    /// Whether the user may see the URL and the log, and do more than disable and revoke the link.
+    pub has_full_control: bool,
 }
 
 /// Returns a link to its creator, to the managers of its share and to tenant administrators.
@@ -274,7 +279,9 @@ pub fn get(tables: &dyn Reader, viewer: &Viewer, id: LinkId) -> Result<ManagedLi
     require_read_scope(viewer)?;
     let state = LinkState::read(tables, viewer.now(), (viewer.tenant(), id))?;
     match state {
-        Some(state) if manages(tables, viewer, &state)? => Ok(managed(tables, viewer, state)?),
+        Some(state) if manages(tables, viewer, &state)? => {
+            Ok(managed(tables, viewer, &mut LinkControl::new(tables, viewer), state)?)
+        }
         _ => Err(Refusal::NotFound(Noun::Link).into()),
     }
 }
@@ -303,6 +310,7 @@ pub(crate) fn manages(
 fn managed(
     tables: &dyn Reader,
     viewer: &Viewer,
+    control: &mut LinkControl<'_>,
     state: LinkState,
 ) -> Result<ManagedLink, TableError> {
     let name = match &state.chain {
@@ -311,7 +319,7 @@ fn managed(
         }
         _ => None,
     };
-    Ok(ManagedLink { state, name })
+    Ok(ManagedLink { has_full_control: control.is_full(&state)?, state, name })
 }
 
 /// Which links to list. Without a share or target: the viewer's own, or an administrator's tenant.
@@ -345,7 +353,8 @@ pub fn list(
         }
     }
     let Page { items, total } = pager.page();
-    let items = items.into_iter().map(|state| managed(tables, viewer, state));
+    let mut control = LinkControl::new(tables, viewer);
+    let items = items.into_iter().map(|state| managed(tables, viewer, &mut control, state));
     Ok(Page { items: items.collect::<Result<_, _>>()?, total })
 }
 
@@ -381,14 +390,16 @@ fn candidates(
 /// Returns a page of a link's access log, newest first.
 ///
 /// # Errors
-/// As [`get`].
+/// As [`get`], and without full control of the link, because the log names files.
 pub fn accesses(
     tables: &dyn Reader,
     viewer: &Viewer,
     id: LinkId,
     (offset, limit): (u64, u32),
 ) -> Result<Page<Access>, Denied> {
-    get(tables, viewer, id)?;
+    if !get(tables, viewer, id)?.has_full_control {
+        return Err(Refusal::PermissionDenied.into());
+    }
     let mut all = Vec::new();
     table::scan_back::<LinkAccesses>(tables, &(viewer.tenant(), id), &mut |_, access| {
         all.push(access);

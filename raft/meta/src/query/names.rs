@@ -2,8 +2,9 @@
 
 use node_base::{FileId, FolderId, GroupId, ShareId, UserId};
 
-use super::{Denied, item, people, share};
+use super::{Denied, item, people, share, sync};
 use crate::access::Viewer;
+use crate::table::conflict::ItemConflicts;
 use crate::table::item::ItemId;
 use crate::table::people::Users;
 use crate::table::{self};
@@ -28,7 +29,22 @@ pub fn name(tables: &dyn Reader, viewer: &Viewer, id: &str) -> Result<Option<Str
     };
     match item::get(tables, viewer, id) {
         Ok(view) => Ok(view.item.map(|row| row.name.as_str().to_owned())),
-        Err(Denied::Refused(_)) => Ok(None),
+        Err(Denied::Refused(_)) => name_in_conflict(tables, viewer, id),
         Err(Denied::Failed(error)) => Err(error),
+    }
+}
+
+/// Returns the name of an item that is gone, if the viewer's own change to it is its last conflict.
+fn name_in_conflict(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    item: ItemId,
+) -> Result<Option<String>, TableError> {
+    let last =
+        table::range::read::<ItemConflicts>(tables, &(viewer.tenant(), item), None, true, 1)?;
+    match last.first().map(|((_, _, id), ())| sync::conflict(tables, viewer, *id)) {
+        Some(Ok(row)) if row.user == viewer.user() => Ok(Some(row.item_name.as_str().to_owned())),
+        Some(Err(Denied::Failed(error))) => Err(error),
+        _ => Ok(None),
     }
 }

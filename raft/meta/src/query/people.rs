@@ -17,7 +17,7 @@ use crate::outcome::{Noun, Refusal};
 use crate::table::acl::Target;
 use crate::table::budget::{Budgets, TenantRateLimits};
 use crate::table::credential::{Credentials, ServiceAccounts};
-use crate::table::identity::SigningKeys;
+use crate::table::identity::{PasswordEpochs, SigningKeys};
 use crate::table::people::{
     AdminRole, Favorites, Group, GroupMembers, Groups, Partner, Partners, Standing, Tenant,
     Tenants, User, UserGroups, UserStatus, Users, UsersByEmail, UsersBySubject,
@@ -25,8 +25,14 @@ use crate::table::people::{
 use crate::table::{self, Table};
 use crate::tables::{Reader, TableError};
 
-/// Whether a signed-in user may speak at all, now: its own status, its tenant's, its partner's.
+/// Checks that a user, the tenant and the partner are active, and that no new password has ended
+/// the token.
 pub fn admit(tables: &dyn Reader, caller: &UserCaller) -> Reply<()> {
+    if let Some(epoch) = caller.password_epoch
+        && epoch < super::identity::password_epoch(tables, caller.tenant, caller.user)?
+    {
+        return Ok(Err(Refusal::PasswordChanged));
+    }
     admit_user(tables, caller.tenant, caller.user)
 }
 
@@ -81,7 +87,7 @@ fn admit_user(tables: &dyn Reader, tenant: TenantId, user: UserId) -> Reply<()> 
 pub fn is_of_admission(key: &[u8]) -> bool {
     let kinds = [Users::KIND, Tenants::KIND, Partners::KIND, SigningKeys::KIND];
     let limits = [Budgets::KIND, TenantRateLimits::KIND, UserGroups::KIND];
-    let credentials = [Credentials::KIND, ServiceAccounts::KIND];
+    let credentials = [Credentials::KIND, ServiceAccounts::KIND, PasswordEpochs::KIND];
     key.first().is_some_and(|kind| {
         kinds.contains(kind) || limits.contains(kind) || credentials.contains(kind)
     })
@@ -387,7 +393,8 @@ mod tests {
     fn who_is_admitted_hangs_on_no_other_row() {
         let fixture = Fixture::new();
         let asked = Asked(&fixture.tables, RefCell::default());
-        let admitted = admit(&asked, &fixture.caller(fixture.ann)).expect("memory never fails");
+        let caller = crate::UserCaller { password_epoch: Some(0), ..fixture.caller(fixture.ann) };
+        let admitted = admit(&asked, &caller).expect("memory never fails");
         assert_eq!(admitted, Ok(()));
         let asked = asked.1.into_inner();
         assert!(!asked.is_empty() && asked.iter().all(|key| is_of_admission(key)), "{asked:?}");

@@ -44,7 +44,7 @@ async fn find_id(client: &Client, text: &str) -> Result<String, Failure> {
     if text.parse::<node_base::LinkId>().is_ok() {
         return Ok(text.to_owned());
     }
-    let parts: Vec<&str> = text.split(['/', '?', '#']).collect();
+    let parts: Vec<&str> = text.split(['/', '?', '#']).filter(|part| !part.is_empty()).collect();
     let is_named =
         |link: &Link| parts.contains(&&*link.token) || parts.contains(&&*link.short_code);
     let links = client.links(&LinksQuery::default()).await.map_err(failure)?;
@@ -148,7 +148,8 @@ async fn list(desk: &Desk, client: &Client, place: Option<&str>, all: bool) -> R
         let used = max.map_or(count.to_string(), |max| format!("{count}/{max}"));
         let expiry = link.expires_at.map_or("-".to_owned(), |time| desk.output.time(time));
         let item = link.resource_name.as_ref().unwrap_or(&link.resource_id);
-        table.row(&[&link.id, kind, item, status, &used, &expiry, &link.short_url]);
+        let url = if link.short_url.is_empty() { "(hidden)" } else { &link.short_url };
+        table.row(&[&link.id, kind, item, status, &used, &expiry, url]);
     }
     desk.output.table(&table, "No links. Create one: scaidrive link create SHARE:/PATH")
 }

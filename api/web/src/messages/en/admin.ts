@@ -52,7 +52,8 @@ export const adminText = {
     resetPassword: 'Reset password',
     resetTitle: (name: string) => `Reset the password of ${name}`,
     newPassword: 'New password',
-    newPasswordHint: 'Leave empty to generate one. The current password stops working.',
+    newPasswordHint:
+      'Leave empty to generate one. The user’s sessions and app passwords end at once.',
     passwordChanged: 'The password was changed.',
     credentials: 'Sign-in details',
     password: 'Password',

@@ -5,7 +5,7 @@ export const conflictsText = {
   causes: {
     content: 'Edited in two places at once',
     name: 'Two items were given the same name',
-    edit_delete: 'Edited on a device, but deleted on the server',
+    edit_delete: 'Edited, but the file was deleted or could not be saved',
     delete_edit: 'Deleted on a device, but edited on the server',
     move: 'Moved to a name that was taken',
   },

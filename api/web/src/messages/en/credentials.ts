@@ -11,6 +11,7 @@ export const credentialsText = {
     'files:read files:write': 'Read and change files',
     'files:read files:write tenant:admin': 'Files and administration',
     'tenant:admin': 'Administration only',
+    'tenant:provision': 'SCIM provisioning only',
   },
   accountAccess: 'Same as the service account',
   username: 'User name',

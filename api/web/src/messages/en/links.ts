@@ -20,6 +20,8 @@ export const linksText = {
   showAddress: 'Show address',
   passwordReminder: 'Send the password separately.',
   deletedItem: 'Deleted item',
+  hiddenItem: 'Item that you cannot read',
+  addressHidden: 'Address hidden: you cannot read all that it shares',
   type: 'Visitors can',
   types: { DOWNLOAD: 'View and download', VIEW: 'View only', UPLOAD: 'Upload only' },
   typeHints: {

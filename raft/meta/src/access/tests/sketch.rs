@@ -173,6 +173,7 @@ impl Sketch {
             service_account: None,
             ip: None,
             user_agent: None,
+            password_epoch: None,
         };
         Viewer::of(tables, NOW, &caller).expect("memory")
     }

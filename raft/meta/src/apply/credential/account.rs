@@ -43,7 +43,7 @@ pub(super) fn create(
         display_name: name.to_owned(),
         avatar_url: None,
         status: UserStatus::Active,
-        admin_role: role_for(scopes)?,
+        admin_role: role_for(step, scopes)?,
         // A token with the same address could claim a user whose source is `Admin`.
         source: ProvisioningSource::BuiltIn,
         is_service_account: true,
@@ -89,7 +89,7 @@ pub(super) fn update(
         payload.push(("name", name.to_owned()));
     }
     if let Some(scopes) = scopes {
-        row.admin_role = role_for(scopes)?;
+        row.admin_role = role_for(step, scopes)?;
         table::put::<ServiceAccounts>(step.tables, &(tenant, id), &ServiceAccount { scopes })?;
         payload.push(("scopes", scope_list(scopes)));
     }
@@ -104,9 +104,13 @@ pub(super) fn update(
 }
 
 /// Administrative calls need the stored role as well as the scope.
-fn role_for(scopes: Scopes) -> Result<Option<AdminRole>, Refusal> {
+fn role_for(step: &Step<'_>, scopes: Scopes) -> Result<Option<AdminRole>, Stop> {
     if scopes.contains(Scope::PartnerAdmin) {
-        return Err(field::rule("scopes", "can only be files:read, files:write and tenant:admin"));
+        let rule = match step.level()? {
+            ..3 => "can only be files:read, files:write and tenant:admin",
+            _ => "can only be files:read, files:write, tenant:admin and tenant:provision",
+        };
+        return Err(field::rule("scopes", rule).into());
     }
     Ok(scopes.contains(Scope::TenantAdmin).then_some(AdminRole::TenantAdmin))
 }

@@ -2,6 +2,7 @@
 
 mod account;
 mod claim;
+pub(super) mod delegation;
 #[cfg(test)]
 mod tests;
 
@@ -19,6 +20,7 @@ use crate::table::credential::{
     Credential, CredentialKey, CredentialKind, CredentialUses, Credentials, CredentialsByDigest,
     GroupClaims, ServiceAccounts,
 };
+use crate::table::identity::PasswordEpochs;
 use crate::table::{self};
 use crate::tables::TableError;
 
@@ -186,6 +188,7 @@ pub(crate) fn forget(
     for (key, row) in table::all::<Credentials>(step.reader(), &(tenant, user))? {
         delete_rows(step, key, &row)?;
     }
+    table::delete::<PasswordEpochs>(step.tables, &(tenant, user))?;
     table::delete::<GroupClaims>(step.tables, &(tenant, user))?;
     table::delete::<ServiceAccounts>(step.tables, &(tenant, user))
 }

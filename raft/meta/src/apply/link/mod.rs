@@ -15,7 +15,7 @@ use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::command::{LinkCommand, People};
 use crate::outcome::{Answer, Noun, Refusal};
-use crate::query::link::{self as query, LinkState, REVOKED_KEPT};
+use crate::query::link::{self as query, LinkControl, LinkState, REVOKED_KEPT};
 use crate::query::mail;
 use crate::table::acl::Target;
 use crate::table::audit::Category;
@@ -217,8 +217,15 @@ fn managed(step: &Step<'_>, id: LinkId) -> Result<LinkState, Stop> {
 }
 
 /// The same for changes that a revoked link does not accept.
-fn editable(step: &Step<'_>, id: LinkId) -> Result<(TenantId, Link), Stop> {
-    let LinkState { tenant, link, .. } = managed(step, id)?;
+fn editable(step: &Step<'_>, id: LinkId, only_disables: bool) -> Result<(TenantId, Link), Stop> {
+    let state = managed(step, id)?;
+    if !only_disables
+        && step.level()? >= 3
+        && !LinkControl::new(step.reader(), &step.viewer()?).is_full(&state)?
+    {
+        return Err(Refusal::PermissionDenied.into());
+    }
+    let LinkState { tenant, link, .. } = state;
     if link.revoked_at.is_some() {
         return Err(Refusal::Link(LinkRefusal::Revoked).into());
     }
@@ -231,7 +238,8 @@ fn update(
     change: &LinkChange,
     signing_key: [u8; 32],
 ) -> Result<Answer, Stop> {
-    let (tenant, mut link) = editable(step, id)?;
+    let only_disables = *change == LinkChange { disabled: Some(true), ..LinkChange::default() };
+    let (tenant, mut link) = editable(step, id, only_disables)?;
     let changed = change.apply_to(&mut link.settings);
     settings::check(step.now, query::policy(step.reader(), tenant)?, &mut link, &changed)?;
     require_mail(step, &link, &changed)?;
@@ -247,7 +255,7 @@ fn update(
 }
 
 fn regenerate(step: &mut Step<'_>, id: LinkId, secrets: &LinkSecrets) -> Result<Answer, Stop> {
-    let (tenant, mut link) = editable(step, id)?;
+    let (tenant, mut link) = editable(step, id, false)?;
     delete_keys(step, &link.secrets)?;
     put_keys(step, (tenant, id), secrets)?;
     link.secrets = secrets.clone();

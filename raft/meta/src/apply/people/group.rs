@@ -67,6 +67,10 @@ fn take_name(
 
 fn load(step: &Step<'_>, group: GroupId) -> Result<(TenantId, Group), Stop> {
     access::require_admin(step)?;
+    find(step, group)
+}
+
+fn find(step: &Step<'_>, group: GroupId) -> Result<(TenantId, Group), Stop> {
     let (tenant, _) = step.who()?;
     let row = table::get::<Groups>(step.reader(), &(tenant, group))?;
     let row = row.ok_or(Refusal::NotFound(Noun::Group))?;
@@ -111,7 +115,8 @@ pub(super) fn edit(
 /// Its memberships in shares go with it, and its limit, which nobody could change any more; a share
 /// that it owns stays, for administrators to give to somebody.
 pub(super) fn delete(step: &mut Step<'_>, group: GroupId) -> Result<Answer, Stop> {
-    let (tenant, row) = load(step, group)?;
+    access::require_provisioner(step)?;
+    let (tenant, row) = find(step, group)?;
     destroy(step, tenant, group, row)
 }
 

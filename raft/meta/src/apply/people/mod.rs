@@ -13,10 +13,19 @@ mod tests;
 pub(crate) mod user;
 
 use super::{Step, Stop};
+use crate::access;
 use crate::command::People;
 use crate::outcome::Answer;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop> {
+    // SCIM shares the code of these commands, but its scope does not allow them.
+    if matches!(
+        command,
+        People::CreateUser { .. } | People::UpdateUser { .. } | People::SetSuspended { .. }
+    ) && step.user().is_ok()
+    {
+        access::require_admin(step)?;
+    }
     match command {
         People::CreatePartner { name, display_name } => {
             tenant::create_partner(step, name, display_name)

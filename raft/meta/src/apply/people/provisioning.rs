@@ -22,7 +22,7 @@ const ATTRIBUTES_MAX: usize = 32 << 10;
 pub(crate) fn run(step: &mut Step<'_>, command: &ProvisioningCommand) -> Result<Answer, Stop> {
     match command {
         ProvisioningCommand::SaveUser { existing, email, display_name, is_active, profile } => {
-            access::require_admin(step)?;
+            access::require_provisioner(step)?;
             let (tenant, _) = step.who()?;
             let user = match *existing {
                 Some((user, revision)) => {
@@ -39,7 +39,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ProvisioningCommand) -> Result<
             Ok(Answer::User { user, created: existing.is_none() })
         }
         ProvisioningCommand::SaveGroup { existing, name, external_id, add, remove } => {
-            access::require_admin(step)?;
+            access::require_provisioner(step)?;
             let (tenant, _) = step.who()?;
             if add.len() + remove.len() > MEMBER_CHANGES_MAX {
                 let most = Invalid::TooMany { max: MEMBER_CHANGES_MAX as u64 };

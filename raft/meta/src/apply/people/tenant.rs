@@ -10,7 +10,7 @@ use crate::caller::Caller;
 use crate::command::TenantSettingsChange;
 use crate::outcome::{Answer, Noun, Refusal};
 use crate::table::audit::Category;
-use crate::table::people::{Partner, Partners, Standing, Tenant, TenantSettings, Tenants};
+use crate::table::people::{Partner, Partners, Standing, Tenant, TenantSettings, Tenants, Users};
 use crate::table::{self};
 
 /// The longest retention: a hundred years.
@@ -35,6 +35,30 @@ pub(super) fn create_partner(
     let partner = add_partner(step, name, display_name)?;
     record(step, "partner.created", partner, vec![("name", name.to_owned())])?;
     Ok(Answer::Partner(partner))
+}
+
+/// Refuses a suspension that covers the caller, or a user with a higher role.
+fn require_no_lockout(
+    step: &Step<'_>,
+    standing: Option<Standing>,
+    covers: impl Fn(TenantId, &Tenant) -> bool,
+) -> Result<(), Stop> {
+    if standing != Some(Standing::Suspended) || step.user().is_err() || step.level()? < 3 {
+        return Ok(());
+    }
+    let viewer = step.viewer()?;
+    let tenants = table::all::<Tenants>(step.reader(), &())?;
+    for ((tenant,), _) in tenants.into_iter().filter(|((id,), row)| covers(*id, row)) {
+        if tenant == viewer.tenant() {
+            let rule = "you cannot suspend the tenant or partner of your own account";
+            return Err(field::rule("status", rule).into());
+        }
+        let users = table::all::<Users>(step.reader(), &(tenant,))?;
+        if users.iter().any(|(_, user)| user.admin_role > viewer.admin_role()) {
+            return Err(Refusal::RoleMissing.into());
+        }
+    }
+    Ok(())
 }
 
 /// Makes a partner; whoever calls has checked that it may.
@@ -69,6 +93,7 @@ pub(super) fn update_partner(
     if matches!(step.caller, Caller::User(_)) {
         access::require_partner_admin(step, None)?;
     }
+    require_no_lockout(step, standing, |_, row| row.partner == partner)?;
     let row = table::get::<Partners>(step.reader(), &(partner,))?;
     let mut row = row.ok_or(Refusal::NotFound(Noun::Partner))?;
     access::require_row::<Partners>(step, &row)?;
@@ -144,6 +169,7 @@ pub(super) fn update_tenant(
             access::require_admin(step)?;
         }
     }
+    require_no_lockout(step, standing, |id, _| id == tenant)?;
     access::require_row::<Tenants>(step, &row)?;
     if let Some(display_name) = display_name {
         field::display_name("display_name", display_name)?;

@@ -30,7 +30,7 @@ const FAVORITES_MAX: usize = 1_000;
 /// Makes a user, with a personal share unless it is a service account.
 pub(super) fn create(step: &mut Step<'_>, new: &NewUser) -> Result<Answer, Stop> {
     if let Caller::User(caller) = step.caller {
-        access::require_admin(step)?;
+        access::require_provisioner(step)?;
         if caller.tenant != new.tenant {
             return Err(Refusal::NotFound(Noun::Tenant).into());
         }
@@ -258,6 +258,14 @@ pub(super) fn load(step: &Step<'_>, tenant: TenantId, user: UserId) -> Result<Us
 /// The user whom an administrator, or a node, speaks of, with its tenant. Nobody administers who
 /// has a higher role.
 pub(crate) fn load_for_admin(step: &Step<'_>, user: UserId) -> Result<(TenantId, User), Stop> {
+    if step.user().is_ok() {
+        access::require_admin(step)?;
+    }
+    load_for_provisioner(step, user)
+}
+
+/// Like [`load_for_admin`], for the changes that SCIM makes too.
+fn load_for_provisioner(step: &Step<'_>, user: UserId) -> Result<(TenantId, User), Stop> {
     let Caller::User(caller) = step.caller else {
         for ((tenant,), _) in table::all::<Tenants>(step.reader(), &())? {
             if table::has::<Users>(step.reader(), &(tenant, user))? {
@@ -266,10 +274,13 @@ pub(crate) fn load_for_admin(step: &Step<'_>, user: UserId) -> Result<(TenantId,
         }
         return Err(Refusal::NotFound(Noun::User).into());
     };
-    access::require_admin(step)?;
+    access::require_provisioner(step)?;
     let row = load(step, caller.tenant, user)?;
+    if row.is_service_account {
+        access::require_admin(step)?;
+    }
     let mine = load(step, caller.tenant, caller.user)?.admin_role;
-    if row.admin_role > mine {
+    if row.admin_role > mine.max(Some(AdminRole::TenantAdmin)) {
         return Err(Refusal::RoleMissing.into());
     }
     Ok((caller.tenant, row))
@@ -282,7 +293,7 @@ pub(super) fn update(
     email: Option<&str>,
     admin_role: Option<Option<AdminRole>>,
 ) -> Result<Answer, Stop> {
-    let (tenant, mut row) = load_for_admin(step, user)?;
+    let (tenant, mut row) = load_for_provisioner(step, user)?;
     access::require_revision(step, row.revision)?;
     let mut payload = Vec::new();
     if let Some(display_name) = display_name {
@@ -327,7 +338,7 @@ pub(super) fn set_suspended(
     user: UserId,
     suspended: bool,
 ) -> Result<Answer, Stop> {
-    let (tenant, mut row) = load_for_admin(step, user)?;
+    let (tenant, mut row) = load_for_provisioner(step, user)?;
     access::require_revision(step, row.revision)?;
     require_other(step, user)?;
     row.status = if suspended { UserStatus::Suspended } else { UserStatus::Active };
@@ -364,7 +375,7 @@ fn require_other(step: &Step<'_>, user: UserId) -> Result<(), Refusal> {
 /// subject is not, so that a token of the deleted user does not make a new one. Devices and what
 /// lists say of the user may be many: they go with upkeep.
 pub(crate) fn delete(step: &mut Step<'_>, user: UserId) -> Result<Answer, Stop> {
-    let (tenant, mut row) = load_for_admin(step, user)?;
+    let (tenant, mut row) = load_for_provisioner(step, user)?;
     access::require_revision(step, row.revision)?;
     require_other(step, user)?;
     table::delete::<UsersByEmail>(step.tables, &(tenant, field::folded(&row.email)))?;

@@ -1,10 +1,10 @@
 //! Giving an item or a share to somebody else.
 
-use node_base::{Role, TenantId, UserId};
+use node_base::{Permission, Role, TenantId, UserId};
 
 use super::list::{before, given, membership_before, tell};
 use super::{chain, record, require_known};
-use crate::access;
+use crate::access::{self, Viewer};
 use crate::apply::compliance::binding;
 use crate::apply::item::index;
 use crate::apply::people::field;
@@ -70,6 +70,9 @@ fn transfer_item(
     (id, mut item): (ItemId, Item),
     user: UserId,
 ) -> Result<(), Stop> {
+    if step.level()? >= 3 {
+        require_readable_by(step, tenant, chain, user)?;
+    }
     let delta = counted(step.reader(), tenant, id, &item)?;
     let (old, share) = (item.owner, chain.share_id);
     quota::shift(step, tenant, (share, old), (share, user), delta)?;
@@ -78,6 +81,25 @@ fn transfer_item(
     index::put(step, tenant, id, &item)?;
     let before = before(step.reader(), tenant, chain)?;
     tell(step, tenant, chain, ListBefore { owner: Some(old), ..before })
+}
+
+/// An item counts against its owner's quota, so the new owner must be able to find it.
+fn require_readable_by(
+    step: &Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    owner: UserId,
+) -> Result<(), Stop> {
+    // Entries for `creator_owner` will apply to the new owner.
+    let mut transferred = chain.clone();
+    if let Some((_, item)) = transferred.items.first_mut() {
+        item.owner = owner;
+    }
+    let viewer = Viewer::of_user(step.reader(), step.now, tenant, owner)?;
+    if viewer.mask(step.reader(), &transferred)?.contains(Permission::Read) {
+        return Ok(());
+    }
+    Err(field::rule("new_owner_id", "cannot read this item; give the user access first").into())
 }
 
 /// What counts for an item's owner: of a folder, not what lies in it.

@@ -190,6 +190,10 @@ fn an_item_is_given_to_another_user() {
     let to_cleo = give(Principal::User(cleo));
     assert_eq!(run(&mut fixture, cleo, to_cleo.clone()), Err(Refusal::NotFound(Noun::Folder)));
     assert_eq!(run(&mut fixture, ann, to_cleo.clone()), Err(Refusal::OwnerOnly));
+    let unreadable = run(&mut fixture, bob, to_cleo.clone());
+    assert!(matches!(unreadable, Err(Refusal::Invalid { .. })), "{unreadable:?}");
+    // Logs of level 2 contain such transfers.
+    table::put::<table::cluster::AgreedLevels>(&mut fixture.tables, &(), &2).expect("memory");
     assert_eq!(run(&mut fixture, bob, to_cleo), Ok(Answer::Done));
     // An owner who is no member may not even change the list.
     assert_eq!(fixture.mask(cleo, Some(item)), NONE);

@@ -1,6 +1,6 @@
 //! Opening a session: what can be refused early is refused before a byte is sent.
 
-use node_base::{Name, Permission, Sha256, Timestamp, UploadId, limits};
+use node_base::{FileId, Name, Permission, Sha256, ShareId, Timestamp, UploadId, limits};
 
 use super::declare;
 use super::pages::PAGE;
@@ -33,7 +33,7 @@ pub(super) struct New<'a> {
 }
 
 pub(super) fn run(step: &mut Step<'_>, new: &New<'_>) -> Result<Answer, Stop> {
-    let (tenant, user) = step.who()?;
+    let (_, user) = step.who()?;
     let (chain, destination) = resolve(step, new.destination)?;
     let cutting = cutting(new)?;
     media_type::check(new.mime_type)?;
@@ -43,6 +43,39 @@ pub(super) fn run(step: &mut Step<'_>, new: &New<'_>) -> Result<Answer, Stop> {
         Destination::Replace { .. } => chain.item().map_or(user, |item| item.owner),
     };
     let promised = promise(step, Promised { share: chain.share_id, owner, size: new.size })?;
+    insert(step, new, (destination, cutting), promised)
+}
+
+/// Opens a session for content that a node has already written. The caller has checked
+/// permissions, and quotas are checked when the content gets its place.
+pub(crate) fn stage(
+    step: &mut Step<'_>,
+    share: ShareId,
+    file: FileId,
+    size: u64,
+) -> Result<Answer, Stop> {
+    check_size(step, size)?;
+    let new = New {
+        destination: &FileDestination::Replace { file, base: None },
+        size,
+        chunk_size: None,
+        chunks: &[],
+        mime_type: None,
+        checksum: None,
+        client_modified_at: Some(step.now),
+        executable: false,
+    };
+    let promised = Promised { share, owner: step.who()?.1, size };
+    insert(step, &new, (Destination::Replace { file, base: None }, Cutting::Content), promised)
+}
+
+fn insert(
+    step: &mut Step<'_>,
+    new: &New<'_>,
+    (destination, cutting): (Destination, Cutting),
+    promised: Promised,
+) -> Result<Answer, Stop> {
+    let (tenant, user) = step.who()?;
     let id: UploadId = step.new_id();
     if table::has::<Uploads>(step.reader(), &(tenant, id))? {
         // The same proposal came twice; a second row under the id would lose the first one's pins.
@@ -51,7 +84,7 @@ pub(super) fn run(step: &mut Step<'_>, new: &New<'_>) -> Result<Answer, Stop> {
     let mut upload = Upload {
         writer: step.index,
         user,
-        share: chain.share_id,
+        share: promised.share,
         destination,
         size: new.size,
         cutting,

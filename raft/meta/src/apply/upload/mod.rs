@@ -16,6 +16,7 @@ mod receive;
 mod tests;
 
 pub(crate) use complete::{ChecksumClaims, finish, take};
+pub(crate) use create::stage;
 
 use node_base::{TenantId, UploadId};
 

@@ -6,6 +6,7 @@ use super::coverage::Coverage;
 use super::{administered_tenant, files_after, path, subject_name};
 use crate::access::Viewer;
 use crate::apply::people::field;
+use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
 use crate::query::Denied;
@@ -80,7 +81,7 @@ pub(crate) fn require_active(hold: &LegalHold) -> Result<(), Refusal> {
 /// Returns the next files under a hold, with the versions and conflicts created until `until`.
 ///
 /// # Errors
-/// If the viewer is no administrator, or the hold is unknown or released.
+/// If the viewer is no administrator with `files:read`, or the hold is unknown or released.
 pub fn held_files(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -88,6 +89,9 @@ pub fn held_files(
     after: Option<FileId>,
 ) -> Result<HeldFiles, Denied> {
     require_active(&super::hold(tables, viewer, hold)?.row)?;
+    if !viewer.actor().scopes().contains(Scope::FilesRead) {
+        return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
+    }
     let tenant = viewer.tenant();
     let email = |user: UserId| {
         subject_name(tables, tenant, Subject::User(user)).map(Option::unwrap_or_default)

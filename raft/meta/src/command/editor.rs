@@ -1,0 +1,17 @@
+//! Commands that keep an office editor's save when it cannot become the file's next version.
+
+use node_base::{ConflictId, FileId, Name, Sha256, UploadId};
+
+use super::commands;
+use crate::outcome::UploadAnswer;
+
+commands! {
+    pub enum EditorCommand in Command::Editor {
+        /// Opens an upload session for an edit of a file that may be locked or deleted.
+        StageEdit { file: FileId, size: u64 } -> UploadAnswer, level 3, by User;
+        /// Turns the session's content into an open conflict, or returns the conflict that already
+        /// has it. `name` is the file's name when the editor opened it.
+        KeepEdit { file: FileId, name: Name, upload: UploadId, sha256: Sha256 }
+            -> ConflictId, level 3, by User;
+    }
+}
