@@ -194,6 +194,9 @@ pub(crate) struct Workload {
     /// Whether a client tries to destroy files that are under a legal hold.
     #[serde(default)]
     pub(crate) holds: bool,
+    /// Whether a client saves and locks files over WebDAV.
+    #[serde(default)]
+    pub(crate) saves: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -338,6 +341,7 @@ impl Workload {
             jobs: jobs.happens(0.4),
             links: jobs.happens(0.3),
             holds: jobs.happens(0.3),
+            saves: jobs.happens(0.4),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

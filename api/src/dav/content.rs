@@ -142,7 +142,9 @@ impl Upload {
             (self.destination, view.id)
         {
             status = StatusCode::CREATED;
-            if let Ok(Some(document)) = request.local_files().finish_save(id, place, &name).await {
+            if let Ok(Some(document)) =
+                request.local_files().finish_level_2_save(id, place, &name).await
+            {
                 view = document;
             }
         }

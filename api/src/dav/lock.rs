@@ -1,7 +1,5 @@
 //! LOCK and UNLOCK.
 
-use api_ops::files::FileDetails;
-use api_ops::meta::command::FileDestination;
 use api_ops::meta::command::lock::NewLock;
 use api_ops::meta::query::lock::{LockSelection, LockView};
 use api_ops::meta::table::acl::Target;
@@ -13,7 +11,7 @@ use http::StatusCode;
 use node_base::Timestamp;
 
 use super::conditions::{Conditions, Effect};
-use super::content::{committed, set_header};
+use super::content::set_header;
 use super::error::DavError;
 use super::request::{DavRequest, Resource};
 use super::xml::{self, Element};
@@ -45,7 +43,10 @@ pub(super) async fn lock(request: &DavRequest, body: &mut Body) -> Result<Respon
         }
         None => {
             conditions.require_tokens(&resource, Effect::Write)?;
-            (create_empty(request, &resource).await?, StatusCode::CREATED)
+            // Locking an unused name creates a file (RFC 4918, section 7.3).
+            let (folder, name) = (resource.parent()?, resource.address.name());
+            let file = Box::pin(request.local_files().reserve_name(folder, name)).await?;
+            (Target::Item(file), StatusCode::CREATED)
         }
     };
     let view = request.files().lock(target, new).await?;
@@ -95,20 +96,6 @@ fn new_lock(
     };
     let owner = info.child("owner").map(Element::content_xml).unwrap_or_default();
     Ok(NewLock { scope, deep, origin: LockOrigin::WebDav, owner, timeout_seconds })
-}
-
-/// Locking an unused name creates an empty file (RFC 4918, section 7.3).
-async fn create_empty(request: &DavRequest, resource: &Resource) -> Result<Target, DavError> {
-    let (folder, name) = (resource.parent()?, resource.address.name());
-    let destination = FileDestination::New { place: folder, name: name.to_owned() };
-    let write = request.local_files().write(destination, FileDetails::default()).await?;
-    let mut id = committed(request, write.commit(&[]).await?)?.id;
-    if let ItemId::File(file) = id
-        && let Some(document) = request.local_files().finish_save(file, folder, name).await?
-    {
-        id = document.id;
-    }
-    Ok(Target::Item(id))
 }
 
 fn respond(

@@ -4,7 +4,7 @@
 use api_ops::OpError;
 use api_ops::files::EntryListing;
 use api_ops::meta::command::ParentRef;
-use api_ops::meta::query::dav::{Entry, Space};
+use api_ops::meta::query::dav::{Entry, Space, fold_mount_name};
 use api_ops::meta::query::lock::{LockSelection, LockView};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
@@ -71,7 +71,12 @@ pub(super) async fn propfind(request: &DavRequest, body: &mut Body) -> Result<Re
 type PageState = (Multistatus, EntryListing);
 
 async fn next_page(mut state: PageState) -> Result<Option<(String, PageState)>, OpError> {
-    let Some(entries) = state.1.next_page().await? else { return Ok(None) };
+    let Some(mut entries) = state.1.next_page().await? else { return Ok(None) };
+    // A share keeps its folder name if a personal item gets the same one later.
+    for mount in &state.0.resource.found.location.mounts {
+        let taken = fold_mount_name(&mount.name);
+        entries.retain(|entry| fold_mount_name(&entry.name) != taken);
+    }
     let mut out = String::with_capacity(entries.len() * 1_024);
     state.0.write_children(&mut out, &entries);
     Ok(Some((out, state)))

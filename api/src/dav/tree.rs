@@ -4,6 +4,7 @@ use api_ops::OpError;
 use api_ops::files::{Destination, Files, ItemUpdate};
 use api_ops::meta::command::ParentRef;
 use api_ops::meta::command::dav::PropertyPatch;
+use api_ops::meta::command::save::NameTransfer;
 use api_ops::meta::outcome::ItemView;
 use api_ops::meta::query::dav::Entry;
 use api_ops::meta::query::lock::LockSelection;
@@ -49,7 +50,7 @@ pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     let conditions = Conditions::check(request, &resource, None).await?;
     conditions.require_tokens(&resource, Effect::Remove)?;
     let call = request.conditional_call(resource.existing()?, conditions.names_etag);
-    request.state.ops.files(&call).delete(item).await?;
+    request.state.ops.files(&call).delete_by_name(item).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -81,10 +82,11 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
     conditions.require_tokens(&destination, Effect::Remove)?;
     let call = request.conditional_call(transfer.source, conditions.names_etag);
     let transfer = Transfer { files: request.state.ops.files(&call), ..transfer };
-    let view = match (item, replaced) {
-        (ItemId::File(source), Some(ItemId::File(target))) => {
-            transfer.files.overwrite(source, target, !is_move).await?
-        }
+    let name = transfer.name.to_owned();
+    let by_name = NameTransfer { item, to: transfer.to, name, replaces: replaced, is_move };
+    let done = Box::pin(transfer.files.transfer_by_name(transfer.from.share, by_name)).await?;
+    let view = match (done, replaced) {
+        (Some(view), _) => view,
         (_, Some(replaced)) => Box::pin(transfer.replace(request.local_files(), replaced)).await?,
         (_, None) => Box::pin(transfer.run()).await?,
     };
@@ -138,7 +140,7 @@ fn replaced_item(
     Ok(replaced)
 }
 
-/// A copy or move to a name that is free, or is made free first.
+/// A copy or move that may need a job, to a name that is free or is made free first.
 struct Transfer<'a> {
     files: Files<'a>,
     item: ItemId,
@@ -156,12 +158,6 @@ impl Transfer<'_> {
         let (files, name) = (self.files, self.name.to_owned());
         if self.is_shallow {
             return self.copy_shallow().await;
-        }
-        if self.is_move
-            && let ItemId::File(file) = self.item
-            && let Some(document) = files.finish_save(file, self.to, self.name).await?
-        {
-            return Ok(document);
         }
         let ParentRef { share, parent } = self.to;
         let to = Destination { share: Some(share), folder: parent, name: Some(name.clone()) };

@@ -32,6 +32,7 @@ mod names;
 mod passwords;
 pub mod permissions;
 mod place;
+mod predecessors;
 mod providers;
 pub mod quotas;
 pub mod realtime;
@@ -103,6 +104,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(trash::routes())
         .merge(devices::routes())
         .merge(sync::routes())
+        .merge(predecessors::routes())
         .merge(conflicts::routes())
         .merge(jobs::routes())
         .merge(connectors::routes())

@@ -48,7 +48,7 @@ pub(crate) fn target_of(place: &str, kind: ResourceType, id: &str) -> Result<Tar
 }
 
 /// The same in a path, where what cannot be is simply not there.
-fn target_in_path(kind: &str, id: &str) -> Result<Target, ApiError> {
+pub(super) fn target_in_path(kind: &str, id: &str) -> Result<Target, ApiError> {
     use api_ops::meta::outcome::Noun;
     let (noun, kind) = match kind {
         "share" => (Noun::Share, ResourceType::Share),

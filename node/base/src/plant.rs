@@ -32,10 +32,16 @@ pub enum Bug {
     UncheckedLinkCap,
     /// Version pruning ignores legal holds.
     PruneHeldVersion,
+    /// A backup or temporary file does not get the restrictions of its document.
+    OpenBackup,
+    /// A file lock does not stop the writes of other users.
+    IgnoreLock,
+    /// The folder names of a user's shares are computed again for every request.
+    ForgetMountNames,
 }
 
 impl Bug {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 15] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -48,6 +54,9 @@ impl Bug {
         Self::StaleJobHolder,
         Self::UncheckedLinkCap,
         Self::PruneHeldVersion,
+        Self::OpenBackup,
+        Self::IgnoreLock,
+        Self::ForgetMountNames,
     ];
 }
 

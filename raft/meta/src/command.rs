@@ -28,6 +28,7 @@ pub mod people;
 pub mod permission;
 pub mod provisioning;
 pub mod quota;
+pub mod save;
 mod settings;
 pub mod share;
 pub mod sync;
@@ -99,6 +100,7 @@ pub enum Command {
     Compliance(compliance::ComplianceCommand),
     Credential(credential::CredentialCommand),
     Editor(editor::EditorCommand),
+    Save(save::SaveCommand),
 }
 
 impl Command {
@@ -126,6 +128,7 @@ impl Command {
             Self::Identity(command) => command.spec(),
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),
+            Self::Save(command) => command.spec(),
             Self::Dav(command) => command.spec(),
             Self::Editor(command) => command.spec(),
             Self::Derived(command) => command.spec(),

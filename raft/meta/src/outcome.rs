@@ -93,6 +93,7 @@ pub enum Answer {
     HoldItem(node_base::HoldItemId),
     RetentionPolicy(node_base::RetentionPolicyId),
     Export(node_base::ExportId),
+    Declarations(Vec<crate::command::save::DeclarationStatus>),
 }
 
 /// Why a node may not join.

@@ -19,6 +19,7 @@
 //! | jobs [`jobs`] | commits against later claims; item counts during a copy or move |
 //! | links [`links`] | downloads against their limit; what visitors were shown |
 //! | holds [`holds`] | versions under a legal hold against the tables, also after expiry |
+//! | saves [`saves`] | ids, versions and listings after WebDAV saves; locked files; paths |
 //! | Raft [`raft`] | votes, leaders, logs and tables, at each change of the first two and between |
 //! | liveness [`live`] | in bounded time all ends, tables and levels agree, drives are tidy |
 //!
@@ -40,6 +41,7 @@ mod links;
 mod live;
 mod order;
 mod raft;
+mod saves;
 mod set;
 mod shown;
 mod told;
@@ -132,6 +134,7 @@ pub(crate) async fn after(
     let mut violations: Vec<Violation> = history.garbled.iter().map(|what| garbled(what)).collect();
     violations.extend(jobs::check(&history.jobs));
     violations.extend(links::check(&history.links));
+    violations.extend(saves::check(&history.saves));
     violations.extend(live::pending(history, options.may_lose_bytes()));
     let Some(admin) = &history.admin else { return Judged { violations, undecided: 0 } };
     violations.extend(Box::pin(live::agreed(cluster)).await);

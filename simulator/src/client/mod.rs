@@ -192,6 +192,9 @@ impl Client {
         if let Some(key) = &request.key {
             built = built.header("idempotency-key", key);
         }
+        for (name, value) in &request.headers {
+            built = built.header(*name, value);
+        }
         if request.is_async {
             built = built.header("prefer", "respond-async");
         }

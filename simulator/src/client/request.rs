@@ -31,6 +31,8 @@ pub(crate) struct Request {
     pub(crate) is_async: bool,
     /// Below what the path lies.
     pub(crate) root: &'static str,
+    /// Further headers, such as those of WebDAV.
+    pub(crate) headers: Vec<(&'static str, String)>,
 }
 
 impl Request {
@@ -45,6 +47,7 @@ impl Request {
             may_be_nobody: false,
             is_async: false,
             root: "/api/v1",
+            headers: Vec::new(),
         }
     }
 

@@ -41,6 +41,28 @@ pub(crate) struct History {
     pub(crate) jobs: Vec<JobEvent>,
     pub(crate) links: Vec<LinkEvent>,
     pub(crate) held: Vec<HeldVersion>,
+    /// Each with the name of its share.
+    pub(crate) saves: Vec<(String, SaveEvent)>,
+}
+
+/// What a WebDAV client observed. Durations are in log time.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum SaveEvent {
+    /// What the denied member sees in a share whose files all come from the restricted document.
+    Listed(Vec<String>),
+    Saved {
+        is_next_version: bool,
+        elapsed: node_base::Duration,
+    },
+    /// Another user has tried to change a locked file.
+    Locked {
+        is_changed: bool,
+        elapsed: node_base::Duration,
+    },
+    /// The document was requested after a second share got the name of its own.
+    KnownPath {
+        status: u16,
+    },
 }
 
 /// An acknowledged version under a legal hold that is never released.

@@ -13,7 +13,7 @@ use raft_meta::table::item::{ItemId, Parent};
 use crate::client::content::{Content, Piece};
 use crate::client::{Client, Patience};
 use crate::history::record::Recorder;
-use crate::history::{Answer, Ask, HeldVersion, JobEvent, LinkEvent, Seen, Told};
+use crate::history::{Answer, Ask, HeldVersion, JobEvent, LinkEvent, SaveEvent, Seen, Told};
 
 /// What may happen in a share.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,6 +73,7 @@ pub(crate) struct Ground {
     job_events: Mutex<Vec<JobEvent>>,
     link_events: Mutex<Vec<LinkEvent>>,
     held: Mutex<Vec<HeldVersion>>,
+    saves: Mutex<Vec<(String, SaveEvent)>>,
 }
 
 #[derive(Default)]
@@ -114,6 +115,14 @@ impl Ground {
 
     pub(crate) fn take_link_events(&self) -> Vec<LinkEvent> {
         std::mem::take(&mut self.link_events.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn note_save(&self, share: String, event: SaveEvent) {
+        self.saves.lock().unwrap_or_else(PoisonError::into_inner).push((share, event));
+    }
+
+    pub(crate) fn take_saves(&self) -> Vec<(String, SaveEvent)> {
+        std::mem::take(&mut self.saves.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn note_held(&self, version: HeldVersion) {

@@ -13,6 +13,7 @@
 //! | [`jobs`] | copies and moves a folder as a job; takes jobs over and uses stale leases |
 //! | [`links`] | races for the last downloads of a link; asks for what its creator may not share |
 //! | [`holds`] | tries every way to destroy files that are under a legal hold |
+//! | [`saves`] | saves a restricted document over WebDAV; writes to a locked file |
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
@@ -33,6 +34,7 @@ mod mover;
 mod permitter;
 pub(crate) mod replica;
 mod saver;
+mod saves;
 mod signer;
 mod steward;
 mod syncer;
@@ -87,8 +89,20 @@ impl Running {
         let replicas = Box::pin(crew.finish()).await;
         let (operations, settings, garbled) = self.ground.recorder.take();
         let (jobs, links) = (self.ground.take_job_events(), self.ground.take_link_events());
-        let held = self.ground.take_held();
-        History { admin, people, sites, operations, replicas, settings, garbled, jobs, links, held }
+        let (held, saves) = (self.ground.take_held(), self.ground.take_saves());
+        History {
+            admin,
+            people,
+            sites,
+            operations,
+            replicas,
+            settings,
+            garbled,
+            jobs,
+            links,
+            held,
+            saves,
+        }
     }
 }
 
@@ -244,6 +258,10 @@ impl Crew {
         if workload.holds {
             let admin = Actor { client: self.client(&self.admin), ..self.actor(1) };
             workers.push(cluster.spawn(holds::run(Desk::new(self.actor(1)), Desk::new(admin))));
+        }
+        if workload.saves {
+            let [owner, member] = [0, 1].map(|person| Desk::new(self.actor(person)));
+            workers.push(cluster.spawn(saves::run(owner, member)));
         }
         if workload.hosts > 0 {
             let guest = self.people[0].clone();

@@ -1,6 +1,8 @@
 //! WebDAV and the protocol of Nextcloud's clients.
 
 mod clients;
+mod limits;
+mod model;
 mod nextcloud;
 mod speed;
 mod webdav;
@@ -96,6 +98,24 @@ impl User {
         let url = format!("{}/api/v1/users/me/app-passwords", server.url);
         let created = send("POST", &url, &headers, r#"{"name": "test"}"#).expect(201).json();
         Self { cli, url: server.url.clone(), email, password: text(&created["secret"]) }
+    }
+
+    fn admin(server: &Server) -> Self {
+        server.command(&["user", "add", "root@example.com", "--role", "tenant_admin"]);
+        Self::new(server, "root")
+    }
+
+    /// Calls the REST API, without a body if that is null.
+    fn rest(&self, method: &str, path: &str, body: &Value) -> Reply {
+        let bearer = format!("Bearer {}", self.cli.token());
+        let headers = [("authorization", bearer.as_str()), ("content-type", "application/json")];
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        send(method, &format!("{}/api/v1{path}", self.url), &headers, &body)
+    }
+
+    #[track_caller]
+    fn get(&self, path: &str) -> Value {
+        self.rest("GET", path, &Value::Null).expect(200).json()
     }
 
     fn call(&self, method: &str, path: &str, headers: Headers<'_>, body: &str) -> Reply {

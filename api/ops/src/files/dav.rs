@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{FileId, ShareId};
+use node_base::ShareId;
 use raft::Consistency;
 use raft_meta::Reader;
 use raft_meta::access::Viewer;
 use raft_meta::command::ParentRef;
-use raft_meta::command::dav::{Overwrite, PropertyPatch, SetProperties};
-use raft_meta::outcome::ItemView;
+use raft_meta::command::dav::{PropertyPatch, SetProperties, StoreMountNames};
 use raft_meta::query::Denied;
 use raft_meta::query::dav::{self, Entry, EntryCursor, Layout, Location, Space};
 use raft_meta::query::lock::{self, LockSelection, LockView};
@@ -64,7 +63,15 @@ impl Files<'_> {
                 location,
             })
         });
-        self.run(Operation::Resolve, located).await
+        let located = self.run(Operation::Resolve, located).await?;
+        if located.location.has_new_names {
+            let call = Call::new(self.call.actor.clone());
+            // A cluster that cannot write must still serve reads. The next request tries again.
+            if let Err(error) = Box::pin(self.ops.propose(&call, StoreMountNames {})).await {
+                tracing::debug!(%error, "cannot store the folder names of a user's shares");
+            }
+        }
+        Ok(located)
     }
 
     /// Starts a listing. Every page requires READ on the folder, and is read from this node's
@@ -114,45 +121,6 @@ impl Files<'_> {
     ) -> Result<(), OpError> {
         let command = SetProperties { target, patch };
         self.run(Operation::Update, self.ops.propose(self.call, command)).await
-    }
-
-    /// Makes the content of `source` the next version of `target`, and removes the source unless it
-    /// is to be kept. Requires WRITE on the target, and READ and DELETE on the source.
-    pub async fn overwrite(
-        &self,
-        source: FileId,
-        target: FileId,
-        keep_source: bool,
-    ) -> Result<ItemView, OpError> {
-        let operation = if keep_source { Operation::Copy } else { Operation::Move };
-        let command = Overwrite { source, target, keep_source, move_back: None };
-        self.run(operation, self.ops.propose(self.call, command)).await
-    }
-
-    /// Finishes a save that began by renaming the document to a backup name. If the actor has just
-    /// done that with `name`, the document returns to it with the content of `source`, and the
-    /// backup becomes a copy. Returns `None`, and changes nothing, in every other case.
-    pub async fn finish_save(
-        &self,
-        source: FileId,
-        folder: ParentRef,
-        name: &str,
-    ) -> Result<Option<ItemView>, OpError> {
-        let wanted = name.to_owned();
-        let displaced = self.ops.query(self.call, move |tables, viewer| {
-            Ok(dav::displaced_file(tables, viewer, folder, &wanted)?)
-        });
-        let Some(target) = displaced.await?.filter(|target| *target != source) else {
-            return Ok(None);
-        };
-        let move_back = Some((folder, name.to_owned()));
-        let command = Overwrite { source, target, keep_source: false, move_back };
-        match self.run(Operation::Move, self.ops.propose(self.call, command)).await {
-            Ok(view) => Ok(Some(view)),
-            // The save can still succeed as a new file, for example without space for the copy.
-            Err(OpError::Refused(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
     }
 }
 

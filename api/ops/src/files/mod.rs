@@ -16,6 +16,7 @@ mod lock;
 mod meter;
 mod multipart;
 mod read_batch;
+mod save;
 mod session;
 mod sync;
 mod transfer;

@@ -24,6 +24,8 @@ pub struct PartWrite {
     part: String,
     size_max: u64,
     size: u64,
+    /// The largest size that is known to fit the quotas.
+    size_checked: u64,
     writer: FileWriter,
 }
 
@@ -54,26 +56,33 @@ impl Files<'_> {
         self.run(Operation::UploadStatus, parts).await
     }
 
-    /// Starts writing a part. Parts count toward no quota, but all of the actor's parts together,
-    /// and `expected_bytes` more, must fit into what the user's and the tenant's quotas leave.
+    /// Starts writing a part. Parts count toward no quota, but an upload must fit into what the
+    /// user's and the tenant's quotas leave. It displaces the actor's other uploads if necessary.
     pub async fn write_part(
         &self,
         upload: String,
         part: String,
         expected_bytes: u64,
     ) -> Result<PartWrite, OpError> {
-        let name = upload.clone();
+        let names = (upload.clone(), part.clone());
         let check = self.ops.query(self.call, move |tables, viewer| {
-            dav::multipart_upload(tables, viewer, &name)?;
-            let bytes = dav::staged_bytes(tables, viewer)?.saturating_add(expected_bytes);
-            dav::check_space(tables, viewer, None, bytes)?;
+            dav::check_part(tables, viewer, (&names.0, &names.1), expected_bytes)?;
             let tenant = directory::tenant(tables, viewer.tenant())?;
             Ok(tenant.map_or(0, |tenant| tenant.settings.max_file_size_bytes))
         });
         let size_max = self.run(Operation::PutChunks, check).await?;
         let (ops, call) = (self.ops.clone(), self.call.clone());
         let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket());
-        Ok(PartWrite { ops, call, upload, part, size_max, size: 0, writer })
+        Ok(PartWrite {
+            ops,
+            call,
+            upload,
+            part,
+            size_max,
+            size: 0,
+            size_checked: expected_bytes,
+            writer,
+        })
     }
 
     /// Discards one part, or the upload with all its parts.
@@ -114,20 +123,37 @@ impl PartWrite {
     /// Appends bytes. Waits while too many are in flight to the drives.
     ///
     /// # Errors
-    /// [`Refusal::FileTooLarge`] above the tenant's maximum file size, or a storage failure.
+    /// [`Refusal::FileTooLarge`] above the tenant's maximum file size, a full quota, or a storage
+    /// failure.
     pub async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
         self.size += bytes.len() as u64;
         if self.size > self.size_max {
             return Err(Refusal::FileTooLarge { limit: self.size_max }.into());
         }
+        // A part of unknown length is checked again each time that it has doubled.
+        if self.size / 2 > self.size_checked {
+            self.check_quotas().await?;
+        }
         self.writer.push(bytes).await
+    }
+
+    async fn check_quotas(&mut self) -> Result<(), OpError> {
+        let (upload, part, size) = (self.upload.clone(), self.part.clone(), self.size);
+        self.size_checked = size;
+        let check = self.ops.query(&self.call, move |tables, viewer| {
+            dav::check_part(tables, viewer, (&upload, &part), size)
+        });
+        Box::pin(check).await
     }
 
     /// Makes the part durable and adds it to its upload.
     ///
     /// # Errors
     /// The refusal, or why the part could not be stored or committed.
-    pub async fn commit(self) -> Result<(), OpError> {
+    pub async fn commit(mut self) -> Result<(), OpError> {
+        if self.size > self.size_checked {
+            self.check_quotas().await?;
+        }
         let Self { ops, call, upload, part, writer, .. } = self;
         let Finished { chunks, unnamed, ticket, .. } = writer.finish().await?;
         let commit = {

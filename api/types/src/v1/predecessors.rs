@@ -46,3 +46,14 @@ pub enum PredecessorStatus {
     Unknown,
     Rejected,
 }
+
+/// Where the server carried an item's restrictions over from. All fields are null if it did not,
+/// or if a user has changed the item's permissions since.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RestrictionOrigin {
+    pub carried_over_at: Option<crate::Time>,
+    /// Null if the predecessor is unknown, purged, or hidden from the caller.
+    pub predecessor_id: Option<String>,
+    /// The predecessor's current name.
+    pub predecessor_name: Option<String>,
+}

@@ -193,6 +193,15 @@ function entryColumns(target: Target, edit: (entry: Entry) => void): Column<Entr
   ];
 }
 
+function RestrictionOrigin({ target }: { target: Target }) {
+  const origin = useQuery({
+    queryKey: ['access', 'origin', target.id],
+    queryFn: () => unwrap(api.GET(`${ACL_PATH}/origin`, { params: resourceParams(target) })),
+  }).data;
+  if (!origin?.carried_over_at) return null;
+  return <p className="notice">{text.carriedOver(origin.predecessor_name)}</p>;
+}
+
 /** The access control list of a share, folder or file. */
 export function Permissions({ target }: { target: Target }) {
   const acl = useQuery(aclQuery(target));
@@ -224,6 +233,7 @@ export function Permissions({ target }: { target: Target }) {
                 rowKey={(entry) => entry.id}
               />
             )}
+            {hasParent && <RestrictionOrigin target={target} />}
             {hasParent && !list.inherit_from_parent && (
               <p className="notice">{text.inheritanceOff}</p>
             )}

@@ -83,6 +83,18 @@ pub(super) fn decide(
     decision
 }
 
+/// Returns what entries allow on their item, and on a child that the viewer does not own. They are
+/// taken in the given order, and with the permissions that they state.
+pub(crate) fn allowed_by(entries: &[Entry], viewer: &Viewer) -> [PermissionSet; 2] {
+    [Level::Own, Level::Above { is_owner: false }].map(|level| {
+        let mut decision = Decision::default();
+        for entry in entries.iter().filter(|entry| bears(entry, viewer, level)) {
+            decision.note(entry.permissions, entry.effect);
+        }
+        decision.allowed
+    })
+}
+
 /// What being a member, and the share's being public, decide at its root.
 pub(super) fn decide_membership(footing: &Footing) -> Decision {
     let mut decision = Decision::default();

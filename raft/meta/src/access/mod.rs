@@ -33,7 +33,7 @@ use crate::table::share::{Member, Members, Share};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
 
-pub(crate) use decide::sort;
+pub(crate) use decide::{allowed_by, sort};
 pub use explain::{Explained, Reason, explain};
 pub use filter::{FolderFilter, Memo};
 pub use pass::{Extent, Pass};

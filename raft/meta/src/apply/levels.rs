@@ -72,6 +72,10 @@ fn raise(step: &mut Step<'_>) -> Result<(), TableError> {
     let known = table::get::<AgreedLevels>(step.reader(), &())?;
     match lowest {
         Some(lowest) if known < Some(lowest) => {
+            if known < Some(3) && lowest >= 3 {
+                super::save::history::start_backfill(step)?;
+                table::put::<table::dav::MountNamesSince>(step.tables, &(), &step.now)?;
+            }
             table::put::<AgreedLevels>(step.tables, &(), &lowest)
         }
         _ => Ok(()),

@@ -33,6 +33,7 @@ pub(crate) mod permission;
 pub(crate) mod quota;
 #[cfg(test)]
 mod released;
+pub(crate) mod save;
 pub(crate) mod share;
 pub(crate) mod sync;
 mod system_feed;
@@ -231,6 +232,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Credential(command) => credential::run(step, command),
         Command::Dav(command) => dav::run(step, command),
         Command::Editor(command) => editor::run(step, command),
+        Command::Save(command) => save::run(step, command),
         Command::Derived(command) => derived::run(step, command),
         Command::Access(command) => tool_call::run(step, command),
         Command::Audit(command) => audit_trail::run(step, command),

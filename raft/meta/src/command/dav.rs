@@ -33,6 +33,8 @@ commands! {
         } -> RedundantCopies, level 2, by User;
         /// Discards one part, or the upload with all its parts.
         DiscardMultipart { upload: String, part: Option<String> } -> (), level 2, by User;
+        /// Stores the folder names that the caller's shares have now, so that they stay the same.
+        StoreMountNames {} -> (), level 3, by User;
     }
 }
 

@@ -99,6 +99,7 @@ outputs! {
     node_base::HoldItemId { Answer::HoldItem(id) => id }
     node_base::RetentionPolicyId { Answer::RetentionPolicy(id) => id }
     node_base::ExportId { Answer::Export(id) => id }
+    Vec<super::save::DeclarationStatus> { Answer::Declarations(statuses) => statuses }
     AceId { Answer::Entry(id) => id }
     DeviceId { Answer::Device(id) => id }
     ConflictId { Answer::Conflict(id) => id }

@@ -55,6 +55,32 @@ pub fn effective(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Reply<
     Ok(Ok(Effective { mask: verdict.mask(), explained }))
 }
 
+/// When an item's restrictions were carried over from another item.
+#[derive(Debug, Clone, PartialEq)]
+pub struct OriginView {
+    pub at: node_base::Timestamp,
+    /// `None` if it is unknown, purged, or hidden from the viewer.
+    pub predecessor: Option<(table::item::ItemId, node_base::Name)>,
+}
+
+/// Returns where the restrictions of an item came from, if the server added them.
+pub fn origin(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Reply<Option<OriginView>> {
+    if let Err(refusal) = visible(tables, viewer, target)? {
+        return Ok(Err(refusal));
+    }
+    let Target::Item(id) = target else { return Ok(Ok(None)) };
+    let row = table::get::<table::save::RestrictionOrigins>(tables, &(viewer.tenant(), id))?;
+    let Some(row) = row else { return Ok(Ok(None)) };
+    let mut predecessor = None;
+    if let Some(source) = row.predecessor
+        && let Ok((chain, verdict)) = visible(tables, viewer, Target::Item(source))?
+        && verdict.mask().contains(Permission::Read)
+    {
+        predecessor = chain.item().map(|item| (source, item.name.clone()));
+    }
+    Ok(Ok(Some(OriginView { at: row.at, predecessor })))
+}
+
 /// What another user may do with something, whatever token that user has: for who may change the
 /// list.
 pub fn effective_of(

@@ -31,6 +31,7 @@ const MODULES: &[&[TableInfo]] = &[
     people::TABLES,
     super::provisioning::TABLES,
     quota::TABLES,
+    super::save::TABLES,
     share::TABLES,
     system_feed::TABLES,
     upload::TABLES,

@@ -1,7 +1,9 @@
 //! What path-based protocols store beside the tree: folder stamps, client-defined properties, and
 //! the parts of unfinished uploads. Needs feature level 2.
 
-use node_base::{Duration, FolderId, Sha256, TenantId, Timestamp, UploadId, UserId};
+use std::collections::BTreeMap;
+
+use node_base::{Duration, FolderId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
@@ -32,6 +34,22 @@ tables! {
     UploadParts(175, "upload_parts"): (TenantId, UploadId, String) => UploadPart;
     /// When to check an upload next: to expire it, or to release the parts of one that has ended.
     MultipartDue(176, "multipart_due"): (Timestamp, TenantId, UploadId) => (UserId, String);
+    /// The folders under which a user's clients know their shares (feature level 3).
+    MountNames(177, "mount_names"): (TenantId, UserId) => BTreeMap<ShareId, MountName>;
+    /// When the cluster reached level 3.
+    MountNamesSince(178, "mount_names_since"): () => Timestamp;
+}
+
+/// A share's folder name for one user. It is kept until the share is renamed or purged, also while
+/// the user has no access, so that it never leads to another share.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MountName {
+    /// The share's name without a suffix.
+    pub plain: String,
+    /// In the root that lists only shares.
+    pub folder: String,
+    /// In the root that is the personal share, whose own items may have taken `folder`.
+    pub home_folder: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]

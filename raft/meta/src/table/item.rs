@@ -106,6 +106,13 @@ pub struct Item {
     pub body: Body,
 }
 
+impl Item {
+    /// Returns whether its permissions may differ from those of its siblings.
+    pub fn has_own_acl(&self) -> bool {
+        self.has_own_entries || !self.inherits
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ItemState {
     Live,

@@ -147,6 +147,9 @@ export const permissionsText = {
   disableInheritance: 'Disable inheritance',
   enableInheritance: 'Enable inheritance',
   inheritanceOff: 'Inheritance is disabled: entries and member roles from above do not apply.',
+  carriedOver: (name?: string | null) =>
+    `Restrictions were carried over from ${name ? `“${name}”` : 'an earlier item'}, ` +
+    'which this item appears to come from. You can change or remove them.',
   inheritedQuestion: (count: number) =>
     `What should happen to the ${plural(count, 'inherited entry', 'inherited entries')}?`,
   convert: 'Convert them into explicit entries',

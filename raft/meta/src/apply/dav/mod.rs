@@ -1,12 +1,13 @@
 //! Rules for path-based protocols: folder stamps, properties, overwriting and multipart uploads.
 
 pub(crate) mod multipart;
-mod overwrite;
+pub(crate) mod overwrite;
 #[cfg(test)]
 mod tests;
 
 use node_base::{Permission, TenantId};
 
+use super::audit::{self, Draft};
 use super::item::{self, Update};
 use super::{Step, Stop};
 use crate::access;
@@ -15,9 +16,11 @@ use crate::command::dav::{DavCommand, PropertyPatch};
 use crate::outcome::{Answer, Invalid, Refusal};
 use crate::table;
 use crate::table::acl::Target;
+use crate::table::audit::Category;
 use crate::table::change::Change;
 use crate::table::dav::{
-    FolderStamp, FolderStamps, ItemProperties, PROPERTIES_MAX, PROPERTY_BYTES_MAX, Properties,
+    FolderStamp, FolderStamps, ItemProperties, MountNames, PROPERTIES_MAX, PROPERTY_BYTES_MAX,
+    Properties,
 };
 use crate::table::item::{ItemId, Items};
 use crate::tables::TableError;
@@ -29,6 +32,7 @@ pub(super) fn run(step: &mut Step<'_>, command: &DavCommand) -> Result<Answer, S
             let files = (*source, *target);
             return overwrite::run(step, files, *keep_source, move_back.as_ref()).map(Answer::Item);
         }
+        DavCommand::StoreMountNames {} => store_mount_names(step)?,
         DavCommand::StartMultipart { upload } => multipart::start(step, upload)?,
         DavCommand::PutPart { upload, part, chunks } => {
             return multipart::put_part(step, upload, part, chunks);
@@ -38,6 +42,20 @@ pub(super) fn run(step: &mut Step<'_>, command: &DavCommand) -> Result<Answer, S
         }
     }
     Ok(Answer::Done)
+}
+
+fn store_mount_names(step: &mut Step<'_>) -> Result<(), Stop> {
+    let key = step.who()?;
+    let before = table::get::<MountNames>(step.reader(), &key)?.unwrap_or_default();
+    let names = crate::query::dav::mount_names(step.reader(), &step.viewer()?)?;
+    for (share, name) in &names {
+        if name.home_folder != name.plain && before.get(share) != Some(name) {
+            let payload = vec![("folder", name.home_folder.clone())];
+            let (action, share) = ("share.path_assigned", share.to_string());
+            audit::record(step, key.0, Draft::info(Category::Sharing, action, share, payload))?;
+        }
+    }
+    Ok(table::put::<MountNames>(step.tables, &key, &names)?)
 }
 
 /// Stamps every folder above a change, at its old and its new location.

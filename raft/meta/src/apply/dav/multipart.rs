@@ -10,6 +10,7 @@ use crate::apply::{Step, Stop};
 use crate::caller::Scope;
 use crate::command::NewChunk;
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
+use crate::query::{Denied, dav};
 use crate::table;
 use crate::table::dav::{
     MULTIPART_UPLOADS_MAX, MultipartDue, MultipartUpload, MultipartUploads, PART_CHUNKS_MAX,
@@ -72,7 +73,29 @@ pub(super) fn put_part(
     }
     table::put::<UploadParts>(step.tables, &(tenant, upload.id, part.to_owned()), &row)?;
     table::put::<MultipartUploads>(step.tables, &key, &upload)?;
+    if step.level()? >= 3 {
+        make_room(step, &key)?;
+    }
     Ok(Answer::Received { superfluous })
+}
+
+/// Ends the user's other uploads, longest idle first, until all parts fit into the free space.
+/// They could not all be completed, and abandoned parts must not block a file that fits.
+fn make_room(step: &mut Step<'_>, keep: &UploadKey) -> Result<(), Stop> {
+    let viewer = step.viewer()?;
+    let mut uploads = table::all::<MultipartUploads>(step.reader(), &(keep.0, keep.1))?;
+    let mut staged: u64 = uploads.iter().map(|(_, upload)| upload.bytes).sum();
+    uploads.retain(|(key, upload)| key != keep && upload.bytes > 0);
+    uploads.sort_by_key(|(_, upload)| std::cmp::Reverse(upload.active_at));
+    loop {
+        let (key, upload) = match dav::check_space(step.reader(), &viewer, None, staged) {
+            Ok(()) => return Ok(()),
+            Err(Denied::Failed(error)) => return Err(error.into()),
+            Err(Denied::Refused(refusal)) => uploads.pop().ok_or(refusal)?,
+        };
+        end(step, &key, upload.id)?;
+        staged -= upload.bytes;
+    }
 }
 
 pub(super) fn discard(step: &mut Step<'_>, name: &str, part: Option<&str>) -> Result<(), Stop> {

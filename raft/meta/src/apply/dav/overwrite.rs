@@ -1,4 +1,6 @@
 //! Saving through a temporary file: its content becomes a version of the document.
+//!
+//! [`run`] serves clusters and logs of feature level 2. From level 3 on, `apply::save` decides.
 
 use std::ops::ControlFlow;
 
@@ -11,6 +13,7 @@ use crate::apply::item::subtree::Descendants;
 use crate::apply::item::{self, copy, purge, relocate, trash};
 use crate::apply::permission::{self, Like};
 use crate::apply::{Step, Stop, content};
+use crate::chain::Chain;
 use crate::command::ParentRef;
 use crate::outcome::{ItemView, Refusal};
 use crate::table;
@@ -34,13 +37,12 @@ pub(super) fn run(
     // The precondition is about the source. The steps below would compare it with the target too.
     step.if_revision = None;
     let number = commit::file_of(&source_chain)?.version;
-    let version = table::get::<Versions>(step.reader(), &(tenant, source, number))?;
-    let version = version.ok_or(TableError::Invariant("a current version is not there"))?;
+    let prepared = content_of(step, &source_chain, &target_chain)?;
     let share = move_back.map_or(target_chain.share_id, |(folder, _)| folder.share);
     if share != target_chain.share_id {
         return Err(content::rule("move_back", "must be in the same share").into());
     }
-    content::hold(step, tenant, share, &version.content)?;
+    content::hold(step, tenant, share, &prepared.content)?;
     super::copy_properties(step, tenant, from, to)?;
     if !keep_source {
         // Before the new version is charged, so that the content counts against quotas only once.
@@ -56,17 +58,28 @@ pub(super) fn run(
         }
     }
     let target_chain = live(step, to, Permission::Write)?;
-    let prepared = Prepared {
+    commit::replace(step, &target_chain, prepared)?;
+    item::view(step, to)
+}
+
+/// Returns the current content of `source` as a version for `target`. The caller has to hold it.
+pub(crate) fn content_of(
+    step: &Step<'_>,
+    source: &Chain,
+    target: &Chain,
+) -> Result<Prepared, Stop> {
+    let key = (step.who()?.0, commit::file_item(source)?.0, commit::file_of(source)?.version);
+    let version = table::get::<Versions>(step.reader(), &key)?;
+    let version = version.ok_or(TableError::Invariant("a current version is not there"))?;
+    Ok(Prepared {
         content: version.content,
         size: version.size,
         checksum: version.checksum,
         // The name of a temporary file says nothing about its type.
         mime_type: None,
         client_modified_at: version.client_modified_at,
-        executable: commit::file_of(&target_chain)?.executable,
-    };
-    commit::replace(step, &target_chain, prepared)?;
-    item::view(step, to)
+        executable: commit::file_of(target)?.executable,
+    })
 }
 
 /// Purges the source if that loses nothing and is allowed, and moves it to the trash otherwise.
@@ -86,7 +99,7 @@ fn remove_source(
 }
 
 /// Empty versions do not count: Windows and macOS create a file before they write to it.
-fn has_history(
+pub(crate) fn has_history(
     tables: &dyn Reader,
     tenant: TenantId,
     file: FileId,

@@ -159,6 +159,6 @@ fn put(
         }
     }
     require_free(step, folder, &name, None)?;
-    let file = commit::create(step, folder, name, prepared)?;
+    let file = crate::apply::save::document::write(step, folder, name, prepared)?;
     landed(step, file, true).map(|landed| BatchStatus::Created(landed.view))
 }

@@ -81,6 +81,7 @@ fn rename(step: &mut Step<'_>, chain: &Chain, old: &Item, item: &mut Item) -> Re
     require_free(step, &folder, &item.name, Some(id))?;
     require_longer(step, &folder, &old.name, &item.name, id)?;
     touch(step, item)?;
+    crate::apply::save::history::note_leaving(step, tenant, id, old)?;
     unlist(step, tenant, id, old)?;
     Ok(list(step, tenant, id, item, policy(&folder))?)
 }

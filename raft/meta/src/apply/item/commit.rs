@@ -12,7 +12,9 @@ use super::place::{
     save, target, touch,
 };
 use super::version;
+use crate::apply::permission::restrict::Age;
 use crate::apply::quota::{self, Delta};
+use crate::apply::save::{document, successor};
 use crate::apply::{Step, Stop, content, feed, media_type};
 use crate::chain::Chain;
 use crate::command::{FileDestination, NewContent, NewFile};
@@ -74,7 +76,7 @@ pub(crate) fn commit(
             let folder = target(step, *place)?;
             let name = name(text, &folder)?;
             let name = crate::apply::link::admit_upload(step, &folder, name, prepared.size)?;
-            let file = create(step, &folder, name, prepared)?;
+            let file = document::write(step, &folder, name, prepared)?;
             landed(step, file, true).map(Committed::Landed)
         }
         FileDestination::Replace { file, base } => {
@@ -192,6 +194,7 @@ pub(crate) fn create(
     quota::charge(step, tenant, item.share, user, delta)?;
     feed::append(step, tenant, item.share, change(ItemId::File(id), &item, ChangeKind::Created))?;
     record(step, tenant, "file.created", ItemId::File(id), Vec::new())?;
+    successor::inherit(step, ItemId::File(id), (folder, &item.name), Age::New)?;
     Ok(id)
 }
 
@@ -207,6 +210,7 @@ pub(crate) fn replace(step: &mut Step<'_>, chain: &Chain, prepared: Prepared) ->
     let mime_type = prepared.mime_type.or_else(|| Some(file_of(chain).ok()?.mime_type.clone()));
     let version = new_version(step, user, Prepared { mime_type, ..prepared });
     supersede(step, tenant, id, item, version, ChangeKind::Updated)?;
+    successor::inherit_after_overwrite(step, chain)?;
     record(step, tenant, "file.updated", ItemId::File(id), Vec::new())
 }
 

@@ -5,13 +5,15 @@ use node_base::Name;
 use super::place::{
     change, list_new, name, new_item, policy, record, require_free, require_room, save, target,
 };
+use crate::apply::permission::restrict::Age;
 use crate::apply::quota::{self, Delta};
+use crate::apply::save::successor;
 use crate::apply::{Step, Stop, feed};
 use crate::chain::Chain;
 use crate::command::ParentRef;
 use crate::outcome::ItemView;
 use crate::table::change::ChangeKind;
-use crate::table::item::{Body, Item, ItemId};
+use crate::table::item::{Body, Item, ItemId, Items};
 
 pub(crate) fn folder(step: &mut Step<'_>, place: ParentRef, text: &str) -> Result<ItemView, Stop> {
     let mut chain = target(step, place)?;
@@ -34,5 +36,8 @@ pub(super) fn make(step: &mut Step<'_>, above: &Chain, name: Name) -> Result<(It
     quota::charge(step, tenant, item.share, user, Delta { folders: 1, ..Delta::default() })?;
     feed::append(step, tenant, item.share, change(id, &item, ChangeKind::Created))?;
     record(step, tenant, "folder.created", id, Vec::new())?;
+    if successor::inherit(step, id, (above, &item.name), Age::New)? {
+        item = crate::table::get::<Items>(step.reader(), &(tenant, id))?.unwrap_or(item);
+    }
     Ok((id, item))
 }

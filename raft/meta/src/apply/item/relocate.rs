@@ -83,6 +83,7 @@ pub(crate) fn plan(
 
 pub(crate) fn execute(step: &mut Step<'_>, transfer: &Transfer) -> Result<ItemView, Stop> {
     let (id, item) = bottom(&transfer.source)?;
+    crate::apply::save::history::note_leaving(step, step.who()?.0, id, &item)?;
     if transfer.target.share_id == item.share {
         within(step, id, item, &transfer.target, transfer.name.clone())?;
     } else {

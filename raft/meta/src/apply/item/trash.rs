@@ -49,6 +49,7 @@ pub(crate) fn delete_with(
     item.state = ItemState::Trashed(trashed);
     save(step, tenant, id, &mut item)?;
     discard(step, tenant, id, &item, trashed)?;
+    crate::apply::save::history::note_trashed(step, tenant, id, &item)?;
     let draft = deletion(step.reader(), tenant, id, &item)?;
     feed::append(step, tenant, item.share, draft)?;
     let action = match id {

@@ -130,6 +130,7 @@ fn act(
         item.state = ItemState::Trashed(trashed);
         save(step, tenant, id, &mut item)?;
         discard(step, tenant, id, &item, trashed)?;
+        crate::apply::save::history::note_trashed(step, tenant, id, &item)?;
         let draft = trash::deletion(step.reader(), tenant, id, &item)?;
         feed::append(step, tenant, item.share, draft)?;
     }

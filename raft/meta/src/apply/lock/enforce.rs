@@ -1,8 +1,9 @@
 //! What locks forbid, and the changes to a tree that end them.
 
-use node_base::{Permission, ShareId};
+use node_base::plant::{self, Bug};
+use node_base::{Permission, ShareId, TenantId};
 
-use super::remove;
+use super::{insert, remove};
 use crate::access::Viewer;
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
@@ -45,7 +46,7 @@ pub(crate) fn require_unlocked(
 }
 
 fn require_held(tables: &dyn Reader, viewer: &Viewer, covering: &[FileLock]) -> Result<(), Stop> {
-    match query::blocking(viewer, covering) {
+    match query::blocking(viewer, covering).filter(|_| !plant::on(Bug::IgnoreLock)) {
         Some(lock) => Err(query::refusal(tables, viewer, lock)?.into()),
         None => Ok(()),
     }
@@ -64,6 +65,29 @@ pub(crate) fn release_subtree(
 /// belong to a URL (RFC 4918, section 7.6), while other locks follow the item.
 pub(crate) fn release_urls(step: &mut Step<'_>, share: ShareId, top: ItemId) -> Result<(), Stop> {
     release_where(step, share, top, |lock| lock.origin == LockOrigin::WebDav)
+}
+
+/// Returns the locks on an item that belong to it and not to its URL.
+pub(crate) fn following_item(
+    step: &Step<'_>,
+    share: ShareId,
+    id: ItemId,
+) -> Result<Vec<FileLock>, Stop> {
+    let Some(locks) = ShareLocks::open(step.reader(), step.who()?.0, share, step.now)? else {
+        return Ok(Vec::new());
+    };
+    let mut found = locks.on(Target::Item(id))?;
+    found.retain(|lock| lock.origin != LockOrigin::WebDav);
+    Ok(found)
+}
+
+/// Puts back the locks of an item whose deletion was a step of a save.
+pub(crate) fn reinstate(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    locks: &[FileLock],
+) -> Result<(), Stop> {
+    Ok(locks.iter().try_for_each(|lock| insert(step, tenant, lock))?)
 }
 
 fn release_where(

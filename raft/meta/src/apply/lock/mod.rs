@@ -26,7 +26,9 @@ use crate::table::lock::{
 };
 use crate::tables::TableError;
 
-pub(crate) use enforce::{release_subtree, release_urls, require_unlocked};
+pub(crate) use enforce::{
+    following_item, reinstate, release_subtree, release_urls, require_unlocked,
+};
 
 /// WOPI fixes the lifetime of an editor's lock at 30 minutes.
 const EDITOR_TIMEOUT_SECONDS: u32 = 30 * 60;

@@ -21,9 +21,9 @@ use crate::tables::{Reader, TableError};
 /// An entry that reaches an item: from how many levels up, and what it becomes there.
 #[derive(Debug, Clone)]
 pub(crate) struct Reaching {
-    distance: u32,
+    pub(super) distance: u32,
     /// With the layer it has in its list.
-    entry: Entry,
+    pub(super) entry: Entry,
 }
 
 /// Everything above the item at the bottom of the chain that reaches it, nearest first.
@@ -121,7 +121,7 @@ pub(crate) fn adopt(
 }
 
 /// What no two entries of a list have in common.
-fn key(entry: &Entry) -> (Trustee, Effect, AppliesTo, u16, Option<Membership>) {
+pub(super) fn key(entry: &Entry) -> (Trustee, Effect, AppliesTo, u16, Option<Membership>) {
     (entry.trustee, entry.effect, entry.applies_to, entry.layer, entry.membership)
 }
 

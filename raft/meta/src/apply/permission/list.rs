@@ -136,7 +136,7 @@ pub(crate) fn spell_out(
 }
 
 /// What a membership of this share gives at this time.
-fn gives(
+pub(super) fn gives(
     step: &Step<'_>,
     tenant: TenantId,
     share: ShareId,
@@ -217,6 +217,16 @@ fn mark_child(
     Err(TableError::Invariant("an item is not listed in its folder"))
 }
 
+/// Removes the record of where an item's restrictions were carried over from.
+pub(super) fn forget_origin(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    target: Target,
+) -> Result<(), TableError> {
+    let Target::Item(id) = target else { return Ok(()) };
+    table::delete::<table::save::RestrictionOrigins>(step.tables, &(tenant, id))
+}
+
 /// A list goes with what it belonged to.
 pub(crate) fn forget(
     step: &mut Step<'_>,
@@ -225,6 +235,7 @@ pub(crate) fn forget(
     target: Target,
 ) -> Result<(), TableError> {
     name(step, tenant, target, &[])?;
+    forget_origin(step, tenant, target)?;
     table::delete::<Lists>(step.tables, &(tenant, target))?;
     match target {
         Target::Item(id) => table::delete::<Listed>(step.tables, &(tenant, share, id)),

@@ -6,8 +6,10 @@
 
 mod copy;
 mod import;
+mod intersect;
 mod list;
 mod owner;
+pub(crate) mod restrict;
 #[cfg(test)]
 mod tests;
 
@@ -400,6 +402,7 @@ fn change(step: &mut Step<'_>, chain: &Chain, rights: Rights) -> Result<(), Stop
     check_length(&rights.entries)?;
     let (tenant, _) = step.who()?;
     let before = list::before(step.reader(), tenant, chain)?;
+    list::forget_origin(step, tenant, chain.target())?;
     save(step, tenant, chain, rights)?;
     tell(step, tenant, chain, before)
 }

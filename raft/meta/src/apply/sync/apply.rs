@@ -10,6 +10,7 @@ use super::conflict::{self, Clash, Wish};
 use super::device;
 use crate::apply::item::place::{holder, live, name as named, noun, permitted, target};
 use crate::apply::item::{self, Update, change, commit, relocate, trash};
+use crate::apply::save::successor;
 use crate::apply::{Step, Stop, upload};
 use crate::chain::Chain;
 use crate::command::{ParentRef, SyncChange, SyncEdit, SyncParent};
@@ -281,7 +282,9 @@ fn rename(
     let name = named(text, &chain)?;
     let settled = settle(step, (item, &chain.parent()), &name, |step, name| {
         let update = Update { name: Some(name.as_str()), ..Update::default() };
-        change::update(step, item, update)
+        change::update(step, item, update)?;
+        successor::inherit_after_move(step, &chain)?;
+        item::view(step, item)
     })?;
     match settled {
         Some(status) => Ok(status),
@@ -313,7 +316,9 @@ fn relocate(
         (None, None) => return Err(TableError::Invariant("an item's chain is empty").into()),
     };
     let settled = settle(step, (item, &folder), &name, |step, name| {
-        relocate::item(step, item, place, Some(name.as_str()))
+        relocate::item(step, item, place, Some(name.as_str()))?;
+        successor::inherit_after_move(step, &chain)?;
+        item::view(step, item)
     })?;
     match settled {
         Some(status) => Ok(status),

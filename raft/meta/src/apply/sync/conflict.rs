@@ -17,8 +17,10 @@ use crate::apply::item::commit::{
 use crate::apply::item::place::{folder_of, noun, parent_of, permitted, policy, record, target};
 use crate::apply::item::trash::first_free;
 use crate::apply::item::{self, Update, change, relocate, trash};
+use crate::apply::permission::restrict::Age;
 use crate::apply::permission::{self, Like};
 use crate::apply::quota::{self, Delta};
+use crate::apply::save::successor;
 use crate::apply::{Step, Stop, content};
 use crate::chain::Chain;
 use crate::command::ParentRef;
@@ -384,6 +386,9 @@ fn keep_both(
     // Where a name was the matter, the item is another's, and this was to lie beside it.
     let like = if row.kind == ConflictKind::Name { Like::Beside } else { Like::Itself };
     permission::liken(step, file, chain, like)?;
+    if like == Like::Beside && step.level()? >= 3 {
+        successor::succeed(step, file, Some(row.item), Age::New)?;
+    }
     permission::let_in(step, file, row.user)?;
     item::view(step, file)
 }

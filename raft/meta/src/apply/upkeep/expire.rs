@@ -16,6 +16,7 @@ use crate::tables::{Reader, TableError};
 pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     let mut worked = sessions(step, limit)?;
     worked += crate::apply::dav::multipart::expire(step, limit)?;
+    worked += crate::apply::save::history::prune(step, limit)?;
     worked += outcomes(step, limit)?;
     worked += grants(step, limit)?;
     worked += hold::expire(step)?;

@@ -20,6 +20,7 @@ pub(super) fn release(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError
         worked += unname(step, who, limit.saturating_sub(worked))?;
         if worked < limit {
             budget::forget(step, QuotaTarget::User(who.0, who.1))?;
+            table::delete::<table::dav::MountNames>(step.tables, &who)?;
             table::delete::<LeftUsers>(step.tables, &who)?;
             worked += 1;
         }

@@ -70,6 +70,12 @@ pub enum Subject {
     ChildGroup(Box<(Target, Section, Sha256, Option<UserId>)>),
     /// The group that an item with its own permissions is counted in.
     ItemGroup(ItemId, Sha256),
+    /// A name's history in the queue for pruning.
+    NameHistoryDue(Box<(Option<node_base::Timestamp>, Target, String)>),
+    /// The origin of the restrictions of an item that does not exist.
+    RestrictionOrigin(ItemId),
+    /// The share paths of a user who does not exist.
+    MountNames(UserId),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,6 +8,7 @@
 mod books;
 mod bytes;
 mod listing;
+mod names;
 mod people;
 mod trees;
 
@@ -33,6 +34,7 @@ fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableErr
     listing::index(tables, tenant, &mut books)?;
     people::named(tables, tenant, &mut books)?;
     people::devices(tables, tenant, &mut books)?;
+    names::rows(tables, tenant, &mut books)?;
     bytes::chunks(tables, tenant, &mut books)?;
     trees::usages(tables, tenant, &mut books)?;
     audit_chain(tables, tenant, &mut books)?;

@@ -56,6 +56,8 @@ pub struct Location {
     pub mounts: Vec<Entry>,
     /// Changes when the root's share is restored from a backup. Only the root has one.
     pub incarnation: Option<u64>,
+    /// Whether a share's folder name is not stored yet.
+    pub has_new_names: bool,
 }
 
 /// One page of a folder's children.
@@ -87,8 +89,8 @@ pub fn locate(
 ) -> Result<Location, Denied> {
     let top = Top::of(tables, viewer, layout)?;
     let Some((first, below)) = segments.split_first() else { return root(tables, viewer, &top) };
-    let mut location = Location::default();
-    let (share, path) = match (top.mounts.iter().find(|mount| mount.is_named(first)), &top.home) {
+    let mut location = Location { has_new_names: top.has_new_names, ..Location::default() };
+    let (share, path) = match (top.find(first), &top.home) {
         (Some(mount), _) => {
             location.mount = Some(first.clone());
             if below.is_empty() {
@@ -163,7 +165,14 @@ fn root(tables: &dyn Reader, viewer: &Viewer, top: &Top) -> Result<Location, Den
     }
     entry.tag = truncate(hasher);
     let incarnation = top.home.as_ref().map(|home| home.share.incarnation);
-    Ok(Location { entry: Some(entry), parent: None, mount: None, mounts, incarnation })
+    Ok(Location {
+        entry: Some(entry),
+        parent: None,
+        mount: None,
+        mounts,
+        incarnation,
+        has_new_names: top.has_new_names,
+    })
 }
 
 /// Returns the readable children among the next `limit` of a folder, in name order. Requires READ.

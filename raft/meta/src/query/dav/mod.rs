@@ -5,10 +5,11 @@ mod mount;
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, Permission, ShareId, Timestamp};
+use node_base::{Duration, FileId, Permission, ShareId, Timestamp, save_names};
 
 pub use entry::{Entry, EntryCursor, EntryPage, Location, children, locate};
-pub use mount::Layout;
+pub(crate) use mount::mount_names;
+pub use mount::{Layout, fold as fold_mount_name};
 
 use crate::access::Viewer;
 use crate::apply::quota;
@@ -31,7 +32,7 @@ const SAVE_WINDOW: Duration = Duration::from_secs(600);
 const SAVE_CHANGES_MAX: usize = 256;
 
 /// Returns the file that the viewer has just renamed from `name` in `folder` to a backup name.
-/// Office, Finder and many editors save this way before they put the new content in its place.
+/// Only a cluster at feature level 2 needs this: from level 3 on, apply recognizes saves.
 pub fn displaced_file(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -54,25 +55,15 @@ pub fn displaced_file(
             _ => ControlFlow::Continue(()),
         }
     })?;
-    let Some(file) = found.filter(|_| !is_backup_name(name)) else { return Ok(None) };
+    let Some(file) = found else { return Ok(None) };
     let Some(chain) = Chain::of(tables, viewer.tenant(), ItemId::File(file))? else {
         return Ok(None);
     };
     let mut names = chain.items.iter().map(|(_, item)| item.name.as_str());
     // macOS moves the document into a temporary folder under its own name.
-    let is_backup = names.next().is_some_and(is_backup_name)
-        || names.any(|folder| folder.contains(".sb-") || folder == ".TemporaryItems");
+    let is_backup = names.next().is_some_and(|new| save_names::is_backup_of(new, name))
+        || names.any(save_names::is_temporary_folder);
     Ok((is_backup && chain.share_id == folder.share && !chain.is_trashed()).then_some(file))
-}
-
-fn is_backup_name(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    // Excel and PowerPoint use eight hexadecimal digits without an extension.
-    let is_hex = name.len() == 8 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
-    is_hex
-        || name.starts_with(".~")
-        || name.contains(".sb-")
-        || [".tmp", ".bak", "~", "___jb_old___"].iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// The space that a user has in one share.
@@ -185,10 +176,26 @@ pub fn multipart_upload(
     Ok(upload.ok_or(Refusal::NotFound(Noun::Upload))?)
 }
 
-/// Returns the total size of the parts of all the viewer's multipart uploads.
-pub fn staged_bytes(tables: &dyn Reader, viewer: &Viewer) -> Result<u64, TableError> {
-    let uploads = table::all::<MultipartUploads>(tables, &(viewer.tenant(), viewer.user()))?;
-    Ok(uploads.iter().map(|(_, upload)| upload.bytes).sum())
+/// Checks that an upload would fit the viewer's and the tenant's quotas with a part of this size.
+///
+/// # Errors
+/// `QuotaExceeded`, or `NotFound` for the upload.
+pub fn check_part(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (name, part): (&str, &str),
+    bytes: u64,
+) -> Result<(), Denied> {
+    let upload = multipart_upload(tables, viewer, name)?;
+    let key = (viewer.tenant(), upload.id, part.replace('\0', "\u{1}"));
+    let replaced = table::get::<UploadParts>(tables, &key)?.map_or(0, |part| part.size());
+    let mut staged = upload.bytes;
+    if super::level::agreed(tables)? < 3 {
+        // Apply does not yet discard other uploads to make room.
+        let all = table::all::<MultipartUploads>(tables, &(viewer.tenant(), viewer.user()))?;
+        staged = all.iter().map(|(_, upload)| upload.bytes).sum();
+    }
+    check_space(tables, viewer, None, staged.saturating_sub(replaced).saturating_add(bytes))
 }
 
 /// Returns an upload's parts in the order of assembly: by the number that their names start with.

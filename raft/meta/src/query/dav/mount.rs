@@ -1,14 +1,17 @@
 //! The folder names under which a user's shares appear.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{Name, NamePolicy, Permission, ShareId};
+use node_base::plant::{self, Bug};
+use node_base::{Name, NamePolicy, Permission, ShareId, Timestamp};
 
 use crate::access::Viewer;
 use crate::chain::Chain;
-use crate::query::{children, share};
+use crate::query::{children, level, share};
 use crate::table;
+use crate::table::dav::{MountName, MountNames, MountNamesSince};
 use crate::table::people::Users;
+use crate::table::share::Members;
 use crate::tables::{Reader, TableError};
 
 /// Leaves room for the suffix within the length of a name.
@@ -30,15 +33,8 @@ pub enum Layout {
 pub(super) struct Mount {
     pub(super) root: Chain,
     pub(super) name: String,
-    /// Always leads to the share, so that a saved address survives the end of a name collision.
+    /// Always leads to the share.
     unique_name: String,
-}
-
-impl Mount {
-    pub(super) fn is_named(&self, segment: &str) -> bool {
-        let segment = fold(segment);
-        fold(&self.name) == segment || fold(&self.unique_name) == segment
-    }
 }
 
 /// The top of a user's tree.
@@ -47,54 +43,125 @@ pub(super) struct Top {
     /// The share whose root is the root of the tree.
     pub(super) home: Option<Chain>,
     pub(super) mounts: Vec<Mount>,
+    names: BTreeMap<ShareId, MountName>,
+    /// Whether `names` should be stored before a client learns them.
+    pub(super) has_new_names: bool,
+}
+
+/// Returns the stored folder names of the viewer's shares, with names for those that have none.
+pub(crate) fn mount_names(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+) -> Result<BTreeMap<ShareId, MountName>, TableError> {
+    Ok(Top::of(tables, viewer, Layout::Shares)?.names)
 }
 
 impl Top {
-    /// Shares of one name all get a suffix, except the personal share. If one of them kept the
-    /// plain name, that name could come to mean another share, and a client would write to it.
     pub(super) fn of(
         tables: &dyn Reader,
         viewer: &Viewer,
         layout: Layout,
     ) -> Result<Self, TableError> {
-        let tenant = viewer.tenant();
-        let user = table::get::<Users>(tables, &(tenant, viewer.user()))?;
-        let personal = user.and_then(|user| user.personal_share);
-        let (mut home, mut mounts) = (None, Vec::new());
-        let mut uses: BTreeMap<String, u32> = BTreeMap::new();
+        let key = (viewer.tenant(), viewer.user());
+        let personal = table::get::<Users>(tables, &key)?.and_then(|user| user.personal_share);
+        let mut roots = Vec::new();
         for view in share::visible(tables, viewer, false, 0, u32::MAX)?.items {
             let root = Chain { share_id: view.id, share: view.share, items: Vec::new() };
             // An administrator's devices must not download every share of the tenant.
             let verdict = viewer.verdict(tables, &root)?;
-            if !(verdict.listed & verdict.cap).contains(Permission::Read) {
-                continue;
+            if (verdict.listed & verdict.cap).contains(Permission::Read) {
+                roots.push(root);
             }
-            if layout == Layout::Home && Some(view.id) == personal {
+        }
+        let stored = table::get::<MountNames>(tables, &key)?;
+        let mut names = stored.filter(|_| !plant::on(Bug::ForgetMountNames)).unwrap_or_default();
+        let is_named = |root: &Chain| names.get(&root.share_id).is_some_and(|it| is_for(it, root));
+        let mut has_new_names = false;
+        if !roots.iter().all(is_named) {
+            names = assign(tables, viewer, names, &roots, personal)?;
+            has_new_names = level::agreed(tables)? >= 3;
+        }
+        let (mut home, mut mounts) = (None, Vec::new());
+        for root in roots {
+            let MountName { plain, folder, home_folder } = &names[&root.share_id];
+            if layout == Layout::Home && Some(root.share_id) == personal {
                 home = Some(root);
                 continue;
             }
-            let name = portable(&root.share.name);
-            *uses.entry(fold(&name)).or_default() += 1;
-            mounts.push(Mount { unique_name: with_suffix(&name, view.id), root, name });
+            let name = if layout == Layout::Home { home_folder } else { folder }.clone();
+            mounts.push(Mount { unique_name: with_suffix(plain, root.share_id), root, name });
         }
-        for mount in &mut mounts {
-            let is_shared = uses.get(&fold(&mount.name)).is_some_and(|uses| *uses > 1);
-            let is_taken = match (&home, Name::new(&mount.name, NamePolicy::Portable)) {
-                (Some(home), Ok(name)) => {
-                    let root = (tenant, home.share_id, None);
-                    children::find(tables, root, &name, &home.share, None)?.is_some()
-                }
-                _ => false,
-            };
-            if is_taken || (is_shared && Some(mount.root.share_id) != personal) {
-                mount.name.clone_from(&mount.unique_name);
-            }
-        }
-        Ok(Self { home, mounts })
+        Ok(Self { home, mounts, names, has_new_names })
+    }
+
+    pub(super) fn find(&self, segment: &str) -> Option<&Mount> {
+        let segment = fold(segment);
+        let listed = self.mounts.iter().find(|mount| fold(&mount.name) == segment);
+        listed.or_else(|| self.mounts.iter().find(|mount| fold(&mount.unique_name) == segment))
     }
 }
 
-fn fold(name: &str) -> String {
+fn is_for(name: &MountName, root: &Chain) -> bool {
+    name.plain == portable(&root.share.name)
+}
+
+/// Adds names for the shares that have none. A plain name goes to the share that the user had first.
+fn assign(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    stored: BTreeMap<ShareId, MountName>,
+    roots: &[Chain],
+    personal: Option<ShareId>,
+) -> Result<BTreeMap<ShareId, MountName>, TableError> {
+    let tenant = viewer.tenant();
+    let (mut names, mut taken) = (BTreeMap::new(), BTreeSet::new());
+    for (share, name) in stored {
+        if Chain::root(tables, tenant, share)?.is_some_and(|root| is_for(&name, &root)) {
+            taken.extend([fold(&name.folder), fold(&with_suffix(&name.plain, share))]);
+            names.insert(share, name);
+        }
+    }
+    // Below level 3, shares of one name all have a suffix. Clients may have stored those paths.
+    let is_old_cluster = level::agreed(tables)? < 3;
+    let since = table::get::<MountNamesSince>(tables, &())?.unwrap_or_default();
+    let (mut new, mut old_uses) = (Vec::new(), BTreeMap::<String, u32>::new());
+    for root in roots.iter().filter(|root| !names.contains_key(&root.share_id)) {
+        let (plain, joined) = (portable(&root.share.name), joined_at(tables, viewer, root)?);
+        *old_uses.entry(fold(&plain)).or_default() += u32::from(is_old_cluster || joined < since);
+        new.push((Some(root.share_id) != personal, joined, root.share_id, plain));
+    }
+    new.sort();
+    let home = roots.iter().find(|root| Some(root.share_id) == personal);
+    for (is_team_share, _, share, plain) in new {
+        let mut unique = with_suffix(&plain, share);
+        if !taken.insert(fold(&unique)) {
+            unique = share.to_string();
+        }
+        let is_free = taken.insert(fold(&plain)) && (!is_team_share || old_uses[&fold(&plain)] < 2);
+        let folder = if is_free { &plain } else { &unique }.clone();
+        let mut home_folder = folder.clone();
+        if let (Some(home), Ok(name)) = (home, Name::new(&folder, NamePolicy::Portable))
+            && children::find(tables, (tenant, home.share_id, None), &name, &home.share, None)?
+                .is_some()
+        {
+            home_folder = unique;
+        }
+        names.insert(share, MountName { plain, folder, home_folder });
+    }
+    Ok(names)
+}
+
+fn joined_at(tables: &dyn Reader, viewer: &Viewer, root: &Chain) -> Result<Timestamp, TableError> {
+    let mut times = Vec::new();
+    for principal in viewer.principals() {
+        let member = table::get::<Members>(tables, &(viewer.tenant(), root.share_id, principal))?;
+        times.extend(member.map(|member| member.added_at));
+    }
+    Ok(times.into_iter().min().unwrap_or(root.share.created_at))
+}
+
+/// Returns the form in which folder names of shares are compared.
+pub fn fold(name: &str) -> String {
     match Name::new(name, NamePolicy::Any) {
         Ok(name) => name.key(NamePolicy::Portable).into(),
         Err(_) => name.to_owned(),

@@ -1,0 +1,240 @@
+//! Computes an ACL that allows only what the permissions of two items both allow.
+//!
+//! An ACL cannot say "members of both groups". The result therefore takes the deny entries of both
+//! sides and the allow entries of one, and then denies the individual users who would gain by that.
+//! Groups and memberships stay references, so a user who leaves one loses access to the result too.
+
+use std::collections::BTreeSet;
+
+use node_base::{AceId, Permission, PermissionSet, TenantId, UserId, limits};
+
+use super::copy;
+use super::list::{Rights, gives, rights};
+use crate::access::{Viewer, allowed_by};
+use crate::apply::item::place::bottom;
+use crate::apply::{Step, Stop};
+use crate::chain::Chain;
+use crate::table;
+use crate::table::acl::{AppliesTo, Effect, Entry, Trustee};
+use crate::table::item::ItemId;
+use crate::table::people::{GroupMembers, Users};
+
+/// The most users who are compared one by one. With more, only the writer keeps access.
+const USERS_MAX: usize = 1_000;
+
+/// The id of an entry that is not stored yet.
+pub(super) fn no_id() -> AceId {
+    AceId::from(0)
+}
+
+/// Returns how many items of each chain are below the nearest folder that contains both.
+pub(super) fn own_depths(a: &Chain, b: &Chain) -> (usize, usize) {
+    let folders = a.items.iter().skip(1).rev().zip(b.items.iter().skip(1).rev());
+    let common = folders.take_while(|(a, b)| a.0 == b.0).count();
+    (a.items.len() - common, b.items.len() - common)
+}
+
+/// All entries that apply to one item, in the order of evaluation.
+struct EffectiveAcl {
+    /// Copied memberships have the permissions that they give now.
+    entries: Vec<Entry>,
+    /// How many are the item's own.
+    own: usize,
+    /// How many do not come from a folder or share that also contains the other item.
+    distinct: usize,
+    /// Whether inheritance ends below that folder.
+    is_cut: bool,
+}
+
+impl EffectiveAcl {
+    fn of(step: &Step<'_>, chain: &Chain, other: &Chain) -> Result<Self, Stop> {
+        let (tenant, depth) = (step.who()?.0, own_depths(chain, other).0);
+        let Rights { mut entries, inherits } = rights(step.reader(), tenant, chain)?;
+        let (own, mut distinct) = (entries.len(), entries.len());
+        if inherits {
+            for inherited in copy::reaching(step.reader(), step.now, chain, tenant)? {
+                let is_common =
+                    chain.share_id == other.share_id && inherited.distance as usize >= depth;
+                distinct += usize::from(!is_common);
+                entries.push(Entry { id: no_id(), ..inherited.entry });
+            }
+        }
+        for entry in &mut entries {
+            if let Some(membership) = entry.membership {
+                entry.permissions = gives(step, tenant, chain.share_id, membership)?;
+            }
+        }
+        let is_cut = chain.items[..depth].iter().any(|(_, item)| !item.inherits);
+        Ok(Self { entries, own, distinct, is_cut })
+    }
+
+    /// Turns the entries into ones that `item` can have.
+    fn adapt(&mut self, item: &Chain, (from_folder, to_folder): (bool, bool)) {
+        for entry in &mut self.entries {
+            entry.id = no_id();
+            entry.membership.take_if(|membership| membership.share != item.share_id);
+            if from_folder == to_folder {
+                continue;
+            }
+            let is_partial_allow =
+                entry.effect == Effect::Allow && entry.applies_to != AppliesTo::ThisAndChildren;
+            if from_folder && (is_partial_allow || entry.trustee == Trustee::CreatorOwner) {
+                entry.permissions = PermissionSet::NONE;
+            }
+            entry.applies_to = AppliesTo::ThisAndChildren;
+        }
+    }
+
+    fn distinct(&self, effect: Effect) -> impl Iterator<Item = &Entry> {
+        self.entries[..self.distinct].iter().filter(move |entry| entry.effect == effect)
+    }
+
+    /// Returns whether this side is certain to deny all that `entry` denies.
+    fn denies(&self, entry: &Entry) -> bool {
+        let first = self.entries[..self.distinct].iter();
+        first.take_while(|it| it.effect == Effect::Deny).any(|it| includes(it, entry))
+    }
+
+    /// Returns whether this side allows all that `entry` allows, its distinct deny entries aside.
+    fn allows(&self, entry: &Entry) -> bool {
+        let common =
+            self.entries[self.distinct..].iter().take_while(|it| it.effect == Effect::Allow);
+        self.distinct(Effect::Allow).chain(common).any(|it| includes(it, entry))
+    }
+}
+
+fn includes(wider: &Entry, entry: &Entry) -> bool {
+    [entry.trustee, Trustee::Everyone].contains(&wider.trustee)
+        && [entry.applies_to, AppliesTo::ThisAndChildren].contains(&wider.applies_to)
+        && (entry.permissions & !wider.permissions).is_empty()
+}
+
+/// Returns the new ACL of `item`, or `None` if it is no more open than `source` already.
+pub(super) fn acl(step: &Step<'_>, source: &Chain, item: &Chain) -> Result<Option<Rights>, Stop> {
+    let (tenant, writer) = step.who()?;
+    let ((source_id, source_row), (id, row)) = (bottom(source)?, bottom(item)?);
+    let is_folder = matches!(id, ItemId::Folder(_));
+    let mut theirs = EffectiveAcl::of(step, source, item)?;
+    theirs.adapt(item, (matches!(source_id, ItemId::Folder(_)), is_folder));
+    let ours = EffectiveAcl::of(step, item, source)?;
+    // The side that stops inheritance supplies the allow entries: future members get nothing.
+    let takes_theirs = (theirs.is_cut || source.share_id != item.share_id) && !ours.is_cut;
+    let (base, other) = if takes_theirs { (&theirs, &ours) } else { (&ours, &theirs) };
+    let (own, inherited) =
+        base.entries.split_at(if takes_theirs { base.entries.len() } else { base.own });
+    let denials = other.distinct(Effect::Deny).filter(|entry| !base.denies(entry));
+    let mut entries: Vec<Entry> = denials.chain(own).cloned().collect();
+    let doubtful: Vec<Trustee> =
+        base.distinct(Effect::Allow).filter(|it| !other.allows(it)).map(|it| it.trustee).collect();
+    for entry in entries.iter_mut().filter(|entry| entry.effect == Effect::Allow) {
+        // The future owners of a folder's children cannot be compared.
+        if entry.trustee == Trustee::CreatorOwner && doubtful.contains(&entry.trustee) {
+            entry.permissions = PermissionSet::NONE;
+        }
+    }
+    let viewer_of = |user| Viewer::of_user(step.reader(), step.now, tenant, user);
+    let writers = allowed_by(&ours.entries, &viewer_of(writer)?)[0];
+    let private = || to_rights(vec![entry_for(writer, Effect::Allow, writers)], false);
+    let Some(mut users) = users_of(step, tenant, &doubtful)? else { return Ok(Some(private())) };
+    users.extend([writer, row.owner, source_row.owner]);
+    let combined = [entries.as_slice(), inherited].concat();
+    let mut writer_lacks = PermissionSet::NONE;
+    for user in users {
+        let viewer = viewer_of(user)?;
+        let [a, b, got] =
+            [&theirs.entries, &ours.entries, &combined].map(|it| allowed_by(it, &viewer));
+        let mut excess = got[0] & !(a[0] & b[0]);
+        if is_folder {
+            excess = excess | (got[1] & !(a[1] & b[1]));
+        }
+        if user == writer && !viewer.passes_all() {
+            // A program must be able to finish and remove its own temporary files.
+            let own = if row.owner == writer { b[0] & editing() } else { PermissionSet::NONE };
+            let kept = own | (a[0] & b[0]);
+            (excess, writer_lacks) = (excess & !kept, kept & !got[0]);
+        }
+        if !excess.is_empty() {
+            entries.insert(0, entry_for(user, Effect::Deny, excess));
+        }
+    }
+    if !takes_theirs && entries == own {
+        return Ok(None);
+    }
+    entries.insert(0, entry_for(writer, Effect::Allow, writer_lacks));
+    if entries.len() > limits::ACL_ENTRIES_MAX {
+        return Ok(Some(private()));
+    }
+    let result = to_rights(entries, row.inherits && !takes_theirs);
+    Ok((takes_theirs || !is_same(&result, &to_rights(own.to_vec(), row.inherits)))
+        .then_some(result))
+}
+
+fn editing() -> PermissionSet {
+    [Permission::Read, Permission::Write, Permission::Create, Permission::Delete]
+        .into_iter()
+        .collect()
+}
+
+fn is_same(a: &Rights, b: &Rights) -> bool {
+    let terms = |rights: &Rights| -> BTreeSet<_> {
+        rights.entries.iter().map(|entry| (copy::key(entry), entry.permissions.bits())).collect()
+    };
+    terms(a) == terms(b)
+}
+
+/// Returns the users that the trustees stand for, or `None` if they are too many.
+fn users_of(
+    step: &Step<'_>,
+    tenant: TenantId,
+    trustees: &[Trustee],
+) -> Result<Option<BTreeSet<UserId>>, Stop> {
+    let (tables, limit) = (step.reader(), USERS_MAX + 1);
+    let mut users = BTreeSet::new();
+    for trustee in trustees {
+        match *trustee {
+            Trustee::User(user) => users.extend([user]),
+            Trustee::Group(group) => {
+                let members = table::some::<GroupMembers>(tables, &(tenant, group), limit)?;
+                users.extend(members.into_iter().map(|key| key.2));
+            }
+            Trustee::Everyone => {
+                let all = table::some::<Users>(tables, &(tenant,), limit)?;
+                users.extend(all.into_iter().map(|key| key.1));
+            }
+            Trustee::CreatorOwner => {}
+        }
+        if users.len() > USERS_MAX {
+            return Ok(None);
+        }
+    }
+    Ok(Some(users))
+}
+
+fn entry_for(user: UserId, effect: Effect, permissions: PermissionSet) -> Entry {
+    let (trustee, applies_to) = (Trustee::User(user), AppliesTo::ThisAndChildren);
+    Entry { id: no_id(), trustee, effect, permissions, applies_to, layer: 0, membership: None }
+}
+
+/// Expresses the order of the entries in layers, and drops what can never decide anything.
+fn to_rights(ordered: Vec<Entry>, inherits: bool) -> Rights {
+    let mut entries: Vec<Entry> = Vec::new();
+    for mut entry in ordered {
+        if entry.membership.is_some() {
+            entry.permissions = PermissionSet::NONE;
+        } else {
+            let same =
+                |it: &&Entry| (it.trustee, it.applies_to) == (entry.trustee, entry.applies_to);
+            let earlier = entries.iter().filter(same).map(|it| it.permissions);
+            entry.permissions = earlier.fold(entry.permissions, |left, decided| left & !decided);
+            if entry.permissions.is_empty() {
+                continue;
+            }
+        }
+        entry.layer = entries.last().map_or(0, |it| it.layer + u16::from(it.effect > entry.effect));
+        match entries.iter_mut().find(|known| copy::key(known) == copy::key(&entry)) {
+            Some(known) => known.permissions = known.permissions | entry.permissions,
+            None => entries.push(entry),
+        }
+    }
+    Rights { entries, inherits }
+}

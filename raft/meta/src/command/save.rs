@@ -1,0 +1,58 @@
+//! Commands of programs that work with names instead of ids. `apply::save` has their rules.
+
+use node_base::{FileId, ShareId};
+use serde::{Deserialize, Serialize};
+
+use super::{ParentRef, commands};
+use crate::outcome::ItemView;
+use crate::table::item::{ItemId, Parent};
+
+/// The most declarations in one command.
+pub const DECLARATIONS_MAX: usize = 100;
+
+commands! {
+    pub enum SaveCommand in Command::Save {
+        /// Moves or copies an item to a name, and returns what has the name afterwards. A
+        /// precondition applies to the item.
+        TransferByName { transfer: NameTransfer } -> ItemView, level 3, by User;
+        /// Moves a file to the trash, which may be the first step of a save.
+        DeleteByName { file: FileId } -> (), level 3, by User;
+        /// Reserves a free name before its content is written. A document that is being saved
+        /// returns to it unchanged. Otherwise this creates an empty file.
+        ReserveName { folder: ParentRef, name: String } -> ItemView, level 3, by User;
+        DeclarePredecessors {
+            share: ShareId,
+            declarations: Vec<Declaration>,
+        } -> Vec<DeclarationStatus>, level 3, by User;
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NameTransfer {
+    pub item: ItemId,
+    pub to: ParentRef,
+    pub name: String,
+    /// The item that the caller saw at the name, and agrees to replace.
+    pub replaces: Option<ItemId>,
+    pub is_move: bool,
+}
+
+/// A name that is about to be written, and the item that its content comes from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Declaration {
+    pub parent: Parent,
+    pub name: String,
+    /// `None` makes the result private to the caller.
+    pub predecessor: Option<ItemId>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DeclarationStatus {
+    Restricted,
+    /// The predecessor is not restricted.
+    Open,
+    /// The predecessor does not exist, or the caller may not read it.
+    Unknown,
+    /// The caller may not write or restrict the name.
+    Rejected,
+}

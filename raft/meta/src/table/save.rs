@@ -1,0 +1,81 @@
+//! What the rules for saves remember about names. Needs feature level 3.
+
+use node_base::{ShareId, TenantId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::acl::Target;
+use super::item::ItemId;
+use super::lock::FileLock;
+use super::tables;
+
+tables! {
+    /// By folder and case-folded name. The empty name lists the deleted folders that the folder
+    /// itself has replaced. A row may outlive the items that it names until it is next due.
+    NameHistories(190, "name_histories"): (TenantId, Target, String) => NameHistory;
+    /// When to prune a name's history next.
+    NameHistoriesDue(191, "name_histories_due"): (Timestamp, TenantId, Target, String) => ();
+    /// Kept until the item is purged or a user changes its ACL.
+    RestrictionOrigins(192, "restriction_origins"): (TenantId, ItemId) => RestrictionOrigin;
+    /// The next item that was deleted below level 3 and still has to enter its name's history.
+    TrashBackfills(193, "trash_backfills"): () => (TenantId, ShareId, ItemId);
+}
+
+/// The evidence of where the next item of a name comes from.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct NameHistory {
+    /// Oldest first.
+    pub former: Vec<FormerItem>,
+    pub vacancy: Option<Vacancy>,
+    pub declared: Vec<DeclaredPredecessor>,
+    /// The row's key in [`NameHistoriesDue`].
+    pub due: Option<Timestamp>,
+}
+
+/// An item that had the name, and that is restricted or may contain restricted items.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerItem {
+    pub item: ItemId,
+    /// `None` counts for as long as the item is in the trash.
+    pub until: Option<Timestamp>,
+}
+
+/// A document has left its name in what may be the first step of a save.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Vacancy {
+    pub document: ItemId,
+    /// The name as it was spelled.
+    pub name: String,
+    pub user: UserId,
+    /// The app password, API key or OAuth client that the user acted through.
+    pub credential: Option<String>,
+    pub until: Timestamp,
+    /// `None` if the document was renamed to a backup.
+    pub deletion: Option<Deletion>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deletion {
+    /// The log index of the command.
+    pub index: u64,
+    /// The locks that it ended, and that a save puts back.
+    pub locks: Vec<FileLock>,
+}
+
+/// A user's statement about the next item that they create under the name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeclaredPredecessor {
+    pub user: UserId,
+    /// `None` for a restricted item whose permissions are unknown.
+    pub item: Option<ItemId>,
+    pub until: Timestamp,
+}
+
+/// Where an item's restrictions were last carried over from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestrictionOrigin {
+    /// `None` if the predecessor is unknown.
+    pub predecessor: Option<ItemId>,
+    pub at: Timestamp,
+    /// Whether the item has no restrictions of its own from anywhere else.
+    pub is_only_source: bool,
+}
