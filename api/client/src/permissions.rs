@@ -5,6 +5,7 @@ use api_types::v1::permissions::{
     Acl, AclEntry, AddAclEntry, Effective, EffectiveQuery, RemoveAclEntry, SetInheritance,
     TransferOwnership,
 };
+use api_types::v1::predecessors::RestrictionOrigin;
 
 use crate::Client;
 use crate::call::Call;
@@ -25,6 +26,18 @@ impl Client {
     /// As [`Client::ask`].
     pub async fn acl(&self, kind: ResourceType, id: &str) -> Result<Acl, CallError> {
         self.ask(Call::get(&["permissions", "acl", segment(kind), id])).await
+    }
+
+    /// Returns where the server carried an item's restrictions over from.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]. Servers up to release 0.2.0 respond with 404.
+    pub async fn restriction_origin(
+        &self,
+        kind: ResourceType,
+        id: &str,
+    ) -> Result<RestrictionOrigin, CallError> {
+        self.ask(Call::get(&["permissions", "acl", segment(kind), id, "origin"])).await
     }
 
     /// Adds an entry, or replaces the permissions of the entry with the same principal, type and

@@ -170,3 +170,22 @@ test('permission entries, inheritance, effective access and owner', async ({
   await submit(dialog(page, 'Change owner'), 'Change owner');
   await expect(sharing.getByText('Owner Payroll Clerk')).toBeVisible();
 });
+
+test('a restriction that was carried over names its origin', async ({ page, createUser }) => {
+  const owner = await createUser({ name: 'Board Secretary' });
+  const share = await owner.createShare('Board');
+  await owner.putFiles({ 'Minutes/may.txt': 'first' }, share.id);
+  const deleted = await owner.item('/Minutes', share.id);
+  await owner.api('PUT', `/permissions/acl/folder/${deleted.id}/inheritance`, {
+    inherit_from_parent: false,
+  });
+  await owner.fetch('DELETE', `/folders/${deleted.id}`);
+  await owner.putFiles({ 'Minutes/may.txt': 'second' }, share.id);
+  const folder = await owner.item('/Minutes', share.id);
+  await owner.signIn(page, `/files/${share.id}/${folder.id}`);
+  const sharing = await openSharing(page, 'Permissions');
+  await expect(sharing).toContainText('Restrictions were carried over from “Minutes”');
+  await checkScreen(page, 'permissions-origin');
+  await button(sharing, 'Enable inheritance').click();
+  await expect(sharing).not.toContainText('carried over');
+});

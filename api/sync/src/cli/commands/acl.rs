@@ -141,6 +141,12 @@ async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
     if !acl.inherit_from_parent && resource.kind != ResourceType::Share {
         desk.output.note("Inheritance is off: the entries of parent folders do not apply.")?;
     }
+    // Older servers lack this route.
+    let origin = client.restriction_origin(resource.kind, &resource.id).await.ok();
+    if let Some(origin) = origin.filter(|origin| origin.carried_over_at.is_some()) {
+        let from = origin.predecessor_name.unwrap_or_else(|| "an earlier item".to_owned());
+        desk.output.note(&format!("Restrictions were carried over from {from}."))?;
+    }
     Ok(())
 }
 
