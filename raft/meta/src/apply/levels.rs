@@ -74,6 +74,8 @@ fn raise(step: &mut Step<'_>) -> Result<(), TableError> {
         Some(lowest) if known < Some(lowest) => {
             if known < Some(3) && lowest >= 3 {
                 super::save::history::start_backfill(step)?;
+            }
+            if known == Some(2) {
                 table::put::<table::dav::MountNamesSince>(step.tables, &(), &step.now)?;
             }
             table::put::<AgreedLevels>(step.tables, &(), &lowest)

@@ -36,7 +36,7 @@ tables! {
     MultipartDue(176, "multipart_due"): (Timestamp, TenantId, UploadId) => (UserId, String);
     /// The folders under which a user's clients know their shares (feature level 3).
     MountNames(177, "mount_names"): (TenantId, UserId) => BTreeMap<ShareId, MountName>;
-    /// When the cluster reached level 3.
+    /// When the cluster left level 2, at which folder names were not stored.
     MountNamesSince(178, "mount_names_since"): () => Timestamp;
 }
 
