@@ -6,6 +6,7 @@ use api_ops::files::FileDetails;
 use api_ops::meta::Refusal;
 use api_ops::meta::command::FileDestination;
 use api_ops::meta::command::output::CommitResult;
+use api_ops::meta::command::save::{Declaration, DeclarationStatus};
 use api_ops::meta::query::editor::EditorFile;
 use api_ops::meta::table::item::ItemId;
 use axum::Json;
@@ -54,6 +55,7 @@ pub(super) async fn put_relative_file(
     let details =
         FileDetails { client_modified_at: Some(state.world.wall()), ..Default::default() };
     let write = state.ops.files(&request.call).place(content, destination, details).await?;
+    inherit_restrictions(state, request, &source, &name).await?;
     let CommitResult::Committed(view) = write.commit(&[]).await? else {
         return Err(OpError::from(Refusal::PreconditionFailed).into());
     };
@@ -65,6 +67,26 @@ pub(super) async fn put_relative_file(
     let page = launch::host_page_url(state, file);
     let saved = json!({"Name": name, "Url": url, "HostEditUrl": page, "HostViewUrl": page});
     Ok(Json(saved).into_response())
+}
+
+/// Makes the file that is written to `name` next no more open than the source.
+async fn inherit_restrictions(
+    state: &ApiState,
+    request: &EditorRequest,
+    source: &EditorFile,
+    name: &str,
+) -> Result<(), OpError> {
+    let predecessor = Some(ItemId::File(request.grant.file));
+    let copy = Declaration { parent: source.place.parent, name: name.to_owned(), predecessor };
+    let files = state.ops.files(&request.call);
+    match files.declare_predecessors(source.place.share, vec![copy]).await {
+        Ok(statuses) => match statuses[..] {
+            [DeclarationStatus::Restricted | DeclarationStatus::Open] => Ok(()),
+            _ => Err(Refusal::PermissionDenied.into()),
+        },
+        Err(OpError::Refused(Refusal::LevelTooLow { .. })) if !source.has_own_acl => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 /// A suggestion is a name or an extension. The host must repair it rather than refuse it.

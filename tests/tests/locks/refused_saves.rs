@@ -200,3 +200,32 @@ fn an_editor_stores_nothing_beyond_the_users_quota_access_or_password() {
     session.document.put(LOCK, "", &[]).expect(401);
     office.check_counters();
 }
+
+#[test]
+fn a_copy_of_a_restricted_document_is_restricted() {
+    let office = Office::start();
+    let (bob, suggested) = (&office.team.bob, "x-wopi-suggestedtarget");
+    let (_, mut session) = office.open(Product::Collabora, "pay.odt");
+    put(bob, "old.odt", "public");
+    let overwrite =
+        [("x-wopi-relativetarget", "old.odt"), ("x-wopi-overwriterelativetarget", "true")];
+    let mut names = Vec::new();
+    for target in [&[(suggested, "other.odt")][..], &[(suggested, ".pdf")], &overwrite] {
+        names.push(text(&session.document.save_as(target, "secret").expect(200).json()["Name"]));
+    }
+    put(bob, "pay.odt", "outside");
+    assert_eq!(session.save("secret", false), Reaction::AsksUser);
+    let resolve =
+        format!("{}/resolve?resolution=KEEP_BOTH", office.check_kept("pay.odt", "secret"));
+    office.api(bob, "POST", &resolve, "").expect(200);
+    for name in names {
+        assert_eq!(office.team.content(&name), "secret");
+        assert_ne!(office.cleo.try_run(&["cat", &format!("Team:/{name}")]).code, Some(0), "{name}");
+    }
+    let lists_copy = |user: &Client| user.run(&["ls", "Team:/"]).output.contains("(conflict");
+    assert!(lists_copy(bob) && !lists_copy(&office.cleo));
+
+    let open = office.editor.open(bob, &office.server.url, &office.team.file);
+    open.save_as(&[(suggested, ".pdf")], "public").expect(200);
+    assert_eq!(office.cleo.run(&["cat", "Team:/docs/plan.pdf"]).output, "public");
+}
