@@ -4,6 +4,7 @@
 //! would limit a download to the speed of one core. After an error the response is aborted before
 //! the central directory, so neither an HTTP client nor an unzip program takes it for complete.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -93,6 +94,7 @@ struct Encoder {
     parts: BoxStream<'static, Result<ArchivePart, OpError>>,
     writer: ZipWriter<StreamWriter<Output>>,
     output: Output,
+    paths: EntryPaths,
     entries: usize,
     path_bytes: usize,
 }
@@ -101,7 +103,14 @@ impl Encoder {
     fn new(parts: BoxStream<'static, Result<ArchivePart, OpError>>) -> Box<Self> {
         let output = Output::default();
         let writer = ZipWriter::new_stream(output.clone());
-        Box::new(Self { parts, writer, output, entries: 0, path_bytes: 0 })
+        Box::new(Self {
+            parts,
+            writer,
+            output,
+            paths: EntryPaths::default(),
+            entries: 0,
+            path_bytes: 0,
+        })
     }
 
     /// Returns the next bytes, and the encoder unless they are the last.
@@ -154,7 +163,7 @@ impl Encoder {
         if let Ok(seconds) = u32::try_from(seconds) {
             options = options.with_extended_timestamp(Some(seconds), None, None)?;
         }
-        Ok((safe_path(&entry.path), options))
+        Ok((self.paths.assign(&entry.path), options))
     }
 }
 
@@ -162,6 +171,35 @@ fn dos_time(seconds: i64) -> Option<DateTime> {
     let time = OffsetDateTime::from_unix_timestamp(seconds).ok()?;
     let (year, (hour, minute, second)) = (time.year().try_into().ok()?, time.to_hms());
     DateTime::from_date_and_time(year, time.month().into(), time.day(), hour, minute, second).ok()
+}
+
+/// Keeps paths distinct where an escaped name equals another name. Only paths that contain an
+/// escape sequence can collide, so only those are stored.
+#[derive(Default)]
+struct EntryPaths {
+    assigned: BTreeMap<String, String>,
+    taken: BTreeSet<String>,
+}
+
+impl EntryPaths {
+    /// Returns an item's path in the archive. A folder must come before its contents.
+    fn assign(&mut self, path: &str) -> String {
+        let safe = safe_path(path);
+        if !safe.contains("%5C") && !safe.contains("%3A") {
+            return safe;
+        }
+        let (folder, name) = safe.split_at(safe.rfind('/').map_or(0, |at| at + 1));
+        let assigned = path.rsplit_once('/').and_then(|(folder, _)| self.assigned.get(folder));
+        let folder = assigned.map_or_else(|| folder.to_owned(), |folder| format!("{folder}/"));
+        let (stem, extension) = name.split_at(name.rfind('.').unwrap_or(name.len()));
+        let (mut unique, mut number) = (format!("{folder}{name}"), self.taken.len());
+        while !self.taken.insert(unique.clone()) {
+            number += 1;
+            unique = format!("{folder}{stem} ({number}){extension}");
+        }
+        self.assigned.insert(path.to_owned(), unique.clone());
+        unique
+    }
 }
 
 /// Escapes what Windows reads as a separator or a drive. Shares with the name policy `any` allow

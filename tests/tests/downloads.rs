@@ -254,3 +254,16 @@ async fn the_audit_log_has_the_address_that_a_trusted_proxy_reports() {
     let events = owner.api.get(&format!("/sync/events?share_id={}", owner.share)).await;
     assert_eq!(header(events.headers(), "x-accel-buffering"), "no");
 }
+
+#[tokio::test]
+async fn escaped_names_stay_distinct_in_an_archive() {
+    let owner = Owner::start(|_| {}).await;
+    let names = ["a\\b.txt", "a%5Cb.txt", "a%5Cb (2).txt", "C:d", "C%3Ad", "e\\/f", "e%5C/f"];
+    owner.put(&names.map(|name| (name, name))).await;
+    let path = format!("/folders/root/content?share_id={}", owner.share);
+    let entries = unzip(owner.api.get(&path).await).await;
+    assert_eq!(entries.len(), names.len() + 2, "{entries:?}");
+    assert!(names.iter().all(|name| entries.values().any(|text| text == name)), "{entries:?}");
+    assert_eq!(entries.keys().filter(|path| path.ends_with("/f")).count(), 2, "{entries:?}");
+    assert!(entries.keys().all(|path| !path.contains(['\\', ':'])), "{entries:?}");
+}

@@ -39,6 +39,7 @@ mod recover;
 mod released;
 mod restarts;
 mod rot;
+mod rules;
 mod search;
 mod search_quality;
 mod specification;

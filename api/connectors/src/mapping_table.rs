@@ -1,6 +1,7 @@
 //! Reads and writes a connector's table of identity mappings, also as CSV from a spreadsheet.
 
 use std::collections::BTreeMap;
+use std::io::{Read, Take};
 
 use api_ops::meta::command::connector::MAPPINGS_MAX;
 use api_ops::meta::table::connector::{IdentityMapping, MappingTarget};
@@ -13,6 +14,10 @@ const SOURCE_HEADERS: [&str; 6] = ["source", "sid", "account", "principal", "ext
 const TARGET_HEADERS: [&str; 6] = ["target", "scaidrive", "email", "user", "group", "to"];
 /// The first characters of a cell that a spreadsheet would run as a formula.
 const FORMULA_STARTS: [char; 4] = ['=', '+', '-', '@'];
+/// Enough for the 16,384 columns of a spreadsheet.
+const ROW_BYTES_MAX: u64 = 64 << 10;
+/// The last row that can be the header.
+const HEADER_ROW_MAX: usize = 20;
 /// The most invalid rows that one error message names.
 const PROBLEMS_SHOWN: usize = 10;
 
@@ -41,26 +46,62 @@ pub fn parse_csv(bytes: &[u8]) -> Result<Vec<MappingRow>, String> {
         None => WINDOWS_1252,
     };
     let text = encoding.decode_with_bom_removal(bytes).0.replace("\r\n", "\n").replace('\r', "\n");
-    let found = [b',', b';', b'\t', b'|'].into_iter().find_map(|delimiter| rows(&text, delimiter));
-    found.unwrap_or_else(|| Err("the table needs a header row with source and target".to_owned()))
+    for delimiter in *b",;\t|" {
+        let mut reader = RowReader::new(&text, delimiter);
+        // Titles and `sep=;` may precede the header row.
+        for _ in 0..HEADER_ROW_MAX {
+            if let Some(columns) = reader.read()?.and_then(|(_, record)| columns(&record)) {
+                return rows(reader, delimiter, columns);
+            }
+        }
+    }
+    Err("the table needs a header row with source and target".to_owned())
 }
 
-/// Returns `None` if this delimiter gives no header row. Titles and `sep=;` may precede it.
-fn rows(text: &str, delimiter: u8) -> Option<Result<Vec<MappingRow>, String>> {
-    let mut builder = csv::ReaderBuilder::new();
-    builder.delimiter(delimiter).has_headers(false).flexible(true);
-    let mut records = builder.from_reader(text.as_bytes()).into_records().map_while(Result::ok);
-    let (source, target) = records.by_ref().take(20).find_map(|record| columns(&record))?;
+/// Reads rows of a limited length. A cell takes many times its length in memory.
+struct RowReader<'a> {
+    text: &'a [u8],
+    reader: csv::Reader<Take<&'a [u8]>>,
+}
+
+impl<'a> RowReader<'a> {
+    fn new(text: &'a str, delimiter: u8) -> Self {
+        let (text, mut builder) = (text.as_bytes(), csv::ReaderBuilder::new());
+        builder.delimiter(delimiter).has_headers(false).flexible(true);
+        Self { text, reader: builder.from_reader(text.take(0)) }
+    }
+
+    /// Returns the next row and its number.
+    fn read(&mut self) -> Result<Option<(u64, csv::StringRecord)>, String> {
+        // The reader's position is before any empty lines that precede the row.
+        let start = self.reader.position().clone();
+        let rest = self.text.get(start.byte() as usize..).unwrap_or_default();
+        let empty_lines = rest.iter().take_while(|byte| **byte == b'\n').count() as u64;
+        let (number, limit) = (start.line() + empty_lines, empty_lines + ROW_BYTES_MAX);
+        self.reader.get_mut().set_limit(limit + 1);
+        let mut record = csv::StringRecord::new();
+        let result = self.reader.read_record(&mut record);
+        match result.ok().filter(|_| self.reader.position().byte() - start.byte() <= limit) {
+            Some(is_row) => Ok(is_row.then_some((number, record))),
+            None => Err(format!(
+                "row {number} is longer than {ROW_BYTES_MAX} bytes, or a quotation mark in it is \
+                 not closed"
+            )),
+        }
+    }
+}
+
+fn rows(
+    mut reader: RowReader<'_>,
+    delimiter: u8,
+    (source, target): (usize, usize),
+) -> Result<Vec<MappingRow>, String> {
     let mut rows = Vec::new();
-    for record in records {
-        // The reader's position is before any empty lines that precede the record.
-        let start = record.position().map_or((0, 0), |at| (at.line(), at.byte() as usize));
-        let rest = text.as_bytes().get(start.1..).unwrap_or_default();
-        let number = start.0 + rest.iter().take_while(|byte| **byte == b'\n').count() as u64;
+    while let Some((number, record)) = reader.read()? {
         if record.iter().any(|cell| cell.contains('\n') && cell.contains(char::from(delimiter)))
             && record.len() <= source.max(target) + 1
         {
-            return Some(Err(format!("row {number}: a quotation mark is not closed")));
+            return Err(format!("row {number}: a quotation mark is not closed"));
         }
         let cell = |column| unescaped(record.get(column).unwrap_or_default().trim()).to_owned();
         let row = MappingRow { number, source: cell(source), target: cell(target) };
@@ -68,15 +109,15 @@ fn rows(text: &str, delimiter: u8) -> Option<Result<Vec<MappingRow>, String>> {
             rows.push(row);
         }
         if rows.len() > MAPPINGS_MAX {
-            return Some(Err(format!("the table has more than {MAPPINGS_MAX} rows")));
+            return Err(format!("the table has more than {MAPPINGS_MAX} rows"));
         }
     }
     if rows.is_empty() {
         let message = "no row has a target; fill in at least one, or send an empty JSON list to \
                        remove all mappings";
-        return Some(Err(message.to_owned()));
+        return Err(message.to_owned());
     }
-    Some(Ok(rows))
+    Ok(rows)
 }
 
 /// Finds the two columns in a header row: by exact name, or else by the first word.
@@ -219,6 +260,19 @@ mod tests {
         for empty in ["source,target", "Source;Target\r\n;\r\n", "source,target\nS-1-5,\n"] {
             assert!(error(empty).starts_with("no row has a target"), "{empty}");
         }
+    }
+
+    #[test]
+    fn the_length_limit_applies_to_each_row() {
+        for (head, row) in [("", "row 1 "), ("source,target\n\n", "row 3 ")] {
+            for cell in [",", "\"\n\",", "ü"] {
+                let text = head.to_owned() + &cell.repeat(100_000);
+                let error = parse_csv(text.as_bytes()).unwrap_err();
+                assert!(error.starts_with(row) && error.contains("longer than"), "{error}");
+            }
+        }
+        let row = format!("a,b{}{}", ",".repeat(60_000), "\n".repeat(90_000));
+        assert_eq!(pairs(format!("source,target\n{}", row.repeat(3)).as_bytes()).len(), 3);
     }
 
     proptest! {

@@ -11,6 +11,7 @@ use raft_meta::outcome::Invalid;
 use raft_meta::query::compliance::export::{self, HeldFile, HeldFiles, HeldVersion};
 use raft_meta::query::compliance::retention::{self, PolicyPreview};
 use raft_meta::query::version::Numbered;
+use raft_meta::table::budget::BudgetKind;
 use raft_meta::table::compliance::{ExportContents, RetentionAction, RetentionTerms};
 
 use crate::call::{Call, Ops};
@@ -168,8 +169,10 @@ impl Ops {
         };
         let (after, end) = (index.checked_sub(1).map(|at| ends[at]), ends.get(index).copied());
         let hold = (row.hold, row.created_at);
-        // A released hold is reported before the response starts.
+        // A released hold or a budget that is used up is reported before the response starts.
         self.held_files(&call, hold, after).await?;
+        let user = Some(call.user());
+        Box::pin(self.check_budget(call.tenant(), user, BudgetKind::EgressBytes, 1)).await?;
         self.propose(&call, RecordExportDownload { id, part }).await?;
         let source = ExportSource { ops: self.clone(), call: stale(&call), hold, end };
         let pages = stream::try_unfold((source.clone(), Some(after)), ExportSource::next_page);

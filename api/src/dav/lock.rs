@@ -118,7 +118,8 @@ pub(super) fn active_lock(resource: &Resource, view: &LockView, now: Timestamp) 
     let scope = if lock.scope == LockScope::Shared { "shared" } else { "exclusive" };
     let depth = if lock.deep { "infinity" } else { "0" };
     // Office shows the owner as the user who has the document open.
-    let owner = match lock.origin == LockOrigin::WebDav && !lock.owner.is_empty() {
+    let has_owner = lock.origin == LockOrigin::WebDav && !lock.owner.is_empty();
+    let owner = match has_owner && xml::is_well_formed(&lock.owner) {
         true => lock.owner.clone(),
         false => xml::escaped(&view.holder_name),
     };

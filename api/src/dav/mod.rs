@@ -16,6 +16,7 @@ mod proppatch;
 mod request;
 mod tree;
 mod xml;
+mod xml_name;
 
 use api_ops::Call;
 use api_ops::limits::RequestCost;

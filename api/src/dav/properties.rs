@@ -165,7 +165,8 @@ impl Selection {
                 out.extend(["</", tag, ">"]);
             }
         }
-        let stored = &subject.entry.properties.dead;
+        let stored = subject.entry.properties.dead.iter();
+        let stored: Vec<_> = stored.filter(|(_, value)| xml::is_well_formed(value)).collect();
         for (name, value) in stored.iter().filter(|_| self.is_all) {
             match self.is_names_only {
                 true => out.push_str(&xml::empty_element(name)),

@@ -10,10 +10,12 @@ use quick_xml::name::{NamespaceResolver, ResolveResult};
 use quick_xml::{NsReader, XmlVersion};
 
 use super::error::DavError;
+use super::xml_name::is_name;
 
 pub(super) const DECLARATION: &str = "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n";
 pub(super) const DAV: &str = "DAV:";
 const XML_NAMESPACE: &str = "http://www.w3.org/XML/1998/namespace";
+const XMLNS_NAMESPACE: &str = "http://www.w3.org/2000/xmlns/";
 
 /// Bytes of a request body.
 const BODY_MAX: usize = 1 << 20;
@@ -146,6 +148,11 @@ pub(super) async fn read(
     Ok(Some(element))
 }
 
+/// Returns whether stored XML can be part of a response. Release 0.2.0 accepted invalid names.
+pub(super) fn is_well_formed(content: &str) -> bool {
+    parse(&format!("<a>{content}</a>")).is_ok()
+}
+
 const MALFORMED: &str = "it is not well-formed";
 
 fn parse(text: &str) -> Result<Element, &'static str> {
@@ -215,7 +222,7 @@ fn start_element(
         let (namespace, local) = resolver.resolve_attribute(attribute.key);
         let name = expanded_name(namespace, local.into_inner())?;
         let value = attribute.normalized_value(XmlVersion::Implicit1_0).map_err(|_| MALFORMED)?;
-        if attributes.iter().any(|(other, _)| *other == name) {
+        if name.namespace == XMLNS_NAMESPACE || attributes.iter().any(|(other, _)| *other == name) {
             return Err(MALFORMED);
         }
         attributes.push((name, value.into_owned()));
@@ -223,7 +230,7 @@ fn start_element(
     let (namespace, local) = resolver.resolve_element(tag.name());
     let name = expanded_name(namespace, local.into_inner())?;
     // These cannot be written back as a default namespace.
-    if [XML_NAMESPACE, "http://www.w3.org/2000/xmlns/"].contains(&name.namespace.as_str()) {
+    if [XML_NAMESPACE, XMLNS_NAMESPACE].contains(&name.namespace.as_str()) {
         return Err("an element is in a reserved namespace");
     }
     Ok(Element { name, attributes, children: Vec::new() })
@@ -238,11 +245,9 @@ fn expanded_name(namespace: ResolveResult<'_>, local: &str) -> Result<PropertyNa
         ResolveResult::Unbound => String::new(),
         ResolveResult::Unknown(_) => return Err("a namespace prefix is not declared"),
     };
-    let starts_name =
-        |c: char| c == '_' || c.is_ascii_alphabetic() || c >= 'À' && c.is_alphabetic();
-    let is_name = local.starts_with(starts_name)
-        && local.chars().all(|c| starts_name(c) || c.is_ascii_digit() || matches!(c, '-' | '.'));
-    if !is_name || namespace.len() > NAMESPACE_MAX {
+    // No URI has these characters, and parsers use them to join a namespace and a name.
+    let is_uri = namespace.chars().all(|c| c > ' ' && c != '}' && is_xml_character(c));
+    if !is_name(local) || !is_uri || namespace.len() > NAMESPACE_MAX {
         return Err("a name or namespace is invalid or too long");
     }
     Ok(PropertyName { namespace, local: local.to_owned() })

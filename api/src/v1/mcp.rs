@@ -219,9 +219,11 @@ impl UserTools {
         let shown = pages[first..].iter().take_while(|(_, start)| *start < end);
         let shown: Vec<Value> =
             shown.map(|(page, start)| json!({ "page": page, "offset": start })).collect();
+        let part: String = text.chars().skip(offset).take(length).collect();
+        self.state.ops.charge_egress(&self.call.actor, part.len()).await?;
         Ok(json!({
             "file_id": file.to_string(),
-            "text": text.chars().skip(offset).take(length).collect::<String>(),
+            "text": part,
             "offset": offset,
             "next_offset": (end < total).then_some(end),
             "total_characters": total,

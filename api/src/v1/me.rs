@@ -1,7 +1,7 @@
 //! Handlers for the signed-in user's profile, shares, usage, favorites and invitations.
 
 use api_ops::meta::outcome::{ItemView, Noun};
-use api_ops::meta::query::{item, people, quota, recent, share};
+use api_ops::meta::query::{item, people, quota, recent, share, visible_usage};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::quota::QuotaTarget;
 use api_ops::meta::{Refusal, Scope, command};
@@ -177,7 +177,7 @@ async fn get_my_stats(
             let mut shares = Vec::new();
             for view in share::memberships(tables, viewer)? {
                 if view.mask.contains(node_base::Permission::Read) {
-                    let stats = recent::stats(tables, viewer, view.id)?;
+                    let stats = visible_usage::of_share(tables, viewer, view.id)?;
                     shares.push((view, stats));
                 }
             }

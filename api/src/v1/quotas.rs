@@ -4,7 +4,7 @@ use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::audit::{self, Counter, Subject};
 use api_ops::meta::query::people::{self, UserFilter};
-use api_ops::meta::query::{Denied, quota, quota_list, share};
+use api_ops::meta::query::{Denied, quota, quota_list, share, visible_usage};
 use api_ops::meta::table;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::table::quota::{LimitType, Quota as Row, QuotaTarget, Quotas};
@@ -318,7 +318,14 @@ async fn usage(
             } else {
                 None
             };
-            Ok((quota::usage(tables, target)?, drift, viewer.now()))
+            let mut used = quota::usage(tables, target)?;
+            if let (QuotaTarget::Share(_, share), false) = (target, viewer.administers()) {
+                // The bytes stay complete, because they explain the quota.
+                let visible = visible_usage::of_share(tables, viewer, share)?.usage;
+                used.usage.file_count = visible.file_count;
+                used.usage.folder_count = visible.folder_count;
+            }
+            Ok((used, drift, viewer.now()))
         })
         .await?;
     Ok(Json(present::quota::usage(target, used.usage, used.trash_bytes, now, drift)))

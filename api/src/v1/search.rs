@@ -1,7 +1,7 @@
 //! Handlers for keyword, semantic and hybrid search, prompt context and the state of the index.
 
-use api_ops::{Call, CallState};
-use api_search::{Filter, QUERY_BYTES_MAX, Query as SearchQuery};
+use api_ops::{Call, CallState, OpError};
+use api_search::{Filter, PassageHit, QUERY_BYTES_MAX, Query as SearchQuery};
 use api_types::v1::search::{
     ContextRequest, SearchContext, SearchHealth, SearchRequest, SearchResults, SemanticQuery,
     SemanticRequest, SemanticResults,
@@ -129,6 +129,7 @@ async fn run_semantic(
     query: SearchQuery,
 ) -> Result<SemanticResults, ApiError> {
     let passages = state.search.semantic(call, query.clone()).await?;
+    charge_passages(state, call, &passages).await?;
     let semantic_results = passages.into_iter().map(present::passage).collect();
     Ok(SemanticResults { query: query.text, semantic_results })
 }
@@ -160,7 +161,14 @@ pub(crate) async fn hybrid(
     }
     let query = Input::BODY.search(request)?;
     let hits = state.search.hybrid(call, query.clone(), alpha).await?;
-    Ok(present::results(query, hits))
+    let mut page = present::results(query, hits);
+    let passages = page.results.iter().filter_map(|result| result.chunk_content.as_ref());
+    let bytes = passages.map(String::len).sum();
+    if state.ops.charge_egress(&call.actor, bytes).await.is_err() {
+        // A user without budget can still find files.
+        page.results.iter_mut().for_each(|result| result.chunk_content = None);
+    }
+    Ok(page)
 }
 
 pub(crate) async fn context(
@@ -176,7 +184,19 @@ pub(crate) async fn context(
         offset: 0,
         limit: input.count("max_tokens", tokens, 1, TOKENS_MAX)?,
     };
-    Ok(present::context(state.search.context(call, query).await?))
+    let context = state.search.context(call, query).await?;
+    charge_passages(state, call, &context.passages).await?;
+    Ok(present::context(context))
+}
+
+/// Passages count as egress, because they can add up to entire files.
+async fn charge_passages(
+    state: &ApiState,
+    call: &Call,
+    passages: &[PassageHit],
+) -> Result<(), OpError> {
+    let bytes = passages.iter().map(|passage| passage.text.len()).sum();
+    state.ops.charge_egress(&call.actor, bytes).await
 }
 
 /// A search changes nothing, so a repeated request gets current results and permissions.

@@ -3,8 +3,9 @@
 mod content_rules;
 mod receiver;
 mod sinks;
-mod surfaces;
+pub(crate) mod surfaces;
 mod trail;
+mod values;
 mod webhooks;
 
 use std::path::Path;

@@ -7,20 +7,20 @@ use tests::Client;
 use super::receiver::Receiver;
 use super::{ADMIN, Admin, node, text};
 
-/// Returns an office editor that has nothing but a discovery document.
-fn editor() -> Receiver {
+/// Returns the URL of an office editor that has nothing but a discovery document.
+pub(crate) fn editor_url(extension: &str) -> String {
     let editor = Receiver::start("127.0.0.1");
-    let action = format!("<action name='edit' ext='odt' urlsrc='{}/edit?'/>", editor.url);
+    let action = format!("<action name='edit' ext='{extension}' urlsrc='{}/edit?'/>", editor.url);
     let zone = format!("<net-zone name='external-http'><app name='a'>{action}</app></net-zone>");
     editor.respond("200 OK", &format!("<wopi-discovery>{zone}</wopi-discovery>"));
-    editor
+    editor.url
 }
 
 #[test]
 fn sync_webdav_wopi_and_links_record_their_downloads() {
     let home = tempfile::tempdir().unwrap();
     let mut start = node(home.path());
-    start.environment.push(("SCAIDRIVE_WOPI_DISCOVERY_URL".to_owned(), editor().url));
+    start.environment.push(("SCAIDRIVE_WOPI_DISCOVERY_URL".to_owned(), editor_url("odt")));
     let server = start.ready();
     let (admin, cli) = (Admin::new(&server), Client::new(&server, ADMIN));
     let file = admin.upload("plan.odt", b"text");

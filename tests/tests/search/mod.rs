@@ -2,7 +2,7 @@
 
 mod bad_input;
 mod permissions;
-mod provider;
+pub(crate) mod provider;
 mod recovery;
 
 use std::path::Path;

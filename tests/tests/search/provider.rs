@@ -6,7 +6,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
 use serde_json::{Value, json};
 
-pub(super) const DIMENSION: usize = 64;
+pub(crate) const DIMENSION: usize = 64;
 /// Texts of this length or more are passages, and shorter ones queries.
 const PASSAGE_BYTES_MIN: usize = 30;
 
@@ -28,13 +28,13 @@ struct State {
 }
 
 #[derive(Clone)]
-pub(super) struct Provider {
-    pub(super) url: String,
+pub(crate) struct Provider {
+    pub(crate) url: String,
     shared: Arc<(Mutex<State>, Condvar)>,
 }
 
 impl Provider {
-    pub(super) fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a loopback port");
         let url = format!("http://{}/v1", listener.local_addr().expect("it is bound"));
         let provider = Self { url, shared: Arc::default() };

@@ -93,6 +93,15 @@ impl Ops {
         Ok(BudgetCharge { ops: self.clone(), counters, amount })
     }
 
+    /// Charges text that was extracted from files, and is about to be sent, as egress.
+    ///
+    /// # Errors
+    /// As for [`Self::charge_budget`].
+    pub async fn charge_egress(&self, actor: &Actor, bytes: usize) -> Result<(), OpError> {
+        Box::pin(EgressCharge::new(self.clone(), actor, bytes as u64)).await?.count_sent(bytes);
+        Ok(())
+    }
+
     /// Checks that `amount` fits into the budgets now, and charges nothing.
     ///
     /// # Errors

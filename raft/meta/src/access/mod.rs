@@ -14,6 +14,7 @@
 
 mod decide;
 mod explain;
+mod exposure;
 mod filter;
 mod pass;
 mod require;
@@ -35,6 +36,7 @@ use crate::tables::{Reader, TableError};
 
 pub(crate) use decide::{allowed_by, sort};
 pub use explain::{Explained, Reason, explain};
+pub(crate) use exposure::ExposureCheck;
 pub use filter::{FolderFilter, Memo};
 pub use pass::{Extent, Pass};
 pub(crate) use require::{

@@ -1,5 +1,8 @@
 //! Events: what happened, by whom, chained by hash so that a removed or altered one shows.
 
+mod subject;
+mod values;
+
 use node_base::TenantId;
 
 use super::{Step, Stop};
@@ -7,6 +10,13 @@ use crate::command::audit::{BufferedEvent, ClientInfo, Origin};
 use crate::query::audit_log;
 use crate::table::audit::{Category, Chains, Event, EventActor, Events, Severity};
 use crate::table::{self};
+use crate::tables::TableError;
+
+pub(crate) use subject::path;
+pub(crate) use values::PayloadText;
+use values::{Audited, Field};
+
+pub(crate) type Payload = Vec<(&'static str, String)>;
 
 /// An event to be recorded; time, caller and chain are added.
 pub(crate) struct Draft {
@@ -39,6 +49,47 @@ impl Draft {
         let severity = Severity::Warning;
         Self { severity, ..Self::info(category, action, resource, payload) }
     }
+}
+
+/// Adds the details that events have from feature level 3, except for keys that `payload` has.
+pub(crate) fn with_details(
+    step: &Step<'_>,
+    mut payload: Payload,
+    details: impl IntoIterator<Item = (&'static str, String)>,
+) -> Result<Payload, TableError> {
+    if step.level()? >= 3 {
+        for (key, text) in details {
+            if payload.iter().all(|(other, _)| *other != key) {
+                payload.push((key, text));
+            }
+        }
+    }
+    Ok(payload)
+}
+
+/// Adds `KEY` and `old_KEY` for each value in which two rows differ, from feature level 3. A row
+/// that is created has only new values, and one that is deleted only old ones.
+pub(crate) fn with_changes<T: Audited>(
+    step: &Step<'_>,
+    payload: Payload,
+    old: Option<&T>,
+    new: Option<&T>,
+) -> Result<Payload, TableError> {
+    let [old, new] = [old, new].map(|row| row.map(T::fields).unwrap_or_default());
+    let mut details = Vec::new();
+    for field in new.iter().filter(|field| !old.contains(field)) {
+        match field {
+            Field::Public { key, text, .. } => details.push((*key, text.clone())),
+            Field::Secret { .. } if old.is_empty() => {}
+            Field::Secret { changed_key, .. } => details.push((*changed_key, true.text())),
+        }
+    }
+    for field in old.into_iter().filter(|field| !new.contains(field)) {
+        if let Field::Public { old_key, text, .. } = field {
+            details.push((old_key, text));
+        }
+    }
+    with_details(step, payload, details)
 }
 
 /// Appends an event to the chain of the tenant it happened in.
@@ -80,7 +131,11 @@ pub(super) fn append(
     events: impl IntoIterator<Item = BufferedEvent>,
 ) -> Result<(), Stop> {
     let mut chain = audit_log::head(step.reader(), tenant)?;
-    for new in events {
+    let names_subjects = step.level()? >= 3;
+    for mut new in events {
+        if names_subjects {
+            subject::identify(step.reader(), &mut new)?;
+        }
         let mut event = Event {
             id: step.new_id(),
             at: step.now,
@@ -111,10 +166,14 @@ mod tests {
     use super::{Draft, Step, record};
     use crate::actor::SystemService;
     use crate::caller::Caller;
+    use crate::command::ItemCommand;
     use crate::fixture::Fixture;
     use crate::query::audit_log::{self, Verified};
+    use crate::query::feed::tests::Tree;
     use crate::table::acl::Target;
     use crate::table::audit::{Category, EventActor, Events};
+    use crate::table::cluster::AgreedLevels;
+    use crate::table::item::ItemId;
     use crate::table::{self, Table};
 
     /// Records an event for each kind of caller. Returns whether all were stored.
@@ -174,6 +233,22 @@ mod tests {
             assert_eq!(verify(&tables), Verified::Broken { number: key.1 });
             let drifts = crate::query::audit::recount(&tables, tenant).unwrap();
             assert_eq!(drifts[0].subject, crate::query::audit::Subject::IntactAuditEvent(key.1));
+        }
+    }
+
+    #[test]
+    fn events_about_items_have_no_payload_below_level_3() {
+        for level in [2, 3] {
+            let mut tree = Tree::new();
+            table::put::<AgreedLevels>(&mut tree.fixture.tables, &(), &level).unwrap();
+            let (item, to) = (ItemId::File(tree.file(None, "a", 1)), tree.place(None));
+            let rename = ItemCommand::Move { item, to, name: Some("b".to_owned()) };
+            for command in [rename, ItemCommand::Purge { item }] {
+                tree.run(tree.fixture.ann, command).unwrap();
+                let (_, event) =
+                    table::all::<Events>(&tree.fixture.tables, &()).unwrap().pop().unwrap();
+                assert_eq!(event.payload.is_empty(), level == 2, "{event:?}");
+            }
         }
     }
 

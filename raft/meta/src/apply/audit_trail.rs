@@ -74,6 +74,7 @@ fn configure(
     table::put::<AuditPolicies>(step.tables, &(tenant,), &new)?;
     let days = new.retention_days.map_or("unlimited".to_owned(), |days| days.to_string());
     let payload = vec![("retention_days", days), ("record_reads", new.records_reads.to_string())];
+    let payload = audit::with_changes(step, payload, Some(&old), Some(&new))?;
     let draft = Draft::warning(Category::Compliance, "audit.settings_updated", tenant, payload);
     audit::record(step, tenant, draft)
 }

@@ -38,7 +38,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ContentRuleCommand) -> Result<A
         ContentRuleCommand::Delete { id } => {
             let old = load::<ContentRules>(step, &(tenant, *id), Noun::ContentRule, None)?;
             table::delete::<ContentRules>(step.tables, &(tenant, *id))?;
-            record(step, (tenant, *id), old, "content_rule.deleted")?;
+            record(step, (tenant, *id), None, old, "content_rule.deleted")?;
         }
     }
     Ok(Answer::Done)
@@ -55,21 +55,24 @@ fn put(
         return Err(Refusal::invalid("pattern", Invalid::TooLong { max: PATTERN_BYTES_MAX }).into());
     }
     row.updated_at = step.now;
+    let old = table::get::<ContentRules>(step.reader(), &key)?;
     table::put::<ContentRules>(step.tables, &key, &row)?;
-    record(step, key, row, action)
+    record(step, key, old.as_ref(), row, action)
 }
 
 /// The pattern stays out of the event, since it often is the confidential text itself.
 fn record(
     step: &mut Step<'_>,
     (tenant, id): (TenantId, ContentRuleId),
+    old: Option<&ContentRule>,
     row: ContentRule,
     action: &'static str,
 ) -> Result<(), Stop> {
     let payload = vec![
-        ("name", row.name),
+        ("name", row.name.clone()),
         ("action", row.action.name().to_owned()),
         ("enabled", row.is_enabled.to_string()),
     ];
+    let payload = audit::with_changes(step, payload, old, Some(&row))?;
     audit::record(step, tenant, Draft::info(Category::Compliance, action, id, payload))
 }

@@ -10,7 +10,7 @@ use std::ops::ControlFlow;
 
 use node_base::{ClusterMap, Drive, Duration, Epoch, NodeId, Release, Sha256};
 
-use super::audit::{self, Draft};
+use super::audit::{self, Draft, PayloadText};
 use super::{Step, Stop, cluster, levels};
 use crate::access;
 use crate::caller::Caller;
@@ -90,6 +90,9 @@ fn operate(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answer, Stop
         }
         ClusterCommand::SetSeat { node, seat } => {
             let about = vec![("node", node.to_string()), ("seat", seat.name().to_owned())];
+            let old = table::get::<Nodes>(step.reader(), &(node.0,))?;
+            let old = old.map(|node| ("old_seat", node.seat.name().to_owned()));
+            let about = audit::with_details(step, about, old)?;
             (set_seat(step, *node, *seat)?, "cluster.seat_set", about)
         }
         ClusterCommand::RemoveDrained { node } => {
@@ -99,6 +102,9 @@ fn operate(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answer, Stop
         ClusterCommand::SetRepairRate { bytes_per_second } => {
             let told = bytes_per_second.map_or("none".to_owned(), |rate| rate.to_string());
             let about = vec![("bytes_per_second", told)];
+            let old = table::get::<RepairRates>(step.reader(), &())?;
+            let old = old.map(|rate| rate.bytes_per_second).text();
+            let about = audit::with_details(step, about, [("old_bytes_per_second", old)])?;
             (set_repair_rate(step, *bytes_per_second)?, "cluster.repair_rate_set", about)
         }
         _ => return Err(Refusal::WrongCaller.into()),

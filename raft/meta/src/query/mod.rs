@@ -40,6 +40,7 @@ pub mod upkeep;
 pub mod upload;
 pub mod vectorization;
 pub mod version;
+pub mod visible_usage;
 pub mod webhook;
 #[cfg(test)]
 mod workload;

@@ -1,11 +1,10 @@
-//! Lists of a person's own: what they touched last, what others let them see, how full it is.
+//! Lists of a person's own: what they touched last, what others let them see.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{Permission, ShareId};
+use node_base::Permission;
 
-use super::denied::Denied;
 use super::item;
 use super::page::{Page, Pager};
 use crate::access::{Memo, Viewer};
@@ -14,14 +13,11 @@ use crate::outcome::ItemView;
 use crate::table;
 use crate::table::acl::{Listed, Named, Target, Trustee};
 use crate::table::change::{ChangeKind, Changes, TenantChanges};
-use crate::table::item::{ItemId, Trash, Versions};
-use crate::table::quota::{QuotaTarget, Usage, Usages};
+use crate::table::item::ItemId;
 use crate::tables::{Reader, TableError};
 
 /// Changes that a list of recent items looks at.
 const CHANGES_MAX: usize = 5_000;
-/// Items of the trash that are summed one by one.
-const SUMMED_MAX: usize = 10_000;
 
 /// Files that the viewer made or changed last and may READ, the last one first: from the newest
 /// changes of the tenant, a bounded number of them.
@@ -146,52 +142,4 @@ fn opened(
         }
     }
     Ok(())
-}
-
-/// What a share holds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ShareStats {
-    pub usage: Usage,
-    /// Of its used bytes, what lies in the trash: summed over a bounded number of items.
-    pub trash_bytes: u64,
-}
-
-/// What a share holds: READ on its root.
-///
-/// # Errors
-/// Refused when the share is not there for the viewer, or may not be read.
-pub fn stats(tables: &dyn Reader, viewer: &Viewer, share: ShareId) -> Result<ShareStats, Denied> {
-    super::denied::readable_root(tables, viewer, share)?;
-    let tenant = viewer.tenant();
-    let usage = table::get::<Usages>(tables, &(QuotaTarget::Share(tenant, share),))?;
-    let mut trashed = Vec::new();
-    table::scan::<Trash>(tables, &(tenant, share), &mut |(_, _, id), _| {
-        trashed.push(id);
-        if trashed.len() < SUMMED_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-    })?;
-    let mut trash_bytes = 0u64;
-    let mut seen = 0;
-    while let Some(id) = trashed.pop().filter(|_| seen < SUMMED_MAX) {
-        seen += 1;
-        match id {
-            ItemId::File(file) => {
-                table::scan::<Versions>(tables, &(tenant, file), &mut |_, version| {
-                    trash_bytes = trash_bytes.saturating_add(version.size);
-                    ControlFlow::Continue(())
-                })?;
-            }
-            ItemId::Folder(folder) => {
-                let inside = (tenant, share, Some(folder));
-                table::scan::<crate::table::item::Children>(tables, &inside, &mut |_, child| {
-                    trashed.push(child.item);
-                    if trashed.len() < SUMMED_MAX {
-                        ControlFlow::Continue(())
-                    } else {
-                        ControlFlow::Break(())
-                    }
-                })?;
-            }
-        }
-    }
-    Ok(ShareStats { usage: usage.unwrap_or_default(), trash_bytes })
 }

@@ -298,6 +298,9 @@ pub enum RestorePhase {
     Revert(Option<ItemId>),
     /// Moves newer items to the trash.
     Trash(Option<ItemId>),
+    /// Replaces `Read` if an item has been in another share (feature level 3). Reads the tenant's
+    /// feed backwards. `has_gap` is set once a change in another share is no longer kept.
+    ReadTenant { entry: u64, share_entry: u64, has_gap: bool },
 }
 
 /// Numbers of items. One item can be both moved and reverted.
@@ -321,6 +324,7 @@ pub struct PastState {
     pub location: Option<(Parent, Name)>,
     /// Whether it existed and was not itself in the trash.
     pub was_live: Option<bool>,
+    /// A file may have other content. A folder may have changes inside that no feed lists.
     pub is_updated: bool,
 }
 

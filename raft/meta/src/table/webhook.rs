@@ -64,6 +64,11 @@ pub struct Webhook {
 }
 
 impl Webhook {
+    /// Returns the URL's host and port.
+    pub(crate) fn host(&self) -> &str {
+        self.url.split(['/', '?', '#']).nth(2).unwrap_or_default()
+    }
+
     pub fn wants(&self, action: &str) -> bool {
         self.events.iter().any(|pattern| matches_action(pattern, action))
     }

@@ -171,7 +171,7 @@ fn set(
     let before = table::get::<Budgets>(step.reader(), &key)?;
     let revision = before.as_ref().map_or(0, |row| row.revision);
     access::require_revision(step, revision)?;
-    let (id, mut warning_thresholds) = match before {
+    let (id, mut warning_thresholds) = match &before {
         Some(row) => (row.id, row.warning_thresholds),
         None => (step.new_id(), THRESHOLDS_DEFAULT),
     };
@@ -183,6 +183,7 @@ fn set(
     table::put::<Budgets>(step.tables, &key, &row)?;
     let mut payload = describe(key);
     payload.push(("limit", limit.to_string()));
+    let payload = audit::with_changes(step, payload, before.as_ref(), Some(&row))?;
     record(step, "budget.set", key.0, payload)?;
     let mut state = budget::state(step.reader(), (key, row), key.2.start(step.now))?;
     if state.usage.revision == 0 {
@@ -215,7 +216,8 @@ fn remove(
     for (key, row) in rows {
         access::require_revision(step, row.revision)?;
         delete(step, key)?;
-        record(step, "budget.removed", target, describe(key))?;
+        let payload = audit::with_changes(step, describe(key), Some(&row), None)?;
+        record(step, "budget.removed", target, payload)?;
     }
     Ok(())
 }
@@ -244,6 +246,8 @@ fn set_rate_limits(step: &mut Step<'_>, limits: &RateLimits) -> Result<(), Stop>
         field::within(name, limit.unwrap_or(1), 1, LIMIT_MAX)?;
         payload.push((name, limit.map_or_else(|| "default".to_owned(), |limit| limit.to_string())));
     }
+    let old = table::get::<TenantRateLimits>(step.reader(), &(id,))?.unwrap_or_default();
+    let payload = audit::with_changes(step, payload, Some(&old), Some(limits))?;
     table::put::<TenantRateLimits>(step.tables, &(id,), limits)?;
     record(step, "rate_limits.set", QuotaTarget::Tenant(id), payload)
 }

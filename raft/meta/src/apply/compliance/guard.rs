@@ -16,6 +16,7 @@ use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::query::compliance::coverage::{self, Coverage};
 use crate::table::compliance::{ComplianceRefusal, ExpiryCursor, ExpiryCursors, RuleId};
+use crate::table::conflict::{Conflicts, ItemConflicts};
 use crate::table::item::{
     Item, ItemId, Items, Parent, TrashByAge, Version, Versions, VersionsByAge,
 };
@@ -64,8 +65,35 @@ pub(crate) fn file_protection(
     item: &Item,
 ) -> Result<Option<Refusal>, TableError> {
     let ItemId::File(file) = id else { return Ok(None) };
-    let found = coverage.protection(step.reader(), (file, item), item.modified_at, step.now)?;
+    let written_at = match step.level()? {
+        ..3 => item.modified_at,
+        _ => last_written(step.reader(), (coverage.tenant, file), item)?,
+    };
+    let found = coverage.protection(step.reader(), (file, item), written_at, step.now)?;
     Ok(found.map(Refusal::Compliance))
+}
+
+/// Returns the time of a file's newest content. The losing or undecided side of a conflict can be
+/// newer than the file's modification time.
+fn last_written(
+    tables: &dyn Reader,
+    (tenant, file): (TenantId, FileId),
+    item: &Item,
+) -> Result<Timestamp, TableError> {
+    let mut newest = item.modified_at;
+    table::scan_back::<Versions>(tables, &(tenant, file), &mut |_, version| {
+        // Versions are numbered in the order in which they were superseded.
+        if version.superseded_at.is_some_and(|at| at <= newest) {
+            return ControlFlow::Break(());
+        }
+        newest = newest.max(version.created_at);
+        ControlFlow::Continue(())
+    })?;
+    for ((_, _, id), ()) in table::all::<ItemConflicts>(tables, &(tenant, ItemId::File(file)))? {
+        let content = table::get::<Conflicts>(tables, &(tenant, id))?.and_then(|row| row.content);
+        newest = content.map_or(newest, |version| newest.max(version.created_at));
+    }
+    Ok(newest)
 }
 
 fn search(

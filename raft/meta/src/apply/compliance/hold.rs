@@ -5,7 +5,7 @@ use node_base::{ExportId, HoldItemId, LegalHoldId, TenantId};
 use super::{binding, record};
 use crate::access;
 use crate::apply::people::field;
-use crate::apply::{Step, Stop};
+use crate::apply::{Step, Stop, audit};
 use crate::outcome::{Noun, Refusal};
 use crate::query::compliance::export::require_active;
 use crate::query::compliance::{pattern, subject_name};
@@ -71,10 +71,12 @@ pub(super) fn update(
     description: Option<&str>,
 ) -> Result<(), Stop> {
     let old = load_if_match(step, key)?;
-    let name = name.map_or(old.name, str::to_owned);
-    let description = description.map_or(old.description, str::to_owned);
-    save(step, key, LegalHold { name: name.clone(), description, ..old })?;
-    record(step, key.0, ("legal_hold.updated", false), key.1, vec![("name", name)])
+    let name = name.unwrap_or(&old.name).to_owned();
+    let description = description.unwrap_or(&old.description).to_owned();
+    let row = LegalHold { name: name.clone(), description, ..old };
+    let payload = audit::with_changes(step, vec![("name", name)], Some(&old), Some(&row))?;
+    save(step, key, row)?;
+    record(step, key.0, ("legal_hold.updated", false), key.1, payload)
 }
 
 pub(super) fn release(step: &mut Step<'_>, key: HoldKey) -> Result<(), Stop> {

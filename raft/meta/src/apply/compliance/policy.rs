@@ -6,7 +6,7 @@ use super::{binding, record};
 use crate::access;
 use crate::apply::job::retention;
 use crate::apply::people::field;
-use crate::apply::{Step, Stop};
+use crate::apply::{Step, Stop, audit};
 use crate::outcome::{Noun, Refusal};
 use crate::query::compliance::retention::check;
 use crate::table;
@@ -92,7 +92,8 @@ pub(super) fn put(
         Some(_) => ("retention_policy.updated", true),
         None => ("retention_policy.created", false),
     };
-    record(step, tenant, action, id, payload(&row))?;
+    let payload = audit::with_changes(step, payload(&row), old.as_ref(), Some(&row))?;
+    record(step, tenant, action, id, payload)?;
     Ok(id)
 }
 

@@ -1,5 +1,7 @@
 //! What takes days or exact timing: expiry, jobs that meet a new hold, and random restores.
 
+mod restores;
+
 use std::collections::BTreeMap;
 
 use node_base::{ConflictId, Duration, FileId, JobId, LegalHoldId, NodeId, Timestamp, UserId};
@@ -18,6 +20,7 @@ use crate::outcome::{Answer, Refusal};
 use crate::query::compliance::export::held_files;
 use crate::query::feed::tests::Tree;
 use crate::table::acl::Target;
+use crate::table::cluster::AgreedLevels;
 use crate::table::compliance::{
     ComplianceRefusal, RetentionAction, RetentionTerms, RetentionTrigger, RuleRevisions, Subject,
 };
@@ -27,6 +30,12 @@ use crate::table::share::ConflictStrategy;
 use crate::{query, table};
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
+
+fn at_level(level: u32) -> Tree {
+    let mut tree = Tree::new();
+    table::put::<AgreedLevels>(&mut tree.fixture.tables, &(), &level).expect("memory");
+    tree
+}
 
 fn run(tree: &mut Tree, user: UserId, command: ComplianceCommand) -> Answer {
     tree.fixture.run(user, Command::Compliance(command)).expect("the user may")
@@ -191,6 +200,36 @@ fn conflicted_file(tree: &mut Tree) -> (FileId, ConflictId) {
 fn resolve(tree: &mut Tree, conflict: ConflictId, strategy: ConflictStrategy) {
     let command = Command::Sync(SyncCommand::ResolveConflict { conflict, strategy });
     tree.fixture.run(tree.fixture.ann, command).expect("ann may");
+}
+
+#[test]
+fn a_minimum_counts_from_the_losing_or_undecided_side_of_a_conflict() {
+    for (level, is_resolved) in [(2, true), (3, true), (3, false)] {
+        let mut tree = at_level(level);
+        let (ann, root, file) = (tree.fixture.ann, tree.fixture.root, tree.file(None, "old", 1));
+        let terms = RetentionTerms {
+            scope: vec![Subject::Tenant],
+            trigger: RetentionTrigger::Modification,
+            minimum_days: 60,
+            retention_days: None,
+            action: RetentionAction::Delete,
+        };
+        let (name, description, replaces) = ("Policy".to_owned(), String::new(), None);
+        run(&mut tree, root, ComplianceCommand::PutPolicy { replaces, name, description, terms });
+        tree.fixture.pass(DAY * 400);
+        let stale = tree.commit(ann, FileDestination::Replace { file, base: Some(1.into()) }, 2);
+        let Ok(Answer::Conflicted { conflict, .. }) = stale else { panic!("{stale:?}") };
+        if is_resolved {
+            resolve(&mut tree, conflict, ConflictStrategy::ServerWins);
+        }
+        let item = ItemId::File(file);
+        tree.run(ann, ItemCommand::Delete { item }).expect("ann may");
+        assert_eq!(tree.run(ann, ItemCommand::Purge { item }).is_ok(), level == 2);
+        pass(&mut tree, 59);
+        assert_eq!(chain(&tree, item).is_some(), level == 3);
+        pass(&mut tree, 2);
+        assert!(chain(&tree, item).is_none());
+    }
 }
 
 /// Returns the sorted sizes of everything in an export that is created at `until`.

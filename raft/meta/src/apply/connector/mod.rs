@@ -20,7 +20,7 @@ use crate::table;
 use crate::table::audit::Category;
 use crate::table::connector::{
     Connector, ConnectorRuns, ConnectorState, ConnectorStates, Connectors, IdentityMapping,
-    IdentityMappings, MappingTarget, SourcePrincipals, StaleRecords, SyncRecords,
+    IdentityMappings, MappingTarget, SourcePrincipals, SourceSettings, StaleRecords, SyncRecords,
 };
 use crate::table::people::{ProvisioningSource, User, UserStatus, Users};
 use crate::tables::TableError;
@@ -98,7 +98,8 @@ fn create(step: &mut Step<'_>, new: &Connector) -> Result<ConnectorId, Stop> {
     };
     table::put::<Connectors>(step.tables, &key, &row)?;
     table::put::<ConnectorStates>(step.tables, &key, &state)?;
-    record(step, key, "connector.created", settings::describe(&row))?;
+    let payload = audit::with_changes(step, settings::describe(&row), None, Some(&row))?;
+    record(step, key, "connector.created", payload)?;
     Ok(key.1)
 }
 
@@ -131,6 +132,16 @@ fn update(step: &mut Step<'_>, id: ConnectorId, base: u64, new: &Connector) -> R
     table::put::<ConnectorStates>(step.tables, &key, &state)?;
     let mut payload = settings::describe(&row);
     payload.push(("secret_changed", (row.secret != old.secret).to_string()));
+    let payload = audit::with_changes(step, payload, Some(&old), Some(&row))?;
+    let payload = match (&old.source, &row.source) {
+        (SourceSettings::Smb(old), SourceSettings::Smb(new)) => {
+            audit::with_changes(step, payload, Some(old), Some(new))?
+        }
+        (SourceSettings::SharePoint(old), SourceSettings::SharePoint(new)) => {
+            audit::with_changes(step, payload, Some(old), Some(new))?
+        }
+        _ => payload,
+    };
     record(step, key, "connector.updated", payload)
 }
 
@@ -227,8 +238,11 @@ fn set_mappings(
             permission::require_known(step.reader(), key.0, *principal)?;
         }
     }
+    let old = table::get::<IdentityMappings>(step.reader(), &key)?.unwrap_or_default();
     table::put::<IdentityMappings>(step.tables, &key, &mappings.to_vec())?;
-    record(step, key, "connector.mappings_set", vec![("count", mappings.len().to_string())])
+    let payload = vec![("count", mappings.len().to_string())];
+    let payload = audit::with_details(step, payload, [("old_count", old.len().to_string())])?;
+    record(step, key, "connector.mappings_set", payload)
 }
 
 fn delete_stale_records(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {

@@ -79,9 +79,9 @@ pub(super) fn update(
     scopes: Option<Scopes>,
     external: Option<Option<&ExternalIdentity>>,
 ) -> Result<Answer, Stop> {
-    let (tenant, mut row, _) = load(step, id)?;
+    let (tenant, mut row, account) = load(step, id)?;
     access::require_revision(step, row.revision)?;
-    let mut payload = Vec::new();
+    let (old, mut payload) = (row.clone(), Vec::new());
     if let Some(name) = name {
         // The address stays, because clients send it as their user name.
         check_name(step, tenant, Some(id), name)?;
@@ -98,6 +98,9 @@ pub(super) fn update(
     }
     row.revision = step.index;
     table::put::<Users>(step.tables, &(tenant, id), &row)?;
+    let payload = audit::with_changes(step, payload, Some(&old), Some(&row))?;
+    let old_scopes = scopes.map(|_| ("old_scopes", scope_list(account.scopes)));
+    let payload = audit::with_details(step, payload, old_scopes)?;
     let draft = Draft::info(Category::Admin, "service_account.updated", id, payload);
     audit::record(step, tenant, draft)?;
     Ok(Answer::User { user: id, created: false })

@@ -3,8 +3,8 @@
 use node_base::{Name, Permission, TenantId, Timestamp};
 
 use super::place::{
-    bottom, change, list, live, name as named, policy, record, require_free, require_room, save,
-    touch, unlist,
+    bottom, change, list, live, name as named, policy, record_change, require_free, require_room,
+    save, touch, unlist,
 };
 use super::{trash, version};
 use crate::apply::{Step, Stop, feed, lock};
@@ -67,7 +67,7 @@ pub(crate) fn update(
         (ChangeKind::Renamed, ItemId::File(_)) => "file.renamed",
         _ => "file.changed",
     };
-    record(step, tenant, action, id, Vec::new())?;
+    record_change(step, action, &chain, Vec::new())?;
     super::view(step, id)
 }
 

@@ -8,8 +8,8 @@
 use node_base::{ConflictId, FileId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId};
 
 use super::place::{
-    bottom, change, list_new, live, name, new_item, policy, record, require_free, require_room,
-    save, target, touch,
+    bottom, change, list_new, live, name, new_item, policy, record, record_change, require_free,
+    require_room, save, target, touch,
 };
 use super::version;
 use crate::apply::permission::restrict::Age;
@@ -211,7 +211,7 @@ pub(crate) fn replace(step: &mut Step<'_>, chain: &Chain, prepared: Prepared) ->
     let version = new_version(step, user, Prepared { mime_type, ..prepared });
     supersede(step, tenant, id, item, version, ChangeKind::Updated)?;
     successor::inherit_after_overwrite(step, chain)?;
-    record(step, tenant, "file.updated", ItemId::File(id), Vec::new())
+    record_change(step, "file.updated", chain, Vec::new())
 }
 
 /// Puts a version on top of a file's others.
@@ -256,6 +256,9 @@ fn keep(step: &mut Step<'_>, chain: &Chain, prepared: &Prepared) -> Result<(), S
     (file.client_modified_at, file.executable) = (at, prepared.executable);
     version::restate(step, (tenant, id), file)?;
     save(step, tenant, ItemId::File(id), &mut item)?;
+    if step.level()? >= 3 {
+        record_change(step, "file.changed", chain, Vec::new())?;
+    }
     let draft = change(ItemId::File(id), &item, ChangeKind::Updated);
     feed::append(step, tenant, item.share, draft)
 }

@@ -432,7 +432,7 @@ pub(crate) fn new_item(
     })
 }
 
-/// A change of something in a tree, as it is recorded for audit.
+/// Records an audit event about an item. The item's name, path and share are added to the payload.
 pub(crate) fn record(
     step: &mut Step<'_>,
     tenant: TenantId,
@@ -448,6 +448,28 @@ pub(crate) fn record(
         payload,
     };
     audit::record(step, tenant, draft)
+}
+
+/// Like [`record`], with the old values of what has changed since `before` was read.
+pub(crate) fn record_change(
+    step: &mut Step<'_>,
+    action: &'static str,
+    before: &Chain,
+    mut payload: audit::Payload,
+) -> Result<(), Stop> {
+    let ((tenant, _), (id, old)) = (step.who()?, bottom(before)?);
+    if let Some(new) = table::get::<Items>(step.reader(), &(tenant, id))? {
+        if (old.share, old.parent, &old.name) != (new.share, new.parent, &new.name) {
+            let path = audit::path(step.reader(), tenant, &old)?;
+            payload = audit::with_details(step, payload, [("old_path", path)])?;
+            payload = audit::with_changes(step, payload, Some(&old), Some(&new))?;
+        }
+        if let (Body::File(old), Body::File(new)) = (&old.body, &new.body) {
+            payload = audit::with_details(step, payload, [("size", new.size.to_string())])?;
+            payload = audit::with_changes(step, payload, Some(old), Some(new))?;
+        }
+    }
+    record(step, tenant, action, id, payload)
 }
 
 /// A change row about an item where it lies now.

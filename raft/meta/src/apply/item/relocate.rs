@@ -8,7 +8,7 @@ use node_base::{FileId, Name, Permission, ShareId, TenantId, UserId};
 use super::commit::bytes;
 use super::place::{
     ITEMS_MAX, bottom, change, contents, discard, list, live, name as named, parent_of, policy,
-    record, require_free, require_room, save, target, touch, undiscard, unlist,
+    record_change, require_free, require_room, save, target, touch, undiscard, unlist,
 };
 use super::subtree::{Descendants, too_many};
 use super::{trash, version};
@@ -85,7 +85,7 @@ pub(crate) fn execute(step: &mut Step<'_>, transfer: &Transfer) -> Result<ItemVi
     let (id, item) = bottom(&transfer.source)?;
     crate::apply::save::history::note_leaving(step, step.who()?.0, id, &item)?;
     if transfer.target.share_id == item.share {
-        within(step, id, item, &transfer.target, transfer.name.clone())?;
+        within(step, transfer)?;
     } else {
         across(step, transfer)?;
     }
@@ -97,16 +97,12 @@ fn kept(name: &Name, from: &Chain, to: &Chain) -> Result<Name, Refusal> {
     if policy(from) == policy(to) { Ok(name.clone()) } else { named(name.as_str(), to) }
 }
 
-fn within(
-    step: &mut Step<'_>,
-    id: ItemId,
-    mut item: Item,
-    folder: &Chain,
-    name: Name,
-) -> Result<(), Stop> {
+fn within(step: &mut Step<'_>, transfer: &Transfer) -> Result<(), Stop> {
+    let Transfer { source, target: folder, name } = transfer;
+    let (id, mut item) = bottom(source)?;
     let (tenant, _) = step.who()?;
     let old = (item.parent, item.name.clone());
-    let new = (parent_of(folder), name);
+    let new = (parent_of(folder), name.clone());
     if old == new {
         return Ok(());
     }
@@ -122,7 +118,7 @@ fn within(
     let mut draft = change(id, &item, kind);
     draft.old = Some(old);
     feed::append(step, tenant, item.share, draft)?;
-    record(step, tenant, action(id), id, Vec::new())
+    record_change(step, action(id), source, Vec::new())
 }
 
 fn action(id: ItemId) -> &'static str {
@@ -172,7 +168,7 @@ pub(crate) fn conclude(
     draft.subtree = matches!(id, ItemId::Folder(_));
     feed::append(step, tenant, to, draft)?;
     feed::note_arrivals(step, tenant, to, below.iter().copied().chain([id]))?;
-    record(step, tenant, action(id), id, vec![("from_share", from.to_string())])
+    record_change(step, action(id), &moving.transfer.source, vec![("from_share", from.to_string())])
 }
 
 /// All that lies below an item, parents first; refused when it is too much for one command.

@@ -4,7 +4,7 @@ use node_base::{Name, NamePolicy, Permission, TenantId};
 
 use super::place::{
     bottom, change, contents, discard, folder_of, holder, list, live, permitted, policy, record,
-    require_room, save, touch, undiscard, unlist,
+    record_change, require_room, save, touch, undiscard, unlist,
 };
 use super::subtree::{Descendants, listed_below};
 use crate::access;
@@ -119,7 +119,7 @@ pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop>
         ItemId::Folder(_) => "folder.restored",
         ItemId::File(_) => "file.restored",
     };
-    record(step, tenant, action, id, Vec::new())?;
+    record_change(step, action, &chain, Vec::new())?;
     super::view(step, id)
 }
 

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use node_base::{Duration, FileId, Permission, ShareId, TenantId};
 
 use super::commit::{Prepared, bytes, file_item, new_version, supersede};
-use super::place::{live, record, save};
+use super::place::{live, record, record_change, save};
 use super::sweep::{Sweep, sweep};
 use crate::apply::compliance::guard::{self, Expiring};
 use crate::apply::quota::{self, Delta};
@@ -46,7 +46,7 @@ pub(crate) fn restore(step: &mut Step<'_>, file: FileId, number: u32) -> Result<
     let version = new_version(step, user, prepared);
     supersede(step, tenant, id, item, version, ChangeKind::Updated)?;
     let payload = vec![("version", number.to_string())];
-    record(step, tenant, "version.restored", ItemId::File(id), payload)?;
+    record_change(step, "version.restored", &chain, payload)?;
     super::view(step, ItemId::File(id))
 }
 

@@ -8,7 +8,7 @@
 use node_base::{JobId, Permission, Timestamp};
 
 use super::{create, fail, finish, nested, note_success, revert};
-use crate::access;
+use crate::access::{self, ExposureCheck};
 use crate::apply::audit::{self, Draft};
 use crate::apply::people::field;
 use crate::apply::{Step, Stop};
@@ -16,11 +16,12 @@ use crate::caller::Caller;
 use crate::chain::Chain;
 use crate::command::compliance::RESTORE_JOB;
 use crate::outcome::Refusal;
+use crate::query::compliance::history::FeedReader;
 use crate::query::compliance::restore::{self as plan, Planner};
 use crate::query::{self, Denied};
 use crate::table::acl::Target;
 use crate::table::audit::Category;
-use crate::table::change::{Changes, ShareFeeds};
+use crate::table::change::ShareFeeds;
 use crate::table::compliance::{
     ComplianceRefusal, ItemTarget, Restore, RestoreCounts, RestoreHistories, RestorePhase,
     RestoreRoot, RestoreSource, RestoreTask, RestoreTasks, Restores,
@@ -154,8 +155,8 @@ fn work(
         return Err(field::rule("id", "the folder was moved to another share").into());
     }
     let (after, is_trash_phase) = match state.phase {
-        RestorePhase::Read(from) => {
-            state.phase = read_feed(step, id, state, from, rows * PLANNING_FACTOR)?;
+        RestorePhase::Read(_) | RestorePhase::ReadTenant { .. } => {
+            state.phase = read_feed(step, id, state, rows * PLANNING_FACTOR)?;
             return Ok(false);
         }
         RestorePhase::Plan(after) => {
@@ -168,9 +169,10 @@ fn work(
         RestorePhase::Trash(after) => (after, true),
     };
     let tasks = page::<RestoreTasks>(step.reader(), id, after, rows)?;
+    let mut check = ExposureCheck::new(state.caller.tenant, step.now);
     for (item, task) in &tasks {
         if task.target.location.is_none() == is_trash_phase {
-            revert::carry_out(step, (id, state.root.share), *item, &mut state.counts)?;
+            revert::carry_out(step, (id, state.root.share), *item, &mut check, &mut state.counts)?;
             progress.done += 1;
         }
     }
@@ -195,35 +197,30 @@ fn page<T: Table<Key = (JobId, ItemId)>>(
     Ok(rows.take(limit).map(|(key, row)| (key.1, row)).collect())
 }
 
-/// Takes back up to `rows` changes, from number `from` down, and returns the next phase.
+/// Takes back up to `rows` changes, and returns the next phase.
 fn read_feed(
     step: &mut Step<'_>,
     id: JobId,
     state: &Restore,
-    from: u64,
     rows: usize,
 ) -> Result<RestorePhase, Stop> {
     let (tenant, share) = (state.caller.tenant, state.root.share);
     let RestoreSource::PointInTime(at) = state.source else { return Ok(RestorePhase::Plan(None)) };
-    for number in (1..=from).rev().take(rows) {
-        let Some(change) = table::get::<Changes>(step.reader(), &(tenant, share, number))? else {
-            let rule = "is older than the kept history; choose a later time";
-            return Err(field::rule("at", rule).into());
-        };
-        if change.at <= at {
-            return Ok(RestorePhase::Plan(None));
-        }
-        if let Target::Item(item) = change.target {
-            let past = table::get::<RestoreHistories>(step.reader(), &(id, item))?;
-            let mut past = past.unwrap_or_default();
-            plan::rewind(&mut past, &change);
+    let mut phase = state.phase;
+    for _ in 0..rows {
+        let tables = step.reader();
+        let history = &|item: ItemId| table::get::<RestoreHistories>(tables, &(id, item));
+        let reader = FeedReader { tables, tenant, share, at, history };
+        let (next, rewound) = reader.step(phase).map_err(stop)?;
+        if let Some((item, past)) = rewound {
             table::put::<RestoreHistories>(step.tables, &(id, item), &past)?;
         }
+        phase = next;
+        if phase == RestorePhase::Plan(None) {
+            break;
+        }
     }
-    Ok(match from.saturating_sub(rows as u64) {
-        0 => RestorePhase::Plan(None),
-        next => RestorePhase::Read(next),
-    })
+    Ok(phase)
 }
 
 /// Writes the tasks for the next `rows` items. Returns their number and the last item examined.

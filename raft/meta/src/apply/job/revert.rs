@@ -2,10 +2,10 @@
 
 use node_base::{JobId, Name, Permission, ShareId, VersionId, limits};
 
-use crate::access;
+use crate::access::{self, ExposureCheck};
 use crate::apply::item::place::{
-    bottom, change, holder, list, policy, record, require_room, save, target, touch, undiscard,
-    unlist,
+    bottom, change, holder, list, policy, record_change, require_room, save, target, touch,
+    undiscard, unlist,
 };
 use crate::apply::item::{relocate, trash, version};
 use crate::apply::{Step, Stop, feed};
@@ -26,6 +26,7 @@ pub(super) fn carry_out(
     step: &mut Step<'_>,
     context: Context,
     id: ItemId,
+    check: &mut ExposureCheck,
     counts: &mut RestoreCounts,
 ) -> Result<(), Stop> {
     let (tenant, _) = step.who()?;
@@ -44,7 +45,7 @@ pub(super) fn carry_out(
             }
         };
     }
-    order.into_iter().rev().try_for_each(|id| run_task(step, context, id, counts))
+    order.into_iter().rev().try_for_each(|id| run_task(step, context, id, check, counts))
 }
 
 fn pending(step: &Step<'_>, job: JobId, id: ItemId) -> Result<Option<RestoreTask>, TableError> {
@@ -55,6 +56,7 @@ fn run_task(
     step: &mut Step<'_>,
     context: Context,
     id: ItemId,
+    check: &mut ExposureCheck,
     counts: &mut RestoreCounts,
 ) -> Result<(), Stop> {
     let Some(task) = pending(step, context.0, id)? else { return Ok(()) };
@@ -64,10 +66,24 @@ fn run_task(
         &(context.0, id),
         &RestoreTask { is_done: true, ..task },
     )?;
+    let destination = location.as_ref().map(|(parent, _)| *parent);
+    let chain = match destination {
+        Some(_) if step.level()? >= 3 => Chain::of(step.reader(), step.who()?.0, id)?,
+        _ => None,
+    };
+    if let (Some(chain), Some(parent)) = (&chain, destination)
+        && check.exposes(step.reader(), chain, parent)?
+    {
+        counts.skipped += 1 + keep_folders(step, context.0, chain)?;
+        return Ok(());
+    }
     let mut outcomes = vec![step.attempt(|step| match location {
         Some(location) => place(step, context, id, location),
         None => discard(step, context, id),
     })?];
+    if let (Some(chain), Err(_)) = (&chain, &outcomes[0]) {
+        counts.skipped += keep_folders(step, context.0, chain)?;
+    }
     if let Some(version) = version {
         outcomes.push(step.attempt(|step| revert_content(step, context, id, version))?);
     }
@@ -85,6 +101,20 @@ fn run_task(
     }
     counts.include(failure);
     Ok(())
+}
+
+/// Cancels the tasks that would move the folders above an item to the trash, because the item has
+/// to stay in them. Returns their number.
+fn keep_folders(step: &mut Step<'_>, job: JobId, chain: &Chain) -> Result<u64, TableError> {
+    let mut kept = 0;
+    for (id, _) in chain.items.iter().skip(1).filter(|_| !chain.is_trashed()) {
+        if let Some(task) = pending(step, job, *id)?.filter(|task| task.target.location.is_none()) {
+            let task = RestoreTask { is_done: true, ..task };
+            table::put::<RestoreTasks>(step.tables, &(job, *id), &task)?;
+            kept += 1;
+        }
+    }
+    Ok(kept)
 }
 
 /// Returns an item's chain, and records its state for an undo unless that has been done.
@@ -217,5 +247,5 @@ fn undelete(
     draft.old = (old != (item.parent, item.name.clone())).then_some(old);
     feed::append(step, tenant, item.share, draft)?;
     let action = if matches!(id, ItemId::Folder(_)) { "folder.restored" } else { "file.restored" };
-    record(step, tenant, action, id, Vec::new())
+    record_change(step, action, chain, Vec::new())
 }

@@ -123,7 +123,9 @@ fn create(
         LinkKind::Download => "DOWNLOAD",
         LinkKind::Upload => "UPLOAD",
     };
-    record(step, "link.created", (tenant, id), root, vec![("link_type", kind.to_owned())])?;
+    let payload = vec![("link_type", kind.to_owned())];
+    let payload = audit::with_changes(step, payload, None, Some(&link.settings))?;
+    record(step, "link.created", (tenant, id), root, payload)?;
     Ok(Answer::Link(id))
 }
 
@@ -240,6 +242,7 @@ fn update(
 ) -> Result<Answer, Stop> {
     let only_disables = *change == LinkChange { disabled: Some(true), ..LinkChange::default() };
     let (tenant, mut link) = editable(step, id, only_disables)?;
+    let old = link.settings.clone();
     let changed = change.apply_to(&mut link.settings);
     settings::check(step.now, query::policy(step.reader(), tenant)?, &mut link, &changed)?;
     require_mail(step, &link, &changed)?;
@@ -249,7 +252,9 @@ fn update(
     }
     if !changed.is_empty() {
         table::put::<Links>(step.tables, &(tenant, id), &link)?;
-        record(step, "link.updated", (tenant, id), link.root, vec![("fields", changed.join(","))])?;
+        let payload = vec![("fields", changed.join(","))];
+        let payload = audit::with_changes(step, payload, Some(&old), Some(&link.settings))?;
+        record(step, "link.updated", (tenant, id), link.root, payload)?;
     }
     Ok(Answer::Link(id))
 }
@@ -284,7 +289,8 @@ fn update_policy(
     password_required: Option<bool>,
     max_lifetime_days: Option<Option<u32>>,
 ) -> Result<(), Stop> {
-    let mut policy = query::policy(step.reader(), tenant)?;
+    let old = query::policy(step.reader(), tenant)?;
+    let mut policy = old;
     policy.password_required = password_required.unwrap_or(policy.password_required);
     policy.max_lifetime_days = max_lifetime_days.unwrap_or(policy.max_lifetime_days);
     if let Some(max) = policy.max_lifetime_days {
@@ -296,6 +302,7 @@ fn update_policy(
         ("password_required", policy.password_required.to_string()),
         ("max_lifetime_days", lifetime),
     ];
+    let payload = audit::with_changes(step, payload, Some(&old), Some(&policy))?;
     audit::record(
         step,
         tenant,

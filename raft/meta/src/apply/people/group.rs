@@ -95,6 +95,7 @@ pub(super) fn edit(
     name: Option<&str>,
     description: Option<&str>,
 ) -> Result<Answer, Stop> {
+    let old = row.clone();
     if let Some(name) = name {
         take_name(step, tenant, group, name)?;
         if field::folded(name) != field::folded(&row.name) {
@@ -108,7 +109,9 @@ pub(super) fn edit(
         description.clone_into(&mut row.description);
     }
     table::put::<Groups>(step.tables, &(tenant, group), &row)?;
-    record(step, tenant, "group.updated", group, vec![("name", row.name)])?;
+    let payload =
+        audit::with_changes(step, vec![("name", row.name.clone())], Some(&old), Some(&row))?;
+    record(step, tenant, "group.updated", group, payload)?;
     Ok(Answer::Group(group))
 }
 

@@ -97,13 +97,15 @@ pub(super) fn update_partner(
     let row = table::get::<Partners>(step.reader(), &(partner,))?;
     let mut row = row.ok_or(Refusal::NotFound(Noun::Partner))?;
     access::require_row::<Partners>(step, &row)?;
+    let old = row.clone();
     if let Some(display_name) = display_name {
         field::display_name("display_name", display_name)?;
         display_name.clone_into(&mut row.display_name);
     }
     row.standing = standing.unwrap_or(row.standing);
     table::put::<Partners>(step.tables, &(partner,), &row)?;
-    record(step, "partner.updated", partner, standing_text(standing))?;
+    let payload = audit::with_changes(step, standing_text(standing), Some(&old), Some(&row))?;
+    record(step, "partner.updated", partner, payload)?;
     Ok(Answer::Partner(partner))
 }
 
@@ -171,6 +173,7 @@ pub(super) fn update_tenant(
     }
     require_no_lockout(step, standing, |id, _| id == tenant)?;
     access::require_row::<Tenants>(step, &row)?;
+    let old = row.clone();
     if let Some(display_name) = display_name {
         field::display_name("display_name", display_name)?;
         display_name.clone_into(&mut row.display_name);
@@ -181,7 +184,8 @@ pub(super) fn update_tenant(
     }
     row.standing = standing.unwrap_or(row.standing);
     table::put::<Tenants>(step.tables, &(tenant,), &row)?;
-    record_in(step, tenant, "tenant.updated", tenant, standing_text(standing))?;
+    let payload = audit::with_changes(step, standing_text(standing), Some(&old), Some(&row))?;
+    record_in(step, tenant, "tenant.updated", tenant, payload)?;
     Ok(Answer::Tenant(tenant))
 }
 

@@ -4,7 +4,7 @@ use node_base::{ShareId, TenantId, UserId, limits};
 
 use super::field;
 use crate::access;
-use crate::apply::audit::{self, Draft};
+use crate::apply::audit::{self, Draft, PayloadText};
 use crate::apply::{Step, Stop, credential, identity, share};
 use crate::caller::Caller;
 use crate::chain::Chain;
@@ -152,7 +152,7 @@ pub(crate) fn add(
         row.personal_share = Some(personal);
         table::put::<Users>(step.tables, &(tenant, user), &row)?;
     }
-    let payload = vec![("email", row.email)];
+    let payload = audit::with_changes(step, vec![("email", row.email.clone())], None, Some(&row))?;
     audit::record(step, tenant, Draft::info(Category::Admin, "user.created", user, payload))?;
     Ok(user)
 }
@@ -295,7 +295,7 @@ pub(super) fn update(
 ) -> Result<Answer, Stop> {
     let (tenant, mut row) = load_for_provisioner(step, user)?;
     access::require_revision(step, row.revision)?;
-    let mut payload = Vec::new();
+    let (old, mut payload) = (row.clone(), Vec::new());
     if let Some(display_name) = display_name {
         field::display_name("display_name", display_name)?;
         display_name.clone_into(&mut row.display_name);
@@ -315,20 +315,13 @@ pub(super) fn update(
             require_may_give(role)?;
         }
         row.admin_role = role;
-        payload.push(("admin_role", role.map_or("none", role_name).to_owned()));
+        payload.push(("admin_role", role.text()));
     }
     row.revision = step.index;
     table::put::<Users>(step.tables, &(tenant, user), &row)?;
+    let payload = audit::with_changes(step, payload, Some(&old), Some(&row))?;
     audit::record(step, tenant, Draft::info(Category::Admin, "user.updated", user, payload))?;
     Ok(Answer::User { user, created: false })
-}
-
-fn role_name(role: AdminRole) -> &'static str {
-    match role {
-        AdminRole::TenantAdmin => "tenant_admin",
-        AdminRole::PartnerAdmin => "partner_admin",
-        AdminRole::SuperAdmin => "super_admin",
-    }
 }
 
 /// A suspended user is refused from the next command and the next request on, on every node. Who is

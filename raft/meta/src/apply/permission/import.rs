@@ -2,7 +2,7 @@
 
 use super::list::Rights;
 use super::{change, manageable, record, require_known};
-use crate::apply::{Step, Stop};
+use crate::apply::{Step, Stop, audit};
 use crate::command::connector::ImportedAcl;
 use crate::table::acl::{Entry, Target, Trustee};
 use crate::table::item::ItemId;
@@ -37,6 +37,12 @@ pub(crate) fn import(step: &mut Step<'_>, item: ItemId, acl: &ImportedAcl) -> Re
         ("entries", entries.len().to_string()),
         ("inherit_from_parent", acl.inherits.to_string()),
     ];
+    let old = super::rights(step.reader(), tenant, &chain)?;
+    let old = [
+        ("old_entries", old.entries.len().to_string()),
+        ("old_inherit_from_parent", old.inherits.to_string()),
+    ];
+    let payload = audit::with_details(step, payload, old)?;
     change(step, &chain, Rights { entries, inherits: acl.inherits })?;
     record(step, tenant, "permission.imported", target, payload)
 }

@@ -211,9 +211,12 @@ fn add_entry(step: &mut Step<'_>, target: Target, wanted: Wanted) -> Result<Answ
         Trustee::Everyone | Trustee::CreatorOwner => {}
     }
     let mut rights = rights(step.reader(), tenant, &chain)?;
+    let old = rights.entries.iter().find(|entry| wanted.is_same_as(entry));
+    let old = old.map(|entry| ("old_permissions", entry.permissions.bits().to_string()));
+    let payload = audit::with_details(step, wanted.payload(), old)?;
     let id = wanted.put(&mut rights.entries, || step.new_id());
     change(step, &chain, rights)?;
-    record(step, tenant, "permission.entry_added", target, wanted.payload())?;
+    record(step, tenant, "permission.entry_added", target, payload)?;
     Ok(Answer::Entry(id))
 }
 
@@ -236,6 +239,8 @@ fn remove_entries(step: &mut Step<'_>, target: Target, which: EntryFilter) -> Re
             ("ace_type", effect_text(entry.effect).to_owned()),
             ("permissions", entry.permissions.bits().to_string()),
         ];
+        let details = [("applies_to", applies_text(entry.applies_to).to_owned())];
+        let payload = audit::with_details(step, payload, details)?;
         record(step, tenant, "permission.entry_removed", target, payload)?;
     }
     Ok(Answer::Done)
@@ -278,6 +283,8 @@ fn set_inheritance(
         ("inherit_from_parent", inherit.to_string()),
         ("copy_inherited", keep.inherited.to_string()),
     ];
+    let old = [("old_inherit_from_parent", (!inherit).to_string())];
+    let payload = audit::with_details(step, payload, old)?;
     record(step, tenant, "permission.inheritance_set", target, payload)?;
     Ok(Answer::Done)
 }

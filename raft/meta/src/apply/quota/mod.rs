@@ -379,6 +379,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &QuotaCommand) -> Result<Answer,
             step.who()?.0
         }
     };
+    let old = table::get::<Quotas>(step.reader(), &(target,))?;
     let (action, payload) = match command {
         QuotaCommand::Set {
             limit_bytes,
@@ -388,7 +389,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &QuotaCommand) -> Result<Answer,
             grace_extra_percent,
             ..
         } => {
-            let before = match table::get::<Quotas>(step.reader(), &(target,))? {
+            let before = match old.clone() {
                 Some(before) => {
                     access::require_row::<Quotas>(step, &before)?;
                     before
@@ -420,6 +421,8 @@ pub(crate) fn run(step: &mut Step<'_>, command: &QuotaCommand) -> Result<Answer,
             ("quota.exempt_set", vec![("exempt", exempt.to_string())])
         }
     };
+    let new = table::get::<Quotas>(step.reader(), &(target,))?;
+    let payload = audit::with_changes(step, payload, old.as_ref(), new.as_ref())?;
     let resource = Some(target_text(target));
     let draft =
         Draft { category: Category::Admin, severity: Severity::Info, action, resource, payload };

@@ -69,7 +69,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
         let (_, tenant, share, principal) = key;
         let Some(chain) = Chain::root(step.reader(), tenant, share)? else { continue };
         member::tell(step, tenant, &chain, principal, Some(role))?;
-        member::note(step, tenant, share, "share.member_expired", principal, Some(role))?;
+        member::note(step, tenant, share, "share.member_expired", principal, Some(role), None)?;
     }
     Ok(if is_indexed { announced } else { limit })
 }

@@ -4,6 +4,7 @@ use node_base::{NamePolicy, PermissionSet, Role, ShareId, TenantId, UserId, limi
 
 use super::{load, manageable, member, record, require_owner, tell};
 use crate::access;
+use crate::apply::audit::{self, PayloadText};
 use crate::apply::compliance::guard;
 use crate::apply::item::subtree::Descendants;
 use crate::apply::people::field;
@@ -15,7 +16,7 @@ use crate::table::acl::Target;
 use crate::table::change::ChangeKind;
 use crate::table::item::Trashed;
 use crate::table::people::{Principal, Tenants, UserGroups, UserStatus, Users};
-use crate::table::quota::QuotaTarget;
+use crate::table::quota::{QuotaTarget, Quotas};
 use crate::table::share::{Member, PurgedShares, Share, ShareKind, ShareSettings, Shares};
 use crate::table::{self};
 use crate::tables::TableError;
@@ -54,6 +55,9 @@ pub(super) fn create(step: &mut Step<'_>, new: &NewShare<'_>) -> Result<Answer, 
     let quota_bytes = quota_for(step, tenant, new.quota_bytes, is_admin)?;
     let share = make(step, tenant, user, new, quota_bytes)?;
     let payload = vec![("name", new.name.to_owned())];
+    let row = table::get::<Shares>(step.reader(), &(tenant, share))?;
+    let payload = audit::with_changes(step, payload, None, row.as_ref())?;
+    let payload = audit::with_details(step, payload, [("quota_bytes", quota_bytes.text())])?;
     record(step, tenant, "share.created", share, payload)?;
     Ok(Answer::Share(share))
 }
@@ -197,7 +201,11 @@ pub(super) fn update(
 ) -> Result<Answer, Stop> {
     let (tenant, chain) = manageable(step, share)?;
     access::require_revision(step, chain.share.revision)?;
+    let mut quotas = Vec::new();
     if let Some(quota_bytes) = update.quota_bytes {
+        let old = table::get::<Quotas>(step.reader(), &(QuotaTarget::Share(tenant, share),))?;
+        let old = old.map(|quota| quota.limit_bytes);
+        quotas = vec![("quota_bytes", quota_bytes.text()), ("old_quota_bytes", old.text())];
         access::require_admin(step)?;
         field::within("quota_bytes", quota_bytes.unwrap_or(0), 0, QUOTA_MAX)?;
         quota::set_limit(step, QuotaTarget::Share(tenant, share), quota_bytes)?;
@@ -230,7 +238,9 @@ pub(super) fn update(
         let before = permission::membership_before(tables, tenant, &chain, None, gave)?;
         permission::tell(step, tenant, &chain, before)?;
     }
-    let payload = vec![("name", row.name), ("is_public", is_public.to_string())];
+    let payload = vec![("name", row.name.clone()), ("is_public", is_public.to_string())];
+    let payload = audit::with_changes(step, payload, Some(&chain.share), Some(&row))?;
+    let payload = audit::with_details(step, payload, quotas)?;
     record(step, tenant, "share.updated", share, payload)?;
     Ok(Answer::Share(share))
 }

@@ -5,7 +5,7 @@ use node_base::{Role, ShareId, TenantId, Timestamp, limits};
 use super::{expiry, invitation, load, manageable, record};
 use crate::access;
 use crate::apply::people::field;
-use crate::apply::{Step, Stop, permission};
+use crate::apply::{Step, Stop, audit, permission};
 use crate::chain::Chain;
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
 use crate::table::people::Principal;
@@ -115,10 +115,11 @@ pub(super) fn join(
     }
     let (added_by, added_at) = (step.who()?.1, step.now);
     let member = Member { role, expires_at, added_by, added_at };
+    let old = table::get::<Members>(step.reader(), &(tenant, share, principal))?;
     let before = live_role(step, tenant, share, principal)?;
     put_member(step, tenant, share, principal, &member)?;
     tell(step, tenant, chain, principal, before)?;
-    note(step, tenant, share, "share.member_added", principal, Some(role))
+    note(step, tenant, share, "share.member_added", principal, Some(role), old)
 }
 
 /// A membership that is there, and that is not the owner's.
@@ -151,7 +152,8 @@ pub(super) fn update(
     expires_at: Option<Option<Timestamp>>,
 ) -> Result<Answer, Stop> {
     let (tenant, chain) = manageable(step, share)?;
-    let mut member = load_member(step, tenant, share, principal)?;
+    let old = load_member(step, tenant, share, principal)?;
+    let mut member = old.clone();
     let before = live_role(step, tenant, share, principal)?;
     if let Some(role) = role {
         check_role(role)?;
@@ -163,7 +165,7 @@ pub(super) fn update(
     }
     put_member(step, tenant, share, principal, &member)?;
     tell(step, tenant, &chain, principal, before)?;
-    note(step, tenant, share, "share.member_updated", principal, Some(member.role))?;
+    note(step, tenant, share, "share.member_updated", principal, Some(member.role), Some(old))?;
     Ok(Answer::Done)
 }
 
@@ -178,14 +180,14 @@ pub(super) fn remove(
         && caller.scopes.contains(crate::caller::Scope::FilesWrite)
         && live_role(step, caller.tenant, share, principal)?.is_some();
     let (tenant, chain) = if leaves { load(step, share)? } else { manageable(step, share)? };
-    load_member(step, tenant, share, principal)?;
+    let old = load_member(step, tenant, share, principal)?;
     let before = live_role(step, tenant, share, principal)?;
     drop_member_row(step, tenant, share, principal)?;
     if let (Principal::User(user), false) = (principal, leaves) {
         invitation::withdraw(step, tenant, share, user)?;
     }
     tell(step, tenant, &chain, principal, before)?;
-    note(step, tenant, share, "share.member_removed", principal, None)?;
+    note(step, tenant, share, "share.member_removed", principal, None, Some(old))?;
     Ok(Answer::Done)
 }
 
@@ -209,6 +211,7 @@ pub(super) fn note(
     action: &'static str,
     principal: Principal,
     role: Option<Role>,
+    old: Option<Member>,
 ) -> Result<(), Stop> {
     let id = match principal {
         Principal::User(user) => user.to_string(),
@@ -216,5 +219,7 @@ pub(super) fn note(
     };
     let role = role.map(|role| ("role", role.name().to_owned()));
     let payload = std::iter::once(("principal_id", id)).chain(role).collect();
+    let new = table::get::<Members>(step.reader(), &(tenant, share, principal))?;
+    let payload = audit::with_changes(step, payload, old.as_ref(), new.as_ref())?;
     record(step, tenant, action, share, payload)
 }

@@ -10,6 +10,7 @@ use node_base::{
 
 use super::apply::Batch;
 use crate::access;
+use crate::apply::audit::{self, PayloadText};
 use crate::apply::compliance::binding;
 use crate::apply::item::commit::{
     self, Prepared, bytes, create, file_item, file_of, insert_below, new_version, supersede,
@@ -233,6 +234,8 @@ pub(super) fn resolve(
     row.resolved = Some(Resolved { at: step.now, by: user, strategy });
     table::put::<Conflicts>(step.tables, &(tenant, id), &row)?;
     let payload = vec![("conflict", id.to_string())];
+    let details = [("name", row.item_name.as_str().to_owned()), ("resolution", strategy.text())];
+    let payload = audit::with_details(step, payload, details)?;
     record(step, tenant, "sync.conflict_resolved", row.item, payload)?;
     Ok(Answer::Conflict(id))
 }
@@ -337,6 +340,9 @@ fn decide_content(
     let (id, item) = file_item(&chain)?;
     let version = Version { created_by: user, created_at: step.now, ..version };
     supersede(step, tenant, id, item, version, ChangeKind::Updated)?;
+    if step.level()? >= 3 {
+        item::place::record_change(step, "file.updated", &chain, Vec::new())?;
+    }
     item::view(step, row.item).map(Some)
 }
 

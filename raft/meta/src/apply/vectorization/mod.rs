@@ -114,13 +114,14 @@ fn put_provider(
     table::put::<Providers>(step.tables, &(tenant, id), &row)?;
     let is_new_key = row.api_key.as_ref() != old.as_ref().and_then(|old| old.api_key.as_ref());
     let mut payload = vec![
-        ("name", row.name),
+        ("name", row.name.clone()),
         ("kind", row.kind.name().to_owned()),
-        ("model", row.model),
+        ("model", row.model.clone()),
         ("is_default", row.is_default.to_string()),
         ("api_key_changed", is_new_key.to_string()),
     ];
-    payload.extend(row.endpoint.map(|endpoint| ("endpoint", endpoint)));
+    payload.extend(row.endpoint.clone().map(|endpoint| ("endpoint", endpoint)));
+    let payload = audit::with_changes(step, payload, old.as_ref(), Some(&row))?;
     let action = match old {
         None => "vectorization.provider_created",
         Some(_) => "vectorization.provider_updated",
@@ -216,7 +217,9 @@ fn put_policy(
         None => "vectorization.policy_created",
         Some(_) => "vectorization.policy_updated",
     };
-    record(step, action, id, vec![("name", row.name), ("exclude", row.exclude.to_string())])
+    let payload = vec![("name", row.name.clone()), ("exclude", row.exclude.to_string())];
+    let payload = audit::with_changes(step, payload, old.as_ref(), Some(&row))?;
+    record(step, action, id, payload)
 }
 
 fn check_policy(row: &Policy) -> Result<(), Refusal> {

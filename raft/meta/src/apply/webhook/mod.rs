@@ -94,8 +94,9 @@ fn put(
 ) -> Result<(), Stop> {
     check(&row)?;
     row.updated_at = step.now;
+    let old = table::get::<Webhooks>(step.reader(), &key)?;
     table::put::<Webhooks>(step.tables, &key, &row)?;
-    record(step, key, &row, action)
+    record(step, key, old.as_ref(), &row, action)
 }
 
 fn check(row: &Webhook) -> Result<(), Refusal> {
@@ -132,7 +133,7 @@ fn delete(step: &mut Step<'_>, key: WebhookKey) -> Result<(), Stop> {
     }
     table::delete::<WebhookCursors>(step.tables, &key)?;
     table::delete::<Webhooks>(step.tables, &key)?;
-    record(step, key, &row, "webhook.deleted")
+    record(step, key, None, &row, "webhook.deleted")
 }
 
 fn resume(step: &mut Step<'_>, key: WebhookKey, from: Option<u64>) -> Result<(), Stop> {
@@ -153,15 +154,16 @@ fn resume(step: &mut Step<'_>, key: WebhookKey, from: Option<u64>) -> Result<(),
 fn record(
     step: &mut Step<'_>,
     (tenant, id): WebhookKey,
+    old: Option<&Webhook>,
     row: &Webhook,
     action: &'static str,
 ) -> Result<(), Stop> {
-    let host = row.url.split(['/', '?', '#']).nth(2).unwrap_or_default();
     let payload = vec![
         ("name", row.name.clone()),
-        ("host", host.to_owned()),
+        ("host", row.host().to_owned()),
         ("enabled", row.is_enabled.to_string()),
     ];
+    let payload = audit::with_changes(step, payload, old, Some(row))?;
     audit::record(step, tenant, Draft::info(Category::Admin, action, id, payload))
 }
 

@@ -195,8 +195,8 @@ impl Coverage {
         Ok(rules)
     }
 
-    /// Returns what forbids destroying a file's version from `modified_at`. With the file's own
-    /// modification time, the result holds for all its versions.
+    /// Returns what forbids destroying a file's version from `modified_at`. With the time of its
+    /// newest content, the result holds for all its versions.
     pub(crate) fn protection(
         &mut self,
         tables: &dyn Reader,

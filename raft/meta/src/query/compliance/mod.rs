@@ -2,6 +2,7 @@
 
 pub(crate) mod coverage;
 pub mod export;
+pub(crate) mod history;
 pub(crate) mod pattern;
 pub mod restore;
 pub mod retention;

@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, JobId, Name, Permission, TenantId, Timestamp, limits};
+use node_base::{Duration, FileId, JobId, Name, Permission, ShareId, TenantId, Timestamp, limits};
 
-use crate::access::{self, Viewer};
+use super::history::{FeedReader, History};
+use crate::access::{self, ExposureCheck, Memo, Viewer};
 use crate::apply::item::place::parent_of;
 use crate::apply::people::field;
 use crate::chain::Chain;
@@ -16,9 +17,9 @@ use crate::outcome::{ItemView, Noun, Refusal};
 use crate::query::{self, Denied};
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::change::{Arrivals, Change, ChangeKind, Changes, ShareFeeds};
+use crate::table::change::{Arrivals, Changes, ShareFeeds};
 use crate::table::compliance::{
-    ItemTarget, PastState, Restore, RestoreCounts, RestoreRoot, Restores,
+    ItemTarget, PastState, Restore, RestoreCounts, RestorePhase, RestoreRoot, Restores,
 };
 use crate::table::item::{Body, Item, ItemId, ItemState, Items, Parent, Version, Versions};
 use crate::table::job::Job;
@@ -120,22 +121,6 @@ pub(crate) fn check_time(
     Err(field::rule("at", &rule).into())
 }
 
-/// Takes a change back. Changes must be passed newest first.
-pub(crate) fn rewind(past: &mut PastState, change: &Change) {
-    let location = change.name.clone().map(|name| (change.parent, name));
-    match change.kind {
-        ChangeKind::Permissions => return,
-        ChangeKind::Created | ChangeKind::Restored => past.was_live = Some(false),
-        ChangeKind::Deleted => past.was_live = Some(true),
-        ChangeKind::Updated => past.is_updated = true,
-        ChangeKind::Moved | ChangeKind::Renamed => {}
-    }
-    past.location = change.old.clone().or(location);
-}
-
-/// Looks up what the change feed says about an item.
-pub(crate) type History<'a> = &'a dyn Fn(ItemId) -> Result<Option<PastState>, TableError>;
-
 /// Where an item was at the point in time.
 #[derive(Debug, Clone, Copy)]
 struct Placement {
@@ -185,6 +170,13 @@ impl<'a> Planner<'a> {
             };
             let past = (self.history)(id)?.unwrap_or_default();
             let row = table::get::<Items>(self.tables, &(self.tenant, id))?;
+            let is_foreign = |row: &Item| row.parent.is_none() && row.share != self.root.share;
+            if past.location.is_none()
+                && row.as_ref().is_some_and(is_foreign)
+                && query::level::agreed(self.tables)? >= 3
+            {
+                break unknown;
+            }
             let is_live =
                 row.as_ref().is_none_or(|row| !matches!(row.state, ItemState::Trashed(_)));
             let parent = past.location.map(|(parent, _)| parent).or(row.map(|row| row.parent));
@@ -237,6 +229,9 @@ impl<'a> Planner<'a> {
                 Some(old) if is_current(self.tables, (self.tenant, file), item, &old)? => {}
                 Some(old) => (decision.counts.reverted, version) = (1, Some(old.id)),
             }
+        }
+        if matches!(id, ItemId::Folder(_)) && past.is_updated && then.is_inside {
+            decision.counts.unavailable = u64::from(query::level::agreed(self.tables)? >= 3);
         }
         let is_moved = (item.parent, &item.name) != (location.0, &location.1);
         decision.counts.undeleted = u64::from(!is_live);
@@ -300,39 +295,86 @@ pub fn preview(
 ) -> Result<RestorePreview, Denied> {
     let (tenant, chain) = (viewer.tenant(), authorize(tables, viewer, target)?);
     let earliest = check_time(tables, viewer, &chain, at)?;
-    let (mut pasts, mut read) = (BTreeMap::<ItemId, PastState>::new(), 0);
-    table::scan_back::<Changes>(tables, &(tenant, chain.share_id), &mut |_, change| {
-        if change.at <= at || read == PREVIEW_CHANGES_MAX {
-            return ControlFlow::Break(());
-        }
-        read += 1;
-        if let Target::Item(id) = change.target {
-            rewind(pasts.entry(id).or_default(), &change);
-        }
-        ControlFlow::Continue(())
-    })?;
+    let (pasts, is_complete) = read_history(tables, (tenant, chain.share_id), at)?;
     let history =
         |id: ItemId| -> Result<Option<PastState>, TableError> { Ok(pasts.get(&id).cloned()) };
     let mut planner = Planner::new(tables, (tenant, root_of(&chain)), at, &history);
     let (mut counts, mut sample) = (RestoreCounts::default(), Vec::new());
+    let mut decisions = BTreeMap::new();
     for (id, past) in &pasts {
-        let decision = planner.decide(*id, past)?;
+        decisions.insert(*id, planner.decide(*id, past)?);
+    }
+    if query::level::agreed(tables)? >= 3 {
+        skip_exposing_moves(tables, viewer, &mut decisions)?;
+    }
+    let mut memo = Memo::new(viewer);
+    for (id, decision) in decisions {
+        // Hidden items are absent from the plan. The job reports those that it cannot restore.
+        if decision.target.is_some()
+            && !memo.mask(tables, id)?.is_some_and(|mask| mask.contains(Permission::Read))
+        {
+            continue;
+        }
         counts.include(decision.counts);
         if let Some(planned) = decision.target.filter(|_| sample.len() < SAMPLE_MAX)
-            && let Some(chain) = Chain::of(tables, tenant, *id)?
+            && let Some(chain) = Chain::of(tables, tenant, id)?
         {
             let verdict = viewer.verdict(tables, &chain)?;
             if verdict.is_override(Permission::Read) {
                 viewer.note_below(target);
             }
-            if verdict.mask().contains(Permission::Read) {
-                let view = query::item::view(tables, viewer, &chain)?;
-                let name = planned.location.map(|(_, name)| name);
-                sample.push(PlannedChange { view, name, counts: decision.counts });
+            let view = query::item::view(tables, viewer, &chain)?;
+            let name = planned.location.map(|(_, name)| name);
+            sample.push(PlannedChange { view, name, counts: decision.counts });
+        }
+    }
+    Ok(RestorePreview { earliest, counts, is_complete, sample })
+}
+
+/// Returns the earlier state of the changed items, and whether all changes were read.
+fn read_history(
+    tables: &dyn Reader,
+    (tenant, share): (TenantId, ShareId),
+    at: Timestamp,
+) -> Result<(BTreeMap<ItemId, PastState>, bool), Denied> {
+    let feed = table::get::<ShareFeeds>(tables, &(tenant, share))?.unwrap_or_default();
+    let mut pasts = BTreeMap::<ItemId, PastState>::new();
+    let mut phase = RestorePhase::Read(feed.last);
+    for _ in 0..PREVIEW_CHANGES_MAX {
+        let history: History<'_> = &|id| Ok(pasts.get(&id).cloned());
+        let (next, rewound) = FeedReader { tables, tenant, share, at, history }.step(phase)?;
+        pasts.extend(rewound);
+        phase = next;
+        if phase == RestorePhase::Plan(None) {
+            return Ok((pasts, true));
+        }
+    }
+    Ok((pasts, false))
+}
+
+/// Predicts the moves that the job skips because they add readers, and the new folders that it
+/// keeps for those items. The job itself checks each move when it is due.
+fn skip_exposing_moves(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    decisions: &mut BTreeMap<ItemId, Decision>,
+) -> Result<(), TableError> {
+    let (mut check, mut skipped) = (ExposureCheck::new(viewer.tenant(), viewer.now()), Vec::new());
+    let is_discarded = |id: &ItemId| decisions.get(id).is_some_and(|it| it.counts.trashed > 0);
+    for (id, decision) in &*decisions {
+        if let Some(ItemTarget { location: Some((parent, _)), .. }) = decision.target
+            && let Some(chain) = Chain::of(tables, viewer.tenant(), *id)?
+            && check.exposes(tables, &chain, parent)?
+        {
+            skipped.push(*id);
+            if !chain.is_trashed() {
+                skipped.extend(chain.items.iter().map(|(id, _)| *id).filter(is_discarded));
             }
         }
     }
-    Ok(RestorePreview { earliest, counts, is_complete: read < PREVIEW_CHANGES_MAX, sample })
+    let counts = RestoreCounts { skipped: 1, ..RestoreCounts::default() };
+    decisions.extend(skipped.into_iter().map(|id| (id, Decision { target: None, counts })));
+    Ok(())
 }
 
 /// Returns a restore that the viewer started or administers, with its job.

@@ -1,0 +1,136 @@
+//! Finds out whether moving an item within its share would give it new readers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use node_base::{Permission, TenantId, Timestamp, UserId};
+
+use super::{FolderFilter, Viewer};
+use crate::chain::Chain;
+use crate::table;
+use crate::table::acl::{Effect, Lists, Target, Trustee};
+use crate::table::item::{Item, ItemId, Parent};
+use crate::table::people::{GroupMembers, UserStatus, Users};
+use crate::table::share::Members;
+use crate::tables::{Reader, TableError};
+
+/// Users that one check evaluates. With more possible readers, a move counts as exposing.
+const READERS_MAX: usize = 20_000;
+
+/// What a result depends on: the items with ACLs from the item up, the same from its destination
+/// up, the owner if the item is a file, and whether the first ACL is the item's own.
+type Move = (Vec<ItemId>, Vec<ItemId>, Option<UserId>, bool);
+
+/// Checks moves in one share. It caches results, so it must not outlive a change of permissions.
+pub(crate) struct ExposureCheck {
+    tenant: TenantId,
+    now: Timestamp,
+    results: BTreeMap<Move, bool>,
+}
+
+impl ExposureCheck {
+    pub(crate) fn new(tenant: TenantId, now: Timestamp) -> Self {
+        Self { tenant, now, results: BTreeMap::new() }
+    }
+
+    /// Returns whether any user would gain READ on the chain's bottom, or on something in it, if it
+    /// were in the folder `to`.
+    pub(crate) fn exposes(
+        &mut self,
+        tables: &dyn Reader,
+        chain: &Chain,
+        to: Parent,
+    ) -> Result<bool, TableError> {
+        let moved = chain.items.first().filter(|(_, item)| item.inherits && item.parent != to);
+        let Some((id, item)) = moved else { return Ok(false) };
+        let to = to.map_or(Target::Share(chain.share_id), |id| Target::Item(ItemId::Folder(id)));
+        let from = chain.parent();
+        let to = Chain::of_target(tables, self.tenant, to)?;
+        let to = to.filter(|to| to.share_id == from.share_id && with_acls(to) != with_acls(&from));
+        let Some(to) = to else { return Ok(false) };
+        let owner = matches!(id, ItemId::File(_)).then_some(item.owner);
+        let key = (with_acls(chain), with_acls(&to), owner, item.has_own_entries);
+        if let Some(known) = self.results.get(&key) {
+            return Ok(*known);
+        }
+        let result = self.evaluate(tables, (*id, item), &from, &to)?;
+        self.results.insert(key, result);
+        Ok(result)
+    }
+
+    fn evaluate(
+        &self,
+        tables: &dyn Reader,
+        (id, item): (ItemId, &Item),
+        from: &Chain,
+        to: &Chain,
+    ) -> Result<bool, TableError> {
+        let Some(users) = self.possible_readers(tables, to, (id, item))? else { return Ok(true) };
+        for user in users {
+            let viewer = Viewer::of_user(tables, self.now, self.tenant, user)?;
+            let reads_in = |folder: &Chain| -> Result<[bool; 3], TableError> {
+                let filter = FolderFilter::of(tables, &viewer, folder)?;
+                let mask = filter.mask(tables, id, item)?;
+                let [others, own] = match id {
+                    ItemId::Folder(id) => filter.descend(tables, id, item)?.hands(),
+                    ItemId::File(_) => [mask; 2],
+                };
+                Ok([mask, others, own].map(|mask| mask.contains(Permission::Read)))
+            };
+            if reads_in(from)?.into_iter().zip(reads_in(to)?).any(|(old, new)| new && !old)
+                && table::get::<Users>(tables, &(self.tenant, user))?
+                    .is_some_and(|row| row.status != UserStatus::Deleted)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the users to whom `folder` may pass on READ, or `None` if they are too many.
+    fn possible_readers(
+        &self,
+        tables: &dyn Reader,
+        folder: &Chain,
+        (id, item): (ItemId, &Item),
+    ) -> Result<Option<BTreeSet<UserId>>, TableError> {
+        let (tenant, mut trustees) = (self.tenant, BTreeSet::new());
+        let mut targets: Vec<Target> = with_acls(folder).into_iter().map(Target::Item).collect();
+        if folder.items.iter().all(|(_, above)| above.inherits) {
+            targets.push(Target::Share(folder.share_id));
+            let members = table::all::<Members>(tables, &(tenant, folder.share_id))?;
+            trustees.extend(members.into_iter().map(|(key, _)| Trustee::from(key.2)));
+            trustees.extend(folder.share.is_public.then_some(Trustee::Everyone));
+        }
+        for target in targets {
+            let entries = table::get::<Lists>(tables, &(tenant, target))?.unwrap_or_default();
+            let allows = entries.iter().filter(|entry| entry.effect == Effect::Allow);
+            trustees.extend(allows.map(|entry| entry.trustee));
+        }
+        let mut users = BTreeSet::new();
+        for trustee in trustees {
+            match (trustee, id) {
+                (Trustee::User(user), _) => users.extend([user]),
+                (Trustee::CreatorOwner, ItemId::File(_)) => users.extend([item.owner]),
+                (Trustee::Group(id), _) => {
+                    let keys = table::some::<GroupMembers>(tables, &(tenant, id), READERS_MAX + 1)?;
+                    users.extend(keys.into_iter().map(|key| key.2));
+                }
+                (Trustee::Everyone | Trustee::CreatorOwner, _) => {
+                    let keys = table::some::<Users>(tables, &(tenant,), READERS_MAX + 1)?;
+                    users.extend(keys.into_iter().map(|key| key.1));
+                }
+            }
+            if users.len() > READERS_MAX {
+                return Ok(None);
+            }
+        }
+        Ok(Some(users))
+    }
+}
+
+/// Returns the items of a chain whose ACLs apply at its bottom.
+fn with_acls(chain: &Chain) -> Vec<ItemId> {
+    let last = chain.items.iter().position(|(_, item)| !item.inherits);
+    let items = chain.items.iter().take(last.map_or(usize::MAX, |last| last + 1));
+    items.filter(|(_, item)| item.has_own_entries || !item.inherits).map(|(id, _)| *id).collect()
+}
