@@ -196,7 +196,7 @@ audited! { row =>
     }
     SmbSettings {
         server_host: row.host, server_port: row.port, share_name: row.share, domain, username,
-        requires_encryption
+        require_encryption: row.requires_encryption
     }
     Tenant {
         display_name, status: row.standing, max_file_size_bytes: row.settings.max_file_size_bytes,
