@@ -38,7 +38,7 @@ fn events_have_old_and_new_values() {
     patch("/admin/tenant", body, days);
     let body = json!({"settings": {"max_versions": 3}, "quota_bytes": 900});
     patch(&share, body, "share.updated max_versions=3 old_max_versions=none quota_bytes=900");
-    let quota = format!("/quotas/share/{}", admin.share);
+    let quota = format!("/quotas/shares/{}", admin.share);
     check(admin, ("DELETE", &quota), Value::Null, "quota.removed name=Load old_limit_bytes=900");
 
     let group = create(admin, "/admin/groups", json!({"name": "A"}));

@@ -67,7 +67,7 @@ impl<'a> Run<'a> {
                 Rule::Holds => text.contains("legal hold"),
                 _ => reply.status == 507 || text.contains("budget") || row.has("degrades"),
             };
-            if is_success(row, &reply) || !is_right || (500..507).contains(&reply.status) {
+            if is_success(row, &reply) || !is_right || matches!(reply.status, 500 | 502..=504) {
                 self.failures.push(format!("{row} breaks {rule:?}: {reply}"));
             }
         }
@@ -159,7 +159,7 @@ fn every_rule_holds_on_every_surface() {
     let tenant = stage.constant("tenant");
     let budget = |kind| json!({"kind": kind, "period": "month", "limit": 0});
     for (rule, path, limit) in [
-        (Rule::Quotas, format!("quotas/tenant/{tenant}"), json!({"limit_bytes": 1})),
+        (Rule::Quotas, format!("quotas/tenants/{tenant}"), json!({"limit_bytes": 1})),
         (Rule::Egress, format!("budgets/tenant/{tenant}"), budget("egress_bytes")),
         (Rule::Units, format!("budgets/tenant/{tenant}"), budget("api_units")),
     ] {

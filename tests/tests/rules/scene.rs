@@ -69,7 +69,10 @@ impl Stage {
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut stage = Self {
             table: Table::read(),
-            constants: BTreeMap::from([("url".to_owned(), server.url.clone())]),
+            constants: BTreeMap::from([
+                ("url".to_owned(), server.url.clone()),
+                ("block".to_owned(), "x".repeat(2_048)),
+            ]),
             server,
             runtime: Runtime::new().expect("a runtime"),
             http: reqwest::Client::builder().timeout(PATIENCE).build().expect("a client"),

@@ -136,11 +136,12 @@ audited! { row =>
     }
     Budget { limit, warning_thresholds }
     Connector {
-        name, description, base_path, target_path, interval_minutes, watches_changes,
-        direction: row.rules.direction, conflict_resolution: row.rules.conflicts,
-        extensions: row.rules.extensions, excluded: row.rules.excluded,
-        hidden_files: row.rules.hidden_files, system_files: row.rules.system_files,
-        permissions: row.rules.permissions, versions: row.rules.versions,
+        name, description, base_path, target_path, sync_interval_minutes: row.interval_minutes,
+        watch_changes: row.watches_changes, sync_direction: row.rules.direction,
+        conflict_resolution: row.rules.conflicts, include_patterns: row.rules.extensions,
+        exclude_patterns: row.rules.excluded, sync_hidden_files: row.rules.hidden_files,
+        sync_system_files: row.rules.system_files, sync_permissions: row.rules.permissions,
+        sync_versions: row.rules.versions,
         identity_matching: row.rules.identity_matching
     }
     ContentRule {
