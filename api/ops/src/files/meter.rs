@@ -57,6 +57,14 @@ operations! {
 }
 
 impl Operation {
+    /// Returns whether the operation changes an existing upload session.
+    pub(super) const fn changes_session(self) -> bool {
+        matches!(
+            self,
+            Self::DeclareChunks | Self::PutChunks | Self::CompleteUpload | Self::AbortUpload
+        )
+    }
+
     /// Returns the cost against rate limits and the `api_units` budget.
     pub(super) const fn units(self) -> u64 {
         match self {

@@ -40,6 +40,8 @@ pub use sync::AppliedChanges;
 pub use transfer::Destination;
 pub use write::{FileDetails, FileWrite, StagedContent};
 
+use raft_meta::{Actor, Refusal, Scope};
+
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::limits::RequestCost;
@@ -82,6 +84,12 @@ impl Files<'_> {
                 Box::pin(self.ops.admit(self.call, RequestCost::units(operation.units()))).await?;
             }
             self.ops.meter().count_operation(operation);
+            // A session belongs to a user and has no ACL, through which a scope would apply.
+            if let (Actor::User(user), true) = (&self.call.actor, operation.changes_session())
+                && !user.scopes.contains(Scope::FilesWrite)
+            {
+                return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+            }
             work.await.inspect_err(|error| {
                 let (operation, user) = (operation.name(), self.call.user());
                 tracing::debug!(operation, %user, %error, "file operation failed");
