@@ -40,6 +40,7 @@ mod released;
 mod restarts;
 mod rot;
 mod rules;
+mod saving_sync;
 mod search;
 mod search_quality;
 mod specification;

@@ -2,6 +2,8 @@
 
 use api_types::v1::Item;
 use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
+use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
+use api_types::v1::restrictions::{RestrictedItemList, RestrictionsQuery};
 use api_types::v1::sync::{
     AcknowledgeCursor, Applied, Apply, Changes, ChangesQuery, Device, RegisterDevice, SnapshotEnd,
     SnapshotLine, SnapshotQuery,
@@ -49,6 +51,28 @@ impl Client {
     /// As [`Client::ask`]; what one change met is in its own result.
     pub async fn apply(&self, changes: &Apply) -> Result<Applied, CallError> {
         self.ask(Call::post(&["sync", "apply"]).json(changes)?).await
+    }
+
+    /// Names the items that the next writes come from, so that their restrictions carry over.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]; 503 until all nodes of the cluster support it.
+    pub async fn declare_predecessors(
+        &self,
+        request: &DeclarePredecessors,
+    ) -> Result<DeclaredPredecessors, CallError> {
+        self.ask(Call::post(&["sync", "predecessors"]).briefly().json(request)?).await
+    }
+
+    /// Returns one page of a share's restricted items.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn restricted_items(
+        &self,
+        query: &RestrictionsQuery,
+    ) -> Result<RestrictedItemList, CallError> {
+        self.ask(Call::get(&["sync", "restrictions"]).query(query)).await
     }
 
     /// The conflicts that nobody has settled, all pages.

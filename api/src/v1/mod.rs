@@ -37,6 +37,7 @@ mod providers;
 pub mod quotas;
 pub mod realtime;
 mod restores;
+mod restrictions;
 mod retention;
 mod scaikey;
 pub(crate) mod search;

@@ -32,6 +32,7 @@ use crate::state::ApiState;
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(status))
+        .routes(routes!(super::restrictions::list))
         .routes(routes!(changes))
         .routes(routes!(snapshot))
         .routes(routes!(acknowledge))

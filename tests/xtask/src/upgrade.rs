@@ -8,8 +8,8 @@ use std::process::Command;
 use crate::failure::Failure;
 use crate::project::{Project, cargo, run};
 
-/// The commit of release 0.1.0.
-const RELEASED: &str = "00edf14";
+/// The commit of release 0.2.0.
+const RELEASED: &str = "aceb41d";
 
 /// Takes `[--from DIR] [CHECK...]`, where `DIR` holds the released binaries.
 pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failure> {

@@ -1,21 +1,21 @@
 //! Decides which local entries are which base entries, wherever they are now.
 //!
-//! The evidence is used in order of strength: the inode with its birth time, equal content, the
-//! children of a folder, the position, and last a guess that keeps a restricted item restricted.
+//! The evidence is used in order of strength: the steps of a save, the inode with its birth time,
+//! equal content, the children of a folder, and the position. It must be strong, because an item's
+//! external links serve whatever takes its identity.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::NamePolicy;
+use node_base::save_names::{is_backup_of, is_derived_from, is_temporary};
 
 use crate::names;
 use crate::options::Options;
-use crate::tree::{Access, Base, Inode, Local, Stamp, Trees, is_within, join, split};
+use crate::tree::{Base, Inode, Local, Stamp, Trees, is_within, join, split};
 
 /// How many missing files of the same size a new file is compared with, on each side of its path.
 const NEIGHBOURS: usize = 2;
-/// How many new siblings are considered as the successor of one missing item.
-const SUCCESSORS_MAX: usize = 1_000;
 
 /// Pairs of a new local file and a missing base file that may have the same content. The caller
 /// compares them and puts those that do into [`Trees::copies`].
@@ -47,19 +47,6 @@ pub fn possible_copies(trees: &Trees, options: &Options) -> Vec<(String, String)
     pairs
 }
 
-/// The base paths of items whose identity is uncertain. The caller looks up their permissions and
-/// fills in [`Trees::access`].
-pub fn uncertain(trees: &Trees, options: &Options) -> Vec<String> {
-    let matching = Matching::by_evidence(trees, options);
-    let siblings = matching.new_by_folder();
-    let has_successor = |path: &&str| {
-        let group = (split(path).0, trees.base[*path].is_folder());
-        siblings.contains_key(&group) && matching.has_vanished(path)
-    };
-    let missing = matching.missing.iter().copied().filter(has_successor);
-    missing.chain(matching.overwrites.iter().copied()).map(str::to_owned).collect()
-}
-
 /// Which base entry each local entry is.
 pub(crate) struct Matching<'a> {
     trees: &'a Trees,
@@ -70,16 +57,16 @@ pub(crate) struct Matching<'a> {
     new: BTreeSet<&'a str>,
     /// Base paths without a match.
     missing: BTreeSet<&'a str>,
-    /// Base paths of both files wherever one was renamed over another.
-    overwrites: Vec<&'a str>,
 }
 
 impl<'a> Matching<'a> {
     pub(crate) fn of(trees: &'a Trees, options: &Options) -> Self {
-        let mut matching = Self::by_evidence(trees, options);
-        if !trees.access.is_empty() {
-            matching.match_restricted();
+        let mut matching = Self::by_inode(trees, options);
+        if !matching.new.is_empty() && !matching.missing.is_empty() {
+            matching.match_copies();
+            matching.match_children();
             matching.match_positions();
+            matching.match_namesakes();
         }
         matching
     }
@@ -94,14 +81,13 @@ impl<'a> Matching<'a> {
         self.found.iter().any(|(local, base)| local != base)
     }
 
-    fn by_evidence(trees: &'a Trees, options: &Options) -> Self {
-        let mut matching = Self::by_inode(trees, options);
-        if !matching.new.is_empty() && !matching.missing.is_empty() {
-            matching.match_copies();
-            matching.match_children();
-            matching.match_positions();
-        }
-        matching
+    /// The local and base paths of the entries whose path or inode changed.
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.found.iter().map(|(local, base)| (*local, *base))
+    }
+
+    pub(crate) fn is_missing(&self, base: &str) -> bool {
+        self.missing.contains(base)
     }
 
     fn by_inode(trees: &'a Trees, options: &Options) -> Self {
@@ -119,9 +105,9 @@ impl<'a> Matching<'a> {
             }
         }
         missing.extend(bases.map(|(path, _)| path.as_str()));
-        let (found, overwrites) = (BTreeMap::new(), Vec::new());
         let policy = options.collision_policy();
-        let mut matching = Self { trees, policy, found, new, missing, overwrites };
+        let mut matching = Self { trees, policy, found: BTreeMap::new(), new, missing };
+        matching.match_set_aside();
         if !matching.missing.is_empty() {
             matching.match_inodes();
         }
@@ -136,6 +122,24 @@ impl<'a> Matching<'a> {
         }
     }
 
+    /// An earlier round saw only the first step of a save. The new file at the document's name is
+    /// the document, and the backup is a new item.
+    fn match_set_aside(&mut self) {
+        let trees = self.trees;
+        for (backup, base) in &trees.base {
+            let Some(path) = trees.set_aside.get(base.id()) else { continue };
+            let is_filled = trees.local.get(path).is_some_and(|local| !local.is_folder())
+                && self.new.contains(path.as_str())
+                && !trees.base.contains_key(path);
+            if is_filled && is_backup_path(backup, path) && self.is_free_for(path, backup) {
+                if self.missing.insert(backup) {
+                    self.new.insert(backup);
+                }
+                self.pair(path, backup);
+            }
+        }
+    }
+
     fn match_inodes(&mut self) {
         let trees = self.trees;
         let mut numbers: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
@@ -144,36 +148,48 @@ impl<'a> Matching<'a> {
         }
         numbers.remove(&0);
         let present: BTreeSet<Inode> = self.new.iter().map(|at| trees.local[*at].inode()).collect();
-        let mut new: Vec<&str> = self.new.iter().copied().collect();
-        // A file's position depends on the identity of its folder.
-        new.sort_by_key(|path| !trees.local[*path].is_folder());
-        for to in new {
+        let source = |matching: &Self, to: &str| {
             let candidates = numbers.get(&trees.local[to].inode().number).into_iter().flatten();
-            let mut candidates = candidates.copied().filter(|from| self.missing.contains(from));
-            let Some(from) = candidates.find(|from| is_renamed(trees, from, to)) else { continue };
+            let mut candidates = candidates.copied().filter(|from| matching.is_missing(from));
+            candidates.find(|from| is_renamed(trees, from, to))
+        };
+        // A file's position depends on the identity of its folder.
+        let (folders, files): (Vec<&str>, Vec<&str>) =
+            self.new.iter().partition(|path| trees.local[**path].is_folder());
+        for to in folders {
+            if let Some(from) = source(self, to) {
+                self.pair(to, from);
+            }
+        }
+        // A file that became a backup leaves its identity to the file that took its name.
+        for to in &files {
+            let Some(from) = source(self, to) else { continue };
+            let ((folder, backup), name) = (split(to), split(from).1);
+            if let Some(&saved) = self.new.get(join(folder, name).as_str())
+                && is_backup_of(backup, name)
+                && self.position(saved) == Some(from)
+            {
+                self.pair(saved, from);
+            }
+        }
+        for to in files {
+            let Some(from) = source(self, to) else { continue };
             let is_overwritten = |target: &&str| {
                 let base = &trees.base[*target];
                 *target != from && !base.is_folder() && !present.contains(&base.inode())
             };
-            if let Some(target) = self.position(to).filter(is_overwritten) {
-                self.overwrites.extend([from, target]);
-                if self.is_saved_over(from, target) {
-                    continue;
-                }
+            let target = self.position(to).filter(is_overwritten);
+            if !target.is_some_and(|target| self.is_saved_over(from, target)) {
+                self.pair(to, from);
             }
-            self.pair(to, from);
         }
     }
 
     /// Whether renaming the file `from` over `target` is an edit of `target`, as when a program
     /// saves through a temporary file that was synced in between.
     fn is_saved_over(&self, from: &str, target: &str) -> bool {
-        let is_restricted = |path| self.access(path) == Some(Access::Restricted);
-        let (draft, name) = (split(from).1, split(target).1);
-        let is_draft = draft != name && draft.contains(name)
-            || [".tmp", ".temp", ".part", ".new"].iter().any(|end| draft.ends_with(end));
         let is_backed_up = self.trees.left_at(self.trees.base[target].inode()).is_some();
-        !is_restricted(from) && (is_restricted(target) || is_draft || is_backed_up)
+        is_backed_up || is_draft_of(split(from).1, split(target).1)
     }
 
     fn match_copies(&mut self) {
@@ -217,7 +233,7 @@ impl<'a> Matching<'a> {
     }
 
     /// The missing base entry with the same folder and name as a local entry.
-    fn position(&self, local: &'a str) -> Option<&'a str> {
+    pub(crate) fn position(&self, local: &'a str) -> Option<&'a str> {
         let (folder, name) = split(local);
         self.missing.get(join(self.base_of(folder)?, name).as_str()).copied()
     }
@@ -237,44 +253,20 @@ impl<'a> Matching<'a> {
         }
     }
 
-    /// A restricted item vanished and a sibling appeared. The sibling may be that item, edited and
-    /// renamed, so it takes the item's identity and with it the restrictions.
-    fn match_restricted(&mut self) {
-        let siblings = self.new_by_folder();
-        for base in self.missing.clone() {
-            let Some(access) = self.access(base).filter(|_| self.has_vanished(base)) else {
-                continue;
-            };
-            let (folder, name) = split(base);
-            let group = siblings.get(&(folder, self.trees.base[base].is_folder()));
-            let is_open = |local: &&str| self.new.contains(local) && self.is_free_for(local, base);
-            let open = group.into_iter().flatten().copied().take(SUCCESSORS_MAX).filter(is_open);
-            let best = open.map(|local| (likeness(name, split(local).1), local)).max();
-            if let Some(((is_related, ..), local)) = best
-                && (is_related || access == Access::Restricted)
+    /// A file that was saved and then moved has a new inode and new content. It still has its name,
+    /// and it was renamed at the moment when its old folder changed.
+    fn match_namesakes(&mut self) {
+        for (local, folders) in &self.trees.moved_from {
+            let namesake =
+                |folder: &String| self.missing.get(join(folder, split(local).1).as_str()).copied();
+            if let [base] = folders.iter().filter_map(namesake).collect::<Vec<_>>()[..]
+                && self.new.contains(local.as_str())
+                && self.has_vanished(base)
+                && self.is_free_for(local, base)
             {
                 self.pair(local, base);
             }
         }
-    }
-
-    /// The unmatched local entries by the base path of their folder, and by whether they are one.
-    fn new_by_folder(&self) -> BTreeMap<(&'a str, bool), Vec<&'a str>> {
-        let mut groups: BTreeMap<_, Vec<&str>> = BTreeMap::new();
-        if self.missing.is_empty() {
-            return groups;
-        }
-        for local in &self.new {
-            if let Some(folder) = self.base_of(split(local).0) {
-                let is_folder = self.trees.local[*local].is_folder();
-                groups.entry((folder, is_folder)).or_default().push(local);
-            }
-        }
-        groups
-    }
-
-    fn access(&self, base: &str) -> Option<Access> {
-        self.trees.access.get(self.trees.base[base].id()).copied()
     }
 
     /// Whether an unmatched base entry is gone, and not merely out of sight.
@@ -305,7 +297,7 @@ fn is_renamed(trees: &Trees, from: &str, to: &str) -> bool {
     };
     let (old, new) = (split(from), split(to));
     let has_left = !trees.local.contains_key(from) && !trees.base.contains_key(to);
-    is_unchanged || has_left && (old.0 == new.0 || old.1 == new.1)
+    is_unchanged || has_left && (old.1 == new.1 || old.0 == new.0 && are_related(old.1, new.1))
 }
 
 /// A base stamp is one nanosecond late when the file's content has to be compared again.
@@ -313,16 +305,24 @@ fn looks_unchanged(local: Stamp, base: Stamp) -> bool {
     local.size == base.size && matches!(base.modified.checked_sub(local.modified), Some(0 | 1))
 }
 
-/// Orders names by similarity: whether one stem contains the other, whether the extensions are
-/// equal, and the length of the common prefix.
-fn likeness(old: &str, new: &str) -> (bool, bool, usize) {
+/// Returns whether a program would write the next content of `document` under this name.
+pub fn is_draft_of(name: &str, document: &str) -> bool {
+    let is_hidden_form = name.strip_prefix('.').is_some_and(|rest| rest.starts_with(document));
+    name != document && (is_temporary(name) || is_derived_from(name, document) || is_hidden_form)
+}
+
+pub(crate) fn is_backup_path(path: &str, original: &str) -> bool {
+    let (path, original) = (split(path), split(original));
+    path.0 == original.0 && is_backup_of(path.1, original.1)
+}
+
+/// Returns whether two names have the same extension, and one stem contains the other.
+pub(crate) fn are_related(old: &str, new: &str) -> bool {
     fn parts(name: &str) -> (&str, &str) {
         name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty()).unwrap_or((name, ""))
     }
     let ((old, old_extension), (new, new_extension)) = (parts(old), parts(new));
-    let is_same_type = old_extension == new_extension;
-    let is_related = is_same_type && (old.contains(new) || new.contains(old));
-    (is_related, is_same_type, common(old.bytes(), new.bytes()))
+    old_extension == new_extension && (old.contains(new) || new.contains(old))
 }
 
 fn common(a: impl Iterator<Item = u8>, b: impl Iterator<Item = u8>) -> usize {

@@ -4,13 +4,15 @@
 //! from these the planner decides what moves where. An edit beats a deletion, two edits are both
 //! kept, and nothing is ever deleted because it could not be seen.
 //!
-//! The client calls it in passes. Each begins with [`leave_out_names`]; [`possible_copies`] and
-//! [`uncertain`] then ask what is needed to identify renamed items, and [`arrange`] plans the
-//! moves. In a pass without moves, [`questions`] asks which contents are equal and [`plan`] decides
-//! the rest. The same trees always give the same plan.
+//! The client calls it in passes. Each begins with [`leave_out_names`]; [`possible_copies`] then
+//! asks what is needed to identify renamed items, and [`arrange`] plans the moves. In a pass
+//! without moves, [`questions`] asks which contents are equal and [`plan`] decides the rest. The
+//! same trees always give the same plan. [`departures`] and [`Lineage`] find the items whose
+//! restrictions a step must carry over.
 //!
 //! Never here: I/O, a clock, HTTP.
 
+mod departures;
 mod identity;
 mod layout;
 mod losses;
@@ -18,6 +20,7 @@ mod moves;
 mod names;
 mod options;
 mod plan;
+mod predecessors;
 mod questions;
 mod step;
 mod tree;
@@ -26,14 +29,16 @@ mod visit;
 #[cfg(test)]
 mod tests;
 
-pub use identity::{possible_copies, uncertain};
+pub use departures::{Cause, Departure, departures};
+pub use identity::{is_draft_of, possible_copies};
 pub use moves::{Arrangement, arrange};
 pub use names::{NotHere, Skipped, folded, leave_out_names};
 pub use options::Options;
 pub use plan::{Plan, plan};
+pub use predecessors::{Lineage, Predecessor};
 pub use questions::{Compare, Question, questions};
 pub use step::{Replaced, Step};
 pub use tree::{
-    Access, Base, BaseFile, Inode, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, is_within,
-    join, rebased, rename, split,
+    Base, BaseFile, Inode, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, is_within, join,
+    rebased, rename, split,
 };

@@ -27,15 +27,6 @@ impl Inode {
     }
 }
 
-/// What is known about the permissions of an item whose identity is uncertain.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
-    /// It has a deny entry of its own, or does not inherit.
-    Restricted,
-    /// The user may not read its permissions.
-    Unknown,
-}
-
 /// What tells cheaply that a file was not touched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Stamp {
@@ -165,8 +156,11 @@ pub struct Trees {
     pub blocked: BTreeSet<String>,
     /// The pairs of [`crate::possible_copies`] that have the same content.
     pub copies: BTreeSet<(String, String)>,
-    /// By id, for those of [`crate::uncertain`] that are not known to be unrestricted.
-    pub access: BTreeMap<String, Access>,
+    /// Local files that were renamed at the moment when another folder lost a file, with those
+    /// folders.
+    pub moved_from: BTreeMap<String, Vec<String>>,
+    /// The previous paths, by id, of files that were renamed to a backup name moments ago.
+    pub set_aside: BTreeMap<String, String>,
 }
 
 impl Trees {

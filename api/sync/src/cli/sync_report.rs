@@ -77,7 +77,8 @@ impl Reporter {
         let hints: BTreeSet<&str> = hints.filter(|hint| Some(*hint) != last_hint).collect();
         let hints = hints.into_iter().map(|hint| format!("hint: {hint}")).collect();
         let before = std::mem::take(&mut self.printed);
-        let groups: [Vec<String>; 3] = [skipped, errors, hints];
+        let warnings = outcome.warnings.iter().map(|text| format!("warning: {text}")).collect();
+        let groups: [Vec<String>; 4] = [skipped, warnings, errors, hints];
         for lines in groups {
             let new: Vec<&String> = lines.iter().filter(|line| !before.contains(*line)).collect();
             output.some_of(new.into_iter().cloned());

@@ -1,17 +1,16 @@
-//! Conflict copies, versions and permission lists of the server in memory.
+//! Conflict copies and permission lists of the server in memory.
 
 use api_types::v1::ResourceType;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::permissions::Acl;
 use api_types::v1::sync::{ApplyChange, ApplyResult, ApplyStatus};
-use api_types::v1::versions::Version;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use node_base::{Name, NamePolicy};
 
-use super::{Server, Shared, lock, now, refuse};
+use super::{Server, Shared, lock, refuse};
 
 impl Server {
     /// Records a conflict about `item`, and returns a free name for the copy.
@@ -41,27 +40,13 @@ impl Server {
         let node = self.nodes[&original].clone();
         let name = self.keep_both(&original, &node.name);
         let copy = self.put(node.parent, &name, Some(content));
-        // As on the real server, only the copy of an edit gets the original's permissions.
+        // As in release 0.2.0, only the copy of an edit gets the original's permissions.
         if change.base_version_id.is_some() && self.restricted.contains(&original) {
             self.restricted.insert(copy.clone());
         }
         let (status, resource) = (ApplyStatus::Conflict, Some(self.item(&copy)));
         ApplyResult { client_ref: change.client_ref, status, resource, conflict: None, error: None }
     }
-}
-
-pub(super) async fn versions(State(server): State<Shared>, Path(id): Path<String>) -> Response {
-    let total = lock(&server).file(&id).version;
-    let version = |version_number| Version {
-        id: format!("ver_{id}_{version_number}"),
-        version_number,
-        size: 0,
-        checksum_sha256: None,
-        created_by: "usr_1".to_owned(),
-        created_at: now(),
-    };
-    let versions: Vec<Version> = (1..=total).rev().map(version).collect();
-    Json(serde_json::json!({ "versions": versions, "total": total })).into_response()
 }
 
 pub(super) async fn acl(

@@ -49,7 +49,6 @@ pub(crate) async fn serve() -> (String, Shared) {
         .route("/api/v1/folders/{id}", get(item))
         .route("/api/v1/files/{id}/content", get(content))
         .route("/api/v1/files/{id}/manifest", get(manifest))
-        .route("/api/v1/files/{id}/versions", get(conflicts::versions))
         .route("/api/v1/permissions/acl/{kind}/{id}", get(conflicts::acl))
         .route("/api/v1/trash/file/{id}/restore", post(restore))
         .route("/api/v1/uploads", post(create_upload))

@@ -6,6 +6,7 @@ pub(crate) mod filter;
 mod permissions;
 pub(crate) mod platform;
 pub(crate) mod races;
+pub(crate) mod renames;
 pub(crate) mod scan;
 pub(crate) mod search;
 pub(crate) mod trash;

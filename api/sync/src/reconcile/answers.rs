@@ -1,18 +1,14 @@
-//! Answers the planner's questions: which contents are equal, and which items are restricted.
+//! Answers the planner's questions about which contents are equal.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_client::{Call, CallError};
-use api_sync_core::{
-    Access, Base, Compare, Local, Options, Question, Remote, possible_copies, questions, uncertain,
-};
-use api_types::v1::permissions::{AceType, Acl};
+use api_sync_core::{Compare, Local, Options, Question, Remote, possible_copies, questions};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use crate::failure::Failure;
-use crate::local::disk;
+use crate::local::{disk, renames};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::state::{Chunk, State};
@@ -20,9 +16,6 @@ use crate::transfer::cutting;
 use crate::transfer::engine::{Engine, TransferError};
 
 const IN_FLIGHT: usize = 4;
-
-/// Permission lists that one pass reads. Those of further items count as unknown.
-const LOOKUPS_MAX: usize = 500;
 
 /// Gathers what identifies renamed items where their inodes do not.
 pub(super) async fn identify(
@@ -39,31 +32,8 @@ pub(super) async fn identify(
             round.trees.copies.insert((local, base));
         }
     }
-    let paths = uncertain(&round.trees, options);
-    let items: Vec<Base> = paths.iter().map(|path| round.trees.base[path].clone()).collect();
-    let look_up = |(at, item): (usize, Base)| async move {
-        let is_asked = at < LOOKUPS_MAX && !item.id().is_empty();
-        let access = if is_asked { access(engine, &item).await? } else { Some(Access::Unknown) };
-        Ok::<_, CallError>(access.map(|access| (item.id().to_owned(), access)))
-    };
-    let lookups = stream::iter(items.into_iter().enumerate()).map(look_up);
-    let found: Vec<_> = lookups.buffer_unordered(IN_FLIGHT).try_collect().await?;
-    round.trees.access.extend(found.into_iter().flatten());
+    round.trees.moved_from = renames::sources(&pair.root, &round.scan, &round.trees);
     Ok(())
-}
-
-/// `None` if the item is as readable as a new one in its folder would be.
-async fn access(engine: &Engine, item: &Base) -> Result<Option<Access>, CallError> {
-    let kind = if item.is_folder() { "folder" } else { "file" };
-    match engine.client.ask::<Acl>(Call::get(&["permissions", "acl", kind, item.id()])).await {
-        Ok(acl) => {
-            let mut own = acl.entries.iter().filter(|entry| entry.inherited_from.is_none());
-            let denies = own.any(|entry| entry.ace_type == AceType::Deny);
-            Ok((denies || !acl.inherit_from_parent).then_some(Access::Restricted))
-        }
-        Err(error) if matches!(error.status(), Some(403 | 404 | 410)) => Ok(Some(Access::Unknown)),
-        Err(error) => Err(error),
-    }
 }
 
 /// Compares contents and notes the results in the local tree. Unreadable files leave the pass.

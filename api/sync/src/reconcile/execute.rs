@@ -21,7 +21,7 @@ use crate::local::trash::Trash;
 use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
-use crate::reconcile::server_steps;
+use crate::reconcile::{declare, server_steps};
 use crate::remote::feed::Feed;
 use crate::state::{Edit, State};
 use crate::transfer::cutting;
@@ -124,6 +124,14 @@ impl<'a> Executor<'a> {
 
     /// Does all steps. What one file meets does not stop the others, unless they would meet it too.
     pub(super) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
+        // These are on the server already, so a refusal is no reason to hold anything back.
+        let drafts = std::mem::take(&mut self.round.protection.existing);
+        for path in declare::send(&self, drafts).await?.keys() {
+            self.engine.warn(format!(
+                "the temporary file {path} could not be restricted like its document. Purge it \
+                 from the share's trash"
+            ));
+        }
         for run in steps.chunk_by(|a, b| side(a) == side(b)) {
             let ended = match run.first().map(side) {
                 Some(Side::Here) => {

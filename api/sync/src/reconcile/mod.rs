@@ -1,13 +1,16 @@
 //! Sync rounds: compare both sides with the base, plan, and execute the plan.
 
 mod answers;
+mod declare;
 mod deletions;
 mod execute;
 mod filters;
+mod history;
 mod moves;
 mod omit;
 pub(crate) mod outcome;
 pub(crate) mod pair;
+mod protection;
 mod recover;
 mod restore;
 mod round;

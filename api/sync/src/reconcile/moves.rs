@@ -11,7 +11,7 @@ use crate::failure::{Exit, Failure};
 use crate::local::disk;
 use crate::reconcile::execute::Executor;
 use crate::reconcile::outcome::Outcome;
-use crate::reconcile::server_steps;
+use crate::reconcile::{declare, server_steps};
 use crate::state::Edit;
 use crate::transfer::engine::TransferError;
 
@@ -34,6 +34,16 @@ pub(super) async fn run(mut executor: Executor<'_>, steps: &[Step]) -> Result<Fa
 }
 
 async fn on_server(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Failed, Failure> {
+    let origins = std::mem::take(&mut executor.round.protection.existing);
+    let mut failed = Vec::new();
+    for (path, error) in declare::send(executor, origins).await? {
+        let moved = executor.round.trees.remote[&path].id();
+        let is_move = |step: &Step| matches!(step, Step::MoveRemote { id, .. } if id == moved);
+        failed.extend(steps.iter().position(is_move).map(|at| (at, error)));
+    }
+    if !failed.is_empty() {
+        return Ok(failed);
+    }
     // A folder is created only after the moves that free its name are known to have succeeded:
     // the server answers the creation of an existing folder with that folder.
     let kind = |step: &Step| match step {
@@ -42,7 +52,7 @@ async fn on_server(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Failed
     };
     let runs = steps.chunk_by(|a, b| kind(a) == kind(b));
     let batches: Vec<&[Step]> = runs.flat_map(|run| run.chunks(BATCH_ITEMS_MAX)).collect();
-    let (mut first, mut failed) = (0, Vec::new());
+    let mut first = 0;
     for batch in batches {
         let results = server_steps::send(executor, batch).await?;
         for (at, (step, result)) in batch.iter().zip(results).enumerate() {

@@ -1,6 +1,6 @@
 //! What a round has to report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use api_sync_core::Step;
@@ -16,6 +16,8 @@ const NAMED_MAX: usize = 3;
 pub(crate) struct Outcome {
     pub(crate) left_alone: Vec<LeftAlone>,
     pub(crate) problems: Vec<Failure>,
+    /// Changes of permissions that the user should review.
+    pub(crate) warnings: BTreeSet<String>,
     pub(crate) held: HeldDeletions,
     /// The server was restored from a backup, and both sides were merged.
     pub(crate) merged: bool,

@@ -1,7 +1,6 @@
 //! Takes deleted items out of the server's trash when a local edit needs them.
 //!
-//! Created again, they would have only inherited permissions, and a member who is denied the
-//! original would receive the edit. Restored, they keep their ids, versions and permissions.
+//! Restored, they keep their ids, versions, links and permissions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -100,17 +99,24 @@ pub(super) async fn edited_files(
         if !has_folder || was.id.is_empty() || !tried.insert(was.id.clone()) {
             continue;
         }
-        let restored = match client.file(&was.id).await {
-            Err(error) if error.code() == Some(ErrorCode::Trashed) => {
-                client.restore_item(ItemType::File, &was.id).await.map(|_| true)
-            }
-            other => other.map(|_| false),
-        };
-        match restored {
-            Ok(restored) => has_restored |= restored,
-            Err(error) if error.is_transient() => return Err(error),
-            Err(error) => tracing::debug!(%error, path, "the edit is uploaded as a new file"),
-        }
+        has_restored |= file(client, &was.id).await?;
     }
     Ok(has_restored)
+}
+
+/// Restores a file if it is in the trash. Returns whether it was restored.
+pub(super) async fn file(client: &Client, id: &str) -> Result<bool, CallError> {
+    let restored = match client.file(id).await {
+        Err(error) if error.code() == Some(ErrorCode::Trashed) => {
+            client.restore_item(ItemType::File, id).await.map(|_| true)
+        }
+        other => other.map(|_| false),
+    };
+    match restored {
+        Err(error) if !error.is_transient() => {
+            tracing::debug!(%error, id, "the edit is uploaded as a new file");
+            Ok(false)
+        }
+        other => other,
+    }
 }

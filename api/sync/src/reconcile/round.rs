@@ -14,6 +14,7 @@ use crate::local::scan::{self, Scan};
 use crate::local::{races, search};
 use crate::reconcile::filters::ActiveFilters;
 use crate::reconcile::pair::Pair;
+use crate::reconcile::protection::Protection;
 use crate::reconcile::recover;
 use crate::state::{Chunk, Edit, State};
 use crate::transfer::engine::Engine;
@@ -25,6 +26,7 @@ pub(super) struct Round {
     pub(super) selection: Selection,
     /// The chunks of local files that turned out to have the server's content.
     pub(super) known: BTreeMap<String, Vec<Chunk>>,
+    pub(super) protection: Protection,
     pub(super) habits: Habits,
     /// When the scan ended. No content had been read by then.
     pub(super) seen: Timestamp,
@@ -69,7 +71,8 @@ pub(super) async fn look(
     });
     let (local, blocked) = (scan.tree.clone(), scan.blocked.clone());
     let trees = Trees { local, remote, base, left_there, left_here, blocked, ..Trees::default() };
-    Ok(Round { scan, trees, selection, known: BTreeMap::new(), habits, seen })
+    let (known, protection) = (BTreeMap::new(), Protection::default());
+    Ok(Round { scan, trees, selection, known, protection, habits, seen })
 }
 
 /// The scan, and the synced items that are now at excluded paths.

@@ -9,6 +9,7 @@ use api_types::v1::sync::{ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use api_types::v1::{Item, ItemType};
 
 use crate::failure::Failure;
+use crate::reconcile::declare;
 use crate::reconcile::execute::Executor;
 use crate::transfer::engine::TransferError;
 
@@ -21,6 +22,25 @@ pub(super) async fn send(
     executor: &mut Executor<'_>,
     steps: &[Step],
 ) -> Result<Vec<StepResult>, Failure> {
+    // A declaration needs the id of its folder, so the steps before it are sent first.
+    let writes = &executor.round.protection.writes;
+    let origins = |step: &Step| match step {
+        Step::MakeRemoteFolder { path } => Some((path.clone(), writes.get(path)?.clone())),
+        _ => None,
+    };
+    let parts = steps.chunk_by(|_, next| origins(next).is_none());
+    let parts: Vec<_> = parts.map(|part| (origins(&part[0]), part)).collect();
+    let mut results = Vec::with_capacity(steps.len());
+    for (origins, part) in parts {
+        let refused = declare::send(executor, origins.into_iter().collect()).await?;
+        let rest = &part[refused.len()..];
+        results.extend(refused.into_values().map(Err));
+        results.extend(apply(executor, rest).await?);
+    }
+    Ok(results)
+}
+
+async fn apply(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Vec<StepResult>, Failure> {
     let (mut made, mut changes) = (BTreeMap::new(), Vec::new());
     for (at, step) in steps.iter().enumerate() {
         let Some(change) = change(executor, &made, at, step) else { continue };

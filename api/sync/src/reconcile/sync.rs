@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_sync_core::{
-    Arrangement, Base, Options, Plan, Skipped, Step, arrange, leave_out_names, plan, split,
+    Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, leave_out_names, plan,
+    split,
 };
 use api_types::v1::conflicts::Strategy;
 
@@ -19,12 +20,13 @@ use crate::local::scan::{self, LeftAlone};
 use crate::local::trash::{Trash, time_in_name};
 use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::Executor;
+use crate::reconcile::history::History;
 use crate::reconcile::moves::{self, MoveFailures};
 use crate::reconcile::omit::{Failures, drop_deletions};
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::{self, Round};
-use crate::reconcile::{answers, restore, transfers};
+use crate::reconcile::{answers, protection, restore, transfers};
 use crate::remote::feed::{Feed, Pulled};
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
@@ -46,24 +48,29 @@ pub(crate) async fn once(
     pair: &Pair,
     state: &Arc<State>,
 ) -> Result<Outcome, Failure> {
+    let mut history = History::load(state, engine.world.wall().millis())?;
     if pair.merge {
-        state.write(&[Edit::ForgetAll])?;
+        history.unlink(&state.base()?);
+        state.write(&[history.take_edits(), vec![Edit::ForgetAll]].concat())?;
     }
     let folder =
         disk::identity(&pair.root).map_err(|error| Failure::file("reading", &pair.root, &error))?;
     let was = state.folder()?;
     let is_other = was.as_ref().zip(folder.as_ref()).is_some_and(|(a, b)| !disk::is_same(a, b));
     let (habits, probed) = habits(pair, state, is_other)?;
-    let mut run = Run::new(engine, pair, state, habits)?;
+    let mut run = Run::new(engine, pair, state, habits, history)?;
     let cursor = run.feed.cursor().map(str::to_owned);
     // A drive that is unmounted meanwhile leaves another folder behind.
     while Box::pin(run.pass(|| is_other || disk::identity(&pair.root).ok().flatten() != folder))
         .await?
     {}
-    let Run { mut feed, mut outcome, mut unread, since, .. } = run;
+    let Run { mut feed, mut history, mut outcome, mut unread, since, .. } = run;
     outcome.problems.append(&mut unread);
     outcome.new_copies = engine.take_copies();
+    outcome.warnings = engine.take_warnings();
+    history.finish(&feed, !outcome.problems.is_empty());
     let mut edits = feed.take_edits();
+    edits.extend(history.take_edits());
     edits.extend(since.map(Edit::Seen));
     if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
         edits.extend(since.map(Edit::ForgetOwn));
@@ -108,6 +115,7 @@ struct Run<'a> {
     pair: &'a Pair,
     state: &'a Arc<State>,
     feed: Feed,
+    history: History,
     habits: Habits,
     outcome: Outcome,
     /// What the last pass could not read.
@@ -130,6 +138,7 @@ impl<'a> Run<'a> {
         pair: &'a Pair,
         state: &'a Arc<State>,
         habits: Habits,
+        history: History,
     ) -> Result<Self, Failure> {
         let missed = |since: i64| pair.memory.unsure_since.map_or(since, |from| from.min(since));
         let since = state.seen()?.map(missed);
@@ -142,6 +151,7 @@ impl<'a> Run<'a> {
             pair,
             state,
             feed: Feed::new(share_id, pair.folder_id.clone(), state.nodes()?, state.cursor()?),
+            history,
             habits,
             outcome: Outcome::default(),
             unread: Vec::new(),
@@ -166,9 +176,14 @@ impl<'a> Run<'a> {
         round.trees.before.clone_from(&self.restored_over);
         let options = self.options(is_other_folder())?;
         let mut skipped = leave_out_names(&mut round.trees, &options);
+        if self.resume_saves(&mut round).await? {
+            return Ok(true);
+        }
         answers::identify(engine, pair, state, &mut round, &options).await?;
+        self.history.observe(&engine.client, &self.feed, &round, &options).await?;
         let mut arrangement = arrange(&round.trees, &options);
         if !arrangement.steps.is_empty() {
+            self.protect(&mut round, &arrangement.steps, &options)?;
             return self.make_moves(round, &arrangement).await;
         }
         self.since = Some(now - TICK_MS);
@@ -195,6 +210,7 @@ impl<'a> Run<'a> {
             self.content_passes -= 1;
             return Ok(true);
         }
+        self.protect(&mut round, &plan.steps, &options)?;
         engine.bar.inc_length(plan.steps.iter().map(transfers::volume).sum());
         let executor = Executor::new(engine, pair, state, &mut self.feed, round, replacements);
         let done = executor.run(&plan.steps).await?;
@@ -203,11 +219,50 @@ impl<'a> Run<'a> {
         Ok(!is_last)
     }
 
+    /// Picks up the saves of which an earlier pass saw only a part. Returns whether the trees are
+    /// outdated.
+    async fn resume_saves(&mut self, round: &mut Round) -> Result<bool, Failure> {
+        round.trees.set_aside = self.history.set_aside();
+        for Departure { path, base, .. } in self.history.interrupted_saves(&round.trees) {
+            if self.restores.insert(base.id().to_owned())
+                && restore::file(&self.engine.client, base.id()).await?
+            {
+                self.state.write(&[Edit::Base { path, base, chunks: None }])?;
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Finds the origins of what the steps write, and stores the evidence before they change it.
+    fn protect(
+        &mut self,
+        round: &mut Round,
+        steps: &[Step],
+        options: &Options,
+    ) -> Result<(), Failure> {
+        let root = self.pair.folder_id.as_deref();
+        round.protection = protection::plan(&mut self.history, &round.trees, steps, options, root);
+        Ok(self.state.write(&self.history.take_edits())?)
+    }
+
     /// Brings the server's tree up to date. If the server was restored, the base is void.
     async fn pull(&mut self) -> Result<(), Failure> {
-        let mut edits = Vec::new();
-        if self.feed.pull(&self.engine.client).await? == Pulled::HistoryLost {
+        let (client, now) = (&self.engine.client, self.engine.world.wall().millis());
+        let is_restored = self.feed.pull(client).await? == Pulled::HistoryLost;
+        let restrictions = &mut self.history.restrictions;
+        let mut edits = restrictions.refresh(client, &mut self.feed, is_restored, now).await?;
+        if is_restored {
+            let tree = self.feed.tree();
+            for (path, _) in tree.iter().filter(|(_, item)| restrictions.is_lost(item.id())) {
+                self.engine.warn(format!(
+                    "the restore undid a change to the restrictions of {path}. Set them again \
+                     with `scaidrive acl`"
+                ));
+            }
             self.restored_over.extend(self.state.base()?);
+            self.history.unlink(&self.restored_over);
+            edits.extend(self.history.take_edits());
             edits.push(Edit::ForgetBase);
             self.outcome.merged = true;
         }

@@ -1,6 +1,6 @@
 //! Executes the steps that transfer content, many at a time, and records their results.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, join, split};
@@ -11,7 +11,8 @@ use node_base::{Duration, Timestamp};
 use crate::failure::{Exit, Failure};
 use crate::local::disk;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::recover;
+use crate::reconcile::protection::Origin;
+use crate::reconcile::{declare, recover};
 use crate::state::Edit;
 use crate::transfer::batch_download;
 use crate::transfer::conflict_copy::Original;
@@ -64,9 +65,30 @@ impl Executor<'_> {
         Ok(())
     }
 
+    /// Declares the origins of the uploads. Returns the paths that must not be uploaded.
+    async fn declare(&mut self, steps: &[Step]) -> Result<BTreeSet<String>, Failure> {
+        let uploads = || steps.iter().filter(|step| matches!(step, Step::Upload { .. }));
+        // Every release gives the copy of a conflicting edit the permissions of its original.
+        let is_edit = |step| self.original(step).is_some_and(|it| it.base_version_id.is_some());
+        let origins = uploads().filter_map(|step| {
+            let origins = self.round.protection.writes.get(step.path())?;
+            (!is_edit(step)).then(|| (step.path().to_owned(), origins.clone()))
+        });
+        let origins = origins.collect();
+        let mut refused = declare::send(self, origins).await?;
+        let paths = refused.keys().cloned().collect();
+        for step in uploads() {
+            if let Some(error) = refused.remove(step.path()) {
+                self.fail_sending(step, error);
+            }
+        }
+        Ok(paths)
+    }
+
     async fn run_jobs(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        let refused = self.declare(steps).await?;
         let (large, others): (Vec<_>, Vec<_>) =
-            self.jobs(steps).into_iter().partition(|job| job.is_large);
+            self.jobs(steps, &refused).into_iter().partition(|job| job.is_large);
         let (mut large, mut others) = (large.into_iter(), VecDeque::from(others));
         let mut large_running = 0;
         let world = self.engine.world.clone();
@@ -176,10 +198,10 @@ impl Executor<'_> {
         self.feed.note_upload(sent.folder_id, sent.name, sent.file);
     }
 
-    fn jobs(&mut self, steps: &[Step]) -> Vec<Job> {
+    fn jobs(&mut self, steps: &[Step], refused: &BTreeSet<String>) -> Vec<Job> {
         let (mut jobs, mut small) = (Vec::new(), Batch::default());
         let (mut downloads, is_mostly_new) = (Vec::new(), self.is_mostly_new(steps));
-        for step in steps {
+        for step in steps.iter().filter(|step| !refused.contains(step.path())) {
             let original = self.original(step);
             match step {
                 Step::Upload { stamp, replaces, .. }
@@ -241,16 +263,25 @@ impl Executor<'_> {
         let (stem, rest) = name.rsplit_once(CONFLICT_MARK)?;
         let rest = rest.strip_prefix(&self.pair.device.name)?.strip_prefix(' ')?;
         let name = format!("{stem}{}", rest.split_once(')')?.1);
+        let origins = self.round.protection.writes.get(path).map_or(&[][..], Vec::as_slice);
         let path = join(folder, &name);
-        let Remote::File(file) = self.round.trees.remote.get(&path)? else {
+        let remote = self.round.trees.remote.get(&path)?;
+        // The server chooses the name of a copy, so a declaration of other origins would miss it.
+        let is_original = |origin: &Origin| origin.ids.first().is_some_and(|id| id == remote.id());
+        if !origins.iter().all(is_original) {
+            return None;
+        }
+        let Remote::File(file) = remote else {
             return Some(Original { name, file: None, base_version_id: None });
         };
-        let base_version_id = match self.round.trees.base.get(&path) {
-            Some(Base::File(base)) if base.id == file.id && base.version_id != file.version_id => {
-                Some(base.version_id.clone())
-            }
+        let synced = match self.round.trees.base.get(&path) {
+            Some(Base::File(base)) if base.id == file.id => Some(&base.version_id),
             _ => None,
         };
+        // After a restore, the server may not know the recorded version.
+        let recorded = origins.iter().filter_map(|it| synced.and(it.version_id.as_ref()));
+        let base_version_id =
+            synced.into_iter().chain(recorded).find(|id| **id != file.version_id).cloned();
         Some(Original { name, file: Some(file.clone()), base_version_id })
     }
 

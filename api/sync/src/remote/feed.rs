@@ -34,6 +34,15 @@ pub(crate) enum Pulled {
     HistoryLost,
 }
 
+/// The items whose restrictions may have changed.
+#[derive(Default)]
+pub(crate) struct Touched {
+    pub(crate) ids: BTreeSet<String>,
+    pub(crate) is_all: bool,
+    /// Items that went out of sight after a move or a change of their permissions.
+    pub(crate) hidden: BTreeSet<String>,
+}
+
 /// The server's tree.
 pub(crate) struct Feed {
     share_id: String,
@@ -47,6 +56,7 @@ pub(crate) struct Feed {
     elsewhere: BTreeSet<String>,
     /// A snapshot was taken since the last page of changes.
     walked: bool,
+    touched: Touched,
     /// Not yet written down.
     edits: Vec<Edit>,
 }
@@ -64,13 +74,26 @@ impl Feed {
                 within.entry(parent.clone()).or_default().insert(id.clone());
             }
         }
-        let (elsewhere, edits) = (BTreeSet::new(), Vec::new());
-        Self { share_id, root, nodes, within, cursor, elsewhere, walked: false, edits }
+        let (elsewhere, touched, edits) = (BTreeSet::new(), Touched::default(), Vec::new());
+        Self { share_id, root, nodes, within, cursor, elsewhere, walked: false, touched, edits }
     }
 
     /// What changed since it was last asked.
     pub(crate) fn take_edits(&mut self) -> Vec<Edit> {
         std::mem::take(&mut self.edits)
+    }
+
+    pub(crate) fn take_touched(&mut self) -> Touched {
+        std::mem::take(&mut self.touched)
+    }
+
+    pub(crate) fn share_id(&self) -> &str {
+        &self.share_id
+    }
+
+    /// Returns whether an item is the synced folder or in it.
+    pub(crate) fn has(&self, id: &str) -> bool {
+        self.nodes.contains_key(id) || self.root.as_deref() == Some(id)
     }
 
     pub(crate) fn cursor(&self) -> Option<&str> {
@@ -133,7 +156,7 @@ impl Feed {
         client: &Client,
         folder_id: Option<String>,
     ) -> Result<(Vec<Item>, String), CallError> {
-        self.walked = true;
+        (self.walked, self.touched.is_all) = (true, true);
         let query = SnapshotQuery { share_id: self.share_id.clone(), folder_id };
         let mut lines = client.snapshot(&query).await?;
         let (mut items, mut cursor) = (Vec::new(), String::new());
@@ -233,6 +256,7 @@ impl Feed {
         loop {
             let page = client.changes(&query(&cursor, PAGE)).await?;
             cursor = page.cursor;
+            page.changes.iter().for_each(|change| self.touch(change));
             for change in page.changes {
                 if self.change(client, change).await? {
                     // The list has what the other rows tell, too. Only by the old cursor the server
@@ -248,6 +272,16 @@ impl Feed {
             if !page.has_more && !walked {
                 return Ok(());
             }
+        }
+    }
+
+    fn touch(&mut self, change: &Change) {
+        let id = &change.resource_id;
+        if change.resource_type != ResourceType::Share {
+            self.touched.ids.insert(id.clone());
+        }
+        if change.change_type == ChangeType::Deleted && change.name.is_none() && self.has(id) {
+            self.touched.hidden.insert(id.clone());
         }
     }
 

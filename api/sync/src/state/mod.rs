@@ -21,9 +21,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::failure::{Exit, Failure};
 use crate::local::disk::Habits;
-use crate::state::records::{Filters, PlannedDownload, Unsent};
+use crate::state::records::{DepartureRecord, Filters, Marks, PlannedDownload, Unsent};
 
-/// `case`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `seen`, `unsent`.
+/// `case`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `restrictions`,
+/// `restrictions_cursor`, `seen`, `unsent`.
 const META: TableDefinition<'_, &str, &str> = TableDefinition::new("meta");
 /// path → [`Base`].
 const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
@@ -33,6 +34,8 @@ const CHUNKS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("chunks");
 const PLACES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("places");
 /// One row with the empty key: all [`PlannedDownload`]s.
 const DOWNLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("downloads");
+/// An opaque key → [`DepartureRecord`].
+const DEPARTURES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("departures");
 /// id → [`Node`].
 const NODES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("nodes");
 /// What names the file's place on the server → [`Resume`].
@@ -94,6 +97,13 @@ pub(crate) enum Edit {
     /// The ids whose deletion waits for confirmation.
     Held(BTreeSet<String>),
     Unsent(Unsent),
+    Marks(Marks),
+    /// The position in the change feed at which the marks were current.
+    MarksCursor(String),
+    Departure {
+        key: String,
+        record: Option<DepartureRecord>,
+    },
     Downloads(Vec<PlannedDownload>),
     /// The server has it elsewhere now, where it could not be moved to here: what was in step at
     /// and below the path is the server's no more.
@@ -186,7 +196,7 @@ impl State {
         let mut write = database.begin_write().map_err(failed)?;
         write.set_quick_repair(true);
         upgrade::run(&write)?;
-        for table in [BASE, CHUNKS, DOWNLOADS, NODES, UPLOADS] {
+        for table in [BASE, CHUNKS, DEPARTURES, DOWNLOADS, NODES, UPLOADS] {
             write.open_table(table).map_err(failed)?;
         }
         write.open_table(PLACES).map_err(failed)?;
@@ -288,6 +298,15 @@ impl State {
         self.record("unsent")
     }
 
+    /// Returns the marks, and the cursor at which they were current.
+    pub(crate) fn marks(&self) -> Result<(Marks, Option<String>), StateError> {
+        Ok((self.record("restrictions")?, self.meta("restrictions_cursor")?))
+    }
+
+    pub(crate) fn departures(&self) -> Result<BTreeMap<String, DepartureRecord>, StateError> {
+        self.all(DEPARTURES)
+    }
+
     fn record<T: DeserializeOwned + Default>(&self, key: &str) -> Result<T, StateError> {
         let record = self.meta(key)?.map(|json| serde_json::from_str(&json));
         Ok(record.transpose()?.unwrap_or_default())
@@ -341,7 +360,7 @@ impl State {
 
 fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
     match edit {
-        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } => {
+        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Departure { .. } => {
             rows::apply(write, std::slice::from_ref(edit))
         }
         Edit::Forget { path } => forget(write, path),
@@ -352,6 +371,8 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         Edit::Downloads(planned) => put(write, DOWNLOADS, "", planned),
         Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
         Edit::Unsent(unsent) => set_meta(write, "unsent", &serde_json::to_string(unsent)?),
+        Edit::Marks(marks) => set_meta(write, "restrictions", &serde_json::to_string(marks)?),
+        Edit::MarksCursor(cursor) => set_meta(write, "restrictions_cursor", cursor),
         Edit::LeftBehind { path } => {
             for (key, value) in below(write, BASE, path)? {
                 let mut base: Base = postcard::from_bytes(&value)?;

@@ -4,13 +4,16 @@ use api_sync_core::Base;
 use redb::{ReadableTable, Table, WriteTransaction};
 use serde::Serialize;
 
-use super::{BASE, CHUNKS, Chunk, Edit, NODES, OWN, PLACES, Place, StateError, failed};
+use super::{BASE, CHUNKS, Chunk, DEPARTURES, Edit, NODES, OWN, PLACES, Place, StateError, failed};
 
 type PathTable<'a> = Table<'a, &'static str, &'static [u8]>;
 
 /// Returns whether [`apply`] handles the edit.
 pub(super) fn is_row_edit(edit: &Edit) -> bool {
-    matches!(edit, Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. })
+    matches!(
+        edit,
+        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Departure { .. }
+    )
 }
 
 /// Applies those of the edits for which [`is_row_edit`] holds.
@@ -20,6 +23,7 @@ pub(super) fn apply(write: &WriteTransaction, edits: &[Edit]) -> Result<(), Stat
     let mut places = write.open_table(PLACES).map_err(failed)?;
     let mut nodes = write.open_table(NODES).map_err(failed)?;
     let mut own = write.open_table(OWN).map_err(failed)?;
+    let mut departures = write.open_table(DEPARTURES).map_err(failed)?;
     for edit in edits {
         match edit {
             Edit::Base { path, base, chunks } => {
@@ -39,6 +43,10 @@ pub(super) fn apply(write: &WriteTransaction, edits: &[Edit]) -> Result<(), Stat
             Edit::Node { id, node: Some(node) } => insert(&mut nodes, id, node)?,
             Edit::Node { id, node: None } => {
                 nodes.remove(id.as_str()).map_err(failed)?;
+            }
+            Edit::Departure { key, record: Some(record) } => insert(&mut departures, key, record)?,
+            Edit::Departure { key, record: None } => {
+                departures.remove(key.as_str()).map_err(failed)?;
             }
             _ => {}
         }

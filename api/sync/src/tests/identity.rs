@@ -47,17 +47,31 @@ async fn ids_survive_renames_with_edits_swaps_and_reused_names_in_one_round() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restricted_file_that_is_rewritten_and_renamed_stays_restricted() {
+async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
     let (address, shared) = fake::serve().await;
     let ann = Person::new(&address);
     ann.write("pay.txt", b"first");
     ann.sync().await;
     server(&shared).restrict("pay.txt");
-    ann.write("wages.txt", b"rewritten");
-    fs::remove_file(ann.path("pay.txt")).expect("removed");
-    ann.sync().await;
-    alike(&ann, &shared);
-    assert!(server(&shared).is_restricted("wages.txt"));
+    let id = server(&shared).find("pay.txt");
+    ann.rename("pay.txt", "pay.txt.bak");
+    ann.write("pay.txt", b"second");
+    ann.write("menu.txt", b"soup");
+    for held in [1, 2, 2] {
+        let (_, outcome) = ann.sync_with(|_| ()).await;
+        assert!(outcome.problems.len() >= held, "{outcome:?}");
+        assert!(outcome.problems[0].line().contains("until all its nodes are upgraded"));
+        let files = server(&shared).files();
+        assert_eq!(Vec::from_iter(files.keys()), ["menu.txt", "pay.txt"]);
+        assert_eq!(
+            (&files["pay.txt"][..], &server(&shared).find("pay.txt")),
+            (&b"second"[..], &id)
+        );
+        if held == 1 {
+            ann.write("wages.txt", b"rewritten");
+            fs::remove_file(ann.path("pay.txt")).expect("removed");
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,7 +1,7 @@
 //! Uploads a conflict copy as the losing side of a conflict.
 //!
 //! The server then records the conflict, names the copy, and gives it the permissions of the
-//! original. As an ordinary new file it would be readable by users who are denied the original.
+//! original.
 
 use api_sync_core::RemoteFile;
 use api_types::v1::conflicts::Strategy;
@@ -29,7 +29,7 @@ pub(crate) async fn send(
     destination: &Destination,
     original: Original,
 ) -> Result<Option<Sent>, TransferError> {
-    let base = outdated_version(engine, &original).await?;
+    let base = original.base_version_id;
     let file_id = original.file.map(|file| file.id);
     let (session, chunks) = upload::stage(engine, source, destination).await?;
     let is_edit = base.is_some();
@@ -64,20 +64,4 @@ pub(crate) async fn send(
         }
         Some(Item::Folder(_)) | None => Err(TransferError::Unseen(source.path.clone())),
     }
-}
-
-/// A version of the original that is not current. Only an edit of such a version makes the server
-/// copy the original's permissions, so any one serves when the true base is no longer known.
-async fn outdated_version(
-    engine: &Engine,
-    original: &Original,
-) -> Result<Option<String>, TransferError> {
-    let (Some(file), None) = (&original.file, &original.base_version_id) else {
-        return Ok(original.base_version_id.clone());
-    };
-    let versions = engine.client.versions(&file.id).await?;
-    let current = versions.iter().find(|version| version.id == file.version_id);
-    let current = current.map_or(0, |version| version.version_number);
-    let older = versions.into_iter().filter(|version| version.version_number < current);
-    Ok(older.max_by_key(|version| version.version_number).map(|version| version.id))
 }

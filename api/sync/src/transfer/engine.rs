@@ -1,6 +1,6 @@
 //! What moves content: the connection, the machine, the figures.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -80,6 +80,7 @@ pub(crate) struct Engine {
     raised: Arc<Mutex<Vec<String>>>,
     /// The conflict copies that this run made, with the paths of their originals.
     copies: Arc<Mutex<BTreeMap<String, String>>>,
+    warnings: Arc<Mutex<BTreeSet<String>>>,
     started: Instant,
 }
 
@@ -102,6 +103,7 @@ impl Engine {
             listener,
             raised,
             copies,
+            warnings: Arc::default(),
             started,
         }
     }
@@ -145,6 +147,15 @@ impl Engine {
 
     fn copies(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, String>> {
         self.copies.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a warning to the run's report.
+    pub(crate) fn warn(&self, text: String) {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner).insert(text);
+    }
+
+    pub(crate) fn take_warnings(&self) -> BTreeSet<String> {
+        std::mem::take(&mut self.warnings.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Takes note that there was no room for a file of this size.

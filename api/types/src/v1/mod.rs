@@ -31,6 +31,7 @@ pub mod predecessors;
 pub mod quotas;
 pub mod realtime;
 pub mod restores;
+pub mod restrictions;
 pub mod scaikey;
 pub mod search;
 pub mod service;

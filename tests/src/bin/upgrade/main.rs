@@ -20,7 +20,7 @@ usage: upgrade-check RELEASED_BINARIES [CHECK]
 
   rolling        upgrade three nodes one at a time under load (the default)
   tree FOLDER    store FOLDER with the release, then read it back with this build
-  fixture FILE   write the data directory and backup that CI opens, as a .tar.gz";
+  fixture FILE   write the data directory, backup and client state that CI opens, as a .tar.gz";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();

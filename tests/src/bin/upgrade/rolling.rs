@@ -26,7 +26,7 @@ async fn write(writer: usize, nodes: Vec<Api>, share: String, load: Arc<Load>) {
     let mut nodes = nodes.iter().cycle().skip(writer);
     for count in 0.. {
         let name = format!("{writer}-{count:06}");
-        let content = [None, Some(1), Some(500), Some(20_000)][count % 4];
+        let content = [None, Some(2), Some(500), Some(20_000)][count % 4];
         let content = content.map(|repeats| name.repeat(repeats).into_bytes());
         for api in nodes.by_ref() {
             let folder = json!({ "share_id": share, "name": name });
@@ -51,11 +51,12 @@ fn level(cluster: &Bench, node: usize) -> Option<u64> {
     cluster.server(node).status()["cluster"]["level"].as_u64()
 }
 
-/// Proposes a command of level 2: cancels a job that does not exist. Returns the status.
-async fn propose_new_command(api: &Api) -> u16 {
-    let path = "/jobs/job_01ARZ3NDEKTSV4RRFFQ69G5FAV/cancel";
-    let (status, body) = api.send("POST", path, "", None).await.expect("a response");
-    println!("  a level-2 command returns {status}: {}", body["detail"]);
+/// Proposes a command of level 3: declares a predecessor. Returns the status.
+async fn propose_new_command(api: &Api, share: &str) -> u16 {
+    let request = json!({ "share_id": share, "declarations": [{ "name": "private.txt" }] });
+    let sent = api.send("POST", "/sync/predecessors", "", Some(request)).await;
+    let (status, body) = sent.expect("a response");
+    println!("  a level-3 command returns {status}: {}", body["detail"]);
     status
 }
 
@@ -79,10 +80,10 @@ pub(crate) async fn check(released: &Path) {
         println!("node {} is upgraded; {count} writes are acknowledged", node + 1);
         if node < 2 {
             assert_eq!(level(&cluster, node), Some(1));
-            assert_ne!(propose_new_command(api).await, 404);
+            assert_eq!(propose_new_command(api, &share).await, 503);
         } else {
-            wait("the cluster is at level 2", || level(&cluster, node) == Some(2));
-            assert_eq!(propose_new_command(api).await, 404);
+            wait("the cluster is at level 3", || level(&cluster, node) == Some(3));
+            assert_eq!(propose_new_command(api, &share).await, 200);
         }
         recording.compare(cluster.server(node), |_| true).await;
     }
@@ -122,7 +123,7 @@ fn check_data_directories(cluster: &mut Bench, released: &Path) {
         let Err((_, message)) = member.start.clone().with_binaries(released).try_ready() else {
             panic!("the release started on upgraded data");
         };
-        assert!(message.contains("level 2"), "{message}");
+        assert!(message.contains("level 3"), "{message}");
         let checked = member.start.form(&["check", "--deep"]);
         assert_eq!(checked.code, Some(0), "{}{}", checked.output, checked.errors);
     }

@@ -54,6 +54,7 @@ pub(crate) async fn store(server: &Server, binaries: &Path) -> Recording {
     store_conflict(&ann, &share, id(&notes)).await;
 
     let mut recording = Recording::default();
+    store_level_2(server, binaries, &mut recording).await;
     for path in [quota, members, "/admin/tenant".to_owned(), "/admin/groups".to_owned()] {
         recording.record(&admin, ADMIN, &path).await;
     }
@@ -78,6 +79,19 @@ pub(crate) async fn store(server: &Server, binaries: &Path) -> Recording {
     let events = format!("/enterprise/audit/events?limit=100&to={until}");
     recording.record(&admin, ADMIN, &events).await;
     recording
+}
+
+/// Stores a link, an app password, a legal hold and a retention policy.
+async fn store_level_2(server: &Server, binaries: &Path, recording: &mut Recording) {
+    for (user, command, listing) in [
+        (ANN, "link create Sample:/notes.txt", "/external/links"),
+        (ANN, "app-password create laptop", "/users/me/app-passwords"),
+        (ADMIN, "hold add Dispute ann@example.com", "/enterprise/legal-holds"),
+        (ADMIN, "retention add Books Sample: --keep-days 36500", "/enterprise/retention-policies"),
+    ] {
+        Client::new(server, user).with_binaries(binaries).run(&Vec::from_iter(command.split(' ')));
+        recording.record(&sign_in(server, user), user, listing).await;
+    }
 }
 
 fn store_files(client: &Client) {

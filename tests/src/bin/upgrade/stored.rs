@@ -13,14 +13,23 @@ fn run(command: &mut Command) {
     assert_eq!(ran.code, Some(0), "{command:?}: {}{}", ran.output, ran.errors);
 }
 
-/// Writes an archive with `data/`, `backups/` and `responses.ndjson`. The node is restarted and
-/// then killed, so that a later version has to read stored tables and replay the end of the log.
+/// Writes an archive with `data/`, `backups/`, `responses.ndjson`, and the folder `synced/` with
+/// its `state.redb`. The node is restarted and then killed, so that a later version has to read
+/// stored tables and replay the end of the log.
 pub(crate) async fn write_fixture(released: &Path, archive: &Path) {
     let home = tempfile::tempdir().expect("a temporary folder");
     let start = Start::at(&home.path().join("data")).with_binaries(released);
     let server = start.ready();
     let recording = sample::store(&server, released).await;
     recording.save(&home.path().join("responses.ndjson"));
+    let (client, synced) = (Client::new(&server, ANN), home.path().join("synced"));
+    let client = client.with_binaries(released);
+    fs::create_dir(&synced).expect("the folder is writable");
+    client.run(&["sync", &synced.display().to_string(), "Sample", "--once"]);
+    let states = fs::read_dir(client.path(".local/state/scaidrive/sync")).expect("a state folder");
+    let mut states = states.map(|entry| entry.expect("an entry").path());
+    let state = states.find(|path| path.extension().is_some_and(|it| it == "redb"));
+    fs::copy(state.expect("a state"), home.path().join("state.redb")).expect("a copy");
     assert_eq!(server.stop(), Some(0));
     let server = start.ready();
     server.command(&["backup", "--to", &home.path().join("backups").display().to_string()]);
@@ -28,7 +37,9 @@ pub(crate) async fn write_fixture(released: &Path, archive: &Path) {
     let mut tar = Command::new("tar");
     tar.args(["--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]);
     tar.args(["--exclude=first-sign-in", "--warning=no-file-ignored", "--file"]).arg(archive);
-    run(tar.args(["data", "backups", "responses.ndjson"]).current_dir(home.path()));
+    run(tar
+        .args(["data", "backups", "responses.ndjson", "synced", "state.redb"])
+        .current_dir(home.path()));
 }
 
 /// Syncs `tree` up with the release, upgrades server and client, and syncs it down again.
@@ -56,6 +67,7 @@ pub(crate) async fn check_tree(released: &Path, tree: &Path) {
     let ann = ann.with_binaries(&tests::binaries());
     let resumed = sync(&ann, "real");
     assert_eq!((&resumed["chunks_sent"], &resumed["conflicts"]), (&0.into(), &0.into()));
+    assert_eq!(resumed["files"], 0);
     println!("the synced folder continues: {resumed}");
     fs::write(ann.path("real/hello.txt"), "hello\n").expect("the home folder is writable");
     sync(&ann, "real");

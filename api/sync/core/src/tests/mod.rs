@@ -5,4 +5,5 @@ mod model;
 mod properties;
 mod renames;
 mod run;
+mod saves;
 mod stories;

@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::NamePolicy;
 
 use crate::tree::{ancestors, below, parent, rename};
-use crate::{
-    Access, Base, BaseFile, Inode, Local, LocalFile, Options, Remote, RemoteFile, Stamp, Trees,
-};
+use crate::{Base, BaseFile, Inode, Local, LocalFile, Options, Remote, RemoteFile, Stamp, Trees};
 
 /// The name that the model's filter excludes.
 pub(crate) const EXCLUDED: &str = "z~";
@@ -58,7 +56,8 @@ pub(crate) struct Model {
     pub(crate) lacks_birth_times: bool,
     /// Ids that the server refuses to change, or to put anything into.
     pub(crate) locked: BTreeSet<String>,
-    pub(crate) access: BTreeMap<String, Access>,
+    pub(crate) set_aside: BTreeMap<String, String>,
+    pub(crate) moved_from: BTreeMap<String, Vec<String>>,
     pub(crate) count: u32,
 }
 
@@ -224,6 +223,7 @@ impl Model {
 
     pub(crate) fn trees(&self) -> Trees {
         let mut trees = Trees { base: self.base.clone(), ..Trees::default() };
+        (trees.set_aside, trees.moved_from) = (self.set_aside.clone(), self.moved_from.clone());
         for (path, here) in &self.here {
             let local = match *here {
                 Here::Folder { inode } => Local::Folder(self.inode(inode)),

@@ -1,11 +1,11 @@
 //! An item keeps its id, and so its versions and permissions, however it is renamed.
 
 use super::model::{EXCLUDED, Model, options};
-use crate::{Access, NotHere};
+use crate::NotHere;
 
 /// Syncs `before`, applies `change`, and syncs again. `expected` lists the server's items, each
 /// with the path that its id had before, or `new`. It must hold without birth times too.
-fn check(before: &[&str], change: impl Fn(&mut Model), expected: &str) {
+pub(super) fn check(before: &[&str], change: impl Fn(&mut Model), expected: &str) {
     for lacks_birth_times in [false, true] {
         let mut model = Model { lacks_birth_times, ..Model::default() };
         model.create(before);
@@ -21,20 +21,16 @@ fn check(before: &[&str], change: impl Fn(&mut Model), expected: &str) {
     }
 }
 
-fn set_access(model: &mut Model, path: &str, access: Access) {
-    model.access.insert(model.there[path].id().to_owned(), access);
-}
-
 #[test]
 fn an_item_that_is_also_edited_or_empty_or_has_a_renamed_child() {
     let change = |model: &mut Model| {
         model.write_here("x", 11);
-        model.move_here("x", "y");
-        model.move_here("empty", "void");
+        model.move_here("x", "x2");
+        model.move_here("empty", "empty2");
         model.move_here("d", "e");
         model.move_here("e/a", "e/b");
     };
-    check(&["x", "empty/", "d/", "d/a"], change, "e<d e/b<d/a void<empty y<x");
+    check(&["x", "empty/", "d/", "d/a"], change, "e<d e/b<d/a empty2<empty x2<x");
 }
 
 #[test]
@@ -95,31 +91,11 @@ fn folders_moved_into_each_other_follow_the_server() {
 }
 
 #[test]
-fn a_rename_over_a_file_keeps_the_identity_that_protects_the_content() {
+fn a_rename_over_a_file_is_a_save_only_from_a_temporary_name() {
     check(&["a", "b"], |model| model.move_here("a", "b"), "b<a");
     check(&["b.tmp", "b"], |model| model.move_here("b.tmp", "b"), "b<b");
-    let restricted = |model: &mut Model| {
-        set_access(model, "b", Access::Restricted);
-        model.move_here("a", "b");
-    };
-    check(&["a", "b"], restricted, "b<b");
-}
-
-#[test]
-fn a_file_that_may_be_a_restricted_one_rewritten_takes_its_identity() {
-    for (access, name, expected) in [
-        (Some(Access::Restricted), "wages.ods", "wages.ods<pay.txt"),
-        (Some(Access::Unknown), "pay-final.txt", "pay-final.txt<pay.txt"),
-        (Some(Access::Unknown), "menu.txt", "menu.txt<new"),
-        (None, "pay-final.txt", "pay-final.txt<new"),
-    ] {
-        let change = |model: &mut Model| {
-            access.into_iter().for_each(|access| set_access(model, "pay.txt", access));
-            model.remove_here("pay.txt");
-            model.write_here(name, 11);
-        };
-        check(&["pay.txt"], change, expected);
-    }
+    check(&["sedX4k2p9", "b"], |model| model.move_here("sedX4k2p9", "b"), "b<b");
+    check(&["table", "b"], |model| model.move_here("table", "b"), "b<table");
 }
 
 #[test]

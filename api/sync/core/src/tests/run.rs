@@ -6,7 +6,7 @@ use super::model::{Here, Model, There, take_if_there};
 use crate::tree::below;
 use crate::{
     Base, BaseFile, Compare, Local, Options, Plan, Step, Trees, arrange, is_within,
-    leave_out_names, plan, possible_copies, questions, rebased, rename, split, uncertain,
+    leave_out_names, plan, possible_copies, questions, rebased, rename, split,
 };
 
 const PASSES_MAX: usize = 16;
@@ -30,12 +30,6 @@ impl Model {
         for (local, base) in possible_copies(&trees, options) {
             if self.content_here(&local) == self.base_content.get(&base).copied() {
                 trees.copies.insert((local, base));
-            }
-        }
-        if !self.access.is_empty() {
-            for path in uncertain(&trees, options) {
-                let id = trees.base[&path].id().to_owned();
-                trees.access.extend(self.access.get(&id).map(|access| (id.clone(), *access)));
             }
         }
         (trees, skipped)

@@ -1,0 +1,90 @@
+//! Declares the predecessors of names before they are written. Without a declaration, content from
+//! a restricted item is not sent.
+
+use std::collections::BTreeMap;
+
+use api_sync_core::split;
+use api_types::v1::folders::ROOT;
+use api_types::v1::predecessors::{
+    DeclarePredecessors, PREDECESSORS_MAX, PredecessorDeclaration, PredecessorStatus,
+};
+
+use crate::failure::{Exit, Failure};
+use crate::reconcile::execute::Executor;
+use crate::reconcile::protection::{Origin, Origins};
+use crate::remote::restrictions::is_unsupported;
+use crate::transfer::engine::TransferError;
+
+const UNSUPPORTED: &str = "it may come from a restricted item, and the server cannot carry \
+    restrictions over until all its nodes are upgraded; the change stays local";
+const REJECTED: &str =
+    "it may come from a restricted item, and you have no permission to write or restrict it";
+
+/// Returns the paths that must not be written, each with the reason.
+pub(super) async fn send(
+    executor: &Executor<'_>,
+    origins: Origins,
+) -> Result<BTreeMap<String, TransferError>, Failure> {
+    let (mut refused, mut pending) = (BTreeMap::new(), Vec::new());
+    for (path, origins) in origins {
+        match executor.above(&path) {
+            Some(_) => pending.extend(origins.into_iter().map(|origin| (path.clone(), origin))),
+            None => drop(refused.insert(path.clone(), TransferError::NoFolder(path))),
+        }
+    }
+    let refusal = |path: String, detail: &str, exit| {
+        (path.clone(), TransferError::Rejected { path, detail: detail.to_owned(), exit })
+    };
+    let declaration = |(path, origin): &(String, Origin)| PredecessorDeclaration {
+        parent_id: executor.above(path).filter(|id| id != ROOT),
+        name: split(path).1.to_owned(),
+        predecessor_id: origin.ids.first().cloned(),
+    };
+    while !pending.is_empty() {
+        let batch = pending.split_off(pending.len().saturating_sub(PREDECESSORS_MAX));
+        let request = DeclarePredecessors {
+            share_id: executor.pair.device.share_id.clone(),
+            declarations: batch.iter().map(declaration).collect(),
+        };
+        let mut results = match executor.engine.client.declare_predecessors(&request).await {
+            Ok(declared) => declared.results.into_iter(),
+            Err(error) if is_unsupported(&error) => {
+                let all = batch.into_iter().chain(pending);
+                refused.extend(all.map(|(path, _)| refusal(path, UNSUPPORTED, Exit::Unavailable)));
+                break;
+            }
+            // A read-only token must not stop the downloads.
+            Err(error) if error.status() == Some(403) => Vec::new().into_iter(),
+            Err(error) => return Err(error.into()),
+        };
+        for (path, mut origin) in batch {
+            match results.next() {
+                Some(PredecessorStatus::Restricted) => report(executor, &path, &origin),
+                Some(PredecessorStatus::Open | PredecessorStatus::Unknown)
+                    if !origin.ids.is_empty() =>
+                {
+                    origin.ids.remove(0);
+                    pending.push((path, origin));
+                }
+                _ => refused.extend([refusal(path, REJECTED, Exit::NotAllowed)]),
+            }
+        }
+    }
+    Ok(refused)
+}
+
+/// Reports the restrictions that the user may not expect.
+fn report(executor: &Executor<'_>, path: &str, origin: &Origin) {
+    if origin.ids.is_empty() {
+        executor.engine.warn(format!(
+            "{path} is private to you, because the server no longer has the restrictions that \
+             applied to it. Give others access with `scaidrive acl`"
+        ));
+    } else if origin.is_guess {
+        executor.engine.warn(format!(
+            "{path} gets the restrictions of the former {}, which it may replace. Review them \
+             with `scaidrive acl`",
+            origin.path
+        ));
+    }
+}

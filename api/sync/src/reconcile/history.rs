@@ -1,0 +1,172 @@
+//! Keeps departures across rounds: briefly to recognize a save that a round interrupted, and for
+//! months if the item was restricted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_client::{CallError, Client};
+use api_sync_core::{Base, Cause, Departure, Inode, Lineage, Options, Trees, departures};
+use api_sync_core::{is_draft_of, split};
+use api_types::v1::ResourceType;
+
+use crate::reconcile::round::Round;
+use crate::remote::feed::Feed;
+use crate::remote::restrictions::Restrictions;
+use crate::state::records::{DepartureRecord, Stage};
+use crate::state::{Edit, State, StateError};
+
+/// The longest time between the steps of one save.
+const SAVE_MS: i64 = 5 * 60_000;
+const RESTRICTED_MS: i64 = 90 * 24 * 3_600_000;
+/// Beyond this many records, the oldest are dropped after a round without failures.
+const RECORDS_MAX: usize = 100_000;
+/// How many new files in one folder are considered as drafts of a deleted one.
+const DRAFTS_MAX: usize = 64;
+
+pub(super) struct History {
+    pub(super) restrictions: Restrictions,
+    records: BTreeMap<String, DepartureRecord>,
+    /// The keys of the departures that the latest pass saw.
+    seen: BTreeSet<String>,
+    edits: Vec<Edit>,
+    /// When the round began, in milliseconds.
+    now: i64,
+}
+
+fn key(Departure { base, cause, path, .. }: &Departure) -> String {
+    let Inode { number, born } = base.inode();
+    format!("{} {number} {born} {} {path}", base.id(), *cause as u8)
+}
+
+impl History {
+    pub(super) fn load(state: &State, now: i64) -> Result<Self, StateError> {
+        let (restrictions, records) = (Restrictions::load(state)?, state.departures()?);
+        Ok(Self { restrictions, records, seen: BTreeSet::new(), edits: Vec::new(), now })
+    }
+
+    pub(super) fn take_edits(&mut self) -> Vec<Edit> {
+        self.edits.extend(self.restrictions.take_edits());
+        std::mem::take(&mut self.edits)
+    }
+
+    pub(super) fn add(&mut self, departure: Departure, drafts: Vec<Inode>) {
+        let key = key(&departure);
+        let record = DepartureRecord { departure, drafts, at: self.now, stage: Stage::New };
+        self.edits.push(Edit::Departure { key: key.clone(), record: Some(record.clone()) });
+        self.records.insert(key, record);
+    }
+
+    /// Records the restricted entries of a base that is about to be discarded.
+    pub(super) fn unlink(&mut self, base: &BTreeMap<String, Base>) {
+        for path in base.keys() {
+            let departure = Departure::new(base, path, Cause::Unlinked);
+            if departure.ids().any(|id| self.restrictions.contains(id)) {
+                self.add(departure, Vec::new());
+            }
+        }
+    }
+
+    /// Records the departures of a pass.
+    pub(super) async fn observe(
+        &mut self,
+        client: &Client,
+        feed: &Feed,
+        round: &Round,
+        options: &Options,
+    ) -> Result<(), CallError> {
+        let (mut unknown, mut candidates) = (BTreeMap::new(), None);
+        self.seen.clear();
+        for departure in departures(&round.trees, options) {
+            let key = key(&departure);
+            let is_known = self.records.get(&key).is_some_and(|it| it.stage != Stage::Past);
+            self.seen.insert(key);
+            if is_known {
+                continue;
+            }
+            let (item, is_file) = (departure.base.id(), !departure.base.is_folder());
+            for id in departure.ids().filter(|id| self.restrictions.is_unlisted() && feed.has(id)) {
+                let is_file = is_file && id == item;
+                let kind = if is_file { ResourceType::File } else { ResourceType::Folder };
+                unknown.insert(id.to_owned(), kind);
+            }
+            let mut drafts = Vec::new();
+            if is_file && departure.cause == Cause::Missing && feed.has(item) {
+                let (folder, name) = split(&departure.path);
+                let beside = candidates.get_or_insert_with(|| self.recent_files(round)).get(folder);
+                let beside = beside.into_iter().flatten().take(DRAFTS_MAX);
+                drafts.extend(beside.filter(|it| is_draft_of(it.0, name)).map(|it| it.1));
+            }
+            self.add(departure, drafts);
+        }
+        self.restrictions.look_up(client, unknown).await
+    }
+
+    /// Returns the names and inodes of the entries that were created just now, by folder.
+    fn recent_files<'r>(&self, round: &'r Round) -> BTreeMap<&'r str, Vec<(&'r str, Inode)>> {
+        let synced = round.scan.tree.iter().map(|(path, local)| (path, local.inode()));
+        let excluded = round.scan.excluded.iter();
+        let excluded = excluded.filter_map(|entry| Some((&entry.path, entry.kind.inode()?)));
+        let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (path, inode) in excluded.chain(synced) {
+            if self.now - inode.born / 1_000_000 < SAVE_MS {
+                found.entry(split(path).0).or_default().push((split(path).1, inode));
+            }
+        }
+        found
+    }
+
+    fn recent(&self, cause: Cause) -> impl Iterator<Item = &DepartureRecord> {
+        self.records.values().filter(move |record| {
+            record.departure.cause == cause && (0..SAVE_MS).contains(&(self.now - record.at))
+        })
+    }
+
+    /// Returns the value for [`Trees::set_aside`].
+    pub(super) fn set_aside(&self) -> BTreeMap<String, String> {
+        let departures = self.recent(Cause::SetAside).map(|record| &record.departure);
+        departures.map(|it| (it.base.id().to_owned(), it.path.clone())).collect()
+    }
+
+    /// Returns the files that were just deleted, and whose names their drafts have now taken.
+    pub(super) fn interrupted_saves(&self, trees: &Trees) -> Vec<Departure> {
+        let is_replaced = |record: &&DepartureRecord| {
+            let path = &record.departure.path;
+            let local = trees.local.get(path).filter(|local| !local.is_folder());
+            local.is_some_and(|local| record.drafts.contains(&local.inode()))
+                && !trees.base.contains_key(path)
+                && !trees.remote.contains_key(path)
+        };
+        self.recent(Cause::Missing).filter(is_replaced).map(|it| it.departure.clone()).collect()
+    }
+
+    pub(super) fn lineage<'a>(&'a self, trees: &'a Trees) -> Lineage<'a> {
+        let departures = self.records.values().map(|it| (&it.departure, it.stage == Stage::New));
+        Lineage::new(trees, departures, |id| self.restrictions.contains(id))
+    }
+
+    /// Ends a round, and drops what is no longer needed.
+    pub(super) fn finish(&mut self, feed: &Feed, has_failures: bool) {
+        let mut times: Vec<i64> = self.records.values().map(|record| record.at).collect();
+        times.sort_unstable();
+        let cut = times.iter().rev().nth(RECORDS_MAX).filter(|_| !has_failures);
+        self.records.retain(|key, record| {
+            let is_restricted = record.departure.ids().any(|id| self.restrictions.contains(id));
+            let lifetime = match record.departure.cause {
+                _ if is_restricted => RESTRICTED_MS,
+                Cause::SetAside => SAVE_MS,
+                _ if !record.drafts.is_empty() => SAVE_MS,
+                _ => 0,
+            };
+            let stage = if self.seen.contains(key) { Stage::Lingering } else { Stage::Past };
+            let is_kept = stage == Stage::Lingering
+                || self.now - record.at < lifetime && cut.is_none_or(|cut| record.at >= *cut);
+            if std::mem::replace(&mut record.stage, stage) != stage || !is_kept {
+                let record = is_kept.then(|| record.clone());
+                self.edits.push(Edit::Departure { key: key.clone(), record });
+            }
+            is_kept
+        });
+        let named: BTreeSet<&str> =
+            self.records.values().flat_map(|record| record.departure.ids()).collect();
+        self.restrictions.retain(|id| feed.has(id) || named.contains(id));
+    }
+}
