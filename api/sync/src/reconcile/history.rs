@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_client::{CallError, Client};
 use api_sync_core::{Base, Cause, Departure, Inode, Lineage, Options, Trees, departures};
 use api_sync_core::{is_draft_of, split};
-use api_types::v1::ResourceType;
 
 use crate::reconcile::round::Round;
 use crate::remote::feed::Feed;
@@ -84,9 +83,7 @@ impl History {
             }
             let (item, is_file) = (departure.base.id(), !departure.base.is_folder());
             for id in departure.ids().filter(|id| self.restrictions.is_unlisted() && feed.has(id)) {
-                let is_file = is_file && id == item;
-                let kind = if is_file { ResourceType::File } else { ResourceType::Folder };
-                unknown.insert(id.to_owned(), kind);
+                unknown.insert(id.to_owned(), !is_file || id != item);
             }
             let mut drafts = Vec::new();
             if is_file && departure.cause == Cause::Missing && feed.has(item) {

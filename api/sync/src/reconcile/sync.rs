@@ -261,6 +261,15 @@ impl<'a> Run<'a> {
                 ));
             }
             self.restored_over.extend(self.state.base()?);
+            if restrictions.is_unlisted() {
+                let moved = self.restored_over.iter().filter(|(path, base)| {
+                    self.feed.has(base.id())
+                        && tree.get(*path).is_none_or(|it| it.id() != base.id())
+                });
+                let moved =
+                    moved.map(|(_, base)| (base.id().to_owned(), base.is_folder())).collect();
+                restrictions.look_up(client, moved).await?;
+            }
             self.history.unlink(&self.restored_over);
             edits.extend(self.history.take_edits());
             edits.push(Edit::ForgetBase);

@@ -112,13 +112,15 @@ impl Restrictions {
         self.marks.items.extend(listed.into_iter().map(|(id, hash)| (id, Mark::Listed(hash))));
     }
 
-    /// Reads ACLs one by one, for a server that does not list restrictions.
+    /// Reads ACLs one by one, for a server that does not list restrictions. `items` says for each
+    /// id whether it is a folder.
     pub(crate) async fn look_up(
         &mut self,
         client: &Client,
-        items: BTreeMap<String, ResourceType>,
+        items: BTreeMap<String, bool>,
     ) -> Result<(), CallError> {
-        let look_up = |(id, kind): (String, ResourceType)| async move {
+        let look_up = |(id, is_folder): (String, bool)| async move {
+            let kind = if is_folder { ResourceType::Folder } else { ResourceType::File };
             match client.acl(kind, &id).await {
                 Ok(acl) => {
                     let mut own = acl.entries.iter().filter(|it| it.inherited_from.is_none());
