@@ -137,7 +137,8 @@ impl<'a> Lineage<'a> {
         }
         let sources = trees.moved_from.get(path).into_iter().flatten();
         clues.extend(sources.map(|source| Clue::Folder(source)));
-        clues.extend([Clue::Name(name), Clue::Folder(folder)]);
+        clues.extend(is_creation.then_some(Clue::Name(name)));
+        clues.push(Clue::Folder(folder));
         let is_known = |inode: Inode| trees.before.get(path).is_some_and(|it| it.inode() == inode);
         for clue in clues.into_iter().filter(|_| !is_known(local.inode())) {
             found.extend(self.find(clue, local).map(|mut guess| {

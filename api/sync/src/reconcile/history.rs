@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
 use api_sync_core::{Base, Cause, Departure, Inode, Lineage, Options, Trees, departures};
-use api_sync_core::{is_draft_of, split};
+use api_sync_core::{is_draft_of, join, split};
+use node_base::save_names::{is_backup_of, originals};
 
 use crate::reconcile::round::Round;
 use crate::remote::feed::Feed;
@@ -34,6 +35,16 @@ pub(super) struct History {
 fn key(Departure { base, cause, path, .. }: &Departure) -> String {
     let Inode { number, born } = base.inode();
     format!("{} {number} {born} {} {path}", base.id(), *cause as u8)
+}
+
+/// Returns the ids of the synced files that have a new backup beside them.
+fn backed_up(trees: &Trees) -> impl Iterator<Item = &str> {
+    let new = trees.local.keys().filter(|path| !trees.base.contains_key(*path));
+    let paths = new.map(|path| split(path)).flat_map(|(folder, name)| {
+        let names = originals(name).into_iter().filter(move |it| is_backup_of(name, it));
+        names.map(move |it| join(folder, &it))
+    });
+    paths.filter_map(|path| trees.remote.get(&path)).filter(|it| !it.is_folder()).map(|it| it.id())
 }
 
 impl History {
@@ -93,6 +104,9 @@ impl History {
                 drafts.extend(beside.filter(|it| is_draft_of(it.0, name)).map(|it| it.1));
             }
             self.add(departure, drafts);
+        }
+        if self.restrictions.is_unlisted() {
+            unknown.extend(backed_up(&round.trees).map(|id| (id.to_owned(), false)));
         }
         self.restrictions.look_up(client, unknown).await
     }
