@@ -110,8 +110,8 @@ check() {
   connect "$place" >"$place.log" 2>&1
   for program in $programs; do
     name=$(name_of "$program") problems=
-    # Without a cache, rclone cannot open a file for reading and writing.
-    [ "$place $program" != "rclone-uncached libreoffice" ] || continue
+    # Without a cache, rclone cannot seek in a file, which Vim and LibreOffice need.
+    [[ $place != rclone-uncached || $program = sed* ]] || continue
     for number in 2 3; do
       save "$program" "$work/place-$place/$name" "pay $number" || problems+=" the save failed;"
       eventually link_serves "${links[$name]}" "pay $number" || problems+=" the link is stale;"

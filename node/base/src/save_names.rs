@@ -85,6 +85,9 @@ fn direct_originals(name: &str) -> Vec<String> {
         // Vim, rsync and many others hide the file with a leading dot.
         found.extend([Some(rest), rest.strip_prefix('.')].into_iter().flatten().map(str::to_owned));
     }
+    // Vim's swap file is `pay_txt.swp` where it assumes short names, as in an rclone mount.
+    let swapped = [".swp", ".swo"].iter().find_map(|end| strip_end(name, end)?.rsplit_once('_'));
+    found.extend(swapped.map(|(stem, extension)| format!("{stem}.{extension}")));
     let mut wrappers = WRAPPERS.iter();
     let inner = wrappers.find_map(|(start, end)| name.strip_prefix(start)?.strip_suffix(end));
     found.extend(inner.map(str::to_owned));
@@ -133,6 +136,7 @@ mod tests {
             ("pay.bak", true, true),
             ("pay.txt.~2~", true, true),
             ("pay.txt.sb-1a2b-Xk2p9Q", true, true),
+            ("pay_txt.swp", true, true),
             ("~WRL0001.tmp", false, true),
             ("4F2A1000", false, true),
             (".pay.txt.Xk2p9Q", true, false),
