@@ -199,3 +199,44 @@ fn nextcloudcmd_on_two_nodes_and_our_client_converge_without_losing_an_edit() {
     assert!(!c.join("deleted.txt").exists(), "{files:#?}");
     assert_eq!(ann.cli.json(&["stat", "Team:/renamed"])["id"], id);
 }
+
+#[test]
+fn what_nextcloudcmd_uploads_in_place_of_a_restricted_file_is_restricted() {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(home.path()).ready();
+    let (ann, bob) = team(&server);
+    let local = ann.cli.path("nextcloud/Team");
+    let at = |path: &str| format!("/dav/Team/{path}");
+    for folder in ["hr", "other"] {
+        ann.call("MKCOL", &at(folder), &[], "").expect(201);
+    }
+    for path in ["both.txt", "pay.txt", "cuts.txt", "board.txt", "hr/list.txt", "open.txt"] {
+        ann.put(&at(path), path).expect(201);
+    }
+    for path in ["both.txt", "pay.txt", "cuts.txt", "board.txt", "hr"] {
+        ann.cli.run(&["acl", "set", &format!("Team:/{path}"), &bob.email, "read", "--deny"]);
+    }
+    fs::create_dir(ann.cli.path("nextcloud")).expect("created");
+    sync(&ann, &server.url);
+
+    ann.put(&at("both.txt"), "edited elsewhere").expect(204);
+    ann.call("DELETE", &at("hr"), &[], "").expect(204);
+    for path in ["both.txt", "pay.txt", "cuts.txt", "hr/list.txt", "other/new.txt"] {
+        write(&local, path, &format!("an edit of {path}"));
+    }
+    let moves =
+        [("pay.txt", "pay-final.txt"), ("cuts.txt", "other/cuts.txt"), ("board.txt", "open.txt")];
+    for (from, to) in moves {
+        fs::rename(local.join(from), local.join(to)).expect("renamed");
+    }
+    sync(&ann, &server.url);
+    sync(&ann, &server.url);
+
+    ann.list(&at("")).containing("conflicted");
+    assert!(!bob.list(&at("")).body.contains(".txt"));
+    for path in ["pay-final.txt", "other/cuts.txt", "open.txt", "hr/list.txt"] {
+        assert_eq!(ann.read(&at(path)), fs::read_to_string(local.join(path)).expect("read"));
+        bob.call("GET", &at(path), &[], "").expect(404);
+    }
+    assert_eq!(bob.read(&at("other/new.txt")), "an edit of other/new.txt");
+}

@@ -10,7 +10,8 @@ use super::tables;
 
 tables! {
     /// By folder and case-folded name. The empty name lists the deleted folders that the folder
-    /// itself has replaced. A row may outlive the items that it names until it is next due.
+    /// itself has replaced or, in a share's root, the restricted files that were just deleted.
+    /// A row may outlive the items that it names until it is next due.
     NameHistories(190, "name_histories"): (TenantId, Target, String) => NameHistory;
     /// When to prune a name's history next.
     NameHistoriesDue(191, "name_histories_due"): (Timestamp, TenantId, Target, String) => ();

@@ -14,7 +14,7 @@ use super::place::{
 use super::version;
 use crate::apply::permission::restrict::Age;
 use crate::apply::quota::{self, Delta};
-use crate::apply::save::{document, successor};
+use crate::apply::save::{document, split_move, successor};
 use crate::apply::{Step, Stop, content, feed, media_type};
 use crate::chain::Chain;
 use crate::command::{FileDestination, NewContent, NewFile};
@@ -195,6 +195,7 @@ pub(crate) fn create(
     feed::append(step, tenant, item.share, change(ItemId::File(id), &item, ChangeKind::Created))?;
     record(step, tenant, "file.created", ItemId::File(id), Vec::new())?;
     successor::inherit(step, ItemId::File(id), (folder, &item.name), Age::New)?;
+    split_move::after_upload(step, item.share, ItemId::File(id), Age::New)?;
     Ok(id)
 }
 
@@ -211,6 +212,7 @@ pub(crate) fn replace(step: &mut Step<'_>, chain: &Chain, prepared: Prepared) ->
     let version = new_version(step, user, Prepared { mime_type, ..prepared });
     supersede(step, tenant, id, item, version, ChangeKind::Updated)?;
     successor::inherit_after_overwrite(step, chain)?;
+    split_move::after_upload(step, chain.share_id, ItemId::File(id), Age::Existing)?;
     record_change(step, "file.updated", chain, Vec::new())
 }
 

@@ -2,7 +2,7 @@
 
 use node_base::{Duration, FileId, Name, Permission, save_names, sha256};
 
-use super::{chain_of, folder_of, history, readable, successor, tenant};
+use super::{chain_of, folder_of, history, readable, split_move, successor, tenant};
 use crate::apply::item::commit::{self, Prepared};
 use crate::apply::item::place::{bottom, holder, live, name as named, parent_of, target};
 use crate::apply::item::{self, Update, change, copy, relocate, trash};
@@ -58,6 +58,7 @@ pub(super) fn delete(step: &mut Step<'_>, file: FileId) -> Result<(), Stop> {
     if save_names::is_temporary(row.name.as_str()) {
         return Ok(());
     }
+    split_move::after_deletion(step, id, &row)?;
     vacate(step, (id, &row), Some(Deletion { index: step.index, locks }))
 }
 

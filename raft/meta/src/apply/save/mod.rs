@@ -10,6 +10,7 @@
 mod declare;
 pub(crate) mod document;
 pub(crate) mod history;
+pub(crate) mod split_move;
 pub(crate) mod successor;
 #[cfg(test)]
 mod tests;

@@ -218,6 +218,20 @@ fn weak_evidence_carries_restrictions_but_not_identity() {
 }
 
 #[test]
+fn a_move_that_arrives_as_a_deletion_and_an_upload_stays_restricted() {
+    for upload in ["put pay-final.txt", "put other/pay.txt"] {
+        check(&format!("as laptop; mkdir other; rm pay.txt; {upload}; put a.txt"), 0, "a.txt");
+        check(&format!("as laptop; mkdir other; {upload}; put a.txt; rm pay.txt"), 0, "a.txt");
+    }
+    check(
+        "as laptop; put pay-1.txt; wait 61; rm pay.txt; wait 601; put pay-2.txt",
+        0,
+        "pay-1.txt pay-2.txt",
+    );
+    check("as laptop; rm pay.txt; as cleo; put pay-final.txt", 0, "pay-final.txt");
+}
+
+#[test]
 fn a_restricted_file_that_is_moved_over_an_open_one_replaces_it() {
     for steps in ["mv pay.txt open.txt", "rm open.txt; mv pay.txt open.txt", "mv hr/x open.txt"] {
         let mut script = Script::new();

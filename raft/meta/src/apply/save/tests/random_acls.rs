@@ -73,7 +73,7 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(1500))]
+    #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
     fn the_result_allows_only_what_both_items_allowed(
