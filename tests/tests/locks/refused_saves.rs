@@ -183,7 +183,7 @@ fn a_save_needs_no_lock_if_it_overwrites_nothing_unseen() {
 }
 
 #[test]
-fn an_editor_stores_nothing_beyond_the_users_quota_access_or_password() {
+fn an_editor_exceeds_a_quota_once_and_stores_nothing_without_access() {
     let office = Office::start();
     let (id, session) = office.open(Product::Collabora, "a.odt");
     office.team.ann.run(&["acl", "set", "Team:/a.odt", "bob@example.com", "read", "--deny"]);
@@ -192,9 +192,9 @@ fn an_editor_stores_nothing_beyond_the_users_quota_access_or_password() {
     office.cause(Event::ShareFull, (&id, "b.odt"), &session);
     office.server.command(&["quota", "set", "user", "bob@example.com", "1"]);
     session.document.put(LOCK, "too much", &[]).expect(413);
-    for user in [&office.team.ann, &office.team.bob] {
-        assert!(office.conflicts(user).is_empty());
-    }
+    session.document.put(LOCK, "even more", &[]).expect(413);
+    office.check_kept("b.odt", "too much");
+    assert_eq!([&office.team.ann, &office.team.bob].map(|it| office.conflicts(it).len()), [0, 1]);
     office.server.command(&["user", "passwd", "bob@example.com"]);
     session.document.request("GET", "/contents", &[], "").expect(401);
     session.document.put(LOCK, "", &[]).expect(401);

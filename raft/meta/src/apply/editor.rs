@@ -2,7 +2,7 @@
 //!
 //! The conflict belongs to the file, so the file's ACL protects it. Locks and the trash do not
 //! prevent it, because it changes nothing in the file. If the file is gone, is no longer writable
-//! or has no space, the conflict goes to the user's personal share. Quotas apply in both places.
+//! or has no space, the conflict goes to the user's personal share.
 
 use node_base::{ConflictId, FileId, Name, Permission, Sha256, UploadId, UserId};
 
@@ -25,6 +25,8 @@ use crate::{query, table};
 
 /// The newest conflicts of a file that are compared with a save, which editors repeat if it fails.
 const COMPARED_MAX: usize = 100;
+/// How far one kept save may exceed a quota. OnlyOffice saves when no user is left to make space.
+const OVERDRAFT_BYTES: u64 = 100 << 20;
 
 pub(super) fn run(step: &mut Step<'_>, command: &EditorCommand) -> Result<Answer, Stop> {
     match command {
@@ -126,7 +128,7 @@ fn keep_detached(
 ) -> Result<ConflictId, Stop> {
     let ((tenant, user), share) = (step.who()?, root.share_id);
     let delta = Delta { bytes: commit::bytes(prepared.size), ..Delta::default() };
-    quota::charge(step, tenant, share, user, delta)?;
+    quota::charge_with_overdraft(step, (tenant, share), user, delta, OVERDRAFT_BYTES)?;
     let row = Conflict {
         share,
         item: detached_id(file, user),

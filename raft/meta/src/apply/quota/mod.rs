@@ -69,7 +69,18 @@ pub(crate) fn charge(
     owner: UserId,
     delta: Delta,
 ) -> Result<(), Stop> {
-    let mut changes = Changes::default();
+    charge_with_overdraft(step, (tenant, share), owner, delta, 0)
+}
+
+/// Like [`charge`], but a quota that is not yet exceeded may be exceeded by `overdraft` bytes.
+pub(crate) fn charge_with_overdraft(
+    step: &mut Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    owner: UserId,
+    delta: Delta,
+    overdraft: u64,
+) -> Result<(), Stop> {
+    let mut changes = Changes { overdraft, ..Changes::default() };
     for target in targets(step.reader(), tenant, share, owner)? {
         changes.add(target, delta);
     }
@@ -238,6 +249,7 @@ pub(crate) fn level(target: QuotaTarget) -> QuotaLevel {
 struct Changes {
     /// In the order of their levels.
     deltas: Vec<(QuotaTarget, Delta)>,
+    overdraft: u64,
 }
 
 impl Changes {
@@ -251,7 +263,7 @@ impl Changes {
     fn count(self, step: &mut Step<'_>, tenant: TenantId) -> Result<(), Stop> {
         for (target, delta) in self.deltas {
             if delta != Delta::default() {
-                count_one(step, tenant, target, delta)?;
+                count_one(step, tenant, target, delta, self.overdraft)?;
             }
         }
         Ok(())
@@ -263,6 +275,7 @@ fn count_one(
     tenant: TenantId,
     target: QuotaTarget,
     delta: Delta,
+    overdraft: u64,
 ) -> Result<(), Stop> {
     let before = usage_of(step.reader(), target)?;
     let after = Usage {
@@ -276,7 +289,8 @@ fn count_one(
         && let Some(mut quota) = table::get::<Quotas>(step.reader(), &(target,))?
     {
         if delta.bytes > 0 {
-            admit(step, &quota, target, (before.used_bytes, after.used_bytes))?;
+            let counted = after.used_bytes.saturating_sub(overdraft).max(before.used_bytes);
+            admit(step, &quota, target, (before.used_bytes, counted))?;
             warn(step, tenant, target, &quota, (before.used_bytes, after.used_bytes))?;
         }
         let started = quota.grace(after.used_bytes, step.now);
