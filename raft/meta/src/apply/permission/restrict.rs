@@ -117,9 +117,6 @@ fn store(
     }
     let origin = RestrictionOrigin { predecessor, at: step.now, is_only_source };
     table::put::<RestrictionOrigins>(step.tables, &(tenant, id), &origin)?;
-    if let Some(source) = source {
-        let names = source.items.iter().rev().map(|(_, item)| format!("/{}", item.name));
-        payload.extend([("source", id_text(source.target())), ("source_path", names.collect())]);
-    }
+    payload.extend(source.map(|source| ("source", id_text(source.target()))));
     record(step, tenant, "permission.carried_over", item.target(), payload)
 }

@@ -10,7 +10,7 @@ use crate::apply::item::place::{bottom, holder, live, name as named, record, tex
 use crate::apply::item::subtree::Descendants;
 use crate::apply::item::{self, commit, copy, purge, trash};
 use crate::apply::permission::restrict::{self, Age};
-use crate::apply::{Step, Stop, content};
+use crate::apply::{Step, Stop, audit, content};
 use crate::chain::Chain;
 use crate::command::save::NameTransfer;
 use crate::outcome::{ItemView, Refusal};
@@ -106,8 +106,8 @@ impl ResolvedTransfer<'_> {
             && !overwrite::has_history(step.reader(), tenant, file, current)?)
     }
 
-    /// Returns whether the source only reserves its name. davfs2 moves such a file over the document
-    /// and uploads the content seconds later. The document must not be empty meanwhile.
+    /// Returns whether the source only reserves its name. davfs2 moves such a file over the
+    /// document and uploads the content seconds later. The document must not be empty meanwhile.
     fn is_placeholder(&self, step: &Step<'_>) -> Result<bool, Stop> {
         let file = commit::file_of(&self.source)?;
         let is_unwritten = (file.size, file.version, file.client_modified_at) == (0, 1, None);
@@ -137,11 +137,10 @@ impl ResolvedTransfer<'_> {
         if is_trashed {
             successor::succeed(step, source, Some(document), Age::Trashed)?;
         }
-        let names = self.source.items.iter().rev().map(|(_, item)| format!("/{}", item.name));
         let payload = vec![
             ("source", text(source)),
-            ("source_path", names.collect()),
-            ("source_share", self.source.share_id.to_string()),
+            ("source_path", audit::path(step.reader(), tenant, &bottom(&self.source)?.1)?),
+            ("source_share_id", self.source.share_id.to_string()),
         ];
         let action = if self.command.is_move { "file.replaced" } else { "file.copied" };
         record(step, tenant, action, document, payload)

@@ -74,8 +74,8 @@ pub enum Subject {
     NameHistoryDue(Box<(Option<node_base::Timestamp>, Target, String)>),
     /// The origin of the restrictions of an item that does not exist.
     RestrictionOrigin(ItemId),
-    /// The share paths of a user who does not exist.
-    MountNames(UserId),
+    /// The share paths or the password epoch of a user who does not exist.
+    UserRow(UserId),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

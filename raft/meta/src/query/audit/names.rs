@@ -1,10 +1,11 @@
-//! The rows that the rules for saves and for share paths keep.
+//! The rows that the rules for saves, share paths and passwords keep.
 
 use node_base::TenantId;
 
 use super::books::{Books, Subject};
 use crate::table;
 use crate::table::dav::MountNames;
+use crate::table::identity::PasswordEpochs;
 use crate::table::item::Items;
 use crate::table::people::{LeftUsers, UserStatus, Users};
 use crate::table::save::{NameHistories, NameHistoriesDue, RestrictionOrigins};
@@ -28,12 +29,14 @@ pub(super) fn rows(
             books.stored(Subject::RestrictionOrigin(key.1), 1);
         }
     }
-    for (key, _) in table::all::<MountNames>(tables, &(tenant,))? {
+    let mut users = table::some::<MountNames>(tables, &(tenant,), usize::MAX)?;
+    users.extend(table::some::<PasswordEpochs>(tables, &(tenant,), usize::MAX)?);
+    for key in users {
         let user = table::get::<Users>(tables, &key)?;
         if user.is_none_or(|user| user.status == UserStatus::Deleted)
             && !table::has::<LeftUsers>(tables, &key)?
         {
-            books.stored(Subject::MountNames(key.1), 1);
+            books.stored(Subject::UserRow(key.1), 1);
         }
     }
     Ok(())

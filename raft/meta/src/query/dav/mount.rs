@@ -105,7 +105,7 @@ fn is_for(name: &MountName, root: &Chain) -> bool {
     name.plain == portable(&root.share.name)
 }
 
-/// Adds names for the shares that have none. A plain name goes to the share that the user had first.
+/// Adds names for the shares that have none. The share that the user had first gets no suffix.
 fn assign(
     tables: &dyn Reader,
     viewer: &Viewer,
