@@ -98,6 +98,9 @@ fn collect_differences(at: &str, old: &Value, new: &Value, differences: &mut Vec
         // An ETag is a revision, which If-Match compares, and a hash of the body, which may grow.
         (Value::String(old), Value::String(new))
             if at.ends_with(".etag") && old.split('-').next() == new.split('-').next() => {}
+        // A link's URL starts with the address of the node.
+        (Value::String(old), Value::String(new))
+            if at.ends_with("url") && old.split('/').skip(3).eq(new.split('/').skip(3)) => {}
         _ if old == new => {}
         _ => differences.push(format!("{at} was {old}, is {new}")),
     }

@@ -1,6 +1,6 @@
 //! Whatever comes from a restricted item is no more open than that item.
 
-use tests::{Start, sign_in};
+use tests::sign_in;
 
 use super::{ANN, BOB, Team, text};
 
@@ -63,7 +63,7 @@ async fn uploads_after_a_server_restore_keep_restrictions() {
     team.server.command(&["backup", "--to", &backups]);
     team.play(&scripts);
 
-    let start = Start::at(&team.home.path().join("restored"));
+    let start = crate::cluster::node(team.home.path(), 9);
     assert_eq!(start.form(&["restore", "--from", &backups]).code, Some(0));
     team.server = start.ready();
     team.ann.follow(&team.server, ANN);

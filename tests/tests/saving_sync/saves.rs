@@ -70,7 +70,7 @@ async fn saves_keep_the_document_in_watch_mode() {
 #[tokio::test]
 async fn a_link_follows_a_moved_save_and_never_serves_another_file() {
     let team = Team::start();
-    // The pauses give the steps distinct times on file systems with a coarse clock.
+    // The pause gives the steps distinct times on file systems with a coarse clock.
     let scripts = [
         "| | mkdir d; sed -i 's/$/+/' pay.txt; sleep 0.02; mv pay.txt d",
         "rm pay.txt; echo other > pay-2.txt",

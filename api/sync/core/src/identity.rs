@@ -34,7 +34,7 @@ pub fn possible_copies(trees: &Trees, options: &Options) -> Vec<(String, String)
         }
     }
     let mut pairs = Vec::new();
-    for path in &matching.new {
+    for path in matching.new.difference(&matching.backups) {
         let Local::File(file) = &trees.local[*path] else { continue };
         let own = key(file.stamp.size, path);
         let before = missing.range(..own.clone()).rev().take(NEIGHBOURS);
@@ -57,6 +57,8 @@ pub(crate) struct Matching<'a> {
     new: BTreeSet<&'a str>,
     /// Base paths without a match.
     missing: BTreeSet<&'a str>,
+    /// Local paths of the backups that saves left. Their origin is known, whatever they resemble.
+    backups: BTreeSet<&'a str>,
 }
 
 impl<'a> Matching<'a> {
@@ -106,7 +108,8 @@ impl<'a> Matching<'a> {
         }
         missing.extend(bases.map(|(path, _)| path.as_str()));
         let policy = options.collision_policy();
-        let mut matching = Self { trees, policy, found: BTreeMap::new(), new, missing };
+        let mut matching =
+            Self { trees, policy, found: BTreeMap::new(), new, missing, backups: BTreeSet::new() };
         matching.match_set_aside();
         if !matching.missing.is_empty() {
             matching.match_inodes();
@@ -136,6 +139,7 @@ impl<'a> Matching<'a> {
                     self.new.insert(backup);
                 }
                 self.pair(path, backup);
+                self.backups.insert(backup);
             }
         }
     }
@@ -170,6 +174,7 @@ impl<'a> Matching<'a> {
                 && self.position(saved) == Some(from)
             {
                 self.pair(saved, from);
+                self.backups.insert(to);
             }
         }
         for to in files {

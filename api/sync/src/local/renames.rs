@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use api_sync_core::{Trees, split};
+use api_sync_core::{Stamp, Trees, split};
 
 use crate::local::disk;
 use crate::local::scan::Scan;
@@ -19,28 +19,33 @@ const SOURCES_MAX: usize = 8;
 /// Returns the value for [`Trees::moved_from`].
 pub(crate) fn sources(root: &Path, scan: &Scan, trees: &Trees) -> BTreeMap<String, Vec<String>> {
     let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
-    let mut changed: BTreeMap<i64, Vec<&str>> = BTreeMap::new();
+    let mut changed: BTreeMap<i64, Vec<(&str, i64)>> = BTreeMap::new();
     for folder in missing.map(|path| split(path).0).collect::<BTreeSet<_>>() {
         if let Some((_, time)) = disk::stirred(&root.join(scan.on_disk(folder))) {
-            changed.entry(time / 1_000_000).or_default().push(folder);
+            changed.entry(time / 1_000_000).or_default().push((folder, time));
         }
     }
     let mut found = BTreeMap::new();
     for (path, seen) in scan.seen.iter().filter(|_| !changed.is_empty()) {
         let near = changed.range(seen.noted - RENAME_MS..=seen.noted + RENAME_MS);
         let near = near.flat_map(|(_, folders)| folders).take(SOURCES_MAX);
-        let folders: Vec<String> = near.map(|folder| (*folder).to_owned()).collect();
-        let written = seen.stamp.modified.max(seen.stamp.inode.born);
-        let is_later = |folder: &String| {
-            disk::stirred(&root.join(scan.on_disk(folder))).is_some_and(|(_, time)| time > written)
+        let is_source = |(_, left): &&(&str, i64)| {
+            let changed = change_time(&root.join(scan.on_disk(path)));
+            changed.is_some_and(|changed| is_rename(seen.stamp, changed, *left))
         };
-        if folders.iter().any(is_later)
-            && change_time(&root.join(scan.on_disk(path))).is_some_and(|time| time > written)
-        {
+        let folders: Vec<String> = near.filter(is_source).map(|it| it.0.to_owned()).collect();
+        if !folders.is_empty() {
             found.insert(path.clone(), folders);
         }
     }
     found
+}
+
+/// Returns whether the file was complete before a folder lost an entry at `left`, and has changed
+/// since without a write. Within one clock tick of the last write, only its birth time shows that.
+fn is_rename(Stamp { modified, inode, .. }: Stamp, changed: i64, left: i64) -> bool {
+    let is_same_tick = changed == left && modified == left && (1..left).contains(&inode.born);
+    is_same_tick || modified.max(inode.born) < changed.min(left)
 }
 
 /// In nanoseconds since 1970.

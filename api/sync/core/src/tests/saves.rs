@@ -54,6 +54,11 @@ fn weak_evidence_gives_no_identity() {
     check(&["pay.txt"], |model| run(model, "rm pay.txt; write pay-2.txt"), "pay-2.txt<new");
     check(&["a", "d/"], |model| run(model, "rm a; write d/a"), "d<d d/a<new");
     check(&["a"], |model| run(model, "mv a b; sync; write a"), "a<new b<a");
+    let equal_backup = |model: &mut Model| {
+        model.write_here("b", 0);
+        run(model, "sync; rm b; mv a a.bak; write a");
+    };
+    check(&["a", "b"], equal_backup, "a<a a.bak<new");
     let moved = |model: &mut Model| {
         run(model, "rm a; write d/a");
         model.moved_from.insert("d/a".to_owned(), vec![String::new()]);
