@@ -12,7 +12,7 @@ use node_base::save_names::{is_backup_of, is_derived_from, is_temporary};
 
 use crate::names;
 use crate::options::Options;
-use crate::tree::{Base, Inode, Local, Stamp, Trees, is_within, join, split};
+use crate::tree::{Base, Inode, Local, Stamp, Trees, below, is_within, join, split};
 
 /// How many missing files of the same size a new file is compared with, on each side of its path.
 const NEIGHBOURS: usize = 2;
@@ -298,7 +298,14 @@ fn is_renamed(trees: &Trees, from: &str, to: &str) -> bool {
     // Without a birth time the number may have been reused, so something else must agree too.
     let is_unchanged = match (base, local) {
         (Base::File(base), Local::File(local)) => looks_unchanged(local.stamp, base.stamp),
-        (_, _) => false,
+        (_, _) => below(&trees.base, from).any(|(path, base)| {
+            match (base, trees.local.get(&format!("{to}{}", &path[from.len()..]))) {
+                (Base::File(base), Some(Local::File(now))) => {
+                    base.stamp.inode.may_be(now.stamp.inode)
+                }
+                (_, _) => false,
+            }
+        }),
     };
     let (old, new) = (split(from), split(to));
     let has_left = !trees.local.contains_key(from) && !trees.base.contains_key(to);

@@ -130,7 +130,7 @@ impl Model {
         let there = self.there.iter().filter(|(path, _)| !self.is_excluded(path));
         let there: BTreeSet<&str> = there.map(|(_, there)| there.id()).collect();
         // A file that was renamed over one whose old content is kept as a backup is an edit of it.
-        let has_backups = self.here.keys().any(|path| self.is_excluded(path));
+        let has_backups = self.here.keys().any(|path| path.contains(EXCLUDED));
         let base = self.base.values().filter(|base| base.is_folder() || !has_backups);
         base.map(|base| (base.inode().number, base.id().to_owned()))
             .filter(|(inode, id)| here.contains(inode) && there.contains(id.as_str()))

@@ -26,7 +26,7 @@ fn run(model: &mut Model, script: &str) {
 }
 
 #[test]
-fn two_saves_keep_the_document_wherever_rounds_fall() {
+fn each_save_keeps_the_document_wherever_rounds_fall_within_it() {
     for (save, expected) in [
         ("write sedX4k2p9; mv sedX4k2p9 a", "a<a"),
         ("write sedX4k2p9; mv a a.bak; mv sedX4k2p9 a", "a<a a.bak<new"),
@@ -37,12 +37,15 @@ fn two_saves_keep_the_document_wherever_rounds_fall() {
         let steps: Vec<&str> = save.split("; ").chain(save.split("; ")).collect();
         for rounds in 0..1_u32 << steps.len() {
             let change = |model: &mut Model| {
+                let id = model.there["a"].id().to_owned();
                 for (at, step) in steps.iter().enumerate() {
                     run(model, step);
-                    if rounds >> at & 1 == 1 {
+                    if rounds >> at & 1 == 1 || at + 1 == steps.len() / 2 {
                         run(model, "sync");
                     }
                 }
+                model.sync(&options());
+                assert_eq!(model.there["a"].id(), id, "{save}: {rounds:b}\n{}", model.describe());
             };
             check(&["a"], change, expected);
         }
