@@ -62,6 +62,10 @@ impl<'a> Lineage<'a> {
         for (departure, is_new) in departures {
             let Some(source) = departure.ids().find(|id| is_restricted(id)) else { continue };
             for clue in lineage.clues(departure, is_new) {
+                // A move would not keep the folder's restrictions either, and a sibling has them.
+                if matches!(clue, Clue::Folder(_)) && source != departure.base.id() {
+                    continue;
+                }
                 let key = (clue, departure.base.is_folder());
                 if matches!(clue, Clue::Inode(_)) || seen.insert((key, source)) {
                     lineage.departures.entry(key).or_default().push(departure);
