@@ -15,7 +15,9 @@ const PROGRAMS: [&str; 6] = [
 ];
 
 /// The same edit, with rounds between its steps.
-const INTERRUPTED: [&str; 6] = [
+const INTERRUPTED: [&str; 8] = [
+    "sed 's/$/+/' pay.txt > .draft | mv .draft pay.txt",
+    "sed 's/$/+/' pay.txt > out | mv out pay.txt",
     "sed 's/$/+/' pay.txt > sedX4k2p9 | mv sedX4k2p9 pay.txt",
     "sed 's/$/+/' pay.txt > sedX4k2p9 | mv pay.txt pay.txt.bak | mv sedX4k2p9 pay.txt",
     "mv pay.txt pay.txt~ | sed 's/$/+/' pay.txt~ > pay.txt | rm pay.txt~",
@@ -42,7 +44,7 @@ async fn check(team: &Team, documents: &[(String, Value, String)], saves: usize)
 
 #[tokio::test]
 async fn saves_keep_the_document_also_with_rounds_between_their_steps() {
-    let (team, scripts) = (Team::start(), [PROGRAMS, INTERRUPTED].concat());
+    let (team, scripts) = (Team::start(), [&PROGRAMS[..], &INTERRUPTED].concat());
     let documents = documents(&team, scripts.len());
     for saves in 1..=2 {
         team.play(&scripts);

@@ -194,7 +194,11 @@ impl<'a> Matching<'a> {
     /// saves through a temporary file that was synced in between.
     fn is_saved_over(&self, from: &str, target: &str) -> bool {
         let is_backed_up = self.trees.left_at(self.trees.base[target].inode()).is_some();
-        is_backed_up || is_draft_of(split(from).1, split(target).1)
+        let ((folder, draft), (beside, name)) = (split(from), split(target));
+        let born = |path: &str| self.trees.base[path].inode().born;
+        let is_fresh =
+            self.trees.fresh.contains(from) && folder == beside && born(from) > born(target);
+        is_backed_up || is_draft_of(draft, name) || (is_fresh && is_scratch_name(draft, name))
     }
 
     fn match_copies(&mut self) {
@@ -321,6 +325,14 @@ fn looks_unchanged(local: Stamp, base: Stamp) -> bool {
 pub fn is_draft_of(name: &str, document: &str) -> bool {
     let is_hidden_form = name.strip_prefix('.').is_some_and(|rest| rest.starts_with(document));
     name != document && (is_temporary(name) || is_derived_from(name, document) || is_hidden_form)
+}
+
+/// Returns whether a file that was just created under this name is a script's output for
+/// `document`, and not a document of its own.
+fn is_scratch_name(name: &str, document: &str) -> bool {
+    let [own, other] =
+        [name, document].map(|it| it.rsplit_once('.').map(|(_, extension)| extension));
+    own != other || [".", "tmp", "temp."].iter().any(|start| name.starts_with(start))
 }
 
 pub(crate) fn is_backup_path(path: &str, original: &str) -> bool {

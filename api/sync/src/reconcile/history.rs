@@ -137,6 +137,16 @@ impl History {
         departures.map(|it| (it.base.id().to_owned(), it.path.clone())).collect()
     }
 
+    /// Returns the value for [`Trees::fresh`].
+    pub(super) fn fresh(&self, trees: &Trees) -> BTreeSet<String> {
+        let is_fresh = |(path, base): &(&String, &Base)| {
+            self.now - base.inode().born / 1_000_000 < SAVE_MS
+                && !trees.local.contains_key(*path)
+                && !self.restrictions.contains(base.id())
+        };
+        trees.base.iter().filter(is_fresh).map(|(path, _)| path.clone()).collect()
+    }
+
     /// Returns the files that were just deleted, and whose names their drafts have now taken.
     pub(super) fn interrupted_saves(&self, trees: &Trees) -> Vec<Departure> {
         let is_replaced = |record: &&DepartureRecord| {

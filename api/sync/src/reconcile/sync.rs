@@ -223,6 +223,7 @@ impl<'a> Run<'a> {
     /// outdated.
     async fn resume_saves(&mut self, round: &mut Round) -> Result<bool, Failure> {
         round.trees.set_aside = self.history.set_aside();
+        round.trees.fresh = self.history.fresh(&round.trees);
         for Departure { path, base, .. } in self.history.interrupted_saves(&round.trees) {
             if self.restores.insert(base.id().to_owned())
                 && restore::file(&self.engine.client, base.id()).await?
