@@ -56,7 +56,7 @@ fn declaration(body: PredecessorDeclaration) -> Result<Declaration, ApiError> {
         Err(_) => id("body", "predecessor_id", &text).map(ItemId::File),
     };
     Ok(Declaration {
-        parent: body.parent_id.map(|text| id("body", "parent_id", &text)).transpose()?,
+        parent: super::place::parent("parent_id", body.parent_id.as_deref())?,
         name: body.name,
         predecessor: body.predecessor_id.map(item).transpose()?,
     })

@@ -87,7 +87,7 @@ impl Round<'_> {
             "ace_type": "deny",
         });
         let member = json!({"principal_type": "user", "principal_id": user, "role": "contributor"});
-        let copy = json!({"name": "copy.txt", "predecessor_id": document});
+        let copy = json!({"parent_id": "root", "name": "copy.txt", "predecessor_id": document});
         for (path, body) in [
             (format!("/permissions/acl/file/{document}"), denial),
             (format!("/shares/{}/members", self.share), member),
