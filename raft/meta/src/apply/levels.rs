@@ -13,6 +13,7 @@ use super::{Step, Stop, nodes};
 use crate::outcome::{Answer, Invalid, Refusal};
 use crate::query::level;
 use crate::table::cluster::{AgreedLevels, Nodes, Releases, Seat};
+use crate::table::share::Shares;
 use crate::table::{self};
 use crate::tables::TableError;
 
@@ -75,7 +76,8 @@ fn raise(step: &mut Step<'_>) -> Result<(), TableError> {
             if known < Some(3) && lowest >= 3 {
                 super::save::history::start_backfill(step)?;
             }
-            if known == Some(2) {
+            // The time only matters for shares that had the same name at level 2.
+            if known == Some(2) && table::some::<Shares>(step.reader(), &(), 2)?.len() == 2 {
                 table::put::<table::dav::MountNamesSince>(step.tables, &(), &step.now)?;
             }
             table::put::<AgreedLevels>(step.tables, &(), &lowest)
