@@ -133,3 +133,22 @@ fn who_joins_has_to_know_the_level_and_holds_back_the_next() {
     state(&mut fixture, 2, 1, 3).expect("it knows the level");
     assert_eq!(agreed(&fixture), 3);
 }
+
+#[test]
+fn shares_keep_the_webdav_paths_that_they_had_at_level_2() {
+    let mut fixture = cluster(1);
+    let folders = |fixture: &Fixture| -> Vec<String> {
+        let names = crate::query::dav::mount_names(&fixture.tables, &fixture.viewer(fixture.ann));
+        names.unwrap().into_values().map(|name| name.folder).collect()
+    };
+    state(&mut fixture, 1, 1, 2).unwrap();
+    for name in ["Work", "Team"] {
+        fixture.project(fixture.ann, name);
+    }
+    let before = folders(&fixture);
+    assert!(before[0].starts_with("Work (") && before[2] == "Team", "{before:?}");
+    fixture.pass(node_base::Duration::from_secs(1));
+    state(&mut fixture, 1, 1, 3).unwrap();
+    fixture.project(fixture.ann, "Team");
+    assert_eq!(folders(&fixture)[..3], before);
+}
