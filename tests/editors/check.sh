@@ -65,6 +65,7 @@ document = desktop.loadComponentFromURL(url if exists else "private:factory/swri
 document.Text.String = text
 document.store() if exists else document.storeAsURL(url, ())
 document.close(True)
+os._exit(0)  # The bridge can crash while the interpreter shuts down.
 PYTHON
 }
 
