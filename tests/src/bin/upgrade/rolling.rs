@@ -79,7 +79,7 @@ pub(crate) async fn check(released: &Path) {
         let count = load.acknowledged.lock().expect("never poisoned").len();
         println!("node {} is upgraded; {count} writes are acknowledged", node + 1);
         if node < 2 {
-            assert_eq!(level(&cluster, node), Some(1));
+            assert_eq!(level(&cluster, node), Some(2));
             assert_eq!(propose_new_command(api, &share).await, 503);
         } else {
             wait("the cluster is at level 3", || level(&cluster, node) == Some(3));

@@ -153,7 +153,7 @@ fn administrator() -> Delegation {
     Delegation::sign_in(Some(AdminRole::TenantAdmin))
 }
 
-/// An account that has never signed in belongs to whoever holds its address.
+/// An account that has never signed in belongs to the holder of its address.
 fn of_user_change(
     tables: &dyn Reader,
     user: (TenantId, UserId),

@@ -231,6 +231,8 @@ fn to_rights(ordered: Vec<Entry>, inherits: bool) -> Rights {
             }
         }
         entry.layer = entries.last().map_or(0, |it| it.layer + u16::from(it.effect > entry.effect));
+        // Clients edit an entry of layer 0 by adding it again, which never replaces a membership.
+        entry.layer = entry.layer.max(u16::from(entry.membership.is_some()));
         match entries.iter_mut().find(|known| copy::key(known) == copy::key(&entry)) {
             Some(known) => known.permissions = known.permissions | entry.permissions,
             None => entries.push(entry),

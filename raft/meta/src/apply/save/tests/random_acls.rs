@@ -8,7 +8,8 @@ use super::Script;
 use crate::command::save::DeclarationStatus;
 use crate::command::{Command, People, PermissionCommand};
 use crate::outcome::Answer;
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
+use crate::table;
+use crate::table::acl::{AppliesTo, Effect, Lists, Target, Trustee};
 
 const PATHS: [&str; 7] = ["a", "a/b", "a/c", "a/b/x", "a/b/y", "a/c/z", "pay.txt"];
 
@@ -59,6 +60,8 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
     let status = script.declare(target, Some(script.id(source)));
     script.tree.check();
     let fixture = &script.tree.fixture;
+    let lists = table::all::<Lists>(&fixture.tables, &()).unwrap();
+    assert!(lists.iter().flat_map(|it| &it.1).all(|it| it.layer > 0 || it.membership.is_none()));
     for (user, after) in masks(&script, target).into_iter().enumerate() {
         assert!((after & !before[user]).is_empty(), "user {user} gains access");
         if status == DeclarationStatus::Restricted {
