@@ -137,12 +137,18 @@ impl History {
         departures.map(|it| (it.base.id().to_owned(), it.path.clone())).collect()
     }
 
-    /// Returns the value for [`Trees::fresh`].
+    /// Returns the value for [`Trees::fresh`]. A restricted file counts too if it has replaced
+    /// another restricted one.
     pub(super) fn fresh(&self, trees: &Trees) -> BTreeSet<String> {
+        // A draft is restricted if the one of the previous save is in the trash under its name.
+        let restricted =
+            trees.base.iter().filter(|(_, base)| self.restrictions.contains(base.id()));
+        let at_restricted: BTreeSet<Inode> =
+            restricted.filter_map(|(path, _)| Some(trees.local.get(path)?.inode())).collect();
         let is_fresh = |(path, base): &(&String, &Base)| {
             self.now - base.inode().born / 1_000_000 < SAVE_MS
                 && !trees.local.contains_key(*path)
-                && !self.restrictions.contains(base.id())
+                && (!self.restrictions.contains(base.id()) || at_restricted.contains(&base.inode()))
         };
         trees.base.iter().filter(is_fresh).map(|(path, _)| path.clone()).collect()
     }
