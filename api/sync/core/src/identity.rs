@@ -28,8 +28,12 @@ pub fn possible_copies(trees: &Trees, options: &Options) -> Vec<(String, String)
     // Sorted by reversed path, neighbours share the longest suffix: name first, then folders.
     let key = |size: u64, path: &str| (size, path.bytes().rev().collect::<Vec<u8>>());
     let mut missing = BTreeMap::new();
+    // A draft that has become its document's content has not moved anywhere else.
+    let saved: BTreeSet<Inode> = matching.found.keys().map(|at| trees.local[*at].inode()).collect();
     for path in matching.missing.iter().filter(|path| matching.has_vanished(path)) {
-        if let Base::File(file) = &trees.base[*path] {
+        if let Base::File(file) = &trees.base[*path]
+            && (file.stamp.inode.born == 0 || !saved.contains(&file.stamp.inode))
+        {
             missing.insert(key(file.stamp.size, path), *path);
         }
     }
@@ -332,7 +336,8 @@ pub fn is_draft_of(name: &str, document: &str) -> bool {
 fn is_scratch_name(name: &str, document: &str) -> bool {
     let [own, other] =
         [name, document].map(|it| it.rsplit_once('.').map(|(_, extension)| extension));
-    own != other || [".", "tmp", "temp."].iter().any(|start| name.starts_with(start))
+    let is_marked = [".", "tmp", "temp."].iter().any(|start| name.starts_with(start));
+    (own != other || is_marked) && !is_backup_of(document, name)
 }
 
 pub(crate) fn is_backup_path(path: &str, original: &str) -> bool {

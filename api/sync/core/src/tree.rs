@@ -161,7 +161,7 @@ pub struct Trees {
     pub moved_from: BTreeMap<String, Vec<String>>,
     /// The previous paths, by id, of files that were renamed to a backup name moments ago.
     pub set_aside: BTreeMap<String, String>,
-    /// The base paths of files without restrictions that were created moments ago and have left.
+    /// The base paths of files that were created moments ago, have left, and may have been drafts.
     pub fresh: BTreeSet<String>,
 }
 
