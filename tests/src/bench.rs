@@ -395,11 +395,7 @@ impl Bench {
         let running = self.members.iter().filter_map(|member| member.server.as_ref());
         for log in running.map(|server| &server.log).chain(&self.logs) {
             let log = log.lock().expect("never poisoned");
-            // The SMB library logs this when a test kills Samba in the middle of a request.
-            let is_error = |line: &str| {
-                line.contains("ERROR") && !line.contains("smb2::client::connection: send failed")
-            };
-            assert!(!log.contains("panicked") && !log.lines().any(is_error), "{log}");
+            assert!(!log.contains("panicked") && !log.contains("ERROR"), "{log}");
         }
     }
 }
