@@ -32,7 +32,6 @@ pub mod save;
 mod settings;
 pub mod share;
 pub mod sync;
-pub mod system_feed;
 mod typed;
 pub mod upkeep;
 pub mod upload;
@@ -59,7 +58,6 @@ pub use quota::QuotaCommand;
 pub use settings::{ShareSettingsChange, TenantSettingsChange};
 pub use share::ShareCommand;
 pub use sync::{SyncChange, SyncCommand, SyncEdit, SyncParent};
-pub use system_feed::{FeedStart, SystemFeedCommand};
 pub use typed::{CallerKind, CommandSpec, TypedCommand};
 pub use upkeep::{Recoded, Upkeep};
 pub use upload::{Computed, Declared, Received, UploadCommand};
@@ -82,7 +80,7 @@ pub enum Command {
     /// Refuses what was asked under the caller's key and is still on its way; or is answered what
     /// was done of it before.
     Withdraw,
-    SystemFeed(SystemFeedCommand),
+    FeedConsumers(Retired),
     Job(JobCommand),
     Derived(DerivedCommand),
     Budget(budget::BudgetCommand),
@@ -102,6 +100,11 @@ pub enum Command {
     Editor(editor::EditorCommand),
     Save(save::SaveCommand),
 }
+
+/// Reserves the number of a family that no release ever proposed. It has no values, so such a
+/// command can be neither built nor decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub enum Retired {}
 
 impl Command {
     /// The device whose changes these are.
@@ -139,7 +142,7 @@ impl Command {
             Self::Upkeep(command) => command.spec(),
             Self::Cluster(command) => command.spec(),
             Self::Compliance(command) => command.spec(),
-            Self::SystemFeed(command) => command.spec(),
+            Self::FeedConsumers(retired) => match *retired {},
             Self::Job(command) => command.spec(),
             Self::Link(command) => command.spec(),
             Self::Lock(command) => command.spec(),
@@ -150,5 +153,19 @@ impl Command {
                 is_output: |_| true,
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Command, job};
+    use crate::command::TypedCommand;
+
+    #[test]
+    fn a_retired_family_keeps_its_number() {
+        let number = |command: Command| postcard::to_stdvec(&command).unwrap()[0];
+        let start = job::Start { kind: String::new(), tenant: None, checkpoint: Vec::new() };
+        assert_eq!((number(Command::Withdraw), number(start.into_command())), (10, 12));
+        assert!(postcard::from_bytes::<Command>(&[11, 2, 1, b'a']).is_err());
     }
 }

@@ -209,6 +209,7 @@ pub enum Noun {
     Node,
     /// A file or folder that was looked up by path.
     Path,
+    /// Unused. It keeps the numbers of the later variants.
     FeedConsumer,
     Job,
     Budget,

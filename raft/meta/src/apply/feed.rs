@@ -79,7 +79,7 @@ pub(crate) fn append(
     all.last += 1;
     table::put::<TenantFeeds>(step.tables, &(tenant,), &all)?;
     table::put::<TenantChanges>(step.tables, &(tenant, all.last), &(share, feed.last))?;
-    Ok(super::system_feed::note_change(step, tenant)?)
+    Ok(())
 }
 
 /// Notes what came from another share by the share's newest row.

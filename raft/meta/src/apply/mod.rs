@@ -36,7 +36,6 @@ mod released;
 pub(crate) mod save;
 pub(crate) mod share;
 pub(crate) mod sync;
-mod system_feed;
 mod tool_call;
 pub(crate) mod upkeep;
 pub(crate) mod upload;
@@ -241,7 +240,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Upkeep(command) => upkeep::run(step, command),
         Command::Compliance(command) => compliance::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
-        Command::SystemFeed(command) => system_feed::run(step, command),
+        Command::FeedConsumers(retired) => match *retired {},
         Command::Job(command) => job::run(step, command),
         Command::Link(command) => link::run(step, command),
         Command::Lock(command) => lock::run(step, command),

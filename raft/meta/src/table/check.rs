@@ -2,7 +2,7 @@
 
 use super::{
     Table, acl, audit, change, chunk, cluster, conflict, decode, derived, device, identity, item,
-    job, listing, people, quota, share, system_feed, upload, vectorization,
+    job, listing, people, quota, share, upload, vectorization,
 };
 use crate::tables::TableError;
 
@@ -33,14 +33,19 @@ const MODULES: &[&[TableInfo]] = &[
     quota::TABLES,
     super::save::TABLES,
     share::TABLES,
-    system_feed::TABLES,
     upload::TABLES,
     vectorization::TABLES,
     super::webhook::TABLES,
     super::content_rule::TABLES,
 ];
 
-/// The tables by kind. A kind that is used twice fails the build.
+/// Whether a kind belonged to a table that was removed.
+const fn is_retired(kind: u8) -> bool {
+    // Feed consumers. No release wrote rows of these kinds.
+    matches!(kind, 230..=234)
+}
+
+/// The tables by kind. A kind that is retired or used twice fails the build.
 static BY_KIND: [Option<TableInfo>; 256] = {
     let mut by_kind = [None; 256];
     let mut module = 0;
@@ -48,6 +53,7 @@ static BY_KIND: [Option<TableInfo>; 256] = {
         let mut at = 0;
         while at < MODULES[module].len() {
             let table = MODULES[module][at];
+            assert!(!is_retired(table.kind), "a table has a retired kind");
             assert!(by_kind[table.kind as usize].is_none(), "two tables have the same kind");
             by_kind[table.kind as usize] = Some(table);
             at += 1;

@@ -38,7 +38,6 @@ pub mod quota;
 pub(crate) mod range;
 pub mod save;
 pub mod share;
-pub mod system_feed;
 pub mod upload;
 pub mod vectorization;
 pub mod webhook;
