@@ -88,9 +88,8 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     let starting = Node::start(real.world.clone(), settings, addresses.clone(), release());
     let Some(node) = unless_told(&mut told, Box::pin(starting)).await else { return Ok(()) };
     let node = node.map_err(|error| start_failure(&error))?;
-    node.providers().enable();
     node.connectors().enable();
-    node.install_search(settings, node_assembly::start_search);
+    node.install_search(settings, api_search_engine::start);
     keep(&real.world, settings, &addresses.cluster);
     node.ops().configure_mail(smtp.map(|smtp| smtp.into_mailer(&addresses.public_url))).await;
     let home = home(settings);

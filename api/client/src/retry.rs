@@ -1,7 +1,7 @@
 //! When a call is sent again, decided without waiting.
 
 use api_types::v1::error::Retry;
-use node_base::Duration;
+use node_base::{Duration, backoff};
 
 use crate::error::Refusal;
 
@@ -92,7 +92,7 @@ impl Patience {
             return Duration::ZERO;
         }
         let round = (attempt / per_round).saturating_sub(1).min(16);
-        let whole = self.first_pause.saturating_mul(1 << round).min(self.longest_pause);
+        let whole = backoff::delay(self.first_pause, round, self.longest_pause);
         let half = whole / 2;
         let spread = u64::try_from(half.as_nanos()).unwrap_or(u64::MAX).max(1);
         half + Duration::from_nanos(jitter % spread)

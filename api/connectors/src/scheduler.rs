@@ -10,7 +10,7 @@ use api_ops::meta::command::connector::{DeleteStaleRecords, StartRun};
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::table::connector::{Connector, Direction, RunMode};
 use futures_util::StreamExt;
-use node_base::{ConnectorId, Duration};
+use node_base::{ConnectorId, Duration, backoff};
 use node_world::{Instant, Task};
 
 use crate::lock;
@@ -100,7 +100,7 @@ impl Watch {
         }
         if let Some(since) = self.running_since.take() {
             self.failures = if view.state.failure.is_some() { self.failures + 1 } else { 0 };
-            let backoff = PAUSE_MIN.saturating_mul(1 << self.failures.min(16)).min(BACKOFF_MAX);
+            let backoff = backoff::delay(PAUSE_MIN, self.failures, BACKOFF_MAX);
             self.not_before = now.after(now.since(since).min(PAUSE_MAX).max(backoff));
         }
         let was_pending = self.is_pending;

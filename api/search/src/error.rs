@@ -1,8 +1,8 @@
 //! The errors of search operations.
 
 use api_ops::OpError;
-use api_search_embed::EmbedError;
-use api_search_index::IndexError;
+use api_ops::meta::TableError;
+use api_search_types::{EmbedError, IndexError};
 
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {
@@ -25,4 +25,10 @@ pub enum SearchError {
     /// The file has no thumbnail, for this reason.
     #[error("{0}")]
     NoThumbnail(String),
+}
+
+impl From<TableError> for SearchError {
+    fn from(error: TableError) -> Self {
+        Self::Op(OpError::Failed(Box::new(error)))
+    }
 }

@@ -1,48 +1,35 @@
-//! Keeps a disposable search index current from the change feed, and answers queries.
+//! The search interface of a node, and the management of embedding providers.
 //!
-//! The API sees only the [`Search`] trait. [`start`] returns the real service, which uses files,
-//! threads and child processes; a simulated node has [`Disabled`]. `README.md` has the design.
+//! The API sees only the [`Search`] trait. The server binary installs the real service from
+//! `api-search-engine`; a simulated node has [`Disabled`]. `README.md` has the design.
 //!
-//! Never here: Raft or the chunk store directly, or HTTP.
+//! Never here: an index, a parser, a model runtime, or HTTP routes.
 
-mod content;
-mod context;
-mod engine;
 mod error;
-mod follow;
-mod health;
-mod keywords;
 mod providers;
-mod query;
 mod results;
-mod service;
 mod settings;
-mod tenant;
-mod text_source;
-mod thumbnail;
-mod vectors;
-mod worker;
 
 use std::future::Future;
 use std::ops::Deref;
+use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
-use api_ops::Call;
+use api_ops::meta::query::catalog::MediaTypeOf;
+use api_ops::{Call, Ops};
 use node_base::{FileId, TenantId, Timestamp};
 
 pub use api_ops::meta::query::catalog::{Filter, Visible};
-pub use api_search_extract::{Document, ExtractError, Segment, Thumbnail};
-pub use api_search_index::{Highlight, QUERY_BYTES_MAX};
+pub use api_search_types::{Document, Highlight, QUERY_BYTES_MAX, Segment, Thumbnail};
 pub use error::SearchError;
 pub use providers::{
-    EgressPolicy, EmbedSettings, HealthState, ProviderChange, ProviderHealth, Providers,
+    EgressPolicy, EmbedSettings, Embedder, HealthState, ProviderChange, ProviderHealth, Providers,
 };
 pub use results::{
     Context, Health, IndexStatus, ItemHit, ItemHits, PassageHit, ProviderStatus, Query, Rendered,
     Stats,
 };
-pub use service::{SearchParts, start};
 pub use settings::{SearchSettings, WeaviateSettings};
 
 /// The result of a search operation.
@@ -86,6 +73,16 @@ pub trait Search: Send + Sync {
     ) -> Pending<'_, Vec<Option<Timestamp>>>;
 
     fn stats(&self) -> Stats;
+}
+
+/// What the search service is made of.
+pub struct SearchParts {
+    pub ops: Ops,
+    pub settings: SearchSettings,
+    /// Holds the index. It is deleted when the index is corrupt.
+    pub directory: PathBuf,
+    pub providers: Providers,
+    pub media_type_of: MediaTypeOf,
 }
 
 /// Holds a node's search. It is [`Disabled`] until the binary installs the real one.
@@ -141,7 +138,9 @@ impl Search for Disabled {
     }
 
     fn thumbnail<'a>(&'a self, _: &'a Call, _: FileId, _: u32, _: u32) -> Pending<'a, Rendered> {
-        Box::pin(async { Err(SearchError::NoThumbnail(ExtractError::Unsupported.to_string())) })
+        Box::pin(async {
+            Err(SearchError::NoThumbnail("the file's format is not supported".to_owned()))
+        })
     }
 
     fn vectorized_at(&self, _: TenantId, _: Vec<FileId>) -> Pending<'_, Vec<Option<Timestamp>>> {

@@ -10,11 +10,11 @@ use api_ops::meta::query::vectorization;
 use api_ops::meta::table::vectorization::{Provider, ProviderKind};
 use api_ops::secrets::Secrets;
 use api_ops::{Call, OpError, Ops};
-use api_search_embed::{self as embed, ApiKey, EmbedError, Embedder, Embedders, ProviderConfig};
+use api_search_types::{self as embed, ApiKey, Embed, EmbedError, EmbedderFactory, ProviderConfig};
 use node_base::{ProviderId, TenantId, Timestamp};
 
 pub use api_egress::EgressPolicy;
-pub use api_search_embed::{EmbedSettings, Health as ProviderHealth, HealthState};
+pub use api_search_types::{EmbedSettings, Health as ProviderHealth, HealthState};
 
 /// Distinguishes these credentials from others of the same tenant.
 const KEY_PURPOSE: &str = "embedding provider";
@@ -32,6 +32,9 @@ pub struct ProviderChange {
     pub is_default: Option<bool>,
 }
 
+/// One model of one provider.
+pub type Embedder = Arc<dyn Embed>;
+
 /// The embedders that were opened, each with the row that it was opened from.
 type OpenEmbedders = BTreeMap<(TenantId, ProviderId), (Provider, Embedder)>;
 
@@ -39,7 +42,7 @@ struct Shared {
     ops: Ops,
     secrets: Secrets,
     settings: EmbedSettings,
-    embedders: OnceLock<Embedders>,
+    embedders: OnceLock<Box<dyn EmbedderFactory>>,
     open: Mutex<OpenEmbedders>,
 }
 
@@ -55,12 +58,8 @@ impl Providers {
     }
 
     /// Allows real sockets, files and threads, which the simulator must not use.
-    pub fn enable(&self) {
-        self.0.embedders.get_or_init(|| Embedders::new(self.0.settings.clone()));
-    }
-
-    pub fn is_available(&self) -> bool {
-        self.0.embedders.get().is_some()
+    pub fn enable<F: EmbedderFactory + 'static>(&self, factory: fn(EmbedSettings) -> F) {
+        self.0.embedders.get_or_init(|| Box::new(factory(self.0.settings.clone())));
     }
 
     /// Returns a provider's embedder. It makes no request.
@@ -219,9 +218,9 @@ impl Providers {
         Ok(Some(ApiKey(key.map_err(|error| EmbedError::Config(error.to_string()))?)))
     }
 
-    fn embedders(&self) -> Result<&Embedders, EmbedError> {
+    fn embedders(&self) -> Result<&dyn EmbedderFactory, EmbedError> {
         let disabled = || EmbedError::Config("embedding is not enabled on this node".to_owned());
-        self.0.embedders.get().ok_or_else(disabled)
+        self.0.embedders.get().map(Box::as_ref).ok_or_else(disabled)
     }
 
     fn cached(&self, tenant: TenantId, id: ProviderId, row: &Provider) -> Option<Embedder> {

@@ -1,8 +1,7 @@
 //! Queries and their results.
 
 use api_ops::meta::query::catalog::{Filter, Visible};
-use api_search_extract::Thumbnail;
-use api_search_index::Highlight;
+use api_search_types::{Highlight, Thumbnail};
 use node_base::{ProviderId, VersionId};
 
 #[derive(Debug, Clone)]

@@ -44,7 +44,6 @@ pub use api::serve::{ServeSettings, serve};
 pub use api::{WebApp, socket};
 pub use api_ops::Ops;
 pub use api_ops::mail::{DeliveryError, MailTransport, Mailer, OutgoingMail};
-pub use api_search::start as start_search;
 pub use axum::{Router, body::Body};
 pub use first::{EMAIL as FIRST_EMAIL, FirstSignIn};
 pub use mail::{MailSecurity, MailSettings};
@@ -291,11 +290,6 @@ impl Node {
                 media_type_of: api::present::item::media_type,
             })
         });
-    }
-
-    /// The embedding providers. They embed nothing until the binary enables them.
-    pub fn providers(&self) -> &Providers {
-        &self.state.providers
     }
 
     /// The connectors. They reach no source until the binary enables them.

@@ -7,6 +7,7 @@
 //! Never here: tokio, I/O, `now()`, randomness. What needs a clock or entropy gets the value as an
 //! argument.
 
+pub mod backoff;
 pub mod buffer;
 pub mod hash;
 pub mod id;

@@ -9,7 +9,7 @@ use std::io::Write;
 use std::time::Instant;
 
 use api_search_embed::{EmbedSettings, Embedders, ProviderConfig, ProviderKind, Purpose};
-use api_search_extract::Document;
+use api_search_types::Document;
 
 const RATIO_MIN: f64 = 0.6;
 const ROUNDS: usize = 3;

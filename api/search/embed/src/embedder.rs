@@ -1,18 +1,18 @@
 //! What is the same for every provider: batching, checking vectors, and health.
 
 use std::ops::Range;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use api_egress::{EgressClient, EgressPolicy};
-use api_search_extract::Document;
+use api_egress::EgressClient;
+use api_search_types::{
+    Document, EmbedError, EmbedSettings, Embeddings, Health, HealthState, Passage, ProviderConfig,
+    ProviderKind, Purpose,
+};
 
-use crate::config::{ProviderConfig, ProviderKind};
-use crate::error::EmbedError;
 use crate::hosted::{HostedProvider, sha256_hex};
 use crate::local::{self, LocalModels};
-use crate::passage::{self, PASSAGE_BYTES_MAX, Passage, SPLIT_VERSION, estimate_tokens};
+use crate::passage::{self, PASSAGE_BYTES_MAX, SPLIT_VERSION, estimate_tokens};
 
 /// The longest wait for the vector of a query, including retries.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -20,69 +20,6 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 const REQUEST_TOKENS_DEFAULT: u32 = 50_000;
 /// A text that every model accepts.
 pub(crate) const PROBE_TEXT: &str = "connection test";
-
-/// Some models embed a query differently from the documents that it should find.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Purpose {
-    Query,
-    Document,
-}
-
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct Embeddings {
-    /// One for each text, of unit length.
-    pub vectors: Vec<Vec<f32>>,
-    /// As the provider counted them, or estimated if it reports none.
-    pub tokens: u64,
-}
-
-impl Embeddings {
-    pub(crate) fn append(&mut self, other: Self) {
-        self.vectors.extend(other.vectors);
-        self.tokens = self.tokens.saturating_add(other.tokens);
-    }
-}
-
-/// The result of a provider's latest request.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum HealthState {
-    #[default]
-    Unknown,
-    Healthy,
-    Failing,
-}
-
-impl HealthState {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Unknown => "unknown",
-            Self::Healthy => "healthy",
-            Self::Failing => "failing",
-        }
-    }
-}
-
-/// What one embedder has seen since it was opened.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Health {
-    pub state: HealthState,
-    pub error: Option<String>,
-    /// Batches, without their retries.
-    pub requests: u64,
-    pub tokens: u64,
-}
-
-#[derive(Debug, Clone, Default)]
-pub struct EmbedSettings {
-    pub egress: EgressPolicy,
-    /// The operator's folder of models. If it is set, nothing is downloaded.
-    pub model_dir: Option<PathBuf>,
-    /// Where the default model is downloaded to.
-    pub cache_dir: PathBuf,
-    /// The most low-priority threads that embed documents locally. Queries have as many again.
-    /// Defaults to the number of processors, up to eight.
-    pub threads: Option<usize>,
-}
 
 /// The connection pool and the local models of a node. Cheap to clone.
 #[derive(Clone)]

@@ -5,16 +5,17 @@
 //!
 //! Never here: users, permissions or the index.
 
-mod config;
 mod embedder;
-mod error;
 mod hosted;
+mod interface;
 mod local;
 mod passage;
 #[cfg(test)]
 mod tests;
 
-pub use config::{ApiKey, ConfigError, ProviderConfig, ProviderKind};
-pub use embedder::{EmbedSettings, Embedder, Embedders, Embeddings, Health, HealthState, Purpose};
-pub use error::EmbedError;
-pub use passage::{Passage, estimate_tokens};
+pub use api_search_types::{
+    ApiKey, EmbedError, EmbedSettings, Embeddings, HealthState, Passage, ProviderConfig,
+    ProviderKind, Purpose,
+};
+pub use embedder::{Embedder, Embedders};
+pub use passage::estimate_tokens;

@@ -1,7 +1,6 @@
 //! Splits a document into passages that fit a model, and estimates token counts.
 
-use api_search_extract::{Document, Segment};
-use serde::{Deserialize, Serialize};
+use api_search_types::{Document, Passage, Segment};
 
 /// Part of every vector space. Raise it when the same document would be split differently.
 pub(crate) const SPLIT_VERSION: u32 = 1;
@@ -16,16 +15,6 @@ const OVERLAP_TOKENS: usize = 32;
 /// Where to end a passage, from best to worst.
 const BOUNDARIES: [&[&str]; 4] =
     [&["\n\n"], &[". ", ".\n", "? ", "! ", "。", "！", "？"], &["\n"], &[" ", "\t"]];
-
-/// The bytes `start..end` of a document's text. It lies within one page and section.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Passage {
-    pub start: usize,
-    pub end: usize,
-    pub page: Option<u32>,
-    pub section: Option<String>,
-    pub tokens: u32,
-}
 
 /// Estimates the tokens of a text for a model whose tokenizer is unknown.
 pub fn estimate_tokens(text: &str) -> u32 {

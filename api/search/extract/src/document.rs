@@ -1,51 +1,14 @@
-//! Extracted text with its pages and sections, and the builder that normalises and limits it.
+//! The builder that normalises and limits extracted text.
 
 use std::borrow::Cow;
 
-use serde::{Deserialize, Serialize};
+pub use api_search_types::{Document, Segment, TEXT_BYTES_MAX};
 use unicode_normalization::UnicodeNormalization;
 
-/// The most text that is kept of one file, in bytes of UTF-8.
-pub const TEXT_BYTES_MAX: usize = 8 << 20;
 /// The most pages and sections of one file. Text behind the last has neither.
 const SEGMENTS_MAX: usize = 20_000;
 /// The longest section name, in bytes.
 const SECTION_BYTES_MAX: usize = 200;
-
-/// The text of a file, in NFC and without control characters other than line feed and tab.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Document {
-    pub text: String,
-    /// Ordered by `start`. Empty for a file without pages or sections.
-    pub segments: Vec<Segment>,
-    /// The file has more text than [`TEXT_BYTES_MAX`].
-    pub is_truncated: bool,
-}
-
-/// A stretch of text that ends where the next segment starts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Segment {
-    /// A byte offset in the text.
-    pub start: usize,
-    /// The page or slide, counted from 1.
-    pub page: Option<u32>,
-    /// The heading, sheet name, slide title or attachment name.
-    pub section: Option<String>,
-}
-
-impl Document {
-    /// Returns the segment that contains a byte offset.
-    pub fn locate(&self, offset: usize) -> Option<&Segment> {
-        self.segments[..self.segments.partition_point(|segment| segment.start <= offset)].last()
-    }
-
-    /// Returns whether the limits hold and the segments can be used to slice the text.
-    pub fn is_valid(&self) -> bool {
-        self.text.len() <= TEXT_BYTES_MAX
-            && self.segments.is_sorted_by(|first, second| first.start < second.start)
-            && self.segments.iter().all(|segment| self.text.is_char_boundary(segment.start))
-    }
-}
 
 /// Collects a [`Document`]. Text beyond the limit is dropped.
 #[derive(Default)]

@@ -3,6 +3,7 @@
 use std::io::Cursor;
 use std::ops::RangeInclusive;
 
+pub use api_search_types::Thumbnail;
 use hayro::hayro_interpret::InterpreterSettings;
 use hayro::vello_cpu::color::palette::css::WHITE;
 use hayro::{PixmapSettings, RenderCache, RenderSettings};
@@ -13,7 +14,6 @@ use image::metadata::Orientation;
 use image::{
     DynamicImage, ExtendedColorType, ImageDecoder, ImageEncoder, ImageError, ImageReader, RgbaImage,
 };
-use serde::{Deserialize, Serialize};
 
 use crate::error::ExtractError;
 use crate::format::Format;
@@ -26,18 +26,6 @@ const PIXEL_BYTES_MAX: u64 = 512 << 20;
 /// The largest colour profile that is copied to a thumbnail.
 const PROFILE_BYTES_MAX: usize = 16 << 10;
 const JPEG_QUALITY: u8 = 85;
-
-/// An encoded image. It has none of the original's EXIF data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Thumbnail {
-    pub bytes: Vec<u8>,
-    /// `image/jpeg`, or `image/png` if it has transparent pixels.
-    pub media_type: String,
-    pub width: u32,
-    pub height: u32,
-    /// The number of pages in the file; 1 for an image.
-    pub pages: u32,
-}
 
 pub(crate) fn render(
     format: Format,

@@ -13,9 +13,10 @@ mod vector;
 
 use roaring::RoaringBitmap;
 
-pub use error::{IndexError, Result};
+pub use api_search_types::{Highlight, IndexError, QUERY_BYTES_MAX};
+pub use error::Result;
 pub use fusion::fuse;
-pub use keyword::{Entry, Highlight, KeywordIndex, Matches, QUERY_BYTES_MAX, TextPart};
+pub use keyword::{Entry, KeywordIndex, Matches, TextPart};
 pub use vector::{
     LocalVectorStore, Stamp, VectorHit, VectorIndex, VectorStore, WeaviateSettings, WeaviateStore,
 };

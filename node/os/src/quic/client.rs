@@ -10,7 +10,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use futures_util::future::{self, FutureExt};
 use node_base::buffer::Buffers;
-use node_base::{Duration, NodeId};
+use node_base::{Duration, NodeId, backoff};
 use node_world::{BoxFuture, Class, NetError, Peer, Refusal};
 use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, SendStream};
 use tokio::net::TcpStream;
@@ -210,7 +210,7 @@ impl Way {
         let mut doubt_after = DOUBT_AFTER;
         loop {
             pause(doubt_after).await;
-            doubt_after = (doubt_after * 2).min(DOUBT_MAX);
+            doubt_after = backoff::next(doubt_after, DOUBT_MAX);
             if self.in_doubt.swap(true, Ordering::Relaxed) {
                 continue;
             }

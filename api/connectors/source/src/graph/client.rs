@@ -252,7 +252,8 @@ impl Client {
 /// Doubles from one second, with up to a quarter of a second of jitter.
 pub(super) fn backoff(attempt: u32) -> Duration {
     let clock = runtime::wall_clock().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    Duration::from_secs(1 << attempt) + Duration::from_micros((clock.subsec_micros() / 4).into())
+    node_base::backoff::delay(Duration::from_secs(1), attempt, Duration::MAX)
+        + Duration::from_micros((clock.subsec_micros() / 4).into())
 }
 
 fn is_throttled(response: &Response) -> bool {

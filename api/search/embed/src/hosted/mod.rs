@@ -7,12 +7,12 @@ use std::time::{Duration, SystemTime};
 
 use api_egress::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue, RETRY_AFTER};
 use api_egress::{EgressClient, EgressError, Method, Request, Response, Url};
+use api_search_types::{ApiKey, EmbedError, Embeddings, ProviderConfig, ProviderKind, Purpose};
 use futures_util::future::try_join_all;
+use node_base::backoff;
 use serde_json::Value;
 
-use crate::config::{ApiKey, ProviderConfig, ProviderKind};
-use crate::embedder::{Embeddings, PROBE_TEXT, Purpose};
-use crate::error::EmbedError;
+use crate::embedder::PROBE_TEXT;
 use crate::passage::estimate_tokens;
 
 pub(crate) use sigv4::sha256_hex;
@@ -209,6 +209,7 @@ pub(crate) fn retry_delay(
     let requested = seconds.or_else(|| date?.duration_since(now).ok()).unwrap_or_default();
     // Up to half as long again, so that nodes do not retry at the same instant.
     let noise = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().subsec_micros();
-    let backoff = (BACKOFF_START * (1 << attempt)).mul_f64(1.0 + f64::from(noise) / 2e6);
+    let backoff =
+        backoff::delay(BACKOFF_START, attempt, Duration::MAX).mul_f64(1.0 + f64::from(noise) / 2e6);
     (requested <= delay_max).then(|| requested.max(backoff))
 }

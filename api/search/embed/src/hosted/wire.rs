@@ -1,13 +1,11 @@
 //! The URLs, request bodies and responses of the providers' embedding APIs.
 
 use api_egress::{Response, Url};
+use api_search_types::{EmbedError, ProviderConfig, ProviderKind, Purpose};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::sigv4::encode_segment;
-use crate::config::{ProviderConfig, ProviderKind};
-use crate::embedder::Purpose;
-use crate::error::EmbedError;
 
 type Vectors = Vec<Vec<f32>>;
 

@@ -6,12 +6,11 @@ use std::time::Duration;
 
 use api_egress::header::HeaderMap;
 use api_egress::{EgressClient, Method, Request, Url};
+use api_search_types::{DEFAULT_MODEL, EmbedError};
 
 use super::no_model;
-use crate::error::EmbedError;
 use crate::hosted::sha256_hex;
 
-pub(crate) const DEFAULT_MODEL: &str = "all-MiniLM-L6-v2";
 /// The default model's repository and revision on the hub.
 const REPOSITORY: &str = "Xenova/all-MiniLM-L6-v2/resolve/751bff37182d3f1213fa05d7196b954e230abad9";
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(600);

@@ -7,16 +7,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
-use api_search_extract::Document;
+use api_search_types::{Document, EmbedError, EmbedSettings, Embeddings, Passage, Purpose};
 use futures_util::future::try_join_all;
 use tokio::sync::{Mutex, Semaphore, oneshot};
 
-use crate::embedder::{EmbedSettings, Embeddings, Purpose};
-use crate::error::EmbedError;
-use crate::passage::{self, Passage};
+use crate::passage::{self};
 
 use files::ModelSource;
-pub(crate) use files::{DEFAULT_MODEL, hub_url};
+pub(crate) use files::hub_url;
 use model::LocalModel;
 
 /// After a model failed to load, the same error is returned for this long.

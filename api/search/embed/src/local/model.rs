@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use api_search_types::{EmbedError, Embeddings};
 use rten::{Model, ModelOptions, RunOptions, ThreadPool};
 use rten_tensor::NdTensor;
 use rten_tensor::prelude::{AsView, Layout};
 use tokenizers::Tokenizer;
 
 use super::no_model;
-use crate::embedder::Embeddings;
-use crate::error::EmbedError;
 use crate::passage::estimate_token_starts;
 
 /// The tokens that the model reads. MiniLM was trained on no more.

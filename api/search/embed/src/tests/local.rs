@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_search_extract::Document;
+use api_search_types::{DEFAULT_MODEL, Document};
 
 use super::fake::serve;
-use crate::local::{DEFAULT_MODEL, LocalModels, hub_url};
+use crate::local::{LocalModels, hub_url};
 use crate::{EmbedSettings, Embedder, Embedders, ProviderConfig, ProviderKind, Purpose};
 
 fn cache_dir() -> PathBuf {

@@ -1,6 +1,6 @@
 //! Splitting documents into passages.
 
-use api_search_extract::{Document, Segment};
+use api_search_types::{Document, Segment};
 use proptest::prelude::{ProptestConfig, prop_assert, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
 

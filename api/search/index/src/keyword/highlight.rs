@@ -1,12 +1,10 @@
 //! Chooses the excerpt of a text that matches a query best.
 
-use std::ops::Range;
-
 use super::query::Clause;
 use super::schema::{CHECKPOINT_WORDS, StoredText};
 use super::snapshot::{PhraseCursor, Snapshot};
 use super::words::Words;
-use crate::{Key, Result};
+use crate::{Highlight, Key, Result};
 
 /// Matches this close together count towards one excerpt.
 const WINDOW_WORDS: u32 = 24;
@@ -18,17 +16,6 @@ const EXCERPT_BYTES: usize = 240;
 const EXCERPT_BYTES_MAX: usize = 600;
 /// Bounds the work for a word that fills a long text.
 const OCCURRENCES_MAX: usize = 10_000;
-
-/// An excerpt of a file's text. It is plain text, never markup.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Highlight {
-    /// The excerpt, with each run of white space and control characters replaced by a space.
-    pub text: String,
-    /// The bytes of `text` that match, ascending and disjoint.
-    pub ranges: Vec<Range<usize>>,
-    /// The page that the excerpt is from.
-    pub page: Option<u32>,
-}
 
 /// An occurrence of a clause, in word positions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

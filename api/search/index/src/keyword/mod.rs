@@ -14,6 +14,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use api_search_types::QUERY_BYTES_MAX;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use roaring::RoaringBitmap;
@@ -23,11 +24,10 @@ use tantivy::{
     Index, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyDocument, Term,
 };
 
-pub use highlight::Highlight;
-pub use query::QUERY_BYTES_MAX;
 pub use schema::TextPart;
 pub use score::Matches;
 
+use crate::error::classify;
 use crate::{IndexError, Key, KeyFilter, Result, Tenant, check_key, files};
 use schema::{Fields, Kind};
 use snapshot::Snapshot;
@@ -78,30 +78,34 @@ impl KeywordIndex {
         files::create_dir(dir)?;
         guard(|| {
             let (fields, schema) = Fields::new();
-            let directory = MmapDirectory::open(dir).map_err(tantivy::TantivyError::from)?;
+            let directory = MmapDirectory::open(dir).map_err(|error| classify(error.into()))?;
             let settings =
                 IndexSettings { docstore_compress_dedicated_thread: false, ..Default::default() };
-            let index =
-                Index::builder().schema(schema).settings(settings).open_or_create(directory)?;
+            let index = Index::builder()
+                .schema(schema)
+                .settings(settings)
+                .open_or_create(directory)
+                .map_err(classify)?;
             index.tokenizers().register(schema::TOKENIZER, words::StemTokenizer::new());
             read_cursor(&index)?;
-            if let Some(path) = index.validate_checksum()?.iter().next() {
+            if let Some(path) = index.validate_checksum().map_err(classify)?.iter().next() {
                 return Err(IndexError::Corrupt(format!("{} fails its checksum", path.display())));
             }
             let reader: IndexReader = index
                 .reader_builder()
                 .reload_policy(ReloadPolicy::Manual)
                 .doc_store_cache_num_blocks(0)
-                .try_into()?;
+                .try_into()
+                .map_err(classify)?;
             let snapshot = Snapshot::load(reader.searcher(), fields, None)?;
             let ids = snapshot.segments().flat_map(|(_, info)| info.live_ids()).collect();
             let options = IndexWriterOptions::builder()
                 .memory_budget_per_thread(WRITER_BYTES)
                 .num_merge_threads(1)
                 .build();
-            let inner: IndexWriter = index.writer_with_options(options)?;
+            let inner: IndexWriter = index.writer_with_options(options).map_err(classify)?;
             // A crash leaves files behind whose names the next commit may need.
-            inner.garbage_collect_files().wait()?;
+            inner.garbage_collect_files().wait().map_err(classify)?;
             let writer = Mutex::new(Writer { inner, ids });
             Ok(Self { index, fields, reader, writer, snapshot: Mutex::new(Arc::new(snapshot)) })
         })
@@ -155,7 +159,7 @@ impl KeywordIndex {
     fn put(&self, id: u32, document: TantivyDocument) -> Result<()> {
         let mut writer = self.writer();
         writer.delete(&self.fields, id);
-        writer.inner.add_document(document)?;
+        writer.inner.add_document(document).map_err(classify)?;
         writer.ids.insert(id);
         Ok(())
     }
@@ -183,10 +187,10 @@ impl KeywordIndex {
         payload.extend(crc32c::crc32c(&payload).to_le_bytes());
         let mut writer = self.writer();
         guard(|| {
-            let mut commit = writer.inner.prepare_commit()?;
+            let mut commit = writer.inner.prepare_commit().map_err(classify)?;
             commit.set_payload(&BASE64_STANDARD.encode(payload));
-            commit.commit()?;
-            self.reader.reload()?;
+            commit.commit().map_err(classify)?;
+            self.reader.reload().map_err(classify)?;
             let next = Snapshot::load(self.reader.searcher(), self.fields, Some(&self.snapshot()))?;
             *self.snapshot.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);
             Ok(())
@@ -227,7 +231,7 @@ impl KeywordIndex {
 
 /// The payload of a commit is base64 of the format version, the cursor and their CRC-32C.
 fn read_cursor(index: &Index) -> Result<Option<Vec<u8>>> {
-    let metas = index.load_metas()?;
+    let metas = index.load_metas().map_err(classify)?;
     if metas.payload.is_none() && metas.segments.is_empty() {
         return Ok(None);
     }

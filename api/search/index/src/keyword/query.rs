@@ -2,8 +2,6 @@
 
 use super::words::{Stemmers, Words, fold, is_unspaced};
 
-/// The longest query.
-pub const QUERY_BYTES_MAX: usize = 4096;
 /// Bounds a query's work. Exclusions and phrases count first; further words are ignored.
 const QUERY_TERMS_MAX: usize = 256;
 /// In a longer query, which is probably a sentence, only the last word matches name prefixes.

@@ -6,14 +6,16 @@
 
 use std::sync::Arc;
 
+use api_search_types::Highlight;
 use tantivy::postings::BlockSegmentPostings;
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, SegmentReader, TERMINATED, Term};
 
-use super::highlight::{self, Highlight};
+use super::highlight;
 use super::query::{Clause, Occurrence};
 use super::schema::Kind;
 use super::snapshot::{DocumentInfo, FieldTotals, PhraseCursor, SegmentInfo, Snapshot};
+use crate::error::classify;
 use crate::{Hit, Key, KeyFilter, Result, Tenant};
 
 const K1: f32 = 1.2;
@@ -231,7 +233,7 @@ impl<'a> Corpus<'a> {
         };
         for segment in &self.segments {
             if let [stem] = stems {
-                let index = segment.reader.inverted_index(field)?;
+                let index = segment.reader.inverted_index(field).map_err(classify)?;
                 let term = Term::from_field_text(field, stem);
                 if let Some(mut postings) =
                     index.read_block_postings(&term, IndexRecordOption::WithFreqs)?
@@ -257,7 +259,8 @@ impl<'a> Corpus<'a> {
         // UTF-8 has no byte 0xFF.
         let end = [prefix.as_bytes(), &[0xFF]].concat();
         for segment in &self.segments {
-            let index = segment.reader.inverted_index(self.snapshot.fields.prefix)?;
+            let index =
+                segment.reader.inverted_index(self.snapshot.fields.prefix).map_err(classify)?;
             let mut terms = index.terms().range().ge(prefix).lt(&end).into_stream()?;
             while terms.advance() {
                 let mut postings = index

@@ -10,6 +10,7 @@ use tantivy::{
 };
 
 use super::schema::{self, Fields, Kind};
+use crate::error::classify;
 use crate::{IndexError, KEY_BOUND, Key, Result, Tenant};
 
 /// The tenant number of a deleted document.
@@ -47,11 +48,14 @@ pub(super) struct SegmentInfo {
 impl SegmentInfo {
     fn load(reader: &SegmentReader, fields: &Fields) -> Result<Self> {
         let column = |name| reader.fast_fields().column_first_or_default::<u64>(name);
-        let ids = column(schema::ID)?;
-        let (high, low) = (column(schema::TENANT_HIGH)?, column(schema::TENANT_LOW)?);
+        let ids = column(schema::ID).map_err(classify)?;
+        let (high, low) = (
+            column(schema::TENANT_HIGH).map_err(classify)?,
+            column(schema::TENANT_LOW).map_err(classify)?,
+        );
         let lengths = [
-            reader.get_fieldnorms_reader(fields.name)?,
-            reader.get_fieldnorms_reader(fields.text)?,
+            reader.get_fieldnorms_reader(fields.name).map_err(classify)?,
+            reader.get_fieldnorms_reader(fields.text).map_err(classify)?,
         ];
         let deleted = DocumentInfo { id: 0, tenant: DELETED, length: 0 };
         let mut documents = vec![deleted; reader.max_doc() as usize];
@@ -113,7 +117,11 @@ impl Snapshot {
     pub(super) fn for_each_record(&self, mut visit: impl FnMut(u32, &[u8])) -> Result<()> {
         let missing = || IndexError::Corrupt("a record is missing".into());
         for reader in self.searcher.segment_readers() {
-            let column = reader.fast_fields().bytes(schema::RECORD)?.ok_or_else(missing)?;
+            let column = reader
+                .fast_fields()
+                .bytes(schema::RECORD)
+                .map_err(classify)?
+                .ok_or_else(missing)?;
             let mut live = vec![false; column.num_terms()];
             for doc in reader.doc_ids_alive() {
                 live[column.ords().first(doc).ok_or_else(missing)? as usize] = true;
@@ -136,7 +144,7 @@ impl Snapshot {
     pub(super) fn find_text(&self, key: Key) -> Result<Option<(&SegmentReader, DocAddress)>> {
         let term = Term::from_field_u64(self.fields.id, u64::from(Kind::Text.id(key)));
         for (segment, reader) in (0..).zip(self.searcher.segment_readers()) {
-            let index = reader.inverted_index(self.fields.id)?;
+            let index = reader.inverted_index(self.fields.id).map_err(classify)?;
             let Some(mut postings) = index.read_postings(&term, IndexRecordOption::Basic)? else {
                 continue;
             };
@@ -156,7 +164,7 @@ impl Snapshot {
         address: DocAddress,
         read: impl FnOnce(&schema::StoredText<'_>) -> T,
     ) -> Result<T> {
-        let document: TantivyDocument = self.searcher.doc(address)?;
+        let document: TantivyDocument = self.searcher.doc(address).map_err(classify)?;
         let bytes = document.get_first(self.fields.stored).and_then(|value| value.as_bytes());
         Ok(read(&schema::StoredText::decode(bytes.unwrap_or_default())?))
     }
@@ -176,7 +184,7 @@ impl PhraseCursor {
         field: Field,
         stems: &[String],
     ) -> Result<Option<Self>> {
-        let index = reader.inverted_index(field)?;
+        let index = reader.inverted_index(field).map_err(classify)?;
         let mut terms = Vec::new();
         for stem in stems {
             let term = Term::from_field_text(field, stem);

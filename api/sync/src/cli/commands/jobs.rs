@@ -2,7 +2,7 @@
 
 use api_client::{CallError, Client};
 use api_types::v1::jobs::{Job, JobProgress, JobScope, JobStatus};
-use node_base::Duration;
+use node_base::{Duration, backoff};
 
 use crate::cli::args::{JobCommand, ScopeArgument};
 use crate::cli::commands::Desk;
@@ -99,7 +99,7 @@ pub(super) async fn wait(desk: &Desk, client: &Client, mut job: Job) -> Result<J
         }
         bar.set_position(job.progress.done);
         desk.world.sleep(interval).await;
-        interval = (interval * 2).min(POLL_MAX);
+        interval = backoff::next(interval, POLL_MAX);
         job = client.job(&id).await.map_err(|error| {
             bar.finish_and_clear();
             Failure::from(error).hint(format!("the job continues: scaidrive jobs wait {id}"))

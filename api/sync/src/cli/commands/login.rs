@@ -14,7 +14,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use node_base::{Duration, sha256};
+use node_base::{Duration, backoff, sha256};
 use node_os::listen;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use url::Url;
@@ -296,7 +296,7 @@ async fn by_code(desk: &Desk, client: &Client, config: &AuthConfig) -> Result<To
             Ok(TokenAnswer::Refused(refusal)) => refusal,
             // The code is as good as before: RFC 8628, 3.5.
             Err(error) if error.is_transient() => {
-                interval = (interval * 2).min(Duration::from_secs(60));
+                interval = backoff::next(interval, Duration::from_secs(60));
                 continue;
             }
             Err(error) => return Err(error.into()),

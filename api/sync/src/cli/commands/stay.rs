@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use api_client::Client;
-use node_base::{Duration, Timestamp};
+use node_base::{Duration, Timestamp, backoff};
 use node_world::Instant;
 
 use crate::cli::commands::Desk;
@@ -49,7 +49,7 @@ pub(super) async fn stay(
             other => break other?,
         }
         desk.world.sleep(pause).await;
-        pause = (pause * 2).min(RETRY_LAST);
+        pause = backoff::next(pause, RETRY_LAST);
     };
     folder.pair.memory.watcher = watcher(desk, &folder.pair);
     let now = desk.world.now();
@@ -194,7 +194,7 @@ impl Stay<'_> {
     fn longest(&mut self) -> Duration {
         if !self.is_settled {
             let pause = self.pause;
-            self.pause = (pause * 2).min(RETRY_LAST);
+            self.pause = backoff::next(pause, RETRY_LAST);
             return pause;
         }
         self.pause = RETRY_FIRST;

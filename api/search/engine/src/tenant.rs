@@ -9,7 +9,7 @@ use api_ops::meta::query::vectorization::Plan;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::{Reader, TableError};
-use api_search_embed::Embedder;
+use api_search::{Embedder, Stats};
 use api_search_extract::VERSION;
 use api_search_index::{Key, Stamp, VectorIndex};
 use node_base::{ProviderId, TenantId, VersionId};
@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, RwLock};
 
 use crate::content::{Outcome, stamp};
-use crate::results::Stats;
 
 /// Stored in the keyword index with an item's name.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]

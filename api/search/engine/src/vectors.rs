@@ -15,15 +15,15 @@ use api_ops::meta::table::derived::{DerivedResult, DerivedResults, DerivedStatus
 use api_ops::meta::table::item::{Body, ItemId};
 use api_ops::meta::{Reader, TableError, table};
 use api_ops::{OpError, ResultState};
+use api_search::SearchError;
 use api_search_embed::Passage;
 use api_search_index::{IndexError, Key, Stamp};
-use node_base::{Duration, FileId, ProviderId, TenantId, Timestamp};
+use node_base::{Duration, FileId, ProviderId, TenantId, Timestamp, backoff};
 use node_world::Instant;
 use roaring::RoaringBitmap;
 
 use crate::content::{FileContent, Outcome, encode};
 use crate::engine::Engine;
-use crate::error::SearchError;
 use crate::keywords::index_tenant;
 use crate::tenant::{Collection, Indexed, Tenant};
 use crate::worker::Worker;
@@ -56,7 +56,7 @@ struct Backoff {
 
 impl Backoff {
     fn fail(&mut self, now: Instant) {
-        self.pause = (self.pause * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
+        self.pause = backoff::next(self.pause, BACKOFF_MAX).max(BACKOFF_MIN);
         self.until = now.after(self.pause);
     }
 }

@@ -10,12 +10,11 @@ use api_ops::meta::table::derived::{DerivedResult, DerivedStatus};
 use api_ops::meta::table::item::{Body, Item, ItemId, Items};
 use api_ops::meta::{Reader, TableError, table};
 use api_ops::{Call, NewPart, OpError, Ops, ResultState};
+use api_search::SearchError;
 use api_search_extract::{Document, ExtractError, Extractor, Format, VERSION};
 use node_base::{FileId, Sha256, TenantId, VersionId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::error::SearchError;
 
 /// A value, or the reason why this content can never yield it.
 pub(crate) type Outcome<T> = Result<T, String>;

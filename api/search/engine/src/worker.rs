@@ -2,9 +2,8 @@
 
 use std::sync::mpsc;
 
+use api_search::SearchError;
 use tokio::sync::oneshot;
-
-use crate::error::SearchError;
 
 /// The nice value of the thread, and of the threads that it starts.
 const NICENESS: i32 = 10;

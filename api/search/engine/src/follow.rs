@@ -1,16 +1,17 @@
 //! Follows the system feed into the catalogs, and paces indexing by the activity of users.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 
 use api_ops::meta::query::{system_feed, vectorization};
 use api_ops::meta::{Reader, TableError};
+use api_search::SearchError;
 use node_base::Duration;
 use node_world::Instant;
 
-use crate::engine::{Engine, lock};
-use crate::error::SearchError;
+use crate::engine::Engine;
+use crate::shared::lock;
 
 /// The shortest pause between two passes over the tenants.
 const PASS_PAUSE: Duration = Duration::from_millis(100);
@@ -49,10 +50,6 @@ fn pass(engine: &Engine, tables: &dyn Reader) -> Result<(), TableError> {
     }
     Ok(())
 }
-
-/// The last count of changes and transferred bytes, and when it was first seen.
-#[derive(Default)]
-pub(crate) struct Activity(Mutex<(u64, Option<Instant>)>);
 
 impl Engine {
     /// Returns whether files were changed or transferred just now.

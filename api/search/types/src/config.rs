@@ -4,9 +4,8 @@ use std::fmt;
 
 use api_egress::{EgressPolicy, Url};
 
-use crate::embedder::Purpose;
-use crate::local;
-
+/// The local model that is downloaded if the operator supplies none.
+pub const DEFAULT_MODEL: &str = "all-MiniLM-L6-v2";
 /// Well-known models: a part of the name, the dimension, and whether it can be reduced.
 const KNOWN_MODELS: [(&str, u32, bool); 11] = [
     ("all-MiniLM-L6-v2", 384, false),
@@ -45,7 +44,7 @@ impl ProviderKind {
     /// Returns the model that is used if none is given.
     pub fn default_model(self) -> Option<&'static str> {
         match self {
-            Self::Local => Some(local::DEFAULT_MODEL),
+            Self::Local => Some(DEFAULT_MODEL),
             Self::OpenAi => Some("text-embedding-3-small"),
             Self::Cohere => Some("embed-v4.0"),
             Self::Bedrock => Some("amazon.titan-embed-text-v2:0"),
@@ -53,6 +52,13 @@ impl ProviderKind {
             Self::OpenAiCompatible => None,
         }
     }
+}
+
+/// Some models embed a query differently from the documents that it should find.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    Query,
+    Document,
 }
 
 /// A credential. Its `Debug` output hides it.
@@ -146,7 +152,7 @@ impl ProviderConfig {
                 url.map_err(|_| invalid("must be a URL such as https://host/v1".to_owned()))?;
             egress.check_url(&url).map_err(|error| invalid(error.to_string()))?;
         }
-        let is_fixed = self.kind == ProviderKind::Local && self.model == local::DEFAULT_MODEL;
+        let is_fixed = self.kind == ProviderKind::Local && self.model == DEFAULT_MODEL;
         let fits = self.dimension.is_none() || self.dimension == self.known_dimension();
         require(fits || !is_fixed, "dimension", "must be 384 for this model")
     }
@@ -161,12 +167,12 @@ impl ProviderConfig {
     }
 
     /// Returns the dimension to request. Models with a fixed one reject the parameter.
-    pub(crate) fn reduced_dimension(&self) -> Option<u32> {
+    pub fn reduced_dimension(&self) -> Option<u32> {
         let (_, own, is_reducible) = self.known_model()?;
         self.dimension.filter(|dimension| is_reducible && *dimension != own)
     }
 
-    pub(crate) fn prefix(&self, purpose: Purpose) -> &'static str {
+    pub fn prefix(&self, purpose: Purpose) -> &'static str {
         match (PREFIXES.into_iter().find(|(name, ..)| self.model.contains(name)), purpose) {
             (Some((_, query, _)), Purpose::Query) => query,
             (Some((_, _, document)), Purpose::Document) => document,
@@ -175,7 +181,7 @@ impl ProviderConfig {
     }
 
     /// Returns the region: the configured one, or the one in an AWS endpoint's host name.
-    pub(crate) fn aws_region(&self) -> Option<&str> {
+    pub fn aws_region(&self) -> Option<&str> {
         let in_endpoint =
             || self.endpoint.as_deref()?.split_once("bedrock-runtime")?.1.split('.').nth(1);
         let is_label = |region: &&str| {

@@ -2,13 +2,12 @@
 
 use api_ops::audit::ReadKind;
 use api_ops::{Call, ResultState};
+use api_search::{Rendered, SearchError};
 use api_search_extract::{ExtractError, Thumbnail, VERSION};
 use node_base::FileId;
 use tokio::sync::Semaphore;
 
 use crate::content::{Contents, FileContent, Outcome, outcome};
-use crate::error::SearchError;
-use crate::results::Rendered;
 
 /// The files that are in memory at a time to be rendered.
 const RENDERS_MAX: usize = 3;

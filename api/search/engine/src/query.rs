@@ -7,19 +7,18 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use api_ops::meta::Reader;
 use api_ops::meta::access::Viewer;
 use api_ops::meta::query::catalog::{self, Filter, Visible};
 use api_ops::meta::query::{Denied, vectorization};
-use api_ops::meta::{Reader, TableError};
 use api_ops::{Call, Consistency, OpError};
-use api_search_embed::{Embedder, Passage, estimate_tokens};
+use api_search::{Embedder, ItemHit, ItemHits, PassageHit, Query, SearchError};
+use api_search_embed::{Passage, estimate_tokens};
 use api_search_index::{Hit, Key, Matches, VectorIndex, fuse, key_filter};
 use roaring::RoaringBitmap;
 
 use crate::engine::Engine;
-use crate::error::SearchError;
 use crate::keywords::index_tenant;
-use crate::results::{ItemHit, ItemHits, PassageHit, Query};
 use crate::tenant::Tenant;
 
 /// The files of each ranking that hybrid search fuses, unless the page lies deeper.
@@ -48,12 +47,6 @@ pub(crate) struct Neighbour {
     pub(crate) similarity: f32,
     passage: u32,
     index: Arc<dyn VectorIndex>,
-}
-
-impl From<TableError> for SearchError {
-    fn from(error: TableError) -> Self {
-        Self::Op(OpError::Failed(Box::new(error)))
-    }
 }
 
 impl Engine {

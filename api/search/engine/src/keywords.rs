@@ -3,23 +3,22 @@
 //! The fast lane indexes names and small plain text in batches, and commits. Every other file goes
 //! on to a slow lane, so a parser that hangs delays neither names nor small uploads.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 
 use api_ops::meta::query::catalog::name_digest;
 use api_ops::meta::table::item::{Body, ItemId, Items};
 use api_ops::meta::{Reader, TableError, table};
+use api_search::SearchError;
 use api_search_extract::{Document, Format, extract_inline};
 use api_search_index::{Key, Stamp, TextPart};
 use node_base::{Duration, TenantId};
-use node_world::{Instant, World};
-use tokio::sync::Notify;
+use node_world::Instant;
 
 use crate::content::{FileContent, Outcome, encode};
-use crate::engine::{Engine, lock};
-use crate::error::SearchError;
+use crate::engine::Engine;
+use crate::shared::lock;
 use crate::tenant::{Indexed, NameRecord, Tenant, TextRecord, item_stamp};
 
 /// Items in one batch, and while users are active.
@@ -281,44 +280,6 @@ fn pages(document: Document) -> Vec<TextPart> {
     let text = if start == 0 { document.text } else { document.text[start..].to_owned() };
     parts.push(TextPart { page, text });
     parts
-}
-
-/// The files that wait for a slow lane.
-#[derive(Default)]
-pub(crate) struct SlowQueue {
-    /// The newest is taken first.
-    ready: Mutex<Vec<(TenantId, Key)>>,
-    later: Mutex<BTreeMap<(Instant, Key), TenantId>>,
-    pushed: Notify,
-}
-
-impl SlowQueue {
-    fn push(&self, tenant: TenantId, key: Key) {
-        lock(&self.ready).push((tenant, key));
-        self.pushed.notify_one();
-    }
-
-    fn has_work(&self) -> bool {
-        !lock(&self.ready).is_empty()
-    }
-
-    async fn pop(&self, world: &World) -> (TenantId, Key) {
-        loop {
-            let due = lock(&self.later).keys().next().map(|(at, _)| *at);
-            if due.is_some_and(|at| at <= world.now())
-                && let Some(((_, key), tenant)) = lock(&self.later).pop_first()
-            {
-                return (tenant, key);
-            }
-            if let Some(next) = lock(&self.ready).pop() {
-                return next;
-            }
-            match due {
-                Some(at) => drop(world.within(at.since(world.now()), self.pushed.notified()).await),
-                None => self.pushed.notified().await,
-            }
-        }
-    }
 }
 
 /// One slow lane: extracts one file at a time.

@@ -1,10 +1,9 @@
 //! Reports how far a tenant is indexed, and what failed.
 
 use api_ops::meta::query::vectorization;
+use api_search::{Health, ProviderStatus, SearchError};
 
-use crate::error::SearchError;
 use crate::query::Scope;
-use crate::results::{Health, ProviderStatus};
 
 /// The failed files that are listed.
 const FAILURES_MAX: usize = 100;

@@ -6,12 +6,12 @@ use std::sync::atomic::AtomicU64;
 use api_ops::content_rules::{FileText, TextSource};
 use api_ops::meta::query::version::Numbered;
 use api_ops::{OpError, Ops};
+use api_search::SearchError;
 use api_search_extract::{Extractor, Format};
 use futures_util::future::BoxFuture;
 use node_base::{FileId, TenantId};
 
 use crate::content::{Contents, FileContent};
-use crate::error::SearchError;
 
 pub(crate) struct ExtractedText {
     pub(crate) extractor: Extractor,

@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use api_ops::Call;
 use api_ops::meta::query::catalog::Visible;
+use api_search::{Context, PassageHit, Query, SearchError};
 use api_search_embed::estimate_tokens;
 use api_search_index::{Hit, Matches};
 
 use crate::engine::Engine;
-use crate::error::SearchError;
 use crate::query::{QueryVector, Scope, again};
-use crate::results::{Context, PassageHit, Query};
 
 /// The tokens of a typical passage. The budget divided by it gives the number of candidates.
 const PASSAGE_TOKENS: usize = 100;

@@ -9,7 +9,8 @@ use std::sync::atomic::Ordering;
 use api_ops::meta::command::derived::{DerivedTarget, PartEnd};
 use api_ops::meta::table::budget::BudgetKind;
 use api_ops::{NewPart, OpError, ResultState};
-use api_search_embed::{Embedder, Passage, Purpose};
+use api_search::{Embedder, SearchError};
+use api_search_embed::{Passage, Purpose};
 use api_search_extract::Document;
 use api_search_index::IndexError;
 use node_base::{Duration, TenantId, UserId};
@@ -17,9 +18,8 @@ use roaring::RoaringBitmap;
 
 use super::Job;
 use crate::content::encode;
-use crate::error::SearchError;
 use crate::keywords::digest;
-use crate::service::Shared;
+use crate::shared::Shared;
 
 /// No more files are claimed together once they have this many passages.
 const CLAIM_PASSAGES: usize = 256;

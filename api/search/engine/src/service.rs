@@ -1,65 +1,33 @@
 //! The search service of a real node: opens the index, and replaces it when it fails.
 
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
+use api_ops::Call;
 use api_ops::audit::ReadKind;
-use api_ops::meta::query::catalog::{Filter, MediaTypeOf};
-use api_ops::{Call, Ops};
+use api_ops::meta::query::catalog::Filter;
+use api_search::{
+    Context, Health, IndexStatus, ItemHits, PassageHit, Pending, Query, Rendered, Search,
+    SearchError, SearchParts, Stats,
+};
+use api_search_embed::Embedders;
 use api_search_extract::{Document, Extractor, Limits};
 use api_search_index::{IndexError, KeywordIndex};
-use node_base::{Duration, FileId, TenantId, Timestamp};
+use node_base::{Duration, FileId, TenantId, Timestamp, backoff};
 use tokio::sync::watch;
 
 use crate::content::{Contents, FileContent};
-use crate::engine::{Engine, lock};
-use crate::error::SearchError;
-use crate::providers::Providers;
-use crate::results::{Context, Health, IndexStatus, ItemHits, PassageHit, Query, Rendered, Stats};
-use crate::settings::{SearchSettings, WeaviateSettings};
+use crate::engine::Engine;
+use crate::shared::{Shared, lock};
 use crate::text_source::ExtractedText;
 use crate::thumbnail::Thumbnails;
-use crate::{Pending, Search, vectors};
+use crate::vectors;
 
 /// How long a query waits for the index to open.
 const OPEN_WAIT: Duration = Duration::from_secs(10);
 /// The pause before the index is opened again doubles from the first of these to the second.
 const REOPEN_MIN: Duration = Duration::from_millis(200);
 const REOPEN_MAX: Duration = Duration::from_secs(60);
-
-/// What the search service is made of.
-pub struct SearchParts {
-    pub ops: Ops,
-    pub settings: SearchSettings,
-    /// Holds the index. It is deleted when the index is corrupt.
-    pub directory: PathBuf,
-    pub providers: Providers,
-    pub media_type_of: MediaTypeOf,
-}
-
-/// What outlives an [`Engine`].
-pub(crate) struct Shared {
-    pub(crate) contents: Contents,
-    pub(crate) providers: Providers,
-    pub(crate) directory: PathBuf,
-    pub(crate) weaviate: WeaviateSettings,
-    pub(crate) media_type_of: MediaTypeOf,
-    pub(crate) rebuilds: AtomicU64,
-    pub(crate) embedded_tokens: AtomicU64,
-    error: Mutex<Option<String>>,
-}
-
-impl Shared {
-    /// Returns why the index cannot be opened or written.
-    pub(crate) fn error(&self) -> Option<String> {
-        lock(&self.error).clone()
-    }
-
-    pub(crate) fn set_error(&self, error: Option<String>) {
-        *lock(&self.error) = error;
-    }
-}
 
 struct Service {
     shared: Arc<Shared>,
@@ -68,9 +36,10 @@ struct Service {
     engine: Option<watch::Receiver<Option<Arc<Engine>>>>,
 }
 
-/// Starts search in the background. It ends when the node stops.
+/// Enables embedding and starts search in the background. It ends when the node stops.
 pub fn start(parts: SearchParts) -> Arc<dyn Search> {
     let SearchParts { ops, settings, directory, providers, media_type_of } = parts;
+    providers.enable(Embedders::new);
     let extractor = Extractor::of_this_program(Limits::default());
     let contents = Contents { ops: ops.clone(), extractor, extractions: Arc::default() };
     let Contents { extractor, extractions, .. } = contents.clone();
@@ -113,7 +82,7 @@ async fn supervise(shared: Arc<Shared>, current: watch::Sender<Option<Arc<Engine
         }
         // An index that cannot be written still answers queries until it is opened again.
         let _ = ops.world.within(pause, ops.stopping()).await;
-        pause = (pause * 2).min(REOPEN_MAX);
+        pause = backoff::next(pause, REOPEN_MAX);
         let (old, directory) = (current.send_replace(None), shared.directory.clone());
         let close = move || {
             drop(old);

@@ -2,36 +2,33 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use api_ops::meta::table::cluster::Clusters;
 use api_ops::meta::{Reader, TableError, table};
+use api_search::SearchError;
 use api_search_index::{
     IndexError, Key, KeywordIndex, LocalVectorStore, VectorStore, WeaviateSettings, WeaviateStore,
 };
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use node_base::TenantId;
+use node_world::Instant;
 use roaring::RoaringBitmap;
 use tokio::sync::{Notify, watch};
 
-use crate::error::SearchError;
-use crate::follow::{self, Activity};
-use crate::keywords::{self, SlowQueue};
-use crate::service::Shared;
+use crate::shared::{Shared, lock};
+use crate::slow_queue::SlowQueue;
 use crate::tenant::{NameRecord, Tenant, TenantState, TextRecord};
-use crate::vectors;
 use crate::worker::Worker;
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Gives out keys. A key is reused only after a restart, when the index is known not to have it.
 struct Keys {
     free: RoaringBitmap,
     next: Key,
 }
+
+/// The last count of changes and transferred bytes, and when it was first seen.
+#[derive(Default)]
+pub(crate) struct Activity(pub(crate) Mutex<(u64, Option<Instant>)>);
 
 pub(crate) struct Engine {
     pub(crate) shared: Arc<Shared>,
@@ -46,13 +43,13 @@ pub(crate) struct Engine {
     pub(crate) has_uncommitted: AtomicBool,
     pub(crate) slow: SlowQueue,
     /// Signals that a tenant needs a task to embed its files.
-    vector_tasks: Notify,
-    wants_vector_task: Mutex<Vec<Arc<Tenant>>>,
+    pub(crate) vector_tasks: Notify,
+    pub(crate) wants_vector_task: Mutex<Vec<Arc<Tenant>>>,
     /// Items that have changed since the engine started.
     pub(crate) changes_seen: AtomicU64,
     pub(crate) activity: Activity,
     /// Damage that a query has found.
-    damage: watch::Sender<Option<IndexError>>,
+    pub(crate) damage: watch::Sender<Option<IndexError>>,
 }
 
 impl Engine {
@@ -114,36 +111,6 @@ impl Engine {
             activity: Activity::default(),
             damage: watch::Sender::new(None),
         })
-    }
-
-    /// Keeps the index current. Returns the error that requires it to be opened again.
-    pub(crate) async fn run(self: Arc<Self>) -> SearchError {
-        let mut damage = self.damage.subscribe();
-        let damaged = async {
-            let found = damage.wait_for(Option::is_some).await.ok().and_then(|it| it.clone());
-            found.expect("the engine holds the sender")
-        };
-        tokio::select! {
-            Err(error) = Box::pin(follow::run(&self)) => error,
-            Err(error) = Box::pin(keywords::run(&self)) => error,
-            Err(error) = Box::pin(keywords::run_slow(&self)) => error,
-            Err(error) = Box::pin(keywords::run_slow(&self)) => error,
-            Err(error) = Box::pin(vectors::maintain(&self)) => error,
-            error = Box::pin(self.run_vector_tasks()) => error,
-            error = damaged => error.into(),
-        }
-    }
-
-    async fn run_vector_tasks(self: &Arc<Self>) -> SearchError {
-        let mut tasks = FuturesUnordered::new();
-        loop {
-            let tenants = std::mem::take(&mut *lock(&self.wants_vector_task));
-            tasks.extend(tenants.into_iter().map(|tenant| vectors::run(Arc::clone(self), tenant)));
-            tokio::select! {
-                Some(error) = tasks.next() => return error,
-                () = self.vector_tasks.notified() => {}
-            }
-        }
     }
 
     /// Wakes the task that embeds a tenant's files, or starts it.

@@ -1,0 +1,25 @@
+//! Keeps a disposable search index current from the change feed, and answers queries.
+//!
+//! [`start`] returns the implementation of [`api_search::Search`]. It uses files, threads and child
+//! processes, so only the server binary depends on it. `../README.md` has the design.
+//!
+//! Never here: Raft or the chunk store directly, or HTTP.
+
+mod content;
+mod context;
+mod engine;
+mod follow;
+mod health;
+mod keywords;
+mod query;
+mod service;
+mod shared;
+mod slow_queue;
+mod tasks;
+mod tenant;
+mod text_source;
+mod thumbnail;
+mod vectors;
+mod worker;
+
+pub use service::start;
