@@ -10,17 +10,13 @@ use api_ops::meta::table::connector::{Direction, RunMode, SyncRecord};
 use api_ops::meta::table::item::{Checksum, ItemId, Parent};
 use api_sync_core::{
     Arrangement, Base, BaseFile, Local, NotHere, Options, Remote, RemoteFile, Skipped, Step, Trees,
-    arrange, is_within, leave_out_names,
+    arrange, is_mass_deletion, is_within, leave_out_names,
 };
 use node_base::{NamePolicy, Sha256};
 
 use super::records::{self, Records};
 use super::source_tree::{SourceTree, planner_entry, planner_stamp, stamp};
 use crate::filter::Filter;
-
-/// This many files may always be deleted at the source, unless none is left. The planner has the
-/// same rule for the share.
-const FEW_DELETIONS: usize = 20;
 
 /// Returns why the source cannot store a path, if it cannot.
 pub(super) type NameCheck = Box<dyn Fn(&str) -> Option<String> + Send + Sync>;
@@ -257,10 +253,8 @@ impl Planner {
         let mut plan = api_sync_core::plan(trees, &options);
         let is_file_deletion = |step: &&Step| matches!(step, Step::DeleteLocalFile { .. });
         let doomed = plan.steps.iter().filter(is_file_deletion).count();
-        let is_suspect = doomed > 0
-            && (self.has_held_deletions
-                || is_share_empty
-                || doomed > FEW_DELETIONS && doomed * 2 > synced);
+        let is_suspect = doomed > 0 && self.has_held_deletions
+            || is_mass_deletion(doomed, synced.saturating_sub(doomed), is_share_empty);
         let mut held = (plan.held_files + if is_suspect { doomed } else { 0 }) as u64;
         // A confirmation covers what the administrator was shown, and no more.
         if let Some((_, trees)) = confirmed.filter(|(files, _)| held <= *files) {

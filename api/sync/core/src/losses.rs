@@ -30,7 +30,8 @@ pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Ste
         !options.held.contains(trees.base[*path].id()) && !is_in_repository(trees, path)
     };
     let recent: Vec<&str> = lost.iter().copied().filter(is_recent).collect();
-    let is_all = options.other_folder || is_mass_deletion(trees, recent.len());
+    let (remaining, is_empty) = (kept(trees, trees.base.iter()), !has_file(trees.local.iter()));
+    let is_all = options.other_folder || is_mass_deletion(recent.len(), remaining, is_empty);
     let mut scopes = emptied_folders(trees, &recent);
     scopes.extend(replaced.iter().cloned());
     let is_suspect = |path: &str, id: &str| {
@@ -55,7 +56,7 @@ pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Ste
     let is_top = |path: &&String| !ancestors(path).any(|folder| waiting.contains(folder));
     plan.held = waiting.iter().filter(is_top).cloned().collect();
     // Nothing is downloaded into what may be the empty mount point of a missing disk.
-    plan.is_paused = options.other_folder && !has_file(trees.local.iter());
+    plan.is_paused = options.other_folder && is_empty;
     waiting.extend(replaced.iter().filter(|path| !has_file(below(&trees.local, path))).cloned());
     steps.retain(|(_, step)| {
         !plan.is_paused && !is_within(&waiting, step.path()) && !replaced.contains(step.path())
@@ -95,9 +96,10 @@ fn is_in_repository(trees: &Trees, path: &str) -> bool {
     })
 }
 
-/// Whether no file is left, or more than a few and more than half are gone.
-fn is_mass_deletion(trees: &Trees, lost: usize) -> bool {
-    lost > 0 && !has_file(trees.local.iter()) || lost > FEW && lost > kept(trees, trees.base.iter())
+/// Returns whether deletions on one side need confirmation: the side has no file left, or more than
+/// a few and more than half of its synced files are gone.
+pub fn is_mass_deletion(lost: usize, kept: usize, is_empty: bool) -> bool {
+    lost > 0 && is_empty || lost > FEW && lost > kept
 }
 
 /// Folders that are still there and lost all their files, more than a few.
