@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 
 use bytes::Bytes;
 use chunkstore_core::pace::Pace;
-use node_base::{Duration, NodeId, limits};
+use node_base::{ClusterMap, Duration, NodeId, limits};
 use node_world::{Class, NetError, Peer, World};
 
 use crate::store::{Inner, Store, held, stats};
@@ -43,6 +43,8 @@ const GET_MANY_LEVEL: u32 = 2;
 pub(crate) struct Peers {
     addresses: RwLock<BTreeMap<NodeId, Peer>>,
     suspects: Mutex<BTreeSet<NodeId>>,
+    /// Suspects that let a write's probe time out. No other write waits for them in this outage.
+    silent: Mutex<BTreeSet<NodeId>>,
     pace: Mutex<Pace>,
     outbox: outbox::Outbox,
     level: AtomicU32,
@@ -109,6 +111,7 @@ impl Inner {
                 stats::add(&self.counts.failed_calls, 1);
                 tracing::debug!(%node, %error, "another node's drives cannot be asked");
                 if held(&self.peers.suspects).insert(node) {
+                    held(&self.peers.silent).remove(&node);
                     self.world.spawn(try_again(self.world.clone(), Arc::downgrade(self), node));
                 }
             }
@@ -158,6 +161,29 @@ impl Inner {
         }
         let addresses = self.peers.addresses.read().unwrap_or_else(PoisonError::into_inner);
         !addresses.contains_key(&node) || self.is_suspect(node)
+    }
+
+    /// Probes the suspects if a write would otherwise go to one node only: a suspect may have
+    /// started since it was last tried.
+    async fn probe_before_single_copy(self: &Arc<Self>, map: &ClusterMap) {
+        if held(&self.peers.suspects).is_empty() {
+            return;
+        }
+        let nodes: BTreeSet<NodeId> = map.drives.iter().map(|drive| drive.node).collect();
+        let (mut away, up): (Vec<_>, Vec<_>) =
+            nodes.into_iter().partition(|node| self.is_away(*node));
+        if up.len() > 1 {
+            return;
+        }
+        away.retain(|node| !held(&self.peers.silent).contains(node));
+        let probes = away.into_iter().map(|node| async move {
+            let nothing = Request::Find { keys: Vec::new() };
+            let probe = self.ask(node, Class::ShardForeground, &nothing, &[]);
+            if self.world.within(AWAY_MAX, probe).await.is_err() {
+                held(&self.peers.silent).insert(node);
+            }
+        });
+        futures_util::future::join_all(probes).await;
     }
 
     /// All nodes that shards may lie on, but for this one.

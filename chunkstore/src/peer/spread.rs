@@ -104,6 +104,7 @@ pub(crate) async fn spread(
         waiting.push(chunk);
         answers.push(answer);
     }
+    inner.probe_before_single_copy(layout.current()).await;
     let avoided = inner.others().into_iter().filter(|node| inner.is_away(*node)).collect();
     let weak = inner.drives.iter().filter(|drive| drive.is_suspect()).map(|drive| drive.id);
     let weak = weak.collect();

@@ -231,3 +231,35 @@ fn a_chunk_whose_other_shards_lie_on_slow_drives_yet_to_be_written_is_not_called
         assert!(postponed.iter().sum::<u64>() > 0, "some were looked at while they were written");
     }
 }
+
+#[test]
+fn two_nodes_store_both_copies_as_soon_as_the_second_is_back() {
+    simulate(8, async |sim| {
+        let mut cluster = Cluster::start(&sim, 2, 1).await;
+        cluster.stop(NodeId(2));
+        cluster.put(1, 1, 5_000).await;
+        cluster.open(NodeId(2)).await;
+        let key = cluster.put(1, 2, 5_000).await;
+        cluster.stop(NodeId(1));
+        assert_eq!(cluster.get(2, key).await.expect("it has a copy"), noise(2, 5_000));
+    });
+}
+
+#[test]
+fn writes_probe_a_silent_node_once_in_each_outage() {
+    simulate(9, async |sim| {
+        let cluster = Cluster::start(&sim, 2, 1).await;
+        // The first write of an outage makes the node a suspect, and the second probes it.
+        for (first, writes, is_probed) in [(10, 2, false), (20, 1, true)] {
+            sim.pause(NodeId(2));
+            for n in 0..writes {
+                cluster.put(1, first + n, 5_000).await;
+            }
+            sim.resume(NodeId(2));
+            let key = cluster.put(1, first + writes, 5_000).await;
+            let there = cluster.on(2, |store| async move { store.verify(&key).await }).await;
+            assert_eq!(there.sound.len(), usize::from(is_probed));
+            sim.sleep(Duration::from_secs(30)).await;
+        }
+    });
+}
