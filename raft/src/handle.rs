@@ -222,11 +222,32 @@ impl Raft {
     ///
     /// # Errors
     /// [`ReadError::Unavailable`] when no leader can be asked how far to wait.
-    pub async fn query<T: Send + 'static>(
+    pub fn query<T: Send + 'static>(
         &self,
         consistency: Consistency,
         read: impl FnOnce(&dyn Reader) -> Result<T, TableError> + Send + 'static,
+    ) -> impl Future<Output = Result<T, ReadError>> + Send {
+        self.query_as(consistency, Box::new(move |tables| box_value(read(tables))))
+    }
+
+    /// Compiled once per result type, and not once per closure.
+    async fn query_as<T: 'static>(
+        &self,
+        consistency: Consistency,
+        read: BoxedQuery,
     ) -> Result<T, ReadError> {
+        match self.query_boxed(consistency, read).await?.downcast() {
+            Ok(value) => Ok(*value),
+            Err(_) => unreachable!("a query returns the type that it boxed"),
+        }
+    }
+
+    /// Not generic, so that the read path is compiled once and not for each of its many callers.
+    async fn query_boxed(
+        &self,
+        consistency: Consistency,
+        read: BoxedQuery,
+    ) -> Result<BoxedValue, ReadError> {
         if consistency == Consistency::Linearizable && !plant::on(Bug::ReadWithoutIndex) {
             self.group.catch_up().await?;
         }
@@ -439,6 +460,13 @@ impl Raft {
         drop(folder);
         synced
     }
+}
+
+type BoxedValue = Box<dyn std::any::Any + Send>;
+type BoxedQuery = Box<dyn FnOnce(&dyn Reader) -> Result<BoxedValue, TableError> + Send>;
+
+fn box_value<T: Send + 'static>(result: Result<T, TableError>) -> Result<BoxedValue, TableError> {
+    Ok(Box::new(result?))
 }
 
 /// What a node has of the agreement on its drive.
