@@ -14,6 +14,7 @@
 use std::marker::PhantomData;
 
 use node_base::FIRST_LEVEL;
+use postcard::ser_flavors::{ExtendFlavor, Flavor};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -72,17 +73,33 @@ pub struct Initial<T>(PhantomData<T>);
 #[derive(Debug)]
 pub struct Upgraded<T>(PhantomData<T>);
 
-fn encode_as(version: u8, level: u32, value: &impl Serialize) -> Result<Encoded, FormatError> {
+type Serializer = postcard::Serializer<ExtendFlavor<Vec<u8>>>;
+
+/// Not generic, so that only a type's own `Serialize` is compiled for each type.
+fn encode_as(
+    version: u8,
+    level: u32,
+    serialize: &dyn Fn(&mut Serializer) -> postcard::Result<()>,
+) -> Result<Encoded, FormatError> {
     let mut bytes = Vec::with_capacity(128);
     bytes.push(version);
-    Ok(Encoded { bytes: postcard::to_extend(value, bytes)?, level })
+    let mut serializer = Serializer { output: ExtendFlavor::new(bytes) };
+    serialize(&mut serializer)?;
+    Ok(Encoded { bytes: serializer.output.finalize()?, level })
+}
+
+fn body(expected: u8, bytes: &[u8]) -> Result<&[u8], FormatError> {
+    match bytes.split_first() {
+        Some((&version, body)) if version == expected => Ok(body),
+        Some((&version, _)) => Err(FormatError::UnknownVersion { version }),
+        None => Err(postcard::Error::DeserializeUnexpectedEnd.into()),
+    }
 }
 
 fn decode_as<T: DeserializeOwned>(expected: u8, bytes: &[u8]) -> Result<T, FormatError> {
-    match bytes.split_first() {
-        Some((&version, body)) if version == expected => Ok(postcard::from_bytes(body)?),
-        Some((&version, _)) => Err(FormatError::UnknownVersion { version }),
-        None => Err(postcard::Error::DeserializeUnexpectedEnd.into()),
+    match T::deserialize(&mut postcard::Deserializer::from_bytes(body(expected, bytes)?)) {
+        Ok(value) => Ok(value),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -91,7 +108,7 @@ impl<T: Serialize + DeserializeOwned> Format for Initial<T> {
     const VERSION: u8 = 1;
 
     fn encode(value: &T) -> Result<Encoded, FormatError> {
-        encode_as(Self::VERSION, FIRST_LEVEL, value)
+        encode_as(Self::VERSION, FIRST_LEVEL, &|to| value.serialize(to))
     }
 
     fn decode(bytes: &[u8]) -> Result<T, FormatError> {
@@ -106,7 +123,7 @@ impl<T: Upgrade + Serialize + DeserializeOwned> Format for Upgraded<T> {
     fn encode(value: &T) -> Result<Encoded, FormatError> {
         match value.downgrade() {
             Some(previous) => T::Previous::encode(&previous),
-            None => encode_as(Self::VERSION, T::LEVEL, value),
+            None => encode_as(Self::VERSION, T::LEVEL, &|to| value.serialize(to)),
         }
     }
 

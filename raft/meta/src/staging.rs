@@ -93,7 +93,7 @@ impl Layers {
 }
 
 fn is_staged_row(key: &[u8]) -> bool {
-    key.first() == Some(&StagedRows::KIND)
+    table::kind_of(key) == Some(StagedRows::KIND)
 }
 
 fn staged_key(job: JobId, key: &[u8]) -> (JobId, RawKey) {

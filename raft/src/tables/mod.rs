@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use raft_meta::{Reader, TableError, Writer};
 
-/// All keys are below this: their first byte names a table, and none is named by 255.
+/// All keys are below this: no table kind starts with the byte 255.
 pub(crate) const END: &[u8] = &[0xff];
 
 /// A key and a value.

@@ -75,7 +75,16 @@ pub(crate) fn with_changes<T: Audited>(
     old: Option<&T>,
     new: Option<&T>,
 ) -> Result<Payload, TableError> {
-    let [old, new] = [old, new].map(|row| row.map(T::fields).unwrap_or_default());
+    with_changed_fields(step, payload, old.map(T::fields), new.map(T::fields))
+}
+
+fn with_changed_fields(
+    step: &Step<'_>,
+    payload: Payload,
+    old: Option<Vec<Field>>,
+    new: Option<Vec<Field>>,
+) -> Result<Payload, TableError> {
+    let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
     let mut details = Vec::new();
     for field in new.iter().filter(|field| !old.contains(field)) {
         match field {
@@ -217,7 +226,8 @@ mod tests {
             (EventActor::System("search".to_owned()), None),
         ];
         assert_eq!(actors, expected);
-        let rows = fixture.tables.rows().filter(|(key, _)| key[0] == Events::KIND);
+        let rows =
+            fixture.tables.rows().filter(|(key, _)| table::kind_of(key) == Some(Events::KIND));
         let versions: Vec<u8> = rows.map(|(_, value)| value[0]).collect();
         assert!(versions.ends_with(&[1, 1, 2, 2]), "{versions:?}");
 

@@ -11,7 +11,8 @@ use serde::Deserialize;
 
 use super::apply;
 use crate::caller::Proposal;
-use crate::table;
+use crate::table::people::Tenants;
+use crate::table::{self, Kind};
 use crate::tables::MemoryTables;
 
 #[derive(Deserialize)]
@@ -30,10 +31,11 @@ struct LogEntry {
     outcome: [u8; 2],
 }
 
-fn digests(tables: &MemoryTables) -> BTreeMap<u8, [u8; 4]> {
-    let mut hashers: BTreeMap<u8, blake3::Hasher> = BTreeMap::new();
+fn digests(tables: &MemoryTables) -> BTreeMap<Kind, [u8; 4]> {
+    let mut hashers: BTreeMap<Kind, blake3::Hasher> = BTreeMap::new();
     for row in tables.rows() {
-        hashers.entry(row.0[0]).or_default().update(&postcard::to_stdvec(&row).unwrap());
+        let kind = table::kind_of(row.0).unwrap();
+        hashers.entry(kind).or_default().update(&postcard::to_stdvec(&row).unwrap());
     }
     let digest = |hasher: blake3::Hasher| *hasher.finalize().as_bytes().first_chunk().unwrap();
     hashers.into_iter().map(|(kind, hasher)| (kind, digest(hasher))).collect()
@@ -55,8 +57,11 @@ fn released_logs_give_the_released_outcomes_and_rows() {
         }
         let written = digests(&tables);
         for table in table::definitions() {
-            let (written, released) = (written.get(&table.kind), released.get(&table.kind));
-            assert_eq!(written, released, "{name}: table {}", table.name);
+            let released = u8::try_from(table.kind).ok().and_then(|kind| released.get(&kind));
+            assert_eq!(written.get(&table.kind), released, "{name}: table {}", table.name);
+        }
+        for ((tenant,), _) in table::all::<Tenants>(&tables, &()).unwrap() {
+            assert_eq!(table::orphans(&tables, tenant).unwrap(), [], "{name}");
         }
         covered.extend(released.into_keys());
     }

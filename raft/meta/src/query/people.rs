@@ -88,8 +88,8 @@ pub fn is_of_admission(key: &[u8]) -> bool {
     let kinds = [Users::KIND, Tenants::KIND, Partners::KIND, SigningKeys::KIND];
     let limits = [Budgets::KIND, TenantRateLimits::KIND, UserGroups::KIND];
     let credentials = [Credentials::KIND, ServiceAccounts::KIND, PasswordEpochs::KIND];
-    key.first().is_some_and(|kind| {
-        kinds.contains(kind) || limits.contains(kind) || credentials.contains(kind)
+    table::kind_of(key).is_some_and(|kind| {
+        kinds.contains(&kind) || limits.contains(&kind) || credentials.contains(&kind)
     })
 }
 

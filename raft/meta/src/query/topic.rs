@@ -57,8 +57,8 @@ impl Topic {
         fn prefix<K: Key>(parts: &[u8]) -> Option<K> {
             K::read(&mut KeyReader::new(parts))
         }
-        let (kind, parts) = key.split_first()?;
-        match *kind {
+        let (kind, parts) = table::split_kind(key)?;
+        match kind {
             Partners::KIND => Some(Self::Partners),
             Tenants::KIND | Providers::KIND | Policies::KIND => {
                 prefix(parts).map(|(tenant,)| Self::Tenant(tenant))

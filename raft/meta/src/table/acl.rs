@@ -3,20 +3,24 @@
 use node_base::{AceId, PermissionSet, ShareId, TenantId};
 use serde::{Deserialize, Serialize};
 
-use super::item::ItemId;
+use super::item::{ItemId, Items};
 use super::key::{KeyReader, Part};
 use super::people::Principal;
+use super::share::Shares;
 use super::tables;
 
 tables! {
     /// An item's own entries; no row where it has none.
-    Lists(40, "lists"): (TenantId, Target) => Vec<Entry>;
+    Lists(40, "lists"): (TenantId, Target) => Vec<Entry>,
+        where child_of Items[0, 1], child_of Shares[0, 1];
     /// The items of a share that have entries of their own or do not inherit: who must look closer
     /// than at the root looks at these.
-    Listed(41, "listed"): (TenantId, ShareId, ItemId) => ();
+    Listed(41, "listed"): (TenantId, ShareId, ItemId) => (),
+        where child_of Shares[0, 1], child_of Items[0, 2];
     /// The lists that name somebody. They go with the row of their item, which may be marked for
     /// removal long before: who reads looks twice.
-    Named(42, "named"): (TenantId, Trustee, Target) => ();
+    Named(42, "named"): (TenantId, Trustee, Target) => (),
+        where child_of Items[0, 2], child_of Shares[0, 2];
 }
 
 /// What a list belongs to: a share's root, a folder or a file.

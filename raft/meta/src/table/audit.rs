@@ -15,7 +15,8 @@ tables! {
     OutcomesByAge(113, "outcomes_by_age"): (Timestamp, TenantId, UserId, String) => ();
     /// What a caller was told of an outcome, where that says more than the outcome does. It goes
     /// when the outcome under the same key goes.
-    Answers(114, "answers"): (TenantId, UserId, String) => KeptAnswer;
+    Answers(114, "answers"): (TenantId, UserId, String) => KeptAnswer,
+        where child_of Outcomes[0, 1, 2];
     /// The last event that has expired, from which the chain continues.
     ChainStarts(213, "chain_starts"): (TenantId,) => Chain;
     AuditPolicies(214, "audit_policies"): (TenantId,) => AuditPolicy;

@@ -6,22 +6,25 @@ use node_base::{
 use serde::{Deserialize, Serialize};
 
 use super::acl::{Entry, Target};
-use super::item::{ItemId, Parent};
+use super::item::{ItemId, Items, Parent};
 use super::people::Principal;
+use super::share::Shares;
 use super::tables;
 
 tables! {
     Changes(50, "changes"): (TenantId, ShareId, u64) => Change;
     /// The tenant's order over the changes of all its shares.
     TenantChanges(51, "tenant_changes"): (TenantId, u64) => (ShareId, u64);
-    ShareFeeds(52, "share_feeds"): (TenantId, ShareId) => Feed;
+    ShareFeeds(52, "share_feeds"): (TenantId, ShareId) => Feed,
+        where deleted_with Shares[0, 1];
     TenantFeeds(53, "tenant_feeds"): (TenantId,) => Feed;
     /// The last changes by which something, and what lies in it, may have come into or out of sight
     /// for somebody.
     Turns(54, "turns"): (TenantId, ShareId, Target) => Turned;
     /// What came from another share, by itself or within a folder: the number of the row that
     /// brought it.
-    Arrivals(55, "arrivals"): (TenantId, ItemId) => u64;
+    Arrivals(55, "arrivals"): (TenantId, ItemId) => u64,
+        where deleted_with Items[0, 1];
 }
 
 /// The numbers of the last changes of what decides who sees a thing; 0 where there was none.

@@ -1,9 +1,11 @@
 //! The list of all tables, and the check that a stored row decodes.
 
+use super::parent::Relation;
 use super::{
-    Table, acl, audit, change, chunk, cluster, conflict, decode, derived, device, identity, item,
-    job, listing, people, quota, share, upload, vectorization,
+    Key, Kind, Table, acl, audit, change, chunk, cluster, conflict, decode_key, derived, device,
+    identity, item, job, kind_of, listing, people, quota, share, upload, vectorization,
 };
+use crate::format::{Format, FormatError};
 use crate::tables::TableError;
 
 /// The tables of every module.
@@ -40,47 +42,72 @@ const MODULES: &[&[TableInfo]] = &[
 ];
 
 /// Whether a kind belonged to a table that was removed.
-const fn is_retired(kind: u8) -> bool {
+const fn is_retired(kind: Kind) -> bool {
     // Feed consumers. No release wrote rows of these kinds.
     matches!(kind, 230..=234)
 }
 
-/// The tables by kind. A kind that is retired or used twice fails the build.
-static BY_KIND: [Option<TableInfo>; 256] = {
-    let mut by_kind = [None; 256];
-    let mut module = 0;
+const TABLE_COUNT: usize = {
+    let (mut count, mut module) = (0, 0);
+    while module < MODULES.len() {
+        count += MODULES[module].len();
+        module += 1;
+    }
+    count
+};
+
+/// The tables, sorted by kind. A kind that is retired or used twice fails the build.
+static BY_KIND: [TableInfo; TABLE_COUNT] = {
+    let mut sorted = [MODULES[0][0]; TABLE_COUNT];
+    let (mut count, mut module) = (0, 0);
     while module < MODULES.len() {
         let mut at = 0;
         while at < MODULES[module].len() {
             let table = MODULES[module][at];
             assert!(!is_retired(table.kind), "a table has a retired kind");
-            assert!(by_kind[table.kind as usize].is_none(), "two tables have the same kind");
-            by_kind[table.kind as usize] = Some(table);
+            let mut slot = count;
+            while slot > 0 && sorted[slot - 1].kind >= table.kind {
+                assert!(sorted[slot - 1].kind != table.kind, "two tables have the same kind");
+                sorted[slot] = sorted[slot - 1];
+                slot -= 1;
+            }
+            sorted[slot] = table;
+            count += 1;
             at += 1;
         }
         module += 1;
     }
-    by_kind
+    sorted
 };
 
 /// A table's definition without its types.
 #[derive(Debug, Clone, Copy)]
 pub struct TableInfo {
-    pub kind: u8,
+    pub kind: Kind,
     pub name: &'static str,
-    decode: fn(&[u8], &[u8]) -> Result<(), TableError>,
+    pub(super) parents: &'static [Relation],
+    pub(super) check_key: fn(&[u8]) -> Result<(), FormatError>,
+    check_row: fn(&[u8]) -> Result<(), FormatError>,
 }
 
 impl TableInfo {
-    pub(super) const fn of<T: Table>() -> Self {
-        let decode = |key: &[u8], value: &[u8]| decode::<T>(key, value).map(drop);
-        Self { kind: T::KIND, name: T::NAME, decode }
+    pub(super) const fn of<T: Table>(parents: &'static [Relation]) -> Self {
+        let (check_key, check_row) = (check_key::<T::Key>, check_row::<T::Format>);
+        Self { kind: T::KIND, name: T::NAME, parents, check_key, check_row }
     }
+}
+
+fn check_key<K: Key>(key: &[u8]) -> Result<(), FormatError> {
+    decode_key::<K>(key).map(drop)
+}
+
+fn check_row<F: Format>(value: &[u8]) -> Result<(), FormatError> {
+    F::decode(value).map(drop)
 }
 
 /// Returns all tables, ordered by kind.
 pub fn definitions() -> impl Iterator<Item = &'static TableInfo> {
-    BY_KIND.iter().flatten()
+    BY_KIND.iter()
 }
 
 /// Decodes a row and returns the name of its table.
@@ -88,9 +115,10 @@ pub fn definitions() -> impl Iterator<Item = &'static TableInfo> {
 /// # Errors
 /// If the row does not decode or belongs to no known table.
 pub fn check(key: &[u8], value: &[u8]) -> Result<&'static str, TableError> {
-    let table = key.first().and_then(|kind| BY_KIND[usize::from(*kind)].as_ref());
-    let table = table.ok_or(TableError::Invariant("a row belongs to no known table"))?;
-    (table.decode)(key, value)?;
+    let at = kind_of(key).and_then(|kind| BY_KIND.binary_search_by_key(&kind, |of| of.kind).ok());
+    let table = &BY_KIND[at.ok_or(TableError::Invariant("a row belongs to no known table"))?];
+    let checked = (table.check_key)(key).and_then(|()| (table.check_row)(value));
+    checked.map_err(|source| TableError::Row { table: table.name, source })?;
     Ok(table.name)
 }
 

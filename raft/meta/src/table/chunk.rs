@@ -24,7 +24,8 @@ tables! {
     /// time. No chunk is reaped that was condemned after one began.
     Holds(76, "holds"): (u64,) => Timestamp;
     /// Chunks whose bytes are lost, with the generation that is: they have to be sent again.
-    Lost(77, "lost"): (TenantId, Sha256) => Generation;
+    Lost(77, "lost"): (TenantId, Sha256) => Generation,
+        where child_of Chunks[0, 1];
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,12 +14,14 @@ use crate::caller::UserCaller;
 
 tables! {
     LegalHolds(235, "legal_holds"): (TenantId, LegalHoldId) => LegalHold;
-    HoldItems(236, "hold_items"): (TenantId, LegalHoldId, HoldItemId) => HoldItem;
+    HoldItems(236, "hold_items"): (TenantId, LegalHoldId, HoldItemId) => HoldItem,
+        where deleted_with LegalHolds[0, 1];
     RetentionPolicies(237, "retention_policies"): (TenantId, RetentionPolicyId) => RetentionPolicy;
     /// The rules that apply to the files of a subject.
     Bindings(238, "rule_bindings"): (TenantId, Subject, RuleId) => Binding;
     /// The reverse index of [`Bindings`].
-    RuleSubjects(239, "rule_subjects"): (TenantId, RuleId, Subject) => ();
+    RuleSubjects(239, "rule_subjects"): (TenantId, RuleId, Subject) => (),
+        where child_of Bindings[0, 2, 1];
     /// Rules that have ended. Their bindings have no effect and are deleted in bounded steps.
     RetiredRules(240, "retired_rules"): (TenantId, RuleId) => ();
     /// The log index at which a tenant's rules last changed. A tenant without bindings has no row,

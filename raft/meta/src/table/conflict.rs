@@ -4,14 +4,16 @@ use node_base::{ConflictId, DeviceId, Name, ShareId, TenantId, Timestamp, UserId
 use serde::{Deserialize, Serialize};
 
 use super::item::{ItemId, Version};
-use super::share::ConflictStrategy;
+use super::share::{ConflictStrategy, Shares};
 use super::tables;
 
 tables! {
     Conflicts(100, "conflicts"): (TenantId, ConflictId) => Conflict;
-    ShareConflicts(101, "share_conflicts"): (TenantId, ShareId, ConflictId) => ();
+    ShareConflicts(101, "share_conflicts"): (TenantId, ShareId, ConflictId) => (),
+        where child_of Shares[0, 1], child_of Conflicts[0, 2];
     /// By what they are about, so that they go along with it. A row outlives the item.
-    ItemConflicts(102, "item_conflicts"): (TenantId, ItemId, ConflictId) => ();
+    ItemConflicts(102, "item_conflicts"): (TenantId, ItemId, ConflictId) => (),
+        where child_of Conflicts[0, 2];
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,16 +13,20 @@ use crate::secret::SealedSecret;
 
 tables! {
     Connectors(183, "connectors"): (TenantId, ConnectorId) => Connector;
-    ConnectorStates(184, "connector_states"): (TenantId, ConnectorId) => ConnectorState;
+    ConnectorStates(184, "connector_states"): (TenantId, ConnectorId) => ConnectorState,
+        where deleted_with Connectors[0, 1];
     /// By number, oldest first.
-    ConnectorRuns(185, "connector_runs"): (TenantId, ConnectorId, u64) => Run;
+    ConnectorRuns(185, "connector_runs"): (TenantId, ConnectorId, u64) => Run,
+        where deleted_with Connectors[0, 1];
     /// By [`ConnectorState::generation`] and item.
     SyncRecords(186, "connector_records"): (TenantId, ConnectorId, u32, ItemId) => SyncRecord;
     /// Generations of records that wait to be deleted.
     StaleRecords(187, "stale_connector_records"): (TenantId, ConnectorId, u32) => ();
-    IdentityMappings(188, "identity_mappings"): (TenantId, ConnectorId) => Vec<IdentityMapping>;
+    IdentityMappings(188, "identity_mappings"): (TenantId, ConnectorId) => Vec<IdentityMapping>,
+        where deleted_with Connectors[0, 1];
     /// The principals that the last complete run found in the source's permissions.
-    SourcePrincipals(189, "source_principals"): (TenantId, ConnectorId) => Vec<SourcePrincipal>;
+    SourcePrincipals(189, "source_principals"): (TenantId, ConnectorId) => Vec<SourcePrincipal>,
+        where deleted_with Connectors[0, 1];
 }
 
 /// What an administrator configures.

@@ -7,7 +7,9 @@ use node_base::{Duration, FolderId, Sha256, ShareId, TenantId, Timestamp, Upload
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
-use super::item::ChunkRef;
+use super::item::{ChunkRef, Items};
+use super::people::Users;
+use super::share::Shares;
 use super::tables;
 
 /// The most dead properties on one file or folder.
@@ -27,15 +29,18 @@ pub const MULTIPART_IDLE_MAX: Duration = node_base::limits::UPLOAD_IDLE_MAX;
 
 tables! {
     /// The last change anywhere below a folder. Without a row, there was none at level 2.
-    FolderStamps(172, "folder_stamps"): (TenantId, FolderId) => FolderStamp;
-    ItemProperties(173, "item_properties"): (TenantId, Target) => Properties;
+    FolderStamps(172, "folder_stamps"): (TenantId, FolderId) => FolderStamp,
+        where deleted_with Items[0, 1];
+    ItemProperties(173, "item_properties"): (TenantId, Target) => Properties,
+        where deleted_with Items[0, 1], deleted_with Shares[0, 1];
     /// By the name that the client chose.
     MultipartUploads(174, "multipart_uploads"): (TenantId, UserId, String) => MultipartUpload;
     UploadParts(175, "upload_parts"): (TenantId, UploadId, String) => UploadPart;
     /// When to check an upload next: to expire it, or to release the parts of one that has ended.
     MultipartDue(176, "multipart_due"): (Timestamp, TenantId, UploadId) => (UserId, String);
     /// The folders under which a user's clients know their shares (feature level 3).
-    MountNames(177, "mount_names"): (TenantId, UserId) => BTreeMap<ShareId, MountName>;
+    MountNames(177, "mount_names"): (TenantId, UserId) => BTreeMap<ShareId, MountName>,
+        where child_of Users[0, 1];
     /// When the cluster left level 2, at which folder names were not stored.
     MountNamesSince(178, "mount_names_since"): () => Timestamp;
 }

@@ -3,13 +3,16 @@
 use node_base::{Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::people::Users;
 use super::tables;
 
 tables! {
-    Passwords(120, "passwords"): (TenantId, UserId) => Password;
+    Passwords(120, "passwords"): (TenantId, UserId) => Password,
+        where deleted_with Users[0, 1];
     /// How often a user's password was replaced; no row means 0. Tokens carry the number, and
     /// end when it grows. Apart from [`Passwords`], so that a failed sign-in invalidates no cache.
-    PasswordEpochs(103, "password_epochs"): (TenantId, UserId) => u64;
+    PasswordEpochs(103, "password_epochs"): (TenantId, UserId) => u64,
+        where deleted_with Users[0, 1];
     SigningKeys(121, "signing_keys"): (String,) => SigningKey;
     /// By the SHA-256 of the secret that the client holds: the tables never hold the secret.
     Grants(122, "grants"): (Sha256,) => Grant;

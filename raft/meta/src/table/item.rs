@@ -6,31 +6,41 @@ use node_base::{
 use serde::{Deserialize, Serialize};
 
 use super::key::{KeyReader, Part};
+use super::share::Shares;
 use super::tables;
 
 tables! {
     Items(30, "items"): (TenantId, ItemId) => Item;
     /// What lies in a folder, by folded name: the order of a listing, and what keeps siblings
     /// apart. Trashed items are not in it.
-    Children(31, "children"): (TenantId, ShareId, Parent, String) => Child;
+    Children(31, "children"): (TenantId, ShareId, Parent, String) => Child,
+        where child_of Shares[0, 1];
     /// By number, oldest first.
-    Versions(32, "versions"): (TenantId, FileId, u32) => Version;
+    Versions(32, "versions"): (TenantId, FileId, u32) => Version,
+        where child_of Items[0, 1];
     /// What was itself deleted, not what lies below it.
-    Trash(33, "trash"): (TenantId, ShareId, ItemId) => Trashed;
+    Trash(33, "trash"): (TenantId, ShareId, ItemId) => Trashed,
+        where child_of Shares[0, 1], child_of Items[0, 2];
     /// Subtrees being removed for good, a bounded number of rows a command.
-    Purges(34, "purges"): (TenantId, ItemId) => ();
+    Purges(34, "purges"): (TenantId, ItemId) => (),
+        where child_of Items[0, 1];
     /// Manifests too long for a version's row, shared by reference count.
     Manifests(35, "manifests"): (TenantId, UploadId) => Manifest;
-    ManifestPages(36, "manifest_pages"): (TenantId, UploadId, u32) => ManifestPage;
+    ManifestPages(36, "manifest_pages"): (TenantId, UploadId, u32) => ManifestPage,
+        where child_of Manifests[0, 1];
     /// Children that are in the trash, by the folder they were in: `include_deleted` lists them.
-    TrashedChildren(37, "trashed_children"): (TenantId, ShareId, Parent, ItemId) => ();
+    TrashedChildren(37, "trashed_children"): (TenantId, ShareId, Parent, ItemId) => (),
+        where child_of Shares[0, 1], child_of Items[0, 3];
     /// How far a folder's content reaches below it, so that a move need not look at all of it. It
     /// grows with what is put there and may err high; no row for a folder that was always empty.
-    Extents(38, "extents"): (TenantId, FolderId) => Extent;
+    Extents(38, "extents"): (TenantId, FolderId) => Extent,
+        where deleted_with Items[0, 1];
     /// What is in the trash, oldest first.
-    TrashByAge(39, "trash_by_age"): (TenantId, ShareId, Timestamp, ItemId) => ();
+    TrashByAge(39, "trash_by_age"): (TenantId, ShareId, Timestamp, ItemId) => (),
+        where child_of Shares[0, 1], child_of Items[0, 3];
     /// Versions that are not current, by when they ceased to be.
-    VersionsByAge(45, "versions_by_age"): (TenantId, ShareId, Timestamp, FileId, u32) => ();
+    VersionsByAge(45, "versions_by_age"): (TenantId, ShareId, Timestamp, FileId, u32) => (),
+        where child_of Shares[0, 1], child_of Versions[0, 3, 4];
     /// Versions whose checksum is still to be computed or compared. A row may outlive its version:
     /// whoever looks then drops it.
     Unverified(47, "unverified"): (TenantId, FileId, u32) => ();

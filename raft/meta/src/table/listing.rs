@@ -11,8 +11,9 @@ use node_base::{AceId, NamePolicy, Sha256, TenantId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::acl::{Entry, Lists, Target};
-use super::item::{Body, Item, ItemId, ItemState};
+use super::item::{Body, Item, ItemId, ItemState, Items};
 use super::key::{KeyReader, Part};
+use super::share::Shares;
 use super::tables;
 use crate::tables::{Reader, TableError};
 
@@ -20,13 +21,17 @@ tables! {
     /// How far the backfill has come. Without a row, no item is indexed.
     ListingBackfill(220, "listing_backfill"): () => Backfill;
     /// The row says whether the child has permissions of its own.
-    SortedChildren(221, "sorted_children"): (TenantId, Target, Section, Sort, Position) => bool;
+    SortedChildren(221, "sorted_children"): (TenantId, Target, Section, Sort, Position) => bool,
+        where child_of Items[0, 1], child_of Shares[0, 1];
     /// The children of a folder, grouped by the digest of their own ACL.
-    ChildGroups(222, "child_groups"): (TenantId, Target, Section, Sha256) => ChildGroup;
+    ChildGroups(222, "child_groups"): (TenantId, Target, Section, Sha256) => ChildGroup,
+        where child_of Items[0, 1], child_of Shares[0, 1];
     /// How many children of a group each user owns.
-    OwnedChildren(223, "owned_children"): (TenantId, Target, Section, Sha256, UserId) => u64;
+    OwnedChildren(223, "owned_children"): (TenantId, Target, Section, Sha256, UserId) => u64,
+        where child_of Items[0, 1], child_of Shares[0, 1];
     /// The group that an item with permissions of its own is counted in.
-    ItemGroups(224, "item_groups"): (TenantId, ItemId) => Sha256;
+    ItemGroups(224, "item_groups"): (TenantId, ItemId) => Sha256,
+        where child_of Items[0, 1];
 }
 
 /// The group of the children that have no entries of their own and inherit.

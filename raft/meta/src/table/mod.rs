@@ -1,7 +1,7 @@
 //! The rows that the cluster agrees on: one kind of row, one number, one struct.
 //!
 //! ```text
-//! key    kind (1) │ parts of the key, each of fixed width, or text ended by a NUL
+//! key    kind (1 or 3) │ parts of the key, each of fixed width, or text ended by a NUL
 //! value  the row, in its table's [`Format`]
 //! ```
 //!
@@ -43,22 +43,25 @@ pub mod vectorization;
 pub mod webhook;
 
 mod key;
+mod kind;
+mod parent;
+mod raw;
 
 use std::ops::ControlFlow;
 
-use node_base::FIRST_LEVEL;
-
 pub use check::{TableInfo, check, definitions};
 pub use key::{Key, KeyReader, Part};
+pub use kind::{Kind, kind_of, split_kind};
+pub(crate) use parent::{delete_children, orphans};
+use raw::Range;
 
-use crate::format::{Encoded, Format};
-use crate::query::level;
+use crate::format::{Format, FormatError};
 use crate::tables::{Reader, TableError, Writer};
 
 /// One kind of row.
 pub trait Table {
-    /// The first byte of its keys.
-    const KIND: u8;
+    /// The number that its keys start with.
+    const KIND: Kind;
     /// Its name in messages and in `scaidrived check`.
     const NAME: &'static str;
     type Key: Key;
@@ -68,49 +71,69 @@ pub trait Table {
 }
 
 pub(crate) fn key_bytes<T: Table>(parts: &impl Key) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(64);
-    bytes.push(T::KIND);
+    encode_key(T::KIND, parts)
+}
+
+// The functions below are generic over a key or a format, which many tables share.
+
+fn encode_key(kind: Kind, parts: &impl Key) -> Vec<u8> {
+    let mut bytes = kind::start_key(kind);
     parts.write(&mut bytes);
     bytes
 }
 
-/// The first key behind all that start with `prefix`.
-fn successor(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.pop() {
-        if last < u8::MAX {
-            end.push(last + 1);
-            break;
+fn decode_key<K: Key>(key: &[u8]) -> Result<K, FormatError> {
+    if let Some((_, parts)) = split_kind(key) {
+        let mut reader = KeyReader::new(parts);
+        if let Some(key) = K::read(&mut reader)
+            && reader.is_done()
+        {
+            return Ok(key);
         }
     }
-    end
+    Err(postcard::Error::DeserializeBadEncoding.into())
 }
 
-fn decode_row<T: Table>(value: &[u8]) -> Result<T::Row, TableError> {
-    T::Format::decode(value).map_err(|source| TableError::Row { table: T::NAME, source })
+fn get_row<F: Format>(
+    tables: &dyn Reader,
+    table: &'static str,
+    key: Vec<u8>,
+) -> Result<Option<F::Value>, TableError> {
+    match raw::get(tables, key) {
+        Ok(Some(value)) => match F::decode(&value) {
+            Ok(row) => Ok(Some(row)),
+            Err(source) => Err(TableError::Row { table, source }),
+        },
+        Ok(None) => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
-fn encode_row<T: Table>(row: &T::Row) -> Result<Encoded, TableError> {
-    T::Format::encode(row).map_err(|source| TableError::Row { table: T::NAME, source })
-}
-
-fn decode_key<T: Table>(key: &[u8]) -> Result<T::Key, TableError> {
-    let mut reader = KeyReader::new(key.get(1..).unwrap_or_default());
-    let parts = T::Key::read(&mut reader).filter(|_| reader.is_done());
-    parts.ok_or_else(|| {
-        let source = postcard::Error::DeserializeBadEncoding.into();
-        TableError::Row { table: T::NAME, source }
-    })
+fn first_keys<K: Key>(
+    tables: &dyn Reader,
+    table: &'static str,
+    prefix: Vec<u8>,
+    limit: usize,
+) -> Result<Vec<K>, TableError> {
+    let mut keys = Vec::new();
+    raw::scan(tables, table, Range::of(prefix), &mut |key, _| {
+        if keys.len() >= limit {
+            return Ok(ControlFlow::Break(()));
+        }
+        keys.push(decode_key(key)?);
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(keys)
 }
 
 /// The row under `key`.
 pub fn get<T: Table>(tables: &dyn Reader, key: &T::Key) -> Result<Option<T::Row>, TableError> {
-    tables.get(&key_bytes::<T>(key))?.map(|value| decode_row::<T>(&value)).transpose()
+    get_row::<T::Format>(tables, T::NAME, encode_key(T::KIND, key))
 }
 
 /// Whether there is a row under `key`.
 pub fn has<T: Table>(tables: &dyn Reader, key: &T::Key) -> Result<bool, TableError> {
-    Ok(tables.get(&key_bytes::<T>(key))?.is_some())
+    raw::has(tables, encode_key(T::KIND, key))
 }
 
 /// Writes the row under `key`, over what was there.
@@ -119,28 +142,18 @@ pub fn put<T: Table>(
     key: &T::Key,
     row: &T::Row,
 ) -> Result<(), TableError> {
-    let encoded = encode_row::<T>(row)?;
-    // Older nodes could not read the row, so a missing level check in apply must not go unnoticed.
-    if encoded.level > FIRST_LEVEL && encoded.level > level::agreed(tables)? {
-        return Err(TableError::Invariant("a row needs a feature level above the cluster's"));
-    }
-    tables.put(&key_bytes::<T>(key), &encoded.bytes)
+    raw::put(tables, T::NAME, encode_key(T::KIND, key), T::Format::encode(row))
 }
 
 /// What tells this content of a row from any other, for rows that do not count their changes: the
 /// revision in a tag, and what `If-Match` is compared with.
 pub fn mark<T: Table>(row: &T::Row) -> Result<u64, TableError> {
-    // The kind replaces the version byte, as in the ETags that clients already hold.
-    let mut value = encode_row::<T>(row)?.bytes;
-    value[0] = T::KIND;
-    let digest = node_base::sha256(&value).0;
-    let first = digest.first_chunk().expect("a digest has 32 bytes");
-    Ok(u64::from_be_bytes(*first))
+    raw::mark(T::KIND, T::NAME, T::Format::encode(row))
 }
 
 /// Removes the row under `key`, if there is one.
 pub fn delete<T: Table>(tables: &mut dyn Writer, key: &T::Key) -> Result<(), TableError> {
-    tables.delete(&key_bytes::<T>(key))
+    raw::delete(tables, encode_key(T::KIND, key))
 }
 
 /// Is shown each key and row in turn and says whether to go on.
@@ -148,18 +161,29 @@ pub type RowVisitor<'a, T> =
     &'a mut dyn FnMut(<T as Table>::Key, <T as Table>::Row) -> ControlFlow<()>;
 
 fn visit<T: Table>(
-    scan: impl FnOnce(crate::tables::Visitor<'_>) -> Result<(), TableError>,
+    tables: &dyn Reader,
+    range: Range,
     show: RowVisitor<'_, T>,
 ) -> Result<(), TableError> {
-    let mut failure = None;
-    scan(&mut |key, value| match (decode_key::<T>(key), decode_row::<T>(value)) {
-        (Ok(key), Ok(row)) => show(key, row),
-        (Err(error), _) | (_, Err(error)) => {
-            failure = Some(error);
-            ControlFlow::Break(())
+    raw::scan(tables, T::NAME, range, &mut |key, value| {
+        Ok(show(decode_key(key)?, T::Format::decode(value)?))
+    })
+}
+
+fn collect<T: Table>(
+    tables: &dyn Reader,
+    range: Range,
+    limit: usize,
+) -> Result<Rows<T>, TableError> {
+    let mut rows = Vec::new();
+    visit::<T>(tables, range, &mut |key, row| {
+        if rows.len() >= limit {
+            return ControlFlow::Break(());
         }
+        rows.push((key, row));
+        ControlFlow::Continue(())
     })?;
-    failure.map_or(Ok(()), Err)
+    Ok(rows)
 }
 
 /// Visits the rows whose keys start with `prefix`, in order.
@@ -168,8 +192,7 @@ pub fn scan<T: Table>(
     prefix: &impl Key,
     show: RowVisitor<'_, T>,
 ) -> Result<(), TableError> {
-    let from = key_bytes::<T>(prefix);
-    visit::<T>(|visitor| tables.scan(&from, &successor(&from), visitor), show)
+    visit::<T>(tables, Range::of(encode_key(T::KIND, prefix)), show)
 }
 
 /// Visits the rows whose keys start with `prefix`, in reverse order.
@@ -178,8 +201,8 @@ pub fn scan_back<T: Table>(
     prefix: &impl Key,
     show: RowVisitor<'_, T>,
 ) -> Result<(), TableError> {
-    let from = key_bytes::<T>(prefix);
-    visit::<T>(|visitor| tables.scan_back(&from, &successor(&from), visitor), show)
+    let prefix = encode_key(T::KIND, prefix);
+    visit::<T>(tables, Range { prefix, start: None, descending: true }, show)
 }
 
 /// Visits, in order, the rows at or behind `from` whose keys start with `prefix`.
@@ -189,8 +212,8 @@ pub fn scan_from<T: Table>(
     from: &impl Key,
     show: RowVisitor<'_, T>,
 ) -> Result<(), TableError> {
-    let end = successor(&key_bytes::<T>(prefix));
-    visit::<T>(|visitor| tables.scan(&key_bytes::<T>(from), &end, visitor), show)
+    let (prefix, start) = (encode_key(T::KIND, prefix), Some(encode_key(T::KIND, from)));
+    visit::<T>(tables, Range { prefix, start, descending: false }, show)
 }
 
 /// A row with its key.
@@ -198,10 +221,13 @@ pub type KeyedRow<T> = (<T as Table>::Key, <T as Table>::Row);
 
 /// A row of this table as it is stored; nothing when the key is another table's.
 pub fn decode<T: Table>(key: &[u8], value: &[u8]) -> Result<Option<KeyedRow<T>>, TableError> {
-    if key.first() != Some(&T::KIND) {
+    if kind_of(key) != Some(T::KIND) {
         return Ok(None);
     }
-    Ok(Some((decode_key::<T>(key)?, decode_row::<T>(value)?)))
+    match (decode_key(key), T::Format::decode(value)) {
+        (Ok(key), Ok(row)) => Ok(Some((key, row))),
+        (Err(source), _) | (_, Err(source)) => Err(TableError::Row { table: T::NAME, source }),
+    }
 }
 
 /// Keys with their rows.
@@ -209,12 +235,7 @@ pub type Rows<T> = Vec<KeyedRow<T>>;
 
 /// All rows whose keys start with `prefix`. For prefixes under which a limit keeps rows few.
 pub fn all<T: Table>(tables: &dyn Reader, prefix: &impl Key) -> Result<Rows<T>, TableError> {
-    let mut rows = Vec::new();
-    scan::<T>(tables, prefix, &mut |key, row| {
-        rows.push((key, row));
-        ControlFlow::Continue(())
-    })?;
-    Ok(rows)
+    collect::<T>(tables, Range::of(encode_key(T::KIND, prefix)), usize::MAX)
 }
 
 /// The first keys that start with `prefix`, at most `limit`.
@@ -223,19 +244,15 @@ pub(crate) fn some<T: Table>(
     prefix: &impl Key,
     limit: usize,
 ) -> Result<Vec<T::Key>, TableError> {
-    let mut keys = Vec::new();
-    scan::<T>(tables, prefix, &mut |key, _| {
-        if keys.len() >= limit {
-            return ControlFlow::Break(());
-        }
-        keys.push(key);
-        ControlFlow::Continue(())
-    })?;
-    Ok(keys)
+    first_keys(tables, T::NAME, encode_key(T::KIND, prefix), limit)
 }
 
 /// Declares a module's tables: `Name(kind, "name"): Key => Row;`. A row type that has more than
 /// one version names its format: `Key => Row, in Upgraded<Row>;`.
+///
+/// Parents follow, each with the positions of the key parts that form the parent's key:
+/// `Key => Row, where deleted_with Items[0, 1], child_of Users[0, 2];`. The recount reports a row
+/// whose parent is gone. With `deleted_with`, [`delete_children`] also deletes it.
 ///
 /// Also defines the module's `TABLES`, which is reported as dead code until `check.rs` lists it.
 macro_rules! tables {
@@ -243,7 +260,8 @@ macro_rules! tables {
     (@format $row:ty, $format:ty) => { $format };
     ($(
         $(#[$doc:meta])*
-        $table:ident($kind:literal, $name:literal): $key:ty => $row:ty $(, in $format:ty)?;
+        $table:ident($kind:literal, $name:literal): $key:ty => $row:ty $(, in $format:ty)?
+            $(, where $($clause:ident $parent:ty [$($at:tt),+]),+)?;
     )*) => {
         $(
             $(#[$doc])*
@@ -251,7 +269,7 @@ macro_rules! tables {
             pub struct $table;
 
             impl $crate::table::Table for $table {
-                const KIND: u8 = $kind;
+                const KIND: $crate::table::Kind = $kind;
                 const NAME: &'static str = $name;
                 type Key = $key;
                 type Row = $row;
@@ -259,8 +277,11 @@ macro_rules! tables {
             }
         )*
 
-        pub(super) const TABLES: &[$crate::table::TableInfo] =
-            &[$($crate::table::TableInfo::of::<$table>()),*];
+        pub(super) const TABLES: &[$crate::table::TableInfo] = &[$(
+            $crate::table::TableInfo::of::<$table>(&[
+                $($($crate::table::parent::relation!($table $clause $parent [$($at),+])),+)?
+            ])
+        ),*];
     };
 }
 pub(crate) use tables;

@@ -3,7 +3,9 @@
 use node_base::{GroupId, PartnerId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::item::Items;
 use super::key::{KeyReader, Part};
+use super::share::Shares;
 use super::tables;
 
 tables! {
@@ -17,12 +19,16 @@ tables! {
     Groups(6, "groups"): (TenantId, GroupId) => Group;
     /// By name, folded.
     GroupsByName(7, "groups_by_name"): (TenantId, String) => GroupId;
-    GroupMembers(8, "group_members"): (TenantId, GroupId, UserId) => ();
+    GroupMembers(8, "group_members"): (TenantId, GroupId, UserId) => (),
+        where child_of Groups[0, 1], child_of Users[0, 2];
     /// The same the other way round.
-    UserGroups(9, "user_groups"): (TenantId, UserId, GroupId) => ();
-    Favorites(10, "favorites"): (TenantId, UserId, super::acl::Target) => Timestamp;
+    UserGroups(9, "user_groups"): (TenantId, UserId, GroupId) => (),
+        where child_of Users[0, 1], child_of Groups[0, 2];
+    Favorites(10, "favorites"): (TenantId, UserId, super::acl::Target) => Timestamp,
+        where child_of Users[0, 1], child_of Items[0, 2], child_of Shares[0, 2];
     /// The same the other way round.
-    FavoredBy(11, "favored_by"): (TenantId, super::acl::Target, UserId) => ();
+    FavoredBy(11, "favored_by"): (TenantId, super::acl::Target, UserId) => (),
+        where child_of Favorites[0, 2, 1];
     /// Users who were deleted, as long as devices of theirs are known or lists name them. Who
     /// deletes a user writes a row here; upkeep does the rest.
     LeftUsers(12, "left_users"): (TenantId, UserId) => ();

@@ -3,14 +3,16 @@
 use node_base::{GroupId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::people::Principal;
+use super::people::{Groups, Principal, Users};
 use super::tables;
 
 tables! {
-    UserProfiles(164, "user_profiles"): (TenantId, UserId) => UserProfile;
+    UserProfiles(164, "user_profiles"): (TenantId, UserId) => UserProfile,
+        where child_of Users[0, 1];
     /// By the user name of the profile, in lower case.
     UsersByUserName(165, "users_by_user_name"): (TenantId, String) => UserId;
-    GroupProfiles(166, "group_profiles"): (TenantId, GroupId) => GroupProfile;
+    GroupProfiles(166, "group_profiles"): (TenantId, GroupId) => GroupProfile,
+        where child_of Groups[0, 1];
     /// By the provider's id, which need not be unique.
     ExternalIds(167, "external_ids"): (TenantId, String, Principal) => ();
     /// By the provider's id of a user or group, or of both for a membership.

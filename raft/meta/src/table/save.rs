@@ -4,7 +4,7 @@ use node_base::{ShareId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
-use super::item::ItemId;
+use super::item::{ItemId, Items};
 use super::lock::FileLock;
 use super::tables;
 
@@ -16,7 +16,8 @@ tables! {
     /// When to prune a name's history next.
     NameHistoriesDue(191, "name_histories_due"): (Timestamp, TenantId, Target, String) => ();
     /// Kept until the item is purged or a user changes its ACL.
-    RestrictionOrigins(192, "restriction_origins"): (TenantId, ItemId) => RestrictionOrigin;
+    RestrictionOrigins(192, "restriction_origins"): (TenantId, ItemId) => RestrictionOrigin,
+        where deleted_with Items[0, 1];
     /// The next item that was deleted below level 3 and still has to enter its name's history.
     TrashBackfills(193, "trash_backfills"): () => (TenantId, ShareId, ItemId);
 }

@@ -9,15 +9,19 @@ use super::tables;
 
 tables! {
     Shares(20, "shares"): (TenantId, ShareId) => Share;
-    Members(21, "members"): (TenantId, ShareId, Principal) => Member;
+    Members(21, "members"): (TenantId, ShareId, Principal) => Member,
+        where child_of Shares[0, 1];
     /// The same the other way round.
-    PrincipalShares(22, "principal_shares"): (TenantId, Principal, ShareId) => ();
-    Invitations(23, "invitations"): (TenantId, ShareId, InvitationId) => Invitation;
+    PrincipalShares(22, "principal_shares"): (TenantId, Principal, ShareId) => (),
+        where child_of Members[0, 2, 1];
+    Invitations(23, "invitations"): (TenantId, ShareId, InvitationId) => Invitation,
+        where child_of Shares[0, 1];
     /// By the invited address, folded to lower case.
     InvitationsByEmail(24, "invitations_by_email"): (TenantId, String, InvitationId) => ShareId;
     /// Shares that are being removed for good, a bounded number of rows a command. Who sets
     /// [`Share::purging`] writes a row here; upkeep does the rest.
-    PurgedShares(25, "purged_shares"): (TenantId, ShareId) => ();
+    PurgedShares(25, "purged_shares"): (TenantId, ShareId) => (),
+        where child_of Shares[0, 1];
     /// Memberships by expiry time, until the expiry is in the change feed (feature level 2).
     MemberExpiries(26, "member_expiries"): (Timestamp, TenantId, ShareId, Principal) => Role;
     ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill;

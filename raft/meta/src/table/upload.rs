@@ -6,7 +6,7 @@ use node_base::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::item::Parent;
+use super::item::{Manifests, Parent};
 use super::tables;
 
 tables! {
@@ -20,9 +20,11 @@ tables! {
     UploadsDue(63, "uploads_due"): (Timestamp, TenantId, UploadId) => ();
     /// Manifests that nobody holds any more, with the wants of a session that gave up: to be
     /// released page by page.
-    Dropped(64, "dropped"): (TenantId, UploadId) => ();
+    Dropped(64, "dropped"): (TenantId, UploadId) => (),
+        where child_of Manifests[0, 1];
     /// A user's sessions that are open, and what they may come to: no quota counts them yet.
-    OpenUploads(65, "open_uploads"): (TenantId, UserId, UploadId) => Promised;
+    OpenUploads(65, "open_uploads"): (TenantId, UserId, UploadId) => Promised,
+        where child_of Uploads[0, 2];
 }
 
 /// Bytes that a session may add, and whose they would be.

@@ -99,9 +99,7 @@ pub(super) fn delete(step: &mut Step<'_>, key: HoldKey) -> Result<(), Stop> {
     if old.released.is_none() && !items.is_empty() {
         return Err(field::rule("id", "the legal hold is active; release it first").into());
     }
-    for item in &items {
-        table::delete::<HoldItems>(step.tables, item)?;
-    }
+    table::delete_children::<LegalHolds>(step.tables, &key)?;
     table::delete::<LegalHolds>(step.tables, &key)?;
     record(step, key.0, ("legal_hold.deleted", true), key.1, vec![("name", old.name)])
 }

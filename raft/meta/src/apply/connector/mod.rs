@@ -19,8 +19,8 @@ use crate::outcome::{Answer, Invalid, Noun, Refusal};
 use crate::table;
 use crate::table::audit::Category;
 use crate::table::connector::{
-    Connector, ConnectorRuns, ConnectorState, ConnectorStates, Connectors, IdentityMapping,
-    IdentityMappings, MappingTarget, SourcePrincipals, SourceSettings, StaleRecords, SyncRecords,
+    Connector, ConnectorState, ConnectorStates, Connectors, IdentityMapping, IdentityMappings,
+    MappingTarget, SourceSettings, StaleRecords, SyncRecords,
 };
 use crate::table::people::{ProvisioningSource, User, UserStatus, Users};
 use crate::tables::TableError;
@@ -187,13 +187,8 @@ fn delete(step: &mut Step<'_>, id: ConnectorId) -> Result<(), Stop> {
     let (key, row, mut state) = administered(step, id)?;
     access::require_row::<Connectors>(step, &row)?;
     runs::cancel(step, key, &mut state, "The connector was deleted.")?;
-    for run in table::some::<ConnectorRuns>(step.reader(), &key, usize::MAX)? {
-        table::delete::<ConnectorRuns>(step.tables, &run)?;
-    }
+    table::delete_children::<Connectors>(step.tables, &key)?;
     table::delete::<Connectors>(step.tables, &key)?;
-    table::delete::<ConnectorStates>(step.tables, &key)?;
-    table::delete::<IdentityMappings>(step.tables, &key)?;
-    table::delete::<SourcePrincipals>(step.tables, &key)?;
     table::put::<StaleRecords>(step.tables, &(key.0, id, state.generation), &())?;
     let account = table::get::<Users>(step.reader(), &(key.0, state.account))?;
     if let Some(account) = account.filter(|account| account.status == UserStatus::Active) {

@@ -18,9 +18,7 @@ use crate::query::credential::require_sign_in;
 use crate::table::audit::Category;
 use crate::table::credential::{
     Credential, CredentialKey, CredentialKind, CredentialUses, Credentials, CredentialsByDigest,
-    GroupClaims, ServiceAccounts,
 };
-use crate::table::identity::PasswordEpochs;
 use crate::table::{self};
 use crate::tables::TableError;
 
@@ -140,7 +138,7 @@ fn delete_rows(
     row: &Credential,
 ) -> Result<(), TableError> {
     table::delete::<CredentialsByDigest>(step.tables, &(row.digest,))?;
-    table::delete::<CredentialUses>(step.tables, &key)?;
+    table::delete_children::<Credentials>(step.tables, &key)?;
     table::delete::<Credentials>(step.tables, &key)
 }
 
@@ -176,7 +174,7 @@ pub(crate) fn revoke_app_passwords(
     Ok(())
 }
 
-/// Removes the rows of a deleted user.
+/// Removes the credentials of a deleted user.
 pub(crate) fn forget(
     step: &mut Step<'_>,
     tenant: TenantId,
@@ -188,7 +186,5 @@ pub(crate) fn forget(
     for (key, row) in table::all::<Credentials>(step.reader(), &(tenant, user))? {
         delete_rows(step, key, &row)?;
     }
-    table::delete::<PasswordEpochs>(step.tables, &(tenant, user))?;
-    table::delete::<GroupClaims>(step.tables, &(tenant, user))?;
-    table::delete::<ServiceAccounts>(step.tables, &(tenant, user))
+    Ok(())
 }

@@ -84,18 +84,6 @@ pub(crate) fn stamp_ancestors(
     Ok(())
 }
 
-/// Removes the rows of an item or share that is purged.
-pub(crate) fn forget(
-    step: &mut Step<'_>,
-    tenant: TenantId,
-    target: Target,
-) -> Result<(), TableError> {
-    if let Target::Item(ItemId::Folder(folder)) = target {
-        table::delete::<FolderStamps>(step.tables, &(tenant, folder))?;
-    }
-    table::delete::<ItemProperties>(step.tables, &(tenant, target))
-}
-
 /// Gives `to` the properties of `from`, if that has any.
 pub(crate) fn copy_properties(
     step: &mut Step<'_>,

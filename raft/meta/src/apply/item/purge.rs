@@ -19,8 +19,8 @@ use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::change::{Arrivals, Turns};
-use crate::table::item::{Extents, Item, ItemId, ItemState, Items, Purges};
+use crate::table::change::Turns;
+use crate::table::item::{Item, ItemId, ItemState, Items, Purges};
 use crate::table::people::Tenants;
 use crate::table::share::Shares;
 use crate::tables::{Reader, TableError};
@@ -200,10 +200,7 @@ fn remove(
     let mut delta = Delta::default();
     let mut rows = forgotten + 1;
     match id {
-        ItemId::Folder(folder) => {
-            delta.folders = -1;
-            table::delete::<Extents>(step.tables, &(tenant, folder))?;
-        }
+        ItemId::Folder(_) => delta.folders = -1,
         ItemId::File(file) => {
             let dropped = version::drop_all(step, tenant, file, item, limit, &mut delta)?;
             if dropped == limit {
@@ -222,8 +219,7 @@ fn remove(
     }
     permission::forget(step, tenant, item.share, target)?;
     table::delete::<Turns>(step.tables, &(tenant, item.share, target))?;
-    crate::apply::dav::forget(step, tenant, target)?;
-    table::delete::<Arrivals>(step.tables, &(tenant, id))?;
+    table::delete_children::<Items>(step.tables, &(tenant, id))?;
     super::index::delete(step, tenant, id)?;
     Ok((rows, true))
 }

@@ -206,8 +206,12 @@ impl Sample {
 
     fn finish(&mut self, lease: JobLease) -> Job {
         while self.step(lease) {}
-        let leftovers =
-            self.tree.fixture.tables.rows().filter(|(key, _)| (204..209).contains(&key[0]));
+        let leftovers = self
+            .tree
+            .fixture
+            .tables
+            .rows()
+            .filter(|(key, _)| (204..209).contains(&crate::table::kind_of(key).unwrap()));
         assert_eq!(leftovers.count(), 0, "a finished job keeps no working state");
         row(&self.tree, lease.job)
     }

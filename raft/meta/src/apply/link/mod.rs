@@ -22,8 +22,8 @@ use crate::table::audit::Category;
 use crate::table::item::ItemId;
 use crate::table::link::{
     Link, LinkAccesses, LinkAttempts, LinkChange, LinkCounts, LinkGrants, LinkKeys, LinkKind,
-    LinkPolicies, LinkRefusal, LinkSecrets, LinkSettings, LinkUsages, Links, LinksByCreator,
-    LinksByTarget, days,
+    LinkPolicies, LinkRefusal, LinkSecrets, LinkSettings, Links, LinksByCreator, LinksByTarget,
+    days,
 };
 use crate::table::{self};
 
@@ -325,9 +325,9 @@ fn sweep(step: &mut Step<'_>, key: (TenantId, LinkId), limit: u32) -> Result<Ans
         if removed < limit && table::some::<LinkGrants>(step.reader(), &key, 1)?.is_empty() {
             let LinkState { tenant, id, link, .. } = state;
             delete_keys(step, &link.secrets)?;
-            table::delete::<LinkUsages>(step.tables, &key)?;
             table::delete::<LinksByTarget>(step.tables, &(tenant, link.root, id))?;
             table::delete::<LinksByCreator>(step.tables, &(tenant, link.creator, id))?;
+            table::delete_children::<Links>(step.tables, &key)?;
             table::delete::<Links>(step.tables, &key)?;
         }
     }

@@ -320,5 +320,5 @@ fn a_purged_item_revokes_its_link_whose_rows_go_after_ninety_days() {
     scene.sweep();
     assert!(scene.try_state().is_none());
     let mut rows = scene.tree.fixture.tables.rows();
-    assert!(rows.all(|(key, _)| !(140..150).contains(&key[0])));
+    assert!(rows.all(|(key, _)| !(140..150).contains(&crate::table::kind_of(key).unwrap())));
 }

@@ -150,6 +150,7 @@ pub(super) fn destroy(
     quota::set_limit(step, QuotaTarget::Group(tenant, group), None)?;
     crate::apply::budget::forget(step, QuotaTarget::Group(tenant, group))?;
     table::delete::<GroupsByName>(step.tables, &(tenant, field::folded(&row.name)))?;
+    table::delete_children::<Groups>(step.tables, &(tenant, group))?;
     table::delete::<Groups>(step.tables, &(tenant, group))?;
     record(step, tenant, "group.deleted", group, vec![("name", row.name)])?;
     Ok(Answer::Done)

@@ -235,7 +235,6 @@ pub(crate) fn forget(
     target: Target,
 ) -> Result<(), TableError> {
     name(step, tenant, target, &[])?;
-    forget_origin(step, tenant, target)?;
     table::delete::<Lists>(step.tables, &(tenant, target))?;
     match target {
         Target::Item(id) => table::delete::<Listed>(step.tables, &(tenant, share, id)),

@@ -327,7 +327,7 @@ impl Reader for Watched<'_> {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
-        if from.first() == Some(&Trash::KIND) {
+        if table::kind_of(from) == Some(Trash::KIND) {
             self.looks.set(self.looks.get() + 1);
         }
         self.tables.scan(from, to, visit)

@@ -6,7 +6,7 @@ use super::count;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, item, people, share, sync};
 use crate::table::acl::{Listed, Target};
-use crate::table::change::{ChangeKind, Changes, ShareFeeds, Turns};
+use crate::table::change::{ChangeKind, Changes, Turns};
 use crate::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use crate::table::item::Purges;
 use crate::table::quota::QuotaTarget;
@@ -49,8 +49,7 @@ fn rows(step: &mut Step<'_>, key: (TenantId, ShareId), limit: u32) -> Result<u32
     if worked < limit {
         // All that is left of its log, for who follows the tenant's order and was away.
         share::tell(step, tenant, share, ChangeKind::Deleted)?;
-        crate::apply::dav::forget(step, tenant, Target::Share(share))?;
-        table::delete::<ShareFeeds>(step.tables, &key)?;
+        table::delete_children::<Shares>(step.tables, &key)?;
         quota::forget(step, QuotaTarget::Share(tenant, share))?;
         table::delete::<Shares>(step.tables, &key)?;
         table::delete::<PurgedShares>(step.tables, &key)?;

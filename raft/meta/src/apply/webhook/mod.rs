@@ -125,13 +125,7 @@ fn check(row: &Webhook) -> Result<(), Refusal> {
 
 fn delete(step: &mut Step<'_>, key: WebhookKey) -> Result<(), Stop> {
     let row = load::<Webhooks>(step, &key, Noun::Webhook, None)?;
-    for retry in table::some::<WebhookRetries>(step.reader(), &key, usize::MAX)? {
-        table::delete::<WebhookRetries>(step.tables, &retry)?;
-    }
-    for delivery in table::some::<WebhookDeliveries>(step.reader(), &key, usize::MAX)? {
-        table::delete::<WebhookDeliveries>(step.tables, &delivery)?;
-    }
-    table::delete::<WebhookCursors>(step.tables, &key)?;
+    table::delete_children::<Webhooks>(step.tables, &key)?;
     table::delete::<Webhooks>(step.tables, &key)?;
     record(step, key, None, &row, "webhook.deleted")
 }

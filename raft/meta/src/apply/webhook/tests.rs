@@ -72,7 +72,12 @@ fn a_webhook_is_retried_on_its_schedule_and_can_be_replayed() {
     assert_eq!(next_round(&fixture.tables, key, fixture.now).unwrap().unwrap().events.len(), 5);
     fixture.run_node(attempt(&fixture, key, Some("refused")).unwrap()).unwrap();
     fixture.run(fixture.root, Delete { id: key.1 }.into_command()).unwrap();
-    assert!(fixture.tables.rows().all(|(key, _)| !(209..=212).contains(&key[0])));
+    assert!(
+        fixture
+            .tables
+            .rows()
+            .all(|(key, _)| !(209..=212).contains(&crate::table::kind_of(key).unwrap()))
+    );
 }
 
 #[test]

@@ -72,10 +72,11 @@ pub enum Subject {
     ItemGroup(ItemId, Sha256),
     /// A name's history in the queue for pruning.
     NameHistoryDue(Box<(Option<node_base::Timestamp>, Target, String)>),
-    /// The origin of the restrictions of an item that does not exist.
-    RestrictionOrigin(ItemId),
-    /// The share paths or the password epoch of a user who does not exist.
-    UserRow(UserId),
+    /// A row whose declared parent is gone, with its stored key in hexadecimal.
+    Orphan {
+        table: &'static str,
+        key: Box<str>,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

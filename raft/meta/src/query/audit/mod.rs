@@ -38,6 +38,10 @@ fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableErr
     bytes::chunks(tables, tenant, &mut books)?;
     trees::usages(tables, tenant, &mut books)?;
     audit_chain(tables, tenant, &mut books)?;
+    for (table, key) in crate::table::orphans(tables, tenant)? {
+        let key = key.iter().map(|byte| format!("{byte:02x}")).collect();
+        books.stored(Subject::Orphan { table, key }, 1);
+    }
     Ok(books.close())
 }
 

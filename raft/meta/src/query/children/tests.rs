@@ -331,7 +331,8 @@ fn the_consistency_check_finds_any_missing_index_row() {
     add_entry(&mut tree, target, Trustee::Everyone, Effect::Deny, AppliesTo::ThisOnly);
     tree.check();
     let kinds = [SortedChildren::KIND, ChildGroups::KIND, OwnedChildren::KIND, ItemGroups::KIND];
-    let rows = tree.fixture.tables.rows().filter(|(key, _)| kinds.contains(&key[0]));
+    let rows =
+        tree.fixture.tables.rows().filter(|(key, _)| kinds.contains(&table::kind_of(key).unwrap()));
     let keys: Vec<&[u8]> = rows.map(|(key, _)| key).collect();
     assert_eq!(keys.len(), 5);
     for key in keys {

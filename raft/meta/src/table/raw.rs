@@ -1,0 +1,102 @@
+//! Table access without the tables' types, so that it is compiled once and not once per table.
+
+use std::ops::ControlFlow;
+
+use node_base::FIRST_LEVEL;
+
+use super::kind::{Kind, start_key};
+use crate::format::{Encoded, FormatError};
+use crate::query::level;
+use crate::tables::{Reader, TableError, Writer};
+
+/// Decodes a stored key and value, and says whether the scan continues.
+pub(super) type Decoder<'a> =
+    &'a mut dyn FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, FormatError>;
+
+/// The rows that a scan visits.
+pub(super) struct Range {
+    pub(super) prefix: Vec<u8>,
+    /// The first key in the direction of the scan.
+    pub(super) start: Option<Vec<u8>>,
+    pub(super) descending: bool,
+}
+
+impl Range {
+    pub(super) fn of(prefix: Vec<u8>) -> Self {
+        Self { prefix, start: None, descending: false }
+    }
+}
+
+/// The first key after all that start with `prefix`.
+fn successor(prefix: &[u8]) -> Vec<u8> {
+    let mut end = prefix.to_vec();
+    while let Some(last) = end.pop() {
+        if last < u8::MAX {
+            end.push(last + 1);
+            break;
+        }
+    }
+    end
+}
+
+pub(super) fn scan(
+    tables: &dyn Reader,
+    table: &'static str,
+    range: Range,
+    decode: Decoder<'_>,
+) -> Result<(), TableError> {
+    let mut failure = None;
+    let mut visit = |key: &[u8], value: &[u8]| {
+        decode(key, value).unwrap_or_else(|source| {
+            failure = Some(TableError::Row { table, source });
+            ControlFlow::Break(())
+        })
+    };
+    let start = range.start.as_ref().unwrap_or(&range.prefix);
+    if range.descending {
+        tables.scan_back(&range.prefix, &successor(start), &mut visit)?;
+    } else {
+        tables.scan(start, &successor(&range.prefix), &mut visit)?;
+    }
+    failure.map_or(Ok(()), Err)
+}
+
+pub(super) fn get(tables: &dyn Reader, key: Vec<u8>) -> Result<Option<Vec<u8>>, TableError> {
+    tables.get(&key)
+}
+
+pub(super) fn has(tables: &dyn Reader, key: Vec<u8>) -> Result<bool, TableError> {
+    Ok(tables.get(&key)?.is_some())
+}
+
+pub(super) fn put(
+    tables: &mut dyn Writer,
+    table: &'static str,
+    key: Vec<u8>,
+    row: Result<Encoded, FormatError>,
+) -> Result<(), TableError> {
+    let row = row.map_err(|source| TableError::Row { table, source })?;
+    // Older nodes could not read the row, so a missing level check in apply must not go unnoticed.
+    if row.level > FIRST_LEVEL && row.level > level::agreed(tables)? {
+        return Err(TableError::Invariant("a row needs a feature level above the cluster's"));
+    }
+    tables.put(&key, &row.bytes)
+}
+
+pub(super) fn delete(tables: &mut dyn Writer, key: Vec<u8>) -> Result<(), TableError> {
+    tables.delete(&key)
+}
+
+pub(super) fn mark(
+    kind: Kind,
+    table: &'static str,
+    row: Result<Encoded, FormatError>,
+) -> Result<u64, TableError> {
+    let row = row.map_err(|source| TableError::Row { table, source })?;
+    // The kind replaces the version byte, as in the ETags that clients already hold.
+    let mut value = start_key(kind);
+    value.extend_from_slice(&row.bytes[1..]);
+    let digest = node_base::sha256(&value).0;
+    let first = digest.first_chunk().expect("a digest has 32 bytes");
+    Ok(u64::from_be_bytes(*first))
+}
