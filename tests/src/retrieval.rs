@@ -15,11 +15,13 @@ const BATCH_FILES: usize = 1_000;
 const RANKS: usize = 10;
 
 /// Returns the folder of a public data set, which is not part of the project. It is below
-/// `SCAIDRIVE_TEST_SEARCH_DATA`, or `../shared/search` by default.
+/// `SCAIDRIVE_TEST_SEARCH_DATA`.
 pub fn data_set(name: &str) -> Option<PathBuf> {
-    let default = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/search");
-    let root = std::env::var_os("SCAIDRIVE_TEST_SEARCH_DATA").map_or_else(default, PathBuf::from);
-    let dir = root.join(name);
+    let Some(root) = std::env::var_os("SCAIDRIVE_TEST_SEARCH_DATA") else {
+        eprintln!("NOT MEASURED: set SCAIDRIVE_TEST_SEARCH_DATA to the folder that holds {name}");
+        return None;
+    };
+    let dir = Path::new(&root).join(name);
     if !dir.is_dir() {
         eprintln!("NOT MEASURED: the data set {} is missing", dir.display());
         return None;

@@ -1,4 +1,4 @@
-//! The ranking of search on XQuAD, and the `search` command, with the real embedding model.
+//! The ranking of search and the `search` command, with the real embedding model.
 
 use std::fs;
 use std::time::Duration;
@@ -9,14 +9,38 @@ use tests::{Api, Client, Start};
 
 const ADMIN: &str = "admin@example.com";
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// The queries are spread evenly over the data set's 1,190.
+/// The queries are spread evenly over XQuAD's 1,190.
 const QUERY_STEP: usize = 12;
 
+/// Returns a document for each pair of a subject and an event. A query shares words with many
+/// documents, and only one has both its subject and its event.
+fn generated_collection() -> Collection {
+    let subjects = ["bakery", "hospital", "airport", "library", "vineyard", "stadium"];
+    let events = [
+        ("was flooded after a week of heavy rain", "flood in the rain"),
+        ("hired three accountants in the spring", "hire an accountant"),
+        ("installed solar panels on its roof last year", "install a solar panel"),
+        ("celebrated its anniversary with fireworks in June", "celebrate with fireworks"),
+    ];
+    let mut collection = Collection { files: Vec::new(), queries: Vec::new() };
+    for subject in subjects {
+        for (statement, question) in events {
+            let name = format!("{}.txt", collection.files.len());
+            collection.files.push((name.clone(), format!("The {subject} {statement}.")));
+            collection.queries.push((format!("When did the {subject} {question}?"), [name].into()));
+        }
+    }
+    collection
+}
+
+/// `cargo xtask corpus` runs this on XQuAD in place of the generated collection.
 #[tokio::test]
-async fn xquad_is_ranked_well() {
-    let Some(dir) = retrieval::data_set("xquad-en") else { return };
-    let mut collection = Collection::load(&dir, usize::MAX);
-    collection.queries = collection.queries.into_iter().step_by(QUERY_STEP).collect();
+async fn relevant_documents_are_ranked_first() {
+    let collection =
+        std::env::var_os("SCAIDRIVE_TEST_XQUAD").map_or_else(generated_collection, |dir| {
+            let Collection { files, queries } = Collection::load(dir.as_ref(), usize::MAX);
+            Collection { files, queries: queries.into_iter().step_by(QUERY_STEP).collect() }
+        });
     let home = TempDir::new().unwrap();
     let server = Start::at(home.path()).ready();
     let api = Api::new(&server.url, &retrieval::admin_token(&server, ADMIN), TIMEOUT);
@@ -25,7 +49,7 @@ async fn xquad_is_ranked_well() {
     assert_eq!(retrieval::wait_until_indexed(&api).await["failed"], 0);
     for (mode, least) in [(Mode::Keyword, 0.94), (Mode::Semantic, 0.9), (Mode::Hybrid, 0.95)] {
         let ndcg = collection.ndcg(&api, mode).await;
-        eprintln!("XQuAD, {mode:?}: nDCG@10 {ndcg:.3}");
+        eprintln!("{mode:?}: nDCG@10 {ndcg:.3}");
         assert!(ndcg >= least, "{mode:?}: {ndcg}");
     }
 }

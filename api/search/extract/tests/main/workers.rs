@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use api_search_extract::{ExtractError, Extractor, Format, Limits, WORKER_COMMAND};
+use office_oxide::DocumentFormat;
 
-use crate::documents::{extractor, pdf};
+use crate::documents::{epub, extractor, microsoft, open_document, pdf};
 
 fn script(body: &str, limits: Limits) -> Extractor {
     Extractor::new("/bin/sh".into(), vec!["-c".into(), body.into()], limits)
@@ -64,13 +65,40 @@ async fn a_file_that_exceeds_a_limit_does_not_affect_the_next() {
     assert_eq!(hasty.thumbnail(Format::Pdf, endless, 2_048, 1).await, Err(ExtractError::Timeout));
 }
 
+/// Writes documents and their `expected.tsv`, and returns the number of phrases.
+fn write_samples(folder: &Path) -> usize {
+    let pages = ["first leaf", "second leaf"].map(|it| format!("BT /F 12 Tf 9 50 Td ({it}) Tj ET"));
+    let office = |format| microsoft("# Plan\n\nquarterly budget\n", format);
+    let samples = [
+        ("a.pdf", pdf(&[&pages[0], &pages[1]], ""), "second leaf", "2"),
+        ("a.docx", office(DocumentFormat::Docx), "quarterly budget", ""),
+        ("a.pptx", office(DocumentFormat::Pptx), "quarterly budget", "1"),
+        ("a.xlsx", office(DocumentFormat::Xlsx), "quarterly budget", ""),
+        ("a.odt", open_document("<text:p>open text</text:p>"), "open text", ""),
+        ("a.epub", epub(""), "first Two second", ""),
+        ("a.html", b"<p>salt &amp; <b>pepper</b>".to_vec(), "salt & pepper", ""),
+        ("a.rtf", br"{\rtf1 rich {\b text}}".to_vec(), "rich text", ""),
+        ("a.eml", b"Subject: Lunch\r\n\r\nat\r\nnoon".to_vec(), "at noon", ""),
+        ("a.csv", b"\xff\xfea\0,\0b\0".to_vec(), "a,b", ""),
+    ];
+    let mut table = "file\tphrase\tpage\n".to_owned();
+    for (name, content, phrase, page) in &samples {
+        std::fs::write(folder.join(name), content).unwrap();
+        table += &format!("{name}\t{phrase}\t{page}\n");
+    }
+    std::fs::write(folder.join("expected.tsv"), table).unwrap();
+    samples.len()
+}
+
+/// `cargo xtask corpus` runs this on public documents in place of the generated ones.
 #[tokio::test]
 async fn the_phrases_of_the_sample_documents_are_found() {
-    let beside = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/search/documents");
-    let folder = std::env::var_os("SCAIDRIVE_TEST_DOCUMENTS").map_or(beside, PathBuf::from);
-    let Ok(table) = std::fs::read_to_string(folder.join("expected.tsv")) else {
-        return eprintln!("skipped: no sample documents in {}", folder.display());
+    let home = tempfile::tempdir().unwrap();
+    let (folder, found_min) = match std::env::var_os("SCAIDRIVE_TEST_DOCUMENTS") {
+        Some(folder) => (PathBuf::from(folder), 39),
+        None => (home.path().to_owned(), write_samples(home.path())),
     };
+    let table = std::fs::read_to_string(folder.join("expected.tsv")).expect("expected.tsv");
     let extractor = extractor(Limits::default());
     let (mut total, mut missed) = (0, Vec::new());
     for row in table.lines().skip(1) {
@@ -87,5 +115,5 @@ async fn the_phrases_of_the_sample_documents_are_found() {
         }
     }
     eprintln!("found {} of {total} phrases; missed {missed:?}", total - missed.len());
-    assert!(total - missed.len() >= 39, "{missed:?}");
+    assert!(total - missed.len() >= found_min, "{missed:?}");
 }

@@ -1,7 +1,6 @@
 #![expect(clippy::disallowed_methods, reason = "the tests read and damage files")]
 
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -17,18 +16,61 @@ fn connect(fake: &FakeWeaviate, dir: &TempDir, api_key: &str) -> WeaviateStore {
     WeaviateStore::new(dir.path(), WeaviateSettings { url, api_key, prefix: "n1".into() }).unwrap()
 }
 
+/// Returns a schema of the requests that the store makes. After changing it, run the test below
+/// against the published schema.
+fn used_api() -> Value {
+    let [text, integer, number, flag, map] =
+        ["string", "integer", "number", "boolean", "object"].map(|name| json!({ "type": name }));
+    let list = |items: &Value| json!({ "type": "array", "items": items });
+    let object = |properties: Value| json!({ "type": "object", "properties": properties });
+    let operation = |request: Value, response: &Value| {
+        json!({
+            "parameters": [{ "in": "body", "schema": object(request) }],
+            "responses": { "200": { "schema": response } },
+        })
+    };
+    let property = object(json!({
+        "name": text, "dataType": list(&text), "indexFilterable": flag, "indexSearchable": flag,
+    }));
+    let class = json!({
+        "class": text, "vectorizer": text, "vectorIndexConfig": map, "properties": list(&property),
+    });
+    let stored = object(json!({
+        "class": text, "id": { "format": "uuid" }, "properties": map, "vector": list(&number),
+    }));
+    let filter = object(json!({
+        "path": list(&text),
+        "operator": { "enum": ["ContainsAny"] },
+        "valueIntArray": list(&integer),
+    }));
+    let selection = object(json!({ "class": text, "where": filter }));
+    json!({
+        "basePath": "/v1",
+        "definitions": { "WhereFilter": filter },
+        "paths": {
+            "/schema": { "post": operation(class, &map) },
+            "/schema/{className}": {
+                "get": { "parameters": [], "responses": { "200": { "schema": map }, "404": {} } },
+                "delete": { "parameters": [], "responses": { "200": {} } },
+            },
+            "/batch/objects": {
+                "post": operation(json!({ "objects": list(&stored) }), &list(&map)),
+                "delete": operation(json!({ "match": selection, "output": text }), &map),
+            },
+            "/graphql": { "post": operation(json!({ "query": text }), &map) },
+        },
+    })
+}
+
+/// `cargo xtask corpus` runs this with Weaviate's published schema in place of ours.
 #[test]
-#[expect(clippy::print_stderr, reason = "says that a check was skipped")]
-fn requests_and_responses_follow_the_published_schema() {
+fn requests_and_responses_follow_the_schema() {
     let (fake, dir) = (FakeWeaviate::start(), TempDir::new().unwrap());
     check_store(&connect(&fake, &dir, API_KEY));
-    let shared = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/search");
-    let path = std::env::var_os("SCAIDRIVE_TEST_WEAVIATE_SCHEMA")
-        .map_or_else(|| shared.join("weaviate/schema.json"), PathBuf::from);
-    let Ok(text) = fs::read_to_string(&path) else {
-        return eprintln!("NOT CHECKED: Weaviate's OpenAPI schema is not at {}", path.display());
-    };
-    let schema = Swagger(serde_json::from_str(&text).unwrap());
+    let schema = Swagger(match std::env::var_os("SCAIDRIVE_TEST_WEAVIATE_SCHEMA") {
+        Some(path) => serde_json::from_slice(&fs::read(path).expect("the schema file")).unwrap(),
+        None => used_api(),
+    });
     for exchange in &fake.state.lock().unwrap().exchanges {
         assert_eq!(schema.check(exchange), Ok(()), "{} {}", exchange.method, exchange.path);
     }
