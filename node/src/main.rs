@@ -16,6 +16,7 @@ mod https;
 mod identity;
 mod input;
 mod listener;
+mod log_filter;
 mod mail;
 mod manual;
 mod memory;

@@ -49,9 +49,7 @@ pub(crate) fn run(settings: &Settings, json: bool) -> Result<(), Failure> {
 }
 
 pub(crate) fn start_log(filter: &str) -> Result<(), Failure> {
-    // These libraries log every request or commit at INFO. A later directive overrides these.
-    let directives = format!("hnsw_rs=off,rmcp=off,tantivy=warn,{filter}");
-    let filter = directives.parse::<tracing_subscriber::EnvFilter>().map_err(|error| {
+    let filter = crate::log_filter::parse(filter).map_err(|error| {
         Failure::new(Exit::Usage, format!("invalid setting: log = \"{filter}\": {error}"))
     })?;
     let colours = std::io::IsTerminal::is_terminal(&std::io::stderr());

@@ -1,0 +1,34 @@
+//! Decides which events the node logs.
+
+use tracing_subscriber::filter::{EnvFilter, ParseError};
+
+/// The first three log every request or commit at INFO. `smb2` logs a lost connection at ERROR,
+/// although no operator must act and the connector reports the failure itself.
+const LIBRARY_LEVELS: &str = "hnsw_rs=off,rmcp=off,tantivy=warn,smb2=off";
+
+/// Parses the `log` setting. It changes the level of the libraries above only if it names them.
+pub(crate) fn parse(setting: &str) -> Result<EnvFilter, ParseError> {
+    format!("{LIBRARY_LEVELS},{setting}").parse()
+}
+
+#[cfg(test)]
+mod tests {
+    use tracing::{Level, enabled};
+
+    #[test]
+    fn errors_of_the_smb_library_are_logged_only_if_it_is_named() {
+        for (setting, is_logged) in [
+            ("error", false),
+            ("info,openraft=off", false),
+            ("trace", false),
+            ("info,smb2=warn", true),
+            ("smb2::client=debug,info", true),
+        ] {
+            let log = tracing_subscriber::fmt().with_env_filter(super::parse(setting).unwrap());
+            let _guard = tracing::subscriber::set_default(log.finish());
+            let found = enabled!(target: "smb2::client::connection", Level::ERROR);
+            assert_eq!(found, is_logged, "{setting}");
+            assert!(enabled!(target: "api_connectors_source::smb", Level::ERROR), "{setting}");
+        }
+    }
+}
