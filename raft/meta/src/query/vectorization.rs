@@ -118,11 +118,6 @@ impl Plan {
         named.chain(self.including().next().is_none().then_some(self.default)).collect()
     }
 
-    /// Returns whether a move or rename within a share can change a file's provider.
-    pub fn depends_on_path(&self) -> bool {
-        self.policies.iter().any(|policy| !policy.path_prefixes.is_empty())
-    }
-
     fn including(&self) -> impl Iterator<Item = &Policy> {
         self.policies.iter().filter(|policy| !policy.exclude)
     }

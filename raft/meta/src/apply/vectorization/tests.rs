@@ -119,7 +119,7 @@ fn policies_select_the_provider() {
     ] {
         assert_eq!(plan.provider_for(share, path, mime), expected, "{path}");
     }
-    assert_eq!((plan.in_use(), plan.depends_on_path()), ([default, special].into(), true));
+    assert_eq!(plan.in_use(), [default, special].into());
     assert_eq!(invalid_field(run(fixture, DeleteProvider { id: special })), "id");
 }
 
