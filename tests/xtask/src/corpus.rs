@@ -55,6 +55,9 @@ pub(crate) fn run(project: &Project, arguments: &[String]) -> Result<(), Failure
     }
     for (check, path) in runs {
         println!("== {}", check.name);
+        if check.package == "tests" {
+            project::run(cargo(&["build", "--locked", "--bins"]).current_dir(&project.root))?;
+        }
         let test = |flag| {
             let mut command = cargo(&["test", "--locked", "--tests", "-p", check.package]);
             command.args(["--", check.test, flag]);

@@ -15,7 +15,7 @@ use node_world::Instant;
 use roaring::RoaringBitmap;
 use tokio::sync::{Notify, watch};
 
-use crate::shared::{Shared, lock};
+use crate::resources::{Shared, lock};
 use crate::slow_queue::SlowQueue;
 use crate::tenant::{NameRecord, Tenant, TenantState, TextRecord};
 use crate::worker::Worker;

@@ -11,7 +11,7 @@ use node_base::Duration;
 use node_world::Instant;
 
 use crate::engine::Engine;
-use crate::shared::lock;
+use crate::resources::lock;
 
 /// The shortest pause between two passes over the tenants.
 const PASS_PAUSE: Duration = Duration::from_millis(100);

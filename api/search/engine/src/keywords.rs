@@ -18,7 +18,7 @@ use node_world::Instant;
 
 use crate::content::{FileContent, Outcome, encode};
 use crate::engine::Engine;
-use crate::shared::lock;
+use crate::resources::lock;
 use crate::tenant::{Indexed, NameRecord, Tenant, TextRecord, item_stamp};
 
 /// Items in one batch, and while users are active.

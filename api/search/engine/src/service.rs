@@ -18,7 +18,7 @@ use tokio::sync::watch;
 
 use crate::content::{Contents, FileContent};
 use crate::engine::Engine;
-use crate::shared::{Shared, lock};
+use crate::resources::{Shared, lock};
 use crate::text_source::ExtractedText;
 use crate::thumbnail::Thumbnails;
 use crate::vectors;

@@ -8,7 +8,7 @@ use node_base::TenantId;
 use node_world::{Instant, World};
 use tokio::sync::Notify;
 
-use crate::shared::lock;
+use crate::resources::lock;
 
 #[derive(Default)]
 pub(crate) struct SlowQueue {

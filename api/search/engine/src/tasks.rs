@@ -7,7 +7,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 
 use crate::engine::Engine;
-use crate::shared::lock;
+use crate::resources::lock;
 use crate::{follow, keywords, vectors};
 
 impl Engine {

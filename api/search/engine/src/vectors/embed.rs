@@ -19,7 +19,7 @@ use roaring::RoaringBitmap;
 use super::Job;
 use crate::content::encode;
 use crate::keywords::digest;
-use crate::shared::Shared;
+use crate::resources::Shared;
 
 /// No more files are claimed together once they have this many passages.
 const CLAIM_PASSAGES: usize = 256;
