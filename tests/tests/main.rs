@@ -43,6 +43,7 @@ mod rules;
 mod saving_sync;
 mod search;
 mod search_quality;
+mod setup;
 mod specification;
 mod starts;
 mod three_clients;

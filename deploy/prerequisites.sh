@@ -1,0 +1,59 @@
+# Finds and installs missing programs before anything is compiled. deploy/start and tests/run source
+# this file, name what they lack with `need`, and then call `install_needed` once.
+
+needed=()
+
+has() { command -v "$1" >/dev/null 2>&1; }
+
+# Succeeds if a file matches the pattern.
+has_file() { compgen -G "$1" >/dev/null; }
+
+# Adds Debian packages to the list of those to install.
+need() {
+  local package
+  for package in "$@"; do
+    [[ " ${needed[*]} " == *" $package "* ]] || needed+=("$package")
+  done
+}
+
+fail() {
+  printf '%s\n' "$@" >&2
+  exit 1
+}
+
+# Installs as root or with sudo. If neither works, prints the command and exits.
+install_packages() {
+  local line="apt-get update && apt-get install -y --no-install-recommends $*"
+  local as_root=()
+  has apt-get ||
+    fail "Install your system's equivalents of these Debian packages, then try again:" "  $line"
+  if [ "$(id -u)" != 0 ]; then
+    has sudo || fail "Packages are missing. Run this as root, then try again:" "  $line"
+    as_root=(sudo)
+  fi
+  echo "Installing $*" >&2
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive sh -c "$line -qq" >&2 ||
+    fail "The installation failed. Run this as root, then try again:" "  $line"
+}
+
+# Installs the needed packages, and whatever the build itself lacks.
+install_needed() {
+  has cargo || export PATH="${CARGO_HOME:-$HOME/.cargo}/bin:$PATH"
+  has cargo || has curl || need curl ca-certificates
+  # zstd-sys, blake3 and ring compile some C.
+  has cc || need gcc libc6-dev
+  has npm || need nodejs npm
+  [ "${#needed[@]}" = 0 ] || install_packages "${needed[@]}"
+
+  node -e 'const [a, b] = process.versions.node.split(".");
+           process.exit(+(a * 100 + +b < 2019))' ||
+    fail "The web app needs Node.js 20.19 or later, which older distributions do not package." \
+      "Install it from https://nodejs.org, then try again."
+  if ! has cargo; then
+    curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs |
+      sh -s -- -y --profile minimal --component rustfmt --component clippy >&2
+  fi
+}
+
+# These would override the flags in .cargo/config.toml, which the build needs.
+unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS
