@@ -16,6 +16,7 @@
 mod api;
 mod bench;
 mod client;
+mod figure;
 mod link;
 mod recording;
 pub mod retrieval;
@@ -25,5 +26,6 @@ pub mod smtp;
 pub use api::{Api, Sent, root_children};
 pub use bench::{Bench, Member, PATIENCE, wait};
 pub use client::{Client, Ran, Running};
+pub use figure::{is_benchmark, report_figure};
 pub use recording::{Recording, sign_in};
 pub use server::{Server, Start, binaries, binary};

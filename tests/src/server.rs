@@ -12,8 +12,11 @@ use serde_json::Value;
 use crate::bench::PATIENCE;
 use crate::client::Ran;
 
-/// A binary of this workspace, built before the tests run.
+/// A binary of this workspace, built before the tests run, or one in `SCAIDRIVE_TEST_BINARIES`.
 pub fn binary(name: &str) -> PathBuf {
+    if let Some(folder) = std::env::var_os("SCAIDRIVE_TEST_BINARIES") {
+        return Path::new(&folder).join(name);
+    }
     let here = std::env::current_exe().expect("a test knows its own path");
     // Tests lie in target/…/deps, tools beside the binaries.
     let folders = here.ancestors().skip(1).take(2);

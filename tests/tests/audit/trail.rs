@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use tests::{Client, Server, wait};
+use tests::{Client, Server, report_figure, wait};
 
 use super::{ADMIN, Admin, EVENTS, node, size, text};
 
@@ -186,8 +186,7 @@ fn every_download_is_in_the_log_and_in_the_export() {
         times.sort_by(f64::total_cmp);
         times[times.len() / 2]
     });
-    let ratio = with / without;
-    eprintln!("{count} downloads: {with:.2} s with auditing, {without:.2} s without: {ratio:.2}");
+    report_figure("audit-downloads", with, Some(without));
     let mut events = rounds * count;
     assert_eq!(downloads(), events);
 

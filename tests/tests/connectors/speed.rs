@@ -1,5 +1,5 @@
-//! Measures a connector against `rclone` and `smbclient` on the same server, and prints the ratios.
-//! It asserts results and no times. The `SCAIDRIVE_TEST_CONNECTOR_*` variables set the sizes.
+//! Imports, scans and change notifications. `cargo xtask bench --only connectors` times them at
+//! full size, against `rclone` and `smbclient` on the same server.
 
 use std::fs;
 use std::io::Write;
@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use serde_json::json;
-use tests::{Server, wait};
+use tests::{Server, is_benchmark, report_figure, wait};
 use tests_remote::Samba;
 
 use super::{Admin, Connector, SMB, assert_run, node, put, size};
@@ -42,11 +42,11 @@ fn smbclient(samba: &Samba, folder: &str) -> f64 {
     seconds(|| drop(output(&mut listing)))
 }
 
-/// Returns a field of the process's status, in MiB.
+/// Returns a field of the process's status, in bytes.
 fn memory(server: &Server, field: &str) -> u64 {
     let status = fs::read_to_string(format!("/proc/{}/status", server.pid())).unwrap_or_default();
     let value = status.lines().find_map(|line| line.strip_prefix(field)?.split_whitespace().next());
-    value.and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) >> 10
+    value.and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0) << 10
 }
 
 /// Runs the connector without a time limit, and returns the seconds that it took.
@@ -62,12 +62,8 @@ fn timed_run(admin: &Admin, connector: &Connector, pulled: usize) -> f64 {
     took
 }
 
-fn report(what: &str, ours: f64, baseline: &str, theirs: f64) {
-    eprintln!("{what}: {ours:.2} s, {baseline} {theirs:.2} s, ratio {:.2}", ours / theirs);
-}
-
 #[test]
-fn imports_and_scans_are_measured_against_baselines() {
+fn imports_are_complete_and_a_scan_without_changes_reads_no_content() {
     let files = size("SCAIDRIVE_TEST_CONNECTOR_FILES", 40);
     let scanned = size("SCAIDRIVE_TEST_CONNECTOR_SCANNED", files).max(files);
     let mebibytes = size("SCAIDRIVE_TEST_CONNECTOR_MIB", 2);
@@ -81,31 +77,31 @@ fn imports_and_scans_are_measured_against_baselines() {
     (0..mebibytes).for_each(|_| file.write_all(&crate::random_bytes(1 << 20)).unwrap());
 
     let before = memory(&server, "VmRSS:");
-    let import = |folder: &str, count: usize, what: String| {
+    let import = |folder: &str, count: usize| {
         let connector = admin.connect(SMB, samba.connector(), json!({ "base_path": folder }));
-        let baseline = rclone(&samba, folder, home.path());
-        report(&what, timed_run(&admin, &connector, count), "rclone", baseline);
-        eprintln!("  peak memory grew by {} MiB", memory(&server, "VmHWM:").saturating_sub(before));
+        let baseline = is_benchmark().then(|| rclone(&samba, folder, home.path()));
+        let ours = timed_run(&admin, &connector, count);
+        report_figure(&format!("connector-{folder}"), ours, baseline);
         connector
     };
-    import("large", 1, format!("import of {mebibytes} MiB"));
-    let connector = import("small", files, format!("import of {files} files"));
+    import("large", 1);
+    let connector = import("small", files);
+    let growth = memory(&server, "VmHWM:").saturating_sub(before);
+    report_figure("connector-memory", growth as f64, None);
 
     (files..scanned).for_each(add);
     timed_run(&admin, &connector, scanned - files);
     let read = admin.metric(&server, "connector_read_bytes_total");
-    let (baseline, ours) = (smbclient(&samba, "small"), timed_run(&admin, &connector, 0));
-    report(&format!("no change in {scanned} files"), ours, "smbclient", baseline);
+    let baseline = is_benchmark().then(|| smbclient(&samba, "small"));
+    report_figure("connector-scan", timed_run(&admin, &connector, 0), baseline);
     assert_eq!(admin.metric(&server, "connector_read_bytes_total"), read);
 
     admin.change(&connector, json!({ "watch_changes": true }));
-    for name in ["first", "second"] {
+    let [first, second] = ["first", "second"].map(|name| {
         let total = admin.get(&connector.path)["total_files_synced"].clone();
         samba.user(Samba::ADMIN).write(&format!("small/{name}"), b"new").unwrap();
         let has_arrived = || admin.get(&connector.path)["total_files_synced"] != total;
-        eprintln!(
-            "{name} change through SMB: {:.2} s",
-            seconds(|| wait("it arrives", has_arrived))
-        );
-    }
+        seconds(|| wait("it arrives", has_arrived))
+    });
+    report_figure("connector-change", first.max(second), None);
 }

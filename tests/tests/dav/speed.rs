@@ -1,11 +1,11 @@
-//! Times WebDAV against a baseline in the same run, and prints the ratios.
+//! Large transfers and long listings. `cargo xtask bench --only dav` times them at full size.
 
 use std::fs;
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-use tests::{Ran, Server, Start, wait};
+use tests::{Ran, Start, is_benchmark, report_figure, wait};
 
 use super::clients::{digest, write_random};
 use super::{User, size_from, team, text};
@@ -22,34 +22,27 @@ fn curl(user: &User, arguments: &[&str]) -> f64 {
     started.elapsed().as_secs_f64()
 }
 
-/// Prints the median times of WebDAV and of its baseline.
-fn report(what: &str, rounds: &[(f64, f64)]) {
+/// Reports the median times of WebDAV and of its baseline.
+fn report(row: &str, rounds: &[(f64, f64)]) {
     let median = |mut times: Vec<f64>| {
         times.sort_by(f64::total_cmp);
         times[times.len() / 2]
     };
     let (ours, baseline): (Vec<f64>, Vec<f64>) = rounds.iter().copied().unzip();
-    let (ours, baseline) = (median(ours), median(baseline));
-    eprintln!("{what}: {ours:.3} s against {baseline:.3} s, ratio {:.2}", ours / baseline);
-}
-
-fn report_peak_memory(server: &Server, when: &str) {
-    let status = fs::read_to_string(format!("/proc/{}/status", server.pid())).expect("read");
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("a peak");
-    eprintln!("peak memory of the server {when}: {}", peak.trim());
+    report_figure(row, median(ours), Some(median(baseline)));
 }
 
 #[test]
-fn transfers_and_listings_are_timed_against_their_baselines() {
+fn transfers_and_listings_are_complete() {
     let home = tempfile::tempdir().expect("a folder");
     let server = Start::at(home.path()).ready();
     let (ann, _) = team(&server);
     let rounds = size_from("SCAIDRIVE_TEST_DAV_ROUNDS", 1);
-    time_transfers(&server, &ann, rounds);
+    time_transfers(&ann, rounds);
     time_listings(&ann, rounds);
 }
 
-fn time_transfers(server: &Server, ann: &User, rounds: usize) {
+fn time_transfers(ann: &User, rounds: usize) {
     let mebibytes = size_from("SCAIDRIVE_TEST_DAV_MIB", 2);
     let share = text(&ann.cli.json(&["share", "create", "Large"])["id"]);
     let (content, response) = (ann.cli.path("content"), ann.cli.path("response"));
@@ -62,17 +55,15 @@ fn time_transfers(server: &Server, ann: &User, rounds: usize) {
         let rest_put = curl(ann, &["--form", &field, "--form", &file, &files]);
         let id = text(&ann.cli.json(&["stat", &format!("Large:/rest{round}")])["id"]);
         let rest_get = curl(ann, &[&format!("{files}/{id}/content")]);
-        report_peak_memory(server, "after REST");
 
         write_random(&content, mebibytes);
         let url = format!("{}/dav/Large/dav{round}", ann.url);
         puts.push((curl(ann, &["--upload-file", "content", &url]), rest_put));
         gets.push((curl(ann, &[&url]), rest_get));
         assert_eq!(digest(&response), digest(&content));
-        report_peak_memory(server, "after WebDAV");
     }
-    report(&format!("PUT of {mebibytes} MiB, against REST"), &puts);
-    report(&format!("GET of {mebibytes} MiB, against REST"), &gets);
+    report("dav-put", &puts);
+    report("dav-get", &gets);
 }
 
 struct Rclone(Child);
@@ -97,20 +88,24 @@ fn time_listings(ann: &User, rounds: usize) {
             fs::write(folder.join(path.trim_start_matches("/Team/")), "").expect("written");
         }
     }
-    let address = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
-    let mut command = Command::new("rclone");
-    command.args(["serve", "webdav", "--config", "", "--addr", &address.to_string()]).arg(folder);
-    let _rclone = Rclone(command.stderr(Stdio::null()).spawn().expect("rclone starts"));
-    wait("rclone listens", || TcpStream::connect(address).is_ok());
     let list = |url: String| {
         let seconds = curl(ann, &["--request", "PROPFIND", "--header", "Depth: 1", &url]);
         let response = fs::read_to_string(ann.cli.path("response")).expect("read");
         assert_eq!(response.to_lowercase().matches(".txt</d:href>").count(), entries, "{url}");
         seconds
     };
+    list(format!("{}/dav/Team/", ann.url));
+    if !is_benchmark() {
+        return;
+    }
+    let address = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
+    let mut command = Command::new("rclone");
+    command.args(["serve", "webdav", "--config", "", "--addr", &address.to_string()]).arg(folder);
+    let _rclone = Rclone(command.stderr(Stdio::null()).spawn().expect("rclone starts"));
+    wait("rclone listens", || TcpStream::connect(address).is_ok());
     let both = || (list(format!("{}/dav/Team/", ann.url)), list(format!("http://{address}/")));
     // The first listing fills the caches of both servers.
     both();
     let times: Vec<_> = (0..rounds).map(|_| both()).collect();
-    report(&format!("PROPFIND of {entries} entries, against rclone serve webdav"), &times);
+    report("dav-propfind", &times);
 }

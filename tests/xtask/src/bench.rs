@@ -2,12 +2,14 @@
 //! machine, so that a figure means the same everywhere.
 
 mod baseline;
+mod black_box;
 mod client;
 mod cluster;
 mod data;
 mod http;
 mod link_downloads;
 mod listing;
+mod page;
 mod process;
 mod proxy;
 mod row;
@@ -29,9 +31,11 @@ use row::Row;
 use scenario::{Bench, SCENARIOS};
 
 pub(crate) use cluster::{TRANSFERS_TASK, print_transfers};
+pub(crate) use process::cpu_seconds;
 
 pub(crate) struct Options {
     yardsticks: bool,
+    page: bool,
     only: Vec<String>,
     shrink: u64,
     garage: Option<PathBuf>,
@@ -50,16 +54,18 @@ impl Options {
     pub(crate) fn read(arguments: &[String]) -> Result<Self, Failure> {
         let mut options = Self {
             yardsticks: false,
+            page: false,
             only: Vec::new(),
             shrink: 1,
             garage: None,
-            profile: DIST_PROFILE.to_owned(),
+            profile: String::new(),
             binaries: None,
         };
         let mut rest = arguments.iter();
         while let Some(argument) = rest.next() {
             match argument.as_str() {
                 "--yardsticks" => options.yardsticks = true,
+                "--page" => options.page = true,
                 "--only" => {
                     let name = rest.next().filter(|name| scenarios().contains(&name.as_str()));
                     options.only.push(name.ok_or(Failure::Usage)?.clone());
@@ -78,6 +84,22 @@ impl Options {
                 }
                 _ => return Err(Failure::Usage),
             }
+        }
+        // The page describes the full sizes.
+        if options.page && (options.shrink > 1 || options.yardsticks) {
+            return Err(Failure::Usage);
+        }
+        if options.profile.is_empty() {
+            // Cargo names the folder of its binaries after their profile.
+            let profile = match &options.binaries {
+                Some(folder) if folder.ends_with("release") => "release",
+                Some(folder) if folder.ends_with("debug") => "dev",
+                Some(folder) if options.page && !folder.ends_with(DIST_PROFILE) => {
+                    return Err(Failure::Usage);
+                }
+                _ => DIST_PROFILE,
+            };
+            options.profile = profile.to_owned();
         }
         Ok(options)
     }
@@ -101,15 +123,15 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         return remove(&scratch);
     }
     let binaries = match &options.binaries {
-        Some(folder) => folder.clone(),
+        Some(folder) => std::path::absolute(folder).map_err(Failure::file(folder))?,
         None => project.build_binaries(&options.profile)?,
     };
-    let mut rows = Vec::new();
+    let mut results = Vec::new();
     if SCENARIOS.iter().any(|(name, _)| options.wants(name)) {
         let mut bench = Bench::start(&binaries, &scratch, sizes)?;
         for (name, scenario) in SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
             println!("== {name}");
-            rows.extend(show(scenario(&mut bench)?));
+            results.push((*name, show(scenario(&mut bench)?)));
         }
     }
     for (name, scenario) in cluster::SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
@@ -124,10 +146,14 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
             sizes,
             garage,
         };
-        rows.extend(show(scenario(&place)?));
+        results.push((*name, show(scenario(&place)?)));
         remove(&scratch)?;
     }
     remove(&scratch)?;
+    if options.page {
+        page::write(project, options, &results)?;
+    }
+    let rows: Vec<Row> = results.into_iter().flat_map(|(_, rows)| rows).collect();
     let reported = if rows.is_empty() { Ok(()) } else { report(project, options, &rows) };
     reported.and(search::run(project, options))
 }
@@ -171,6 +197,7 @@ mod tests {
         assert_eq!((options.only.len(), options.shrink, options.yardsticks), (2, 8, false));
         let options = read("--only commits --garage /opt/garage").expect("it is in the usage");
         assert!(options.wants("commits") && !options.wants("idle") && options.garage.is_some());
+        assert!(read("--page --shrink 2").is_err() && read("--page --binaries bin").is_err());
         for wrong in ["--only", "--only nothing", "--shrink 0", "--shrink x", "delta", "--garage"] {
             assert!(matches!(read(wrong), Err(Failure::Usage)), "{wrong}");
         }

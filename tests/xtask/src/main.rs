@@ -13,6 +13,7 @@
 mod bench;
 mod ci;
 mod cluster;
+mod corpus;
 mod coverage;
 mod cross;
 mod dist;
@@ -37,11 +38,14 @@ usage: cargo xtask TASK
                             check an upgrade from the last release, whose binaries
                             are in DIR or are built from this repository
   bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--yardsticks]
-        [--profile NAME | --binaries DIR]
+        [--profile NAME] [--binaries DIR] [--page]
                             measure against baselines taken in the same run; prints
                             a table and writes target/bench.json. --yardsticks
                             measures only the baselines; --binaries measures
-                            the server and client in DIR instead of building them
+                            the server and client in DIR instead of building them;
+                            --page writes the manual's page of results, and needs
+                            full sizes and, unless DIR is named after it, the profile
+  corpus DIR [CHECK]...     check search on public data in DIR: documents, weaviate, xquad
   coverage [--seeds N] [--from SEED]
                             report which lines of Raft and storage the simulator reaches
   cluster [up [N] | status | down | chaos [SECONDS] | ...]
@@ -73,6 +77,7 @@ fn main() -> ExitCode {
             let target = rest.first().map_or(cross::WINDOWS, String::as_str);
             project::run(&mut cross::check(&project, target))
         }),
+        Some("corpus") => Project::find().and_then(|project| corpus::run(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
         Some("upgrade") => Project::find().and_then(|project| upgrade::check(&project, rest)),
         Some("dist") => Project::find().and_then(|project| match rest {

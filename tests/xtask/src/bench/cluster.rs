@@ -1,4 +1,5 @@
-//! Clusters of three, ours and others', on this machine.
+//! Clusters of three, ours and others', on this machine, and other scenarios that start their own
+//! servers.
 
 mod commits;
 mod etcd;
@@ -18,6 +19,7 @@ use std::path::{Path, PathBuf};
 use crate::failure::Failure;
 use crate::project::Project;
 
+use super::black_box;
 use super::data::Sizes;
 use super::row::Row;
 
@@ -39,7 +41,7 @@ pub(crate) struct Place<'a> {
 
 type Scenario = fn(&Place<'_>) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 7] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 10] = [
     ("commits", commits::measure),
     ("cluster-large", large::measure),
     ("cluster-small", small::measure),
@@ -47,6 +49,9 @@ pub(crate) const SCENARIOS: [(&str, Scenario); 7] = [
     ("quic", quic::measure),
     ("idle", idle::measure),
     ("failover", failover::measure),
+    ("dav", black_box::dav),
+    ("connectors", black_box::connectors),
+    ("audit", black_box::audit),
 ];
 
 /// Nodes of each cluster.

@@ -55,7 +55,7 @@ fn parse_usage(stat: &str, io: &str) -> Option<Usage> {
     })
 }
 
-fn cpu_seconds(pids: &[u32]) -> Result<f64, Failure> {
+pub(crate) fn cpu_seconds(pids: &[u32]) -> Result<f64, Failure> {
     pids.iter().map(|pid| usage(*pid).map(|usage| usage.cpu_seconds)).sum()
 }
 

@@ -29,7 +29,7 @@ impl Figure {
         }
     }
 
-    fn is_rate(self) -> bool {
+    pub(super) fn is_rate(self) -> bool {
         matches!(self, Self::PerSecond(_))
     }
 

@@ -1,4 +1,5 @@
-//! The client's costs in a share of a million files, against the same share at a tenth of that.
+//! The client's costs in a share of a million files: its times against the same share at a tenth
+//! of that, and its memory against a fixed budget.
 //!
 //! The files are empty, so only their names travel.
 
@@ -17,8 +18,10 @@ use super::process;
 use super::row::{Figure, Row};
 
 const FILES_VARIABLE: &str = "SCAIDRIVE_TEST_SCALE_FILES";
-/// The large share has this many times the files of the small one. No cost may grow faster.
+/// The large share has this many times the files of the small one. No time may grow faster.
 const GROWTH: u64 = 10;
+/// The client's memory budget, whatever the number of files.
+const MEMORY_MAX: Figure = Figure::Bytes(500_000_000);
 /// Files of one batch upload.
 const BATCH: u64 = 1_000;
 /// How long the client waits for the node to index the new files.
@@ -36,13 +39,12 @@ pub(super) fn rows(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<
     let before = measure(&node, &share, scratch, small)?;
     fill(&node, &share, small..large)?;
     let after = measure(&node, &share, scratch, large)?;
-    let against = "the same with a tenth of the files";
-    let row = |index: usize| Row {
-        name: ROWS[index],
-        ours: after[index],
-        baseline: before[index],
-        against,
-        bound: GROWTH as f64,
+    let row = |index: usize| {
+        let (baseline, against, bound) = match after[index] {
+            Figure::Seconds(_) => (before[index], "a tenth of the files", GROWTH as f64),
+            _ => (MEMORY_MAX, "a fixed budget", 1.0),
+        };
+        Row { name: ROWS[index], ours: after[index], baseline, against, bound }
     };
     Ok((0..ROWS.len()).map(row).collect())
 }

@@ -122,14 +122,14 @@ fn memory(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
             name: "memory-idle",
             ours: idle,
             baseline: MEMORY_IDLE_MAX,
-            against: "what it may hold after its start",
+            against: "a fixed budget",
             bound: 1.0,
         },
         Row {
             name: "memory-uploading",
             ours: bench.node.peak_memory()?,
             baseline: MEMORY_MAX,
-            against: "what it may hold while ten such files go up",
+            against: "a fixed budget",
             bound: 1.0,
         },
     ])

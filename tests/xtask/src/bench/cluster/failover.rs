@@ -3,37 +3,16 @@
 //! The black-box test of that does it, on release binaries, and looks meanwhile whether anything
 //! acknowledged was lost or doubled; its figures are read here.
 
-use std::process::Stdio;
-
 use crate::failure::Failure;
-use crate::project::{cargo, describe};
 
+use super::super::black_box::run_test;
 use super::super::row::{Figure, Row};
 use super::Place;
 
 const TEST: &str = "failover::nothing_is_lost_or_doubled_when_the_leader_is_ended_under_load";
 
 pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
-    let mut test = cargo(&[
-        "test",
-        "--profile",
-        place.profile,
-        "--quiet",
-        "-p",
-        "tests",
-        "--test",
-        "main",
-        "--",
-    ]);
-    test.args([TEST, "--exact", "--nocapture"])
-        .env("SCAIDRIVE_TEST_FAILOVERS", place.sizes.failovers.to_string())
-        .current_dir(&place.project.root)
-        .stdin(Stdio::null());
-    let ran = test.output().map_err(Failure::io(describe(&test)))?;
-    let said = String::from_utf8_lossy(&ran.stderr).into_owned();
-    if !ran.status.success() {
-        return Err(Failure::Exit { command: describe(&test), status: ran.status, said });
-    }
+    let said = run_test(place, TEST, &[("FAILOVERS", place.sizes.failovers)])?;
     let figure = |what: &str| {
         p95(&said, what).map(Figure::Seconds).ok_or_else(|| Failure::Answer {
             from: TEST.to_owned(),
@@ -41,7 +20,7 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
             got: said.clone(),
         })
     };
-    let against = "what may pass after a leader is ended; p95";
+    let against = "a fixed budget for the p95";
     let row = |name, what: &str, seconds| {
         let baseline = Figure::Seconds(seconds);
         Ok(Row { name, ours: figure(what)?, baseline, against, bound: 1.0 })
