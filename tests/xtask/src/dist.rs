@@ -95,8 +95,9 @@ fn debian_package(
     // The binaries need the C library that they were linked against, or a newer one.
     let libc = output(Command::new("getconf").arg("GNU_LIBC_VERSION"))?;
     let sources = project.root.join("deploy/debian");
+    let version = debian_version(VERSION);
     let control = read(&sources.join("control"))?
-        .replace("@VERSION@", VERSION)
+        .replace("@VERSION@", &version)
         .replace("@ARCHITECTURE@", architecture)
         .replace("@LIBC@", libc.trim().trim_start_matches("glibc "));
     write(&root.join("DEBIAN/control"), &control)?;
@@ -109,9 +110,14 @@ fn debian_package(
     }
     run(Command::new("chmod").args(["--recursive", "u=rwX,go=rX"]).arg(root))?;
 
-    let deb = packages.join(format!("scaidrive_{VERSION}_{architecture}.deb"));
+    let deb = packages.join(format!("scaidrive_{version}_{architecture}.deb"));
     output(Command::new("dpkg-deb").args(["--root-owner-group", "--build"]).arg(root).arg(&deb))?;
     Ok(deb)
+}
+
+/// Debian sorts a version with `~` before the release, and would read `-dev` as a later revision.
+fn debian_version(version: &str) -> String {
+    version.replace('-', "~")
 }
 
 /// Returns the systemd unit without its header on manual installation, for binaries in `/usr/bin`.
@@ -135,7 +141,12 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
-    use super::packaged_unit;
+    use super::{debian_version, packaged_unit};
+
+    #[test]
+    fn a_pre_release_sorts_before_its_release() {
+        assert_eq!(["0.3.0-dev", "0.3.0"].map(debian_version), ["0.3.0~dev", "0.3.0"]);
+    }
 
     #[test]
     fn the_packaged_unit_starts_the_packaged_binary() {
