@@ -3,15 +3,15 @@ import { delimiter, join } from 'node:path';
 
 import { defineConfig } from '@playwright/test';
 
-function findChromium(): string {
+function findChromium(...preferred: string[]) {
+  const folders = (process.env.PATH ?? '').split(delimiter);
   const found =
     process.env.SCAIDRIVE_CHROMIUM ??
-    (process.env.PATH ?? '')
-      .split(delimiter)
-      .flatMap((folder) => [join(folder, 'chromium'), join(folder, 'chromium-browser')])
+    [...preferred, 'chromium', 'chromium-browser']
+      .flatMap((name) => folders.map((folder) => join(folder, name)))
       .find((path) => existsSync(path));
   if (!found) throw new Error('Chromium is not in PATH. Install it, or set SCAIDRIVE_CHROMIUM.');
-  return found;
+  return { launchOptions: { executablePath: found, args: ['--disable-gpu'] } };
 }
 
 export default defineConfig({
@@ -21,8 +21,12 @@ export default defineConfig({
   expect: { timeout: 40_000 },
   forbidOnly: true,
   reporter: 'list',
+  // The headless shell needs less CPU time, but lacks the PDF viewer that link pages embed.
+  projects: [
+    { name: 'app', testIgnore: 'link-page.spec.ts', use: findChromium('chromium-headless-shell') },
+    { name: 'link pages', testMatch: 'link-page.spec.ts', use: findChromium() },
+  ],
   use: {
-    launchOptions: { executablePath: findChromium(), args: ['--disable-gpu'] },
     viewport: { width: 1280, height: 800 },
     locale: 'en-US',
     contextOptions: { reducedMotion: 'reduce' },

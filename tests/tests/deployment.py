@@ -1,10 +1,10 @@
 """What is under deploy/ fits the product: schemas, probes, metrics, runbooks, commands.
 
-    deployment.py ROOT URL METRICS_URL SCAIDRIVED
+    deployment.py ROOT URL METRICS_URL SCAIDRIVED [FOLDER]
 
 ROOT is the project's folder, or a copy of what is read of it. URL is a running node's, METRICS_URL
 where it tells its metrics, SCAIDRIVED the binary. Prints what is wrong, a line each, and ends with
-1 when there is any.
+1 when there is any. With FOLDER, it runs only the checks of that folder below deploy/.
 """
 
 import json
@@ -209,17 +209,17 @@ def check_command(place, words, binary, known):
 
 
 def main():
-    root, url, metrics, binary = Path(sys.argv[1]), *sys.argv[2:]
+    root, url, metrics, binary = Path(sys.argv[1]), *sys.argv[2:5]
     # Requests are told of once there was one.
     urllib.request.urlopen(f"{url}/health", timeout=30).close()
     series = shown(metrics)
-    wrong = [
-        *check_alerts(root, series),
-        *check_dashboard(root, series),
-        *check_kubernetes(root),
-        *check_compose(root),
-        *check_commands(root, binary),
-    ]
+    checks = {
+        "monitoring": lambda: check_alerts(root, series) + check_dashboard(root, series),
+        "kubernetes": lambda: check_kubernetes(root),
+        "container": lambda: check_compose(root),
+        "runbooks": lambda: check_commands(root, binary),
+    }
+    wrong = [line for folder in sys.argv[5:] or checks for line in checks[folder]()]
     print("\n".join(wrong))
     sys.exit(1 if wrong else 0)
 

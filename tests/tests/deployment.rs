@@ -27,7 +27,7 @@ const MISTAKES: [[&str; 4]; 10] = [
 ];
 
 /// What the check says of the project in this folder: nothing, when nothing is wrong.
-fn said(root: &Path, server: &Server) -> String {
+fn said(root: &Path, server: &Server, only: Option<&str>) -> String {
     let folder = std::env::var_os("SCAIDRIVE_TEST_PYTHON").expect(
         "SCAIDRIVE_TEST_PYTHON names the bin folder of a Python with what tests/xtask/python.txt \
          lists: `cargo xtask python` makes one and prints it",
@@ -38,6 +38,7 @@ fn said(root: &Path, server: &Server) -> String {
         .args([root.as_os_str(), server.url.as_ref()])
         .arg(format!("http://{metrics}/metrics"))
         .arg(binary("scaidrived"))
+        .args(only)
         .output()
         .expect("python can be started");
     let said = String::from_utf8_lossy(&output.stdout).trim().to_owned();
@@ -64,7 +65,7 @@ fn copy(from: &Path, to: &Path) {
 fn what_is_deployed_fits_the_product_and_mistakes_are_found() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let server = Start::at(&home.path().join("data")).ready();
-    assert_eq!(said(Path::new(ROOT), &server), "");
+    assert_eq!(said(Path::new(ROOT), &server, None), "");
     for (number, [file, right, wrong, told]) in MISTAKES.iter().enumerate() {
         let root = home.path().join(number.to_string());
         copy(&Path::new(ROOT).join("deploy"), &root.join("deploy"));
@@ -72,7 +73,7 @@ fn what_is_deployed_fits_the_product_and_mistakes_are_found() {
         let text = fs::read_to_string(&path).expect("it is there");
         assert!(text.contains(right), "{file} has no '{right}'");
         fs::write(&path, text.replace(right, wrong)).expect("writable");
-        let said = said(&root, &server);
+        let said = said(&root, &server, file.split('/').next());
         assert!(said.contains(told), "'{wrong}' in {file}: '{told}' is not in: {said}");
     }
     assert_eq!(server.stop(), Some(0));

@@ -1,12 +1,16 @@
-//! Every check and every test, in the order in which they are cheap to fail.
+//! Every check and every test.
+//!
+//! Tests that depend on real time run one suite after another. Everything else runs beside them at
+//! the lowest priority and keeps the cores busy. Two suites at normal priority would starve the
+//! nodes' search workers, which lower their own.
 
-use std::ffi::OsString;
 use std::process::Command;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use crate::failure::Failure;
 use crate::project::{self, Project, cargo, describe};
-use crate::{cross, python};
+use crate::{bench, cross, python};
 
 #[derive(Clone, Copy)]
 enum Program {
@@ -46,30 +50,24 @@ impl Step {
             .env("RUSTC_WORKSPACE_WRAPPER", project.root.join("tests/xtask/clippy-wrapper.sh"));
         (self.name, command)
     }
-
-    /// The same command at the lowest priority.
-    fn background_command(&self, project: &Project) -> (&'static str, Command) {
-        let (name, command) = self.command(project);
-        let mut nice = Command::new("nice");
-        nice.args(["-n", "19"]).arg(command.get_program()).args(command.get_args());
-        nice.current_dir(command.get_current_dir().expect("every step has a folder"));
-        (name, nice)
-    }
 }
 
-/// What needs nothing but the sources.
-///
-/// These steps and the later ones select the whole workspace, so that cargo unifies features once
-/// and no crate is built twice for a difference in them.
-const READING: [Step; 2] = [
-    Step { name: "form", program: Program::Cargo, arguments: &["fmt", "--all", "--check"] },
-    // The one exception, built in seconds: a line too long is told before all else is built.
-    Step {
-        name: "rules",
-        program: Program::Cargo,
-        arguments: &["test", "--package", "tests-tidy", "--locked", "--quiet"],
-    },
-];
+/// Returns the same step at the lowest priority.
+fn in_background((name, command): (&str, Command)) -> (&str, Command) {
+    let mut nice = Command::new("nice");
+    nice.args(["-n", "19"]).arg(command.get_program()).args(command.get_args());
+    nice.current_dir(command.get_current_dir().expect("every step has a folder"));
+    for (variable, value) in command.get_envs() {
+        match value {
+            Some(value) => nice.env(variable, value),
+            None => nice.env_remove(variable),
+        };
+    }
+    (name, nice)
+}
+
+const FORMAT: Step =
+    Step { name: "form", program: Program::Cargo, arguments: &["fmt", "--all", "--check"] };
 
 /// Black-box tests start the binaries, which `cargo test` does not build. Building the tests in the
 /// same step gives both the same features, so that no dependency is built twice. Clippy does the
@@ -128,6 +126,15 @@ const BACKGROUND: [Step; 9] = [
     Step { name: "plants", program: Program::Simulator, arguments: &["plant", "--all"] },
 ];
 
+/// Returns the CPU seconds of the child processes that have ended since the last call. The kernel
+/// adds a child's time when it ends, so steps that overlap are still told apart.
+fn take_cpu_seconds() -> f64 {
+    static COUNTED: Mutex<f64> = Mutex::new(0.0);
+    let mut counted = COUNTED.lock().expect("no holder panics");
+    let total = bench::cpu_seconds(&[std::process::id()]).unwrap_or(f64::NAN);
+    total - std::mem::replace(&mut *counted, total)
+}
+
 fn run_steps<'a>(
     commands: impl IntoIterator<Item = (&'a str, Command)>,
     run: fn(&mut Command) -> Result<(), Failure>,
@@ -137,12 +144,12 @@ fn run_steps<'a>(
         println!("== {name}: {}", describe(&command));
         let start = Instant::now();
         let done = run(&mut command);
-        let span = start.elapsed();
+        let (span, cpu) = (start.elapsed(), take_cpu_seconds());
         if let Err(failure) = done {
-            println!("== {name}: FAILED after {:.1} s", span.as_secs_f64());
+            println!("== {name}: FAILED after {:.1} s, CPU {cpu:.0} s", span.as_secs_f64());
             return Err(failure);
         }
-        println!("== {name}: {:.1} s", span.as_secs_f64());
+        println!("== {name}: {:.1} s, CPU {cpu:.0} s", span.as_secs_f64());
         took.push((name, span));
     }
     Ok(took)
@@ -156,31 +163,43 @@ fn in_parallel<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce
     })
 }
 
-pub(crate) fn run(project: &Project) -> Result<(), Failure> {
-    let start = Instant::now();
-    let mut took = run_steps(READING.iter().map(|step| step.command(project)), project::run)?;
-
-    let windows = ("client for Windows", cross::check(project, cross::WINDOWS));
-    let ((python, checked), built) = in_parallel(
-        || (python::prepare(project).map(OsString::from), run_steps([windows], project::run)),
-        || run_steps([BUILD.command(project)], project::run),
-    );
-    took.extend(built?);
-    took.extend(checked?);
-    let python = python?;
+fn build_and_test(project: &Project) -> Result<Vec<(&'static str, Duration)>, Failure> {
+    let prepare_python = || {
+        python::prepare(project)
+            .inspect(|_| println!("== Python tools: CPU {:.0} s", take_cpu_seconds()))
+    };
+    let (python, built) =
+        in_parallel(prepare_python, || run_steps([BUILD.command(project)], project::run));
+    let (mut took, python) = (built?, python?);
     let tests = [TESTS, BROWSER_TESTS].map(|step| {
         let (name, mut command) = step.command(project);
         command.env(python::VARIABLE, &python);
         (name, command)
     });
     // The background steps are quiet, so that the log ends with the failure of a test.
-    let background = BACKGROUND.iter().map(|step| step.background_command(project));
+    let background = BACKGROUND.iter().map(|step| in_background(step.command(project)));
     let (simulated, tested) = in_parallel(
         || run_steps(background, project::run_quietly),
         || run_steps(tests, project::run),
     );
     took.extend(tested?);
     took.extend(simulated?);
+    Ok(took)
+}
+
+pub(crate) fn run(project: &Project) -> Result<(), Failure> {
+    let start = Instant::now();
+    println!("== set-up: CPU {:.0} s", take_cpu_seconds());
+    let mut took = run_steps([FORMAT.command(project)], project::run)?;
+    // A download at the lowest priority would hold Cargo's package lock against the build.
+    let mut fetch = cargo(&["fetch", "--locked", "--quiet", "--target", cross::WINDOWS]);
+    project::run(fetch.current_dir(&project.root))?;
+    // This check uses the core that is free while the build waits for one large package.
+    let windows = in_background(("client for Windows", cross::check(project, cross::WINDOWS)));
+    let (checked, tested) =
+        in_parallel(|| run_steps([windows], project::run_quietly), || build_and_test(project));
+    took.extend(tested?);
+    took.extend(checked?);
     let parts: Vec<String> =
         took.iter().map(|(name, span)| format!("{name} {:.0} s", span.as_secs_f64())).collect();
     println!("== all passed in {:.0} s: {}", start.elapsed().as_secs_f64(), parts.join(", "));
@@ -217,6 +236,13 @@ mod tests {
         let failure = run_steps(step, project::run_quietly).expect_err("one path is missing");
         let Failure::Exit { said, .. } = failure else { panic!("{failure}") };
         assert!(said.starts_with("/\n") && said.contains("/nonexistent"), "{said}");
+    }
+
+    #[test]
+    fn a_background_step_keeps_its_environment() {
+        let mut step = command("printenv STEP");
+        step.env("STEP", "kept").current_dir("/");
+        assert_eq!(project::output(&mut in_background(("a", step)).1).unwrap(), "kept\n");
     }
 
     #[test]

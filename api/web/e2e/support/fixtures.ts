@@ -78,6 +78,13 @@ export const test = base.extend<Fixtures, { node: ServerNode }>({
   },
 });
 
+/** A document without frames loads axe's source, which is over a megabyte, only once. */
+async function prepareAxe(page: Page): Promise<AxeBuilder> {
+  const isLoaded = page.frames().length === 1 && (await page.evaluate(() => 'axe' in window));
+  const axe = new AxeBuilder({ page, ...(isLoaded && { axeSource: ';' }) });
+  return axe.setLegacyMode().options({ resultTypes: ['violations'] });
+}
+
 /**
  * Checks the current screen with axe, light and dark. With SCAIDRIVE_SCREENSHOTS set to a folder,
  * it also saves the screen there under `name`, at desktop and phone width.
@@ -88,7 +95,7 @@ export async function checkScreen(page: Page, name: string): Promise<void> {
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme });
     if (folder) await page.screenshot({ path: `${folder}/${name}-${colorScheme}.png` });
-    const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
+    const axe = await prepareAxe(page);
     // The two schemes differ only in colour.
     if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
     const found = (await axe.analyze()).violations.flatMap(({ id, nodes }) =>
