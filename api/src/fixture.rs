@@ -3,9 +3,13 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_ops::meta::command::NewUser;
+use api_http::metrics::Metrics;
+use api_http::serve::ServeSettings;
+use api_identity::auth::{Authenticator, IdentitySettings};
+use api_identity::issuer::{OwnIssuer, scopes_of};
+use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::table::people::{AdminRole, ProvisioningSource};
-use api_ops::meta::{Scopes, UserCaller, command};
+use api_ops::meta::{Scopes, UserCaller};
 use api_ops::parts::{EngineKind, Raft, RaftSettings, Store, StoreSettings};
 use api_ops::{Lease, Ops, OpsParts};
 use axum::Router;
@@ -18,10 +22,6 @@ use serde_json::Value;
 use simulator_world::{Options, Sim, Simulation};
 use tower::ServiceExt;
 
-use crate::auth::{Authenticator, IdentitySettings};
-use crate::issuer::{OwnIssuer, scopes_of};
-use crate::metrics::Metrics;
-use crate::serve::ServeSettings;
 use crate::state::{ApiState, Parts};
 
 /// Where the fixture says people reach it.
@@ -127,10 +127,10 @@ impl Fixture {
             identity: Authenticator::new(ops.clone(), &identity, built_in.then_some(own)),
             ops: ops.clone(),
             metrics: Metrics::new(),
-            editor: crate::wopi::Editor::default(),
+            editor: api_dav::wopi::Editor::default(),
             settings: ServeSettings::default(),
             public_url: URL.to_owned(),
-            trusted_proxies: crate::proxy::TrustedProxies::default(),
+            trusted_proxies: api_http::proxy::TrustedProxies::default(),
             release: release(),
         });
         let root = Some(AdminRole::SuperAdmin);
@@ -158,10 +158,10 @@ impl Fixture {
             identity: Authenticator::new(ops.clone(), &IdentitySettings::default(), own),
             ops,
             metrics: Metrics::new(),
-            editor: crate::wopi::Editor::default(),
+            editor: api_dav::wopi::Editor::default(),
             settings: ServeSettings::default(),
             public_url: URL.to_owned(),
-            trusted_proxies: crate::proxy::TrustedProxies::default(),
+            trusted_proxies: api_http::proxy::TrustedProxies::default(),
             release: release(),
         });
         let router = crate::router(state.clone());

@@ -4,8 +4,6 @@
 mod operations;
 mod schemas;
 
-use std::sync::LazyLock;
-
 use api_types::v1::error::{ErrorBody, LOCKED};
 use api_types::v1::{Consistency, ResourceType};
 use node_base::limits;
@@ -142,17 +140,11 @@ fn finish(document: &mut Value) {
     document.sort_all_objects();
 }
 
-/// The document as it is served and checked in.
-pub fn text() -> &'static str {
-    static TEXT: LazyLock<String> = LazyLock::new(|| {
-        let document = serde_json::to_value(crate::router::document());
-        let mut document = document.expect("the document is plain data");
-        finish(&mut document);
-        let mut text = format!("{document:#}");
-        text.push('\n');
-        text
-    });
-    &TEXT
+/// Returns the document as it is served and checked in.
+pub(crate) fn text(document: &OpenApi) -> String {
+    let mut document = serde_json::to_value(document).expect("the document is plain data");
+    finish(&mut document);
+    format!("{document:#}\n")
 }
 
 /// Returns the introduction of the document, as Markdown.

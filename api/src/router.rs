@@ -2,8 +2,15 @@
 
 use std::sync::LazyLock;
 
+use api_dav::dav;
+use api_dav::wopi::{self, WopiState};
+use api_http::layer::{self, LayerState, ResponseStyle};
+use api_http::limits::{self, Cost};
+use api_http::{compression, decompress};
+use api_identity::state::IdentityState;
+use api_identity::{oidc, scim};
 use axum::Router;
-use axum::extract::DefaultBodyLimit;
+use axum::extract::{DefaultBodyLimit, FromRef};
 use axum::middleware::from_fn_with_state;
 use axum::routing::get;
 use http::header;
@@ -12,7 +19,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::ApiState;
 use crate::web::WebApp;
-use crate::{issuer, layer, openapi, v1};
+use crate::{link_page, openapi, v1};
 
 /// The public routes, without the web app.
 pub fn router(state: ApiState) -> Router {
@@ -27,25 +34,20 @@ pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
     if let Some(cors) = state.settings.cors_origins.layer() {
         routes = routes.layer(cors);
     }
+    let (identity, http) = (IdentityState::from_ref(&state), state.http.clone());
+    let layer_state = LayerState { state: http.clone(), style: response_style };
     app.attach(routes)
-        .merge(crate::scim::routes())
-        .route("/mcp", axum::routing::post(v1::mcp::serve))
-        .merge(issuer::routes())
-        .merge(crate::wopi::routes())
-        .merge(crate::dav::routes())
-        .merge(crate::link_page::routes())
+        .route("/mcp", Cost::SEMANTIC.of(axum::routing::post(v1::mcp::serve)))
+        .merge(scim::routes().merge(oidc::routes()).merge(dav::routes()).with_state(identity))
+        .merge(wopi::routes().with_state(WopiState::from_ref(&state)))
+        .merge(link_page::routes())
         // Each route bounds its own body, while it comes.
         .layer(DefaultBodyLimit::disable())
-        .layer(from_fn_with_state(state.clone(), crate::limits::around))
-        .layer(from_fn_with_state(state.clone(), crate::decompress::around))
-        .layer(from_fn_with_state(state.clone(), layer::around))
-        .layer(from_fn_with_state(state.clone(), crate::compression::around))
+        .layer(from_fn_with_state(http.clone(), limits::around))
+        .layer(from_fn_with_state(http.clone(), decompress::around))
+        .layer(from_fn_with_state(layer_state, layer::around))
+        .layer(from_fn_with_state(http, compression::around))
         .with_state(state)
-}
-
-/// The specification of the routes, without the issuer's, which OpenID Connect specifies.
-pub fn document() -> &'static OpenApi {
-    &SPECIFIED.1
 }
 
 /// Made once a process: the simulator starts thousands of nodes in one.
@@ -59,5 +61,22 @@ static SPECIFIED: LazyLock<(Router<ApiState>, OpenApi)> = LazyLock::new(|| {
 });
 
 async fn openapi_json() -> impl axum::response::IntoResponse {
-    ([(header::CONTENT_TYPE, "application/json")], openapi::text())
+    ([(header::CONTENT_TYPE, "application/json")], openapi_text())
+}
+
+/// The specification of the routes, without the issuer's, which OpenID Connect specifies.
+pub(crate) fn openapi_text() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| openapi::text(&SPECIFIED.1));
+    &TEXT
+}
+
+fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
+    if link_page::is_page_path(path) {
+        ResponseStyle { render_error: Some(link_page::render_error), is_url_secret: true }
+    } else if path.starts_with(scim::PREFIX) {
+        ResponseStyle { render_error: Some(scim::render_error), is_url_secret: false }
+    } else {
+        let is_url_secret = route.is_some_and(|route| route.starts_with("/api/v1/external/{"));
+        ResponseStyle { render_error: None, is_url_secret }
+    }
 }

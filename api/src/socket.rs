@@ -39,9 +39,13 @@ mod quota;
 mod scrub;
 pub(crate) mod status;
 
+use api_http::layer;
+use api_http::request::AdminCall;
 use axum::middleware::from_fn_with_state;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
+
+use crate::state::ApiState;
 
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use backup::{ChunksWanted, GONE, Held, HoldOrder, LOST};
@@ -53,14 +57,7 @@ pub use people::{
 };
 pub use quota::{QuotaLine, QuotaList};
 pub use scrub::{ScrubOrder, ScrubStep};
-pub use status::{DriveLine, JobTotals, Member, Status};
-
-use crate::layer;
-use crate::state::ApiState;
-
-/// Marks a request that came through the private socket.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct AdminCall;
+pub use status::{DriveLine, JobTotals, LoopLine, Member, Status};
 
 /// The routes of the private socket; binding it is the binary's.
 pub fn router(state: ApiState) -> Router {
@@ -83,7 +80,7 @@ pub fn router(state: ApiState) -> Router {
         .route("/backup/tables", get(backup::tables))
         .route("/backup/chunks", post(backup::chunks))
         .route("/keys/rotate", post(order::rotate))
-        .layer(from_fn_with_state(state.clone(), layer::around))
+        .layer(from_fn_with_state(layer::LayerState::json(&state), layer::around))
         .layer(Extension(AdminCall))
         .with_state(state)
 }

@@ -3,15 +3,18 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use api_dav::wopi::WopiState;
+use api_http::metrics::Metrics;
+use api_http::proxy::TrustedProxies;
+use api_http::serve::ServeSettings;
+use api_http::state::{HttpParts, HttpState};
+use api_identity::auth::Authenticator;
+use api_identity::state::IdentityState;
 use api_ops::Ops;
+use axum::extract::FromRef;
 use node_base::Release;
 use node_base::buffer::Buffers;
 use node_world::World;
-
-use crate::auth::Authenticator;
-use crate::metrics::Metrics;
-use crate::proxy::{self, TrustedProxies};
-use crate::serve::ServeSettings;
 
 /// The parts of the HTTP surface of one node.
 pub struct Parts {
@@ -19,7 +22,7 @@ pub struct Parts {
     pub ops: Ops,
     pub identity: Authenticator,
     pub metrics: Metrics,
-    pub editor: crate::wopi::Editor,
+    pub editor: api_dav::wopi::Editor,
     pub connectors: api_connectors::Connectors,
     pub providers: api_search::Providers,
     pub search: api_search::SearchSlot,
@@ -35,30 +38,70 @@ pub struct Parts {
 /// Bytes of buffers that are kept for the next uploads.
 const BUFFERS_KEPT_MAX: usize = 16 << 20;
 
-/// The parts, shared by all requests.
-#[derive(Clone)]
-pub struct ApiState {
-    parts: Arc<Parts>,
-    /// What chunks that come in batches are received in.
+/// What the REST routes need beyond an [`IdentityState`].
+pub struct Services {
+    base: IdentityState,
+    editor: Arc<api_dav::wopi::Editor>,
+    pub connectors: api_connectors::Connectors,
+    pub providers: api_search::Providers,
+    pub search: api_search::SearchSlot,
+    pub webhooks: api_webhooks::Webhooks,
+    pub release: Release,
+    /// Receive the chunks of batch uploads.
     pub(crate) buffers: Buffers,
 }
 
+/// Shared by all requests. Cheap to clone.
+#[derive(Clone)]
+pub struct ApiState(Arc<Services>);
+
 impl ApiState {
     pub fn new(parts: Parts) -> Self {
-        Self { parts: Arc::new(parts), buffers: Buffers::keeping(BUFFERS_KEPT_MAX) }
-    }
-
-    /// Returns the path of `public_url`, which a proxy strips from requests. URLs in pages and the
-    /// paths of cookies begin with it.
-    pub fn path_prefix(&self) -> &str {
-        proxy::path_prefix(&self.public_url)
+        let Parts { world, ops, metrics, settings, public_url, trusted_proxies, .. } = parts;
+        let http = HttpParts { world, ops, metrics, settings, public_url, trusted_proxies };
+        Self(Arc::new(Services {
+            base: IdentityState { http: HttpState::new(http), identity: Arc::new(parts.identity) },
+            editor: Arc::new(parts.editor),
+            connectors: parts.connectors,
+            providers: parts.providers,
+            search: parts.search,
+            webhooks: parts.webhooks,
+            release: parts.release,
+            buffers: Buffers::keeping(BUFFERS_KEPT_MAX),
+        }))
     }
 }
 
 impl Deref for ApiState {
-    type Target = Parts;
+    type Target = Services;
 
-    fn deref(&self) -> &Parts {
-        &self.parts
+    fn deref(&self) -> &Services {
+        &self.0
+    }
+}
+
+impl Deref for Services {
+    type Target = IdentityState;
+
+    fn deref(&self) -> &IdentityState {
+        &self.base
+    }
+}
+
+impl AsRef<IdentityState> for ApiState {
+    fn as_ref(&self) -> &IdentityState {
+        self
+    }
+}
+
+impl FromRef<ApiState> for IdentityState {
+    fn from_ref(state: &ApiState) -> Self {
+        state.base.clone()
+    }
+}
+
+impl FromRef<ApiState> for WopiState {
+    fn from_ref(state: &ApiState) -> Self {
+        Self { base: state.base.clone(), editor: Arc::clone(&state.editor) }
     }
 }

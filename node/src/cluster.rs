@@ -145,7 +145,7 @@ pub(crate) fn init(settings: &Settings, flags: &str, as_json: bool) -> Result<()
         let node = Node::start(world, &founded, addresses, release())
             .await
             .map_err(|error| start_failure(&error))?;
-        let token = node.ops().invite(24 * 3_600, 1).await;
+        let token = node.ops().cluster().invite(24 * 3_600, 1).await;
         let first = node.first_sign_in.clone();
         let stopped = node.stop().await;
         let token =

@@ -388,7 +388,8 @@ impl Cluster {
         let started = started.map_err(|error| format!("does not start: {}", chain(&error)))?;
         if node == FOUNDER && lock(&self.0.invitation).is_none() {
             let ops = started.ops().clone();
-            let inviting = world.spawn(async move { ops.invite(INVITATION_SECONDS, JOINS).await });
+            let inviting =
+                world.spawn(async move { ops.cluster().invite(INVITATION_SECONDS, JOINS).await });
             let Ok(invited) = inviting.await else { return Ok(None) };
             *lock(&self.0.invitation) = Some(invited.map_err(|error| chain(&error))?);
         }

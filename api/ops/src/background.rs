@@ -20,43 +20,10 @@ use crate::call::Ops;
 use crate::error::OpError;
 use crate::jobs::{self, JobRunner};
 use crate::lease::Retired;
+use crate::loops::LoopMonitor;
 use crate::mail::MailWorker;
+use crate::settings::BackgroundSettings;
 use crate::{lost, recode, verify};
-
-/// How often a node looks after things.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct BackgroundSettings {
-    /// Milliseconds between two rounds of upkeep.
-    pub round_ms: u64,
-    /// Rows that one maintenance command, or one step of a job, touches at most.
-    pub rows_per_command: u32,
-    /// Seconds between two looks for what has expired.
-    pub expire_seconds: u64,
-    /// Seconds after which the node writes under another lease.
-    pub lease_seconds: u64,
-    /// Seconds of log time that deleted bytes stay in the drives' trash.
-    pub trash_seconds: u64,
-    /// Where less of a node's drives is free, what can wait takes no more of them, and their trash
-    /// is emptied after an hour.
-    pub free_percent: u64,
-    /// Seconds between two searches of the drives for bytes that nothing names.
-    pub orphan_seconds: u64,
-}
-
-impl Default for BackgroundSettings {
-    fn default() -> Self {
-        Self {
-            round_ms: 1_000,
-            rows_per_command: jobs::STEP_ROWS_DEFAULT,
-            expire_seconds: 30,
-            lease_seconds: 3_600,
-            trash_seconds: 24 * 3_600,
-            free_percent: 10,
-            orphan_seconds: 6 * 3_600,
-        }
-    }
-}
 
 /// Commands of one kind in one round: what is left waits for the next.
 const COMMANDS_PER_ROUND: u32 = 20;
@@ -144,11 +111,10 @@ impl Upkeeper {
     }
 
     async fn run(mut self) {
+        let monitor = LoopMonitor::new(&self.ops, "maintenance");
         loop {
             self.ops.world.sleep(Duration::from_millis(self.settings.round_ms)).await;
-            if let Err(error) = self.round().await {
-                tracing::debug!(%error, "a round of upkeep ended early");
-            }
+            monitor.report(self.round().await);
         }
     }
 
@@ -180,7 +146,7 @@ impl Upkeeper {
         {
             self.repeat(command::upkeep::Expire { limit }).await?;
             self.expired_at = Some(self.ops.world.now());
-            self.ops.sweep_links(limit).await?;
+            self.ops.links().sweep_links(limit).await?;
         }
         let pending = self
             .ops

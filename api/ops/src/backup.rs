@@ -28,38 +28,51 @@ pub enum Copied {
     Lost,
 }
 
+/// The operations of backups.
+#[derive(Clone, Copy)]
+pub struct BackupOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn backup(&self) -> BackupOps<'_> {
+        BackupOps { ops: self }
+    }
+}
+
+impl BackupOps<'_> {
     /// Holds what is condemned from now on, or goes on holding what `hold` names; no seconds end
     /// it. Answers its number.
     ///
     /// # Errors
     /// The refusal where it had ended, or why nothing could be agreed.
-    pub async fn hold(&self, hold: Option<u64>, seconds: u32) -> Result<u64, OpError> {
-        self.propose_as_node(command::upkeep::Hold { hold, seconds }).await
+    pub async fn hold(self, hold: Option<u64>, seconds: u32) -> Result<u64, OpError> {
+        self.ops.propose_as_node(command::upkeep::Hold { hold, seconds }).await
     }
 
     /// A moment of the tables that shows all that was acknowledged before.
     ///
     /// # Errors
     /// Why nothing could be read.
-    pub async fn copy_tables(&self) -> Result<Moment, OpError> {
-        Ok(self.raft.moment().await?)
+    pub async fn copy_tables(self) -> Result<Moment, OpError> {
+        Ok(self.ops.raft.moment().await?)
     }
 
     /// The plain bytes of a tenant's chunk.
     ///
     /// # Errors
     /// When it cannot be read just now.
-    pub async fn copy_chunk(&self, tenant: TenantId, hash: Sha256) -> Result<Copied, OpError> {
+    pub async fn copy_chunk(self, tenant: TenantId, hash: Sha256) -> Result<Copied, OpError> {
         let (mut tries, mut lacking) = (TRIES, None);
         loop {
-            let began = self.world.now();
-            let found = self.read_local(move |tables| chunk::present(tables, tenant, hash)).await?;
+            let began = self.ops.world.now();
+            let found =
+                self.ops.read_local(move |tables| chunk::present(tables, tenant, hash)).await?;
             let Some(found) = found else { return Ok(Copied::Gone) };
             let key = ChunkKey { tenant, hash, generation: found.generation };
             tries -= 1;
-            let read = self.store.get_behind(&key).await;
-            self.store.transfers().rest_since(&self.world, began).await;
+            let read = self.ops.store.get_behind(&key).await;
+            self.ops.store.transfers().rest_since(&self.ops.world, began).await;
             match read {
                 Ok(plain) => return Ok(Copied::Whole(plain)),
                 // Not where it was coded anew meanwhile.

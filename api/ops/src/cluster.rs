@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use chunkstore::Told;
 use node_base::{ClusterMap, Duration, NodeId, Profile, Release, Sha256, sha256};
 use raft_meta::query::chunk::{self, Collecting};
-use raft_meta::query::level;
+use raft_meta::query::{self, level};
 use raft_meta::table::cluster::{
     Authorities, Clusters, Maps, Node, Nodes, Releases, RepairRates, Seat,
 };
-use raft_meta::{Reader, TableError, command, query, table};
+use raft_meta::{Reader, TableError, command, table};
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -18,7 +18,19 @@ use crate::error::OpError;
 const UNSEATED_WITHIN: Duration = Duration::from_secs(20);
 const UNSEATED_LOOK: Duration = Duration::from_millis(50);
 
+/// The operations of cluster membership and status.
+#[derive(Clone, Copy)]
+pub struct ClusterOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn cluster(&self) -> ClusterOps<'_> {
+        ClusterOps { ops: self }
+    }
+}
+
+impl ClusterOps<'_> {
     /// Makes a token with which so many nodes can join within so many seconds of log time. The
     /// cluster keeps its hash alone: it cannot be told again. Where nodes have to prove who they
     /// are, the SHA-256 of the cluster's authority follows: by it the node that joins knows the
@@ -26,7 +38,7 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal of a number that is too large, or why nothing could be agreed.
-    pub async fn invite(&self, seconds: u32, uses: u32) -> Result<String, OpError> {
+    pub async fn invite(self, seconds: u32, uses: u32) -> Result<String, OpError> {
         self.invite_by(None, seconds, uses).await
     }
 
@@ -34,17 +46,12 @@ impl Ops {
     ///
     /// # Errors
     /// As above.
-    pub async fn invite_for(
-        &self,
-        call: &Call,
-        seconds: u32,
-        uses: u32,
-    ) -> Result<String, OpError> {
+    pub async fn invite_for(self, call: &Call, seconds: u32, uses: u32) -> Result<String, OpError> {
         self.invite_by(Some(call), seconds, uses).await
     }
 
     async fn invite_by(
-        &self,
+        self,
         call: Option<&Call>,
         seconds: u32,
         uses: u32,
@@ -53,26 +60,26 @@ impl Ops {
         let secret = sha256(token.as_bytes());
         let add = command::cluster::AddJoinToken { secret, seconds, uses };
         let mut known_by = String::new();
-        if self.world.net().credentials().is_some() {
+        if self.ops.world.net().credentials().is_some() {
             let authority = |tables: &dyn Reader| table::get::<Authorities>(tables, &());
             let authority =
-                self.read_linearizable(authority).await?.ok_or(OpError::unavailable())?;
+                self.ops.read_linearizable(authority).await?.ok_or(OpError::unavailable())?;
             known_by = format!(".{}", sha256(&authority.certificate));
         }
         match call {
-            Some(call) => self.propose(call, add).await?,
-            None => self.propose_as_node(add).await?,
+            Some(call) => self.ops.propose(call, add).await?,
+            None => self.ops.propose_as_node(add).await?,
         }
         Ok(token + &known_by)
     }
 
     /// Random; under an idempotency key what nobody but the cluster could make of that key, so that
     /// the token can be told again though it is kept nowhere.
-    async fn join_secret(&self, call: Option<&Call>) -> Result<Sha256, OpError> {
+    async fn join_secret(self, call: Option<&Call>) -> Result<Sha256, OpError> {
         let keyed = call.and_then(|call| Some((call.actor.as_user()?, call.remember.as_ref()?)));
         let Some((caller, remember)) = keyed else {
             let mut secret = [0; 32];
-            self.world.fill_random(&mut secret);
+            self.ops.world.fill_random(&mut secret);
             return Ok(Sha256(secret));
         };
         let whose = format!("join token {} {} {} ", caller.tenant, caller.user, remember.key);
@@ -83,8 +90,9 @@ impl Ops {
     ///
     /// # Errors
     /// Why the cluster's tables cannot be looked at.
-    pub async fn secret_of(&self, words: &[u8]) -> Result<Sha256, OpError> {
-        let cluster = self.read_linearizable(|tables| table::get::<Clusters>(tables, &())).await?;
+    pub async fn secret_of(self, words: &[u8]) -> Result<Sha256, OpError> {
+        let cluster =
+            self.ops.read_linearizable(|tables| table::get::<Clusters>(tables, &())).await?;
         let own = cluster.ok_or(OpError::unavailable())?.cursor_key;
         let made = sha256(&[&own, words].concat());
         // Twice, so that who knows one cannot go on from there.
@@ -95,8 +103,8 @@ impl Ops {
     ///
     /// # Errors
     /// When the tables of this node cannot be read.
-    pub async fn addresses(&self) -> Result<Vec<String>, OpError> {
-        let rows = self.read_local(|tables| table::all::<Nodes>(tables, &())).await?;
+    pub async fn addresses(self) -> Result<Vec<String>, OpError> {
+        let rows = self.ops.read_local(|tables| table::all::<Nodes>(tables, &())).await?;
         let here = rows.into_iter().map(|(_, row)| row);
         let here = here.filter(|row| row.seat != Seat::Removed && !row.is_out);
         Ok(here.map(|row| row.address).filter(|address| !address.is_empty()).collect())
@@ -106,9 +114,9 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal when it has to be drained first, or there is no such node.
-    pub async fn remove_drained(&self, node: NodeId) -> Result<(), OpError> {
+    pub async fn remove_drained(self, node: NodeId) -> Result<(), OpError> {
         let remove = command::cluster::RemoveDrained { node };
-        self.propose_as_node(remove).await?;
+        self.ops.propose_as_node(remove).await?;
         self.wait_until_unseated(node).await
     }
 
@@ -116,13 +124,13 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal when nobody would be left who may vote, or there is no such node.
-    pub async fn set_seat(&self, node: NodeId, seat: Seat) -> Result<(), OpError> {
+    pub async fn set_seat(self, node: NodeId, seat: Seat) -> Result<(), OpError> {
         let set = command::cluster::SetSeat { node, seat };
-        self.propose_as_node(set).await?;
+        self.ops.propose_as_node(set).await?;
         match seat {
             Seat::Removed => self.wait_until_unseated(node).await,
             // Who drains it looks next, at this node's tables, how far that is.
-            Seat::Drains => self.read_linearizable(|_| Ok(())).await,
+            Seat::Drains => self.ops.read_linearizable(|_| Ok(())).await,
             Seat::MayVote | Seat::Learns => Ok(()),
         }
     }
@@ -131,9 +139,9 @@ impl Ops {
     ///
     /// # Errors
     /// The refusal of a rate that would all but stop it.
-    pub async fn set_repair_rate(&self, bytes_per_second: Option<u64>) -> Result<(), OpError> {
+    pub async fn set_repair_rate(self, bytes_per_second: Option<u64>) -> Result<(), OpError> {
         let set = command::cluster::SetRepairRate { bytes_per_second };
-        self.propose_as_node(set).await?;
+        self.ops.propose_as_node(set).await?;
         Ok(())
     }
 
@@ -142,17 +150,17 @@ impl Ops {
     ///
     /// # Errors
     /// When that takes long.
-    pub async fn wait_until_unseated(&self, node: NodeId) -> Result<(), OpError> {
-        let begun = self.world.now();
+    pub async fn wait_until_unseated(self, node: NodeId) -> Result<(), OpError> {
+        let begun = self.ops.world.now();
         loop {
-            let status = self.raft.status();
+            let status = self.ops.raft.status();
             if status.are_voters_certain && !status.voters.contains(node) {
                 return Ok(());
             }
-            if self.world.now().since(begun) >= UNSEATED_WITHIN {
+            if self.ops.world.now().since(begun) >= UNSEATED_WITHIN {
                 return Err(OpError::unavailable());
             }
-            self.world.sleep(UNSEATED_LOOK).await;
+            self.ops.world.sleep(UNSEATED_LOOK).await;
         }
     }
 }
@@ -205,13 +213,13 @@ impl ClusterStatus {
     }
 }
 
-impl Ops {
+impl ClusterOps<'_> {
     /// How all nodes stand. Those that do not answer in a while are told as they were known last.
     ///
     /// # Errors
     /// When the tables of this node cannot be read.
-    pub async fn cluster_status(&self) -> Result<ClusterStatus, OpError> {
-        let rows = self.read_local(|tables| {
+    pub async fn cluster_status(self) -> Result<ClusterStatus, OpError> {
+        let rows = self.ops.read_local(|tables| {
             Ok::<_, TableError>((
                 table::all::<Nodes>(tables, &())?,
                 table::all::<Maps>(tables, &())?,
@@ -225,11 +233,11 @@ impl Ops {
         let (rows, maps, coding, coded, collecting, rate, (level, releases)) = rows.await?;
         let mut releases: BTreeMap<(u64,), Release> = releases.into_iter().collect();
         let maps: Vec<ClusterMap> = maps.into_iter().map(|(_, map)| map).collect();
-        let (progress, told) = tokio::join!(self.raft.progress(), self.store.told());
+        let (progress, told) = tokio::join!(self.ops.raft.progress(), self.ops.store.told());
         let mut progress = progress.unwrap_or_default();
         let mut told: BTreeMap<NodeId, _> = told.into_iter().collect();
-        let raft = self.raft.status();
-        progress.extend(raft.applied_entry.map(|entry| (self.node, entry)));
+        let raft = self.ops.raft.status();
+        progress.extend(raft.applied_entry.map(|entry| (self.ops.node, entry)));
         let leads_there =
             |node: NodeId| maps.iter().any(|map| map.drives.iter().any(|drive| drive.node == node));
         let nodes = rows.into_iter().map(|(_, row)| {
@@ -238,7 +246,7 @@ impl Ops {
                 release: releases.remove(&(id.0,)),
                 leads: raft.leader == Some(id),
                 votes: raft.voters.contains(id),
-                is_up: id == self.node || progress.contains_key(&id) || drives.is_some(),
+                is_up: id == self.ops.node || progress.contains_key(&id) || drives.is_some(),
                 applied_entry: progress.get(&id).copied(),
                 is_needed: leads_there(id),
                 drives,
@@ -273,39 +281,40 @@ pub struct ClusterSummary {
     pub collecting: Collecting,
 }
 
-impl Ops {
+impl ClusterOps<'_> {
     /// Returns the cluster's figures from this node's metadata, which may be stale.
     ///
     /// # Errors
     /// If this node's metadata cannot be read.
-    pub async fn cluster_summary(&self) -> Result<ClusterSummary, OpError> {
-        self.read_local(|tables| {
-            let rows = table::all::<Nodes>(tables, &())?;
-            let members =
-                || rows.iter().map(|(_, row)| row).filter(|row| row.seat != Seat::Removed);
-            let count = |is: fn(&Node) -> bool| members().filter(|row| is(row)).count() as u64;
-            Ok(ClusterSummary {
-                nodes_in: count(Node::is_in),
-                nodes_draining: count(|row| row.seat == Seat::Drains && !row.is_out),
-                nodes_out: count(|row| row.is_out),
-                layouts: table::all::<Maps>(tables, &())?.len() as u64,
-                level: level::agreed(tables)?,
-                collecting: chunk::collecting(tables, query::log_time(tables)?)?,
+    pub async fn cluster_summary(self) -> Result<ClusterSummary, OpError> {
+        self.ops
+            .read_local(|tables| {
+                let rows = table::all::<Nodes>(tables, &())?;
+                let members =
+                    || rows.iter().map(|(_, row)| row).filter(|row| row.seat != Seat::Removed);
+                let count = |is: fn(&Node) -> bool| members().filter(|row| is(row)).count() as u64;
+                Ok(ClusterSummary {
+                    nodes_in: count(Node::is_in),
+                    nodes_draining: count(|row| row.seat == Seat::Drains && !row.is_out),
+                    nodes_out: count(|row| row.is_out),
+                    layouts: table::all::<Maps>(tables, &())?.len() as u64,
+                    level: level::agreed(tables)?,
+                    collecting: chunk::collecting(tables, query::log_time(tables)?)?,
+                })
             })
-        })
-        .await
+            .await
     }
 
     /// On the leader, returns how many log entries each responding node is behind. Otherwise empty.
-    pub async fn replication_lag(&self) -> BTreeMap<NodeId, u64> {
+    pub async fn replication_lag(self) -> BTreeMap<NodeId, u64> {
         // Read before the probe, so that entries applied meanwhile do not count as lag.
-        let status = self.raft.status();
+        let status = self.ops.raft.status();
         let (true, Some(applied)) = (status.leads && status.leader.is_some(), status.applied_entry)
         else {
             return BTreeMap::new();
         };
-        let mut progress = self.raft.progress().await.unwrap_or_default();
-        progress.insert(self.node, applied);
+        let mut progress = self.ops.raft.progress().await.unwrap_or_default();
+        progress.insert(self.ops.node, applied);
         progress.into_iter().map(|(node, entry)| (node, applied.saturating_sub(entry))).collect()
     }
 }

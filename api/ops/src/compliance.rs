@@ -47,13 +47,25 @@ fn stale(call: &Call) -> Call {
     Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) }
 }
 
+/// The operations of retention and exports.
+#[derive(Clone, Copy)]
+pub struct ComplianceOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn compliance(&self) -> ComplianceOps<'_> {
+        ComplianceOps { ops: self }
+    }
+}
+
+impl ComplianceOps<'_> {
     /// Returns what a policy with these terms would do now.
     ///
     /// # Errors
     /// If the caller is no administrator, or the terms are invalid.
     pub async fn preview_retention(
-        &self,
+        self,
         call: &Call,
         replaces: Option<RetentionPolicyId>,
         terms: &RetentionTerms,
@@ -62,7 +74,7 @@ impl Ops {
         let (mut preview, mut after) = (PolicyPreview::default(), None);
         loop {
             let terms = terms.clone();
-            let page = self.query(&reader, move |tables, viewer| {
+            let page = self.ops.query(&reader, move |tables, viewer| {
                 let draft = (replaces, &terms);
                 let next = retention::preview(tables, viewer, draft, after, &mut preview)?;
                 Ok((preview, next))
@@ -81,7 +93,7 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator, or the policy is invalid or unconfirmed.
     pub async fn put_retention_policy(
-        &self,
+        self,
         call: &Call,
         policy: PutPolicy,
         confirmed: Option<&str>,
@@ -104,16 +116,17 @@ impl Ops {
                 return Err(invalid("confirmation", rule));
             }
         }
-        self.propose(call, policy).await
+        self.ops.propose(call, policy).await
     }
 
     async fn held_files(
-        &self,
+        self,
         call: &Call,
         hold: (LegalHoldId, Timestamp),
         after: Option<FileId>,
     ) -> Result<HeldFiles, OpError> {
-        self.query(call, move |tables, viewer| export::held_files(tables, viewer, hold, after))
+        self.ops
+            .query(call, move |tables, viewer| export::held_files(tables, viewer, hold, after))
             .await
     }
 
@@ -121,7 +134,7 @@ impl Ops {
     ///
     /// # Errors
     /// If the caller is no administrator, or the hold is unknown or released.
-    pub async fn create_export(&self, call: &Call, hold: LegalHoldId) -> Result<ExportId, OpError> {
+    pub async fn create_export(self, call: &Call, hold: LegalHoldId) -> Result<ExportId, OpError> {
         let mut reader = Call::new(call.actor.clone());
         let (mut contents, mut after) = (ExportContents::default(), None);
         let (mut versions, mut bytes, mut last) = (0, 0, None);
@@ -143,7 +156,7 @@ impl Ops {
             }
             after = page.next;
             if after.is_none() {
-                return self.propose(call, CreateExport { hold, contents }).await;
+                return self.ops.propose(call, CreateExport { hold, contents }).await;
             }
             reader = stale(call);
         }
@@ -154,13 +167,14 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator, the part does not exist, or the hold has been released.
     pub async fn open_export(
-        &self,
+        self,
         call: &Call,
         id: ExportId,
         part: Option<u32>,
     ) -> Result<ExportParts, OpError> {
         let call = Call::new(call.actor.clone());
-        let row = self.query(&call, move |tables, viewer| export::get(tables, viewer, id)).await?;
+        let row =
+            self.ops.query(&call, move |tables, viewer| export::get(tables, viewer, id)).await?;
         let ends = &row.contents.part_ends;
         let part = part.unwrap_or(u32::from(ends.is_empty()));
         let Some(index) = (part as usize).checked_sub(1).filter(|index| *index <= ends.len())
@@ -172,9 +186,10 @@ impl Ops {
         // A released hold or a budget that is used up is reported before the response starts.
         self.held_files(&call, hold, after).await?;
         let user = Some(call.user());
-        Box::pin(self.check_budget(call.tenant(), user, BudgetKind::EgressBytes, 1)).await?;
-        self.propose(&call, RecordExportDownload { id, part }).await?;
-        let source = ExportSource { ops: self.clone(), call: stale(&call), hold, end };
+        Box::pin(self.ops.limits().check_budget(call.tenant(), user, BudgetKind::EgressBytes, 1))
+            .await?;
+        self.ops.propose(&call, RecordExportDownload { id, part }).await?;
+        let source = ExportSource { ops: self.ops.clone(), call: stale(&call), hold, end };
         let pages = stream::try_unfold((source.clone(), Some(after)), ExportSource::next_page);
         let parts = pages
             .map_ok(|files| stream::iter(files).map(Ok::<_, OpError>))
@@ -201,7 +216,7 @@ type Position = (ExportSource, Option<Option<FileId>>);
 impl ExportSource {
     async fn next_page(position: Position) -> Result<Option<(Vec<HeldFile>, Position)>, OpError> {
         let (source, Some(after)) = position else { return Ok(None) };
-        let mut page = source.ops.held_files(&source.call, source.hold, after).await?;
+        let mut page = source.ops.compliance().held_files(&source.call, source.hold, after).await?;
         page.files.retain(|file| source.end.is_none_or(|end| file.id <= end));
         let next = page.next.filter(|next| source.end.is_none_or(|end| *next < end));
         Ok(Some((page.files, (source, next.map(Some)))))

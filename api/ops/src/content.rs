@@ -11,14 +11,16 @@ use node_base::{FileId, Sha256, Sha256Hasher, TenantId};
 use node_world::Task;
 use raft::Consistency;
 use raft_meta::query::version::{self, ChunksPage, Numbered};
+use raft_meta::query::{self};
 use raft_meta::table::item::{ChunkRef, Content};
-use raft_meta::{Actor, Reader, TableError, query};
-use tokio::sync::OwnedSemaphorePermit;
+use raft_meta::{Actor, Reader, TableError};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::audit::ReadKind;
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::limits::EgressCharge;
+use crate::meter::Meter;
 
 pub use raft_meta::query::version::Which;
 
@@ -27,7 +29,15 @@ const HASHED_AT_ONCE: usize = 4 << 20;
 /// Bytes of chunks that are read together.
 const READ_AT_ONCE: usize = 1 << 20;
 /// Readings on a node that are ahead of who reads: their bytes wait for as long as that takes.
-pub(crate) const AHEAD_MAX: usize = 64;
+const AHEAD_MAX: usize = 64;
+
+struct ReadAhead(Arc<Semaphore>);
+
+impl Default for ReadAhead {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(AHEAD_MAX)))
+    }
+}
 /// The same for one reader. With several, fetching, hashing and sending overlap.
 const AHEAD_PER_READER: usize = 3;
 
@@ -69,7 +79,7 @@ impl Ops {
             .query(call, move |tables, viewer| version::get(tables, viewer, file, which))
             .await?;
         if matches!(call.actor, Actor::Link(_)) {
-            Box::pin(self.enforce_content_rules(call, (file, &numbered))).await?;
+            Box::pin(self.content_rules().enforce_content_rules(call, (file, &numbered))).await?;
         }
         Ok(self.opened(call, file, numbered))
     }
@@ -116,13 +126,18 @@ impl OpenContent {
         let charged = Box::pin(async move {
             let length = range.end.saturating_sub(range.start);
             let mut egress = EgressCharge::new(ops.clone(), &call.actor, length).await?;
-            ops.wait_for_audit_backlog().await;
-            ops.record_read(&call.actor, (file, &numbered), kind, length < numbered.version.size);
+            ops.audit().wait_for_audit_backlog().await;
+            ops.audit().record_read(
+                &call.actor,
+                (file, &numbered),
+                kind,
+                length < numbered.version.size,
+            );
             let bytes = read(&ops, ReadFor::Caller(call), numbered.version.content, range);
             Ok::<_, OpError>(bytes.inspect_ok(move |chunk| {
                 // The transfer goes on until the stream is dropped.
                 let _ = &transfer;
-                ops.meter().count_download(chunk.plain.len());
+                ops.state::<Meter>().count_download(chunk.plain.len());
                 egress.count_sent(chunk.plain.len());
             }))
         });
@@ -233,7 +248,7 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> Readings<S> {
         };
         let Some(mut now) = now.transpose()? else { return Ok(None) };
         while self.ahead.len() < AHEAD_PER_READER
-            && let Ok(place) = Arc::clone(self.ops.ahead()).try_acquire_owned()
+            && let Ok(place) = Arc::clone(&self.ops.state::<ReadAhead>().0).try_acquire_owned()
             && let Some(next) = self.begin(Some(place)).await
         {
             self.ahead.push_back(next);

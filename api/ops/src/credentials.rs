@@ -1,11 +1,11 @@
 //! Creates and revokes API keys and app passwords. Only the digest of a secret is stored.
 
 use node_base::{CredentialId, Sha256, Timestamp, UserId};
-use raft_meta::Scopes;
 use raft_meta::command::credential::{
     CreateApiKey, CreateAppPassword, NewCredential, RevokeCredential,
 };
-use raft_meta::table::{self, cluster::Clusters};
+use raft_meta::table::cluster::Clusters;
+use raft_meta::{Scopes, table};
 use ring::hmac;
 
 use crate::call::{Call, Ops};
@@ -60,10 +60,22 @@ fn without_replay(call: &Call) -> Call {
     Call { remember: None, ..call.clone() }
 }
 
+/// The operations of app passwords and API keys.
+#[derive(Clone, Copy)]
+pub struct CredentialOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
-    fn random_seed(&self) -> [u8; 32] {
+    pub fn credentials(&self) -> CredentialOps<'_> {
+        CredentialOps { ops: self }
+    }
+}
+
+impl CredentialOps<'_> {
+    fn random_seed(self) -> [u8; 32] {
         let mut seed = [0; 32];
-        self.world.fill_random(&mut seed);
+        self.ops.world.fill_random(&mut seed);
         seed
     }
 
@@ -72,9 +84,9 @@ impl Ops {
     ///
     /// # Errors
     /// If the metadata store cannot be read.
-    pub async fn login_flow_password(&self, poll_token: &str) -> Result<String, OpError> {
+    pub async fn login_flow_password(self, poll_token: &str) -> Result<String, OpError> {
         // The cluster's key never changes, so a stale read is correct.
-        let row = self.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
+        let row = self.ops.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
         let cluster = row.ok_or(OpError::unavailable())?.cursor_key;
         let material = [cluster.as_slice(), b"login flows"].concat();
         let key = hmac::Key::new(hmac::HMAC_SHA256, &material);
@@ -87,7 +99,7 @@ impl Ops {
     /// # Errors
     /// If the caller uses a credential itself, lacks one of the scopes, or the request is invalid.
     pub async fn create_app_password(
-        &self,
+        self,
         call: &Call,
         request: CredentialRequest,
     ) -> Result<IssuedCredential, OpError> {
@@ -100,14 +112,14 @@ impl Ops {
     /// # Errors
     /// Also `AlreadyExists`, if an app password with this seed exists.
     pub async fn create_app_password_from(
-        &self,
+        self,
         call: &Call,
         request: CredentialRequest,
         seed: [u8; 32],
     ) -> Result<IssuedCredential, OpError> {
         let secret = app_password_secret(seed);
         let command = CreateAppPassword { new: request.with_secret(&secret) };
-        Ok(IssuedCredential { id: self.propose(&without_replay(call), command).await?, secret })
+        Ok(IssuedCredential { id: self.ops.propose(&without_replay(call), command).await?, secret })
     }
 
     /// Creates a key for a service account.
@@ -115,25 +127,25 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator, or the request is invalid.
     pub async fn create_api_key(
-        &self,
+        self,
         call: &Call,
         account: UserId,
         request: CredentialRequest,
     ) -> Result<IssuedCredential, OpError> {
         let secret = secret(API_KEY_PREFIX, self.random_seed());
         let command = CreateApiKey { account, new: request.with_secret(&secret) };
-        Ok(IssuedCredential { id: self.propose(&without_replay(call), command).await?, secret })
+        Ok(IssuedCredential { id: self.ops.propose(&without_replay(call), command).await?, secret })
     }
 
     /// Revokes the credential with which the caller authenticated. Returns `false` if it used none.
     ///
     /// # Errors
     /// If the command cannot be committed.
-    pub async fn revoke_own_credential(&self, call: &Call) -> Result<bool, OpError> {
+    pub async fn revoke_own_credential(self, call: &Call) -> Result<bool, OpError> {
         let Some(id) = call.actor.as_user().and_then(|user| user.credential()) else {
             return Ok(false);
         };
-        self.propose(call, RevokeCredential { owner: call.user(), id }).await?;
+        self.ops.propose(call, RevokeCredential { owner: call.user(), id }).await?;
         Ok(true)
     }
 }

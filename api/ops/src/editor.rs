@@ -4,8 +4,9 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use node_base::{CredentialId, FileId, Name, TenantId, Timestamp, UserId};
 use raft_meta::query::editor::{self, EditorFile};
+use raft_meta::table;
+use raft_meta::table::cluster::Clusters;
 use raft_meta::table::item::ItemId;
-use raft_meta::table::{self, cluster::Clusters};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 
@@ -45,12 +46,24 @@ impl EditorGrant {
     }
 }
 
+/// The operations of office editors' tokens.
+#[derive(Clone, Copy)]
+pub struct EditorOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn editor(&self) -> EditorOps<'_> {
+        EditorOps { ops: self }
+    }
+}
+
+impl EditorOps<'_> {
     /// Returns the access token for a grant.
     ///
     /// # Errors
     /// If the metadata store cannot be read.
-    pub async fn sign_editor_grant(&self, grant: &EditorGrant) -> Result<String, OpError> {
+    pub async fn sign_editor_grant(self, grant: &EditorGrant) -> Result<String, OpError> {
         let mut bytes = postcard::to_allocvec(grant).expect("a grant is plain data");
         let tag = hmac::sign(&self.editor_key().await?, &bytes);
         bytes.extend(tag.as_ref());
@@ -61,18 +74,18 @@ impl Ops {
     ///
     /// # Errors
     /// If the metadata store cannot be read.
-    pub async fn verify_editor_token(&self, token: &str) -> Result<Option<EditorGrant>, OpError> {
+    pub async fn verify_editor_token(self, token: &str) -> Result<Option<EditorGrant>, OpError> {
         let key = self.editor_key().await?;
         let bytes = URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
         let signed = bytes.split_last_chunk::<TAG_BYTES>();
         let signed = signed.filter(|&(claims, tag)| hmac::verify(&key, claims, tag).is_ok());
         let grant = signed.and_then(|(claims, _)| EditorGrant::decode(claims));
-        Ok(grant.filter(|grant| self.world.wall() < grant.expires_at))
+        Ok(grant.filter(|grant| self.ops.world.wall() < grant.expires_at))
     }
 
-    async fn editor_key(&self) -> Result<hmac::Key, OpError> {
+    async fn editor_key(self) -> Result<hmac::Key, OpError> {
         // The cluster's key never changes, so a stale read is correct.
-        let row = self.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
+        let row = self.ops.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
         let cluster = row.ok_or(OpError::unavailable())?.cursor_key;
         let material = [cluster.as_slice(), b"editor tokens"].concat();
         Ok(hmac::Key::new(hmac::HMAC_SHA256, &material))

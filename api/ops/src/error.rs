@@ -1,6 +1,6 @@
 //! The errors of operations.
 
-use node_base::Duration;
+use node_base::{Duration, Timestamp};
 use raft_meta::Refusal;
 
 /// Why an operation failed. It had no effect, except where a variant says otherwise.
@@ -36,7 +36,7 @@ pub enum OpError {
     #[error("the job was cancelled")]
     JobCancelled,
     #[error("the {} rate limit of {} units a minute is exceeded", .0.dimension, .0.limit)]
-    RateLimited(crate::limits::RateStatus),
+    RateLimited(RateStatus),
 }
 
 impl OpError {
@@ -75,4 +75,16 @@ impl From<chunkstore::PutError> for OpError {
             error => Self::Unstored(Box::new(error)),
         }
     }
+}
+
+/// The state of the limit that refused a request, or else of the one with the fewest units left.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct RateStatus {
+    /// `token`, `user`, `tenant`, `visitor` or `address`.
+    pub dimension: &'static str,
+    pub limit: u64,
+    pub remaining: u64,
+    /// Seconds until a refused request fits, or until `remaining` next rises.
+    pub reset_seconds: u64,
+    pub reset_at: Timestamp,
 }

@@ -76,13 +76,25 @@ impl From {
     }
 }
 
+/// The operations of the change feed.
+#[derive(Clone, Copy)]
+pub struct FeedOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn feed(&self) -> FeedOps<'_> {
+        FeedOps { ops: self }
+    }
+}
+
+impl FeedOps<'_> {
     /// Returns the next changes of a stream. If there are none, waits at most `wait` for some.
     ///
     /// # Errors
     /// The refusal, or why the query failed.
     pub async fn changes(
-        &self,
+        self,
         call: &Call,
         stream: Stream,
         mut from: From,
@@ -90,12 +102,12 @@ impl Ops {
         wait: Duration,
     ) -> Result<ChangesPage, OpError> {
         let mut call = call.clone();
-        let deadline = self.world.now().after(wait);
+        let deadline = self.ops.world.now().after(wait);
         loop {
             // Taken before the query, so that no later write is missed.
-            let applied = self.raft.applied();
+            let applied = self.ops.raft.applied();
             let (consistency, may_wait) = (call.consistency, self.is_before(deadline));
-            let read = self.query(&call, move |tables, viewer| {
+            let read = self.ops.query(&call, move |tables, viewer| {
                 let page = feed::changes(tables, viewer, stream, from.since(consistency), limit)?;
                 let waits = may_wait && page.changes.is_empty() && !page.has_more;
                 let topics = waits.then(|| topic::of_stream(tables, viewer, stream)).transpose()?;
@@ -117,17 +129,17 @@ impl Ops {
     /// # Errors
     /// The refusal if the caller has no such device, or why the query failed.
     pub async fn preferences(
-        &self,
+        self,
         call: &Call,
         device: DeviceId,
         known: Option<&[(ShareId, Preference)]>,
         wait: Duration,
     ) -> Result<Vec<(ShareId, Preference)>, OpError> {
-        let deadline = self.world.now().after(wait);
+        let deadline = self.ops.world.now().after(wait);
         loop {
-            let applied = self.raft.applied();
+            let applied = self.ops.raft.applied();
             let device = device.clone();
-            let read = self.query(call, move |tables, viewer| {
+            let read = self.ops.query(call, move |tables, viewer| {
                 Ok((sync::device(tables, viewer, &device)?.preferences, topic::of_devices(viewer)))
             });
             let (found, topics) = read.await?;
@@ -139,50 +151,51 @@ impl Ops {
     }
 
     /// Returns the counters of callers that wait for changes on this node.
-    pub fn wait_stats(&self) -> WaitStats {
-        let WaitCounters { waiting, wakeups } = self.wait_counters();
+    pub fn wait_stats(self) -> WaitStats {
+        let WaitCounters { waiting, wakeups } = self.ops.state::<WaitCounters>();
         let [waiting, wakeups] = [waiting, wakeups].map(|count| count.load(Ordering::Relaxed));
         WaitStats { waiting, wakeups }
     }
 
-    fn is_before(&self, deadline: Instant) -> bool {
-        !deadline.since(self.world.now()).is_zero()
+    fn is_before(self, deadline: Instant) -> bool {
+        !deadline.since(self.ops.world.now()).is_zero()
     }
 
     /// Waits until a command after `applied` writes to one of `topics`, the deadline passes or the
     /// node stops. Returns whether to repeat the query.
-    async fn wait_for_write(&self, applied: u64, topics: Vec<Topic>, deadline: Instant) -> bool {
-        let _waiting = WaitGuard::new(self.wait_counters());
-        let mut watch = self.raft.watch(applied, topics);
+    async fn wait_for_write(self, applied: u64, topics: Vec<Topic>, deadline: Instant) -> bool {
+        let _waiting = WaitGuard::new(self.ops.state::<WaitCounters>());
+        let mut watch = self.ops.raft.watch(applied, topics);
         let woken = async {
             let rank = watch.woken().await;
-            self.wait_counters().wakeups.fetch_add(1, Ordering::Relaxed);
+            self.ops.state::<WaitCounters>().wakeups.fetch_add(1, Ordering::Relaxed);
             if rank > 0 {
-                self.world.sleep(QUERY_SPACING * u32::try_from(rank).unwrap_or(u32::MAX)).await;
+                self.ops.world.sleep(QUERY_SPACING * u32::try_from(rank).unwrap_or(u32::MAX)).await;
             }
         };
         tokio::select! {
             biased;
-            () = self.stopping() => false,
-            woken = self.world.within(deadline.since(self.world.now()), woken) => {
+            () = self.ops.stopping() => false,
+            woken = self.ops.world.within(deadline.since(self.ops.world.now()), woken) => {
                 // A last query at the deadline moves the cursor past changes that the caller cannot
                 // see, and notices a membership that has expired without a write.
-                woken.is_ok() || self.raft.applied() != applied
+                woken.is_ok() || self.ops.raft.applied() != applied
             }
         }
     }
 
     /// Starts a snapshot of a share, or of a folder in it.
     pub(crate) async fn snapshot(
-        &self,
+        self,
         call: &Call,
         share: ShareId,
         folder: Option<FolderId>,
     ) -> Result<Walking, OpError> {
         let walk = self
+            .ops
             .query(call, move |tables, viewer| Snapshot::begin(tables, viewer, share, folder))
             .await?;
-        Ok(Walking { ops: self.clone(), call: call.clone(), walk })
+        Ok(Walking { ops: self.ops.clone(), call: call.clone(), walk })
     }
 }
 

@@ -3,6 +3,8 @@
 //! [`files`] has the typed file operations that every protocol uses. Administration proposes
 //! commands with [`Ops::propose`] and runs named queries with [`Ops::query`], both for an actor.
 //!
+//! Every other feature has a handle too, such as [`Ops::links`], and keeps its own state.
+//!
 //! Never here: axum, http, the public API's types, JSON. Permissions are enforced when a command is
 //! applied; checks here only refuse early, before content is transferred.
 
@@ -25,33 +27,35 @@ pub mod jobs;
 mod lease;
 pub mod limits;
 pub mod links;
+pub mod loops;
 mod lost;
 pub mod mail;
+mod meter;
 mod node;
-mod passes;
 mod quota_admin;
 mod recode;
 mod repeat;
 mod scrub;
 pub mod secrets;
-mod system_feed;
+mod settings;
+mod state;
 mod upload;
 mod verify;
 mod write;
 
-pub use background::{Background, BackgroundSettings};
-pub use backup::Copied;
+pub use background::Background;
+pub use backup::{BackupOps, Copied};
 pub use call::{Call, CallState, Ops, OpsParts};
 pub use chunkstore::{Scrubbed, Stats as StorageStats, Told as NodeDrives, VerifiedChunk};
-pub use cluster::{ClusterStatus, ClusterSummary, NodeStatus};
+pub use cluster::{ClusterOps, ClusterStatus, ClusterSummary, NodeStatus};
 pub use content::{OpenContent, Which};
 pub use derived::{Derived, NewPart, ResultState};
 pub use error::OpError;
-pub use follow::{From as FollowFrom, WaitStats, Walking};
+pub use follow::{FeedOps, From as FollowFrom, WaitStats, Walking};
 pub use lease::Lease;
-pub use quota_admin::QuotaReport;
+pub use quota_admin::{QuotaOps, QuotaReport};
 pub use repeat::StoredResponse;
-pub use system_feed::FeedConsumer;
+pub use settings::BackgroundSettings;
 pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 
 /// The agreed rows, commands and questions, for those who may not name the agreement itself.

@@ -21,6 +21,7 @@ use raft_meta::{Reader, command};
 
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::loops::LoopMonitor;
 
 /// Records that are looked at together.
 const ROWS: usize = 1_000;
@@ -55,12 +56,11 @@ pub(crate) async fn run(ops: Ops, every: Duration, search_every: Duration) {
     let now = ops.world.now();
     let mut missing = Walk::new(search_every, now);
     let mut found = Walk::new(search_every.min(LOOKED_FOR_EVERY), now);
+    let monitor = LoopMonitor::new(&ops, "lost-chunks");
     loop {
         ops.world.sleep(every).await;
         let searched = search(&ops, &mut missing).await;
-        if let Err(error) = searched.and(look_again(&ops, &mut found).await) {
-            tracing::debug!(%error, "a round of looking for lost chunks ended early");
-        }
+        monitor.report(searched.and(look_again(&ops, &mut found).await));
     }
 }
 

@@ -106,17 +106,30 @@ fn targets(tables: &dyn Reader, kind: &str, of: TenantId) -> Result<Vec<QuotaTar
     Ok(all)
 }
 
+/// The operations of the operator's quota reports.
+#[derive(Clone, Copy)]
+pub struct QuotaOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn quotas(&self) -> QuotaOps<'_> {
+        QuotaOps { ops: self }
+    }
+}
+
+impl QuotaOps<'_> {
     /// Returns every quota in the cluster.
     ///
     /// # Errors
     /// If the cluster has no leader or the metadata cannot be read.
-    pub async fn all_quotas(&self) -> Result<Vec<QuotaReport>, OpError> {
-        self.read_linearizable(|tables| {
-            let quotas = table::all::<Quotas>(tables, &())?.into_iter();
-            quotas.filter_map(|((target,), _)| report(tables, target).transpose()).collect()
-        })
-        .await
+    pub async fn all_quotas(self) -> Result<Vec<QuotaReport>, OpError> {
+        self.ops
+            .read_linearizable(|tables| {
+                let quotas = table::all::<Quotas>(tables, &())?.into_iter();
+                quotas.filter_map(|((target,), _)| report(tables, target).transpose()).collect()
+            })
+            .await
     }
 
     /// Returns the targets of a kind that have this id or, ignoring case, this name. Several shares
@@ -125,23 +138,24 @@ impl Ops {
     /// # Errors
     /// If the cluster has no leader or the metadata cannot be read.
     pub async fn find_quota_targets(
-        &self,
+        self,
         kind: String,
         tenant: TenantId,
         name: &str,
     ) -> Result<Vec<QuotaReport>, OpError> {
         let name = name.trim().to_lowercase();
-        self.read_linearizable(move |tables| {
-            let matches = |found: &QuotaReport| {
-                found.id.eq_ignore_ascii_case(&name) || found.name.to_lowercase() == name
-            };
-            let mut found = Vec::new();
-            for target in targets(tables, &kind, tenant)? {
-                found.extend(report(tables, target)?.filter(matches));
-            }
-            Ok(found)
-        })
-        .await
+        self.ops
+            .read_linearizable(move |tables| {
+                let matches = |found: &QuotaReport| {
+                    found.id.eq_ignore_ascii_case(&name) || found.name.to_lowercase() == name
+                };
+                let mut found = Vec::new();
+                for target in targets(tables, &kind, tenant)? {
+                    found.extend(report(tables, target)?.filter(matches));
+                }
+                Ok(found)
+            })
+            .await
     }
 
     /// Counts quotas by the kind of their target and by state: `ok`, `warning` or `full`. An exempt
@@ -150,33 +164,35 @@ impl Ops {
     /// # Errors
     /// If this node's metadata cannot be read.
     pub async fn quota_counts(
-        &self,
+        self,
     ) -> Result<BTreeMap<(&'static str, &'static str), u64>, OpError> {
-        self.read_local(|tables| {
-            let states = |kind| ["ok", "warning", "full"].map(|state| ((kind, state), 0));
-            let mut counts: BTreeMap<_, u64> = KINDS.into_iter().flat_map(states).collect();
-            let mut quotas = Vec::new();
-            table::scan::<Quotas>(tables, &(), &mut |(target,), quota| {
-                quotas.push((target, quota));
-                if quotas.len() < COUNTED_MAX {
-                    ControlFlow::Continue(())
-                } else {
-                    ControlFlow::Break(())
+        self.ops
+            .read_local(|tables| {
+                let states = |kind| ["ok", "warning", "full"].map(|state| ((kind, state), 0));
+                let mut counts: BTreeMap<_, u64> = KINDS.into_iter().flat_map(states).collect();
+                let mut quotas = Vec::new();
+                table::scan::<Quotas>(tables, &(), &mut |(target,), quota| {
+                    quotas.push((target, quota));
+                    if quotas.len() < COUNTED_MAX {
+                        ControlFlow::Continue(())
+                    } else {
+                        ControlFlow::Break(())
+                    }
+                })?;
+                for (target, quota) in quotas {
+                    let used = u128::from(quota::counted(tables, target)?.used_bytes);
+                    let reached = |percent: u8| {
+                        used * 100 >= u128::from(quota.limit_bytes) * u128::from(percent)
+                    };
+                    let state = match quota.exempt {
+                        false if reached(100) => "full",
+                        false if quota.warning_thresholds.into_iter().any(reached) => "warning",
+                        _ => "ok",
+                    };
+                    *counts.entry((kind(target), state)).or_default() += 1;
                 }
-            })?;
-            for (target, quota) in quotas {
-                let used = u128::from(quota::counted(tables, target)?.used_bytes);
-                let reached =
-                    |percent: u8| used * 100 >= u128::from(quota.limit_bytes) * u128::from(percent);
-                let state = match quota.exempt {
-                    false if reached(100) => "full",
-                    false if quota.warning_thresholds.into_iter().any(reached) => "warning",
-                    _ => "ok",
-                };
-                *counts.entry((kind(target), state)).or_default() += 1;
-            }
-            Ok(counts)
-        })
-        .await
+                Ok(counts)
+            })
+            .await
     }
 }

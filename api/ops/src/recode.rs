@@ -16,15 +16,16 @@
 use chunkstore::ChunkKey;
 use futures_util::StreamExt;
 use node_base::{Duration, Profile, Sha256, TenantId};
-use raft_meta::command::{Recoded, Written};
+use raft_meta::command::{self, Recoded, Written};
 use raft_meta::query::chunk::{self, Coding};
 use raft_meta::table::chunk::Chunk;
 use raft_meta::table::cluster::Maps;
-use raft_meta::{Reader, command, table};
+use raft_meta::{Reader, table};
 
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::lease::Ticket;
+use crate::loops::LoopMonitor;
 
 /// Records that are looked at in one go, and chunks that are coded at the same time.
 const ROWS: usize = 1_000;
@@ -42,21 +43,20 @@ const REST: Duration = Duration::from_secs(30);
 pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
     let mut searched = None;
     let mut searched_at = ops.world.now();
+    let monitor = LoopMonitor::new(&ops, "re-encoding");
     loop {
         ops.world.sleep(every).await;
         let rests = ops.world.now().since(searched_at) < REST;
-        match due(&ops, searched.filter(|_| rests), searched).await {
-            Ok(None) => {}
-            Ok(Some(coding)) => match search(&ops, coding, free_percent).await {
-                Ok(None) => {}
-                Ok(Some(done)) => {
-                    searched = (done == 0).then_some(coding);
-                    searched_at = ops.world.now();
-                }
-                Err(error) => tracing::debug!(%error, "a search for chunks to code ended early"),
-            },
-            Err(error) => tracing::debug!(%error, "how chunks are coded cannot be read"),
-        }
+        let round = async {
+            if let Some(coding) = due(&ops, searched.filter(|_| rests), searched).await?
+                && let Some(done) = search(&ops, coding, free_percent).await?
+            {
+                searched = (done == 0).then_some(coding);
+                searched_at = ops.world.now();
+            }
+            Ok::<_, OpError>(())
+        };
+        monitor.report(round.await);
     }
 }
 

@@ -13,16 +13,17 @@ use node_world::{Task, World};
 use raft::Consistency;
 use raft_meta::access::Viewer;
 use raft_meta::command::output::{CommitOutput, RedundantCopies};
-use raft_meta::command::{Computed, NewChunk, Received};
+use raft_meta::command::{self, Computed, NewChunk, Received};
 use raft_meta::outcome::{Expired, Invalid, Noun};
-use raft_meta::query::Denied;
+use raft_meta::query::{self, Denied};
 use raft_meta::table::item::{Content, ManifestPages};
 use raft_meta::table::upload::{Cutting, UploadState, Uploads};
-use raft_meta::{Reader, Refusal, command, query, table};
+use raft_meta::{Reader, Refusal, table};
 
 use crate::call::{Call, Ops};
 use crate::content::Pace;
 use crate::error::OpError;
+use crate::meter::Meter;
 
 /// Chunks of one batch that are on their way to the drives; more wait.
 const IN_FLIGHT_MAX: usize = 16 << 20;
@@ -253,7 +254,7 @@ impl Ops {
         upload: UploadId,
         chunks: Vec<Arrived>,
     ) -> Result<Vec<Result<Taken, OpError>>, OpError> {
-        self.meter().count_upload(chunks.iter().map(|chunk| chunk.bytes.len()).sum());
+        self.state::<Meter>().count_upload(chunks.iter().map(|chunk| chunk.bytes.len()).sum());
         let asked = chunks.iter().map(|chunk| (chunk.index, chunk.declared)).collect();
         let looked = self.look_at(call, upload, asked).await?;
         let mut taken: BTreeMap<usize, Result<Taken, OpError>> = BTreeMap::new();
@@ -287,7 +288,8 @@ impl Ops {
                 .zip(written)
                 .map(|((at, known), written)| (at, written.map(|chunk| Taken { chunk, known }))),
         );
-        self.meter().count_deduplicated(taken.values().flatten().filter(|new| new.known).count());
+        self.state::<Meter>()
+            .count_deduplicated(taken.values().flatten().filter(|new| new.known).count());
         Ok(taken.into_values().collect())
     }
 

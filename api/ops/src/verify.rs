@@ -10,6 +10,7 @@ use raft_meta::query::upkeep::{self, UnverifiedVersion};
 use crate::call::Ops;
 use crate::content::Pace;
 use crate::error::OpError;
+use crate::loops::LoopMonitor;
 
 /// Versions that are looked at between two looks at what has come.
 const TOGETHER: usize = 100;
@@ -17,15 +18,13 @@ const TOGETHER: usize = 100;
 /// Looks for what is to be verified, for ever.
 pub(crate) async fn run(ops: Ops, every: Duration) {
     let mut after = None;
+    let monitor = LoopMonitor::new(&ops, "checksums");
     loop {
         ops.world.sleep(every).await;
         if !ops.raft.status().leads {
             continue;
         }
-        match round(&ops, after).await {
-            Ok(last) => after = last,
-            Err(error) => tracing::debug!(%error, "a round of checksums ended early"),
-        }
+        after = monitor.report(round(&ops, after).await).unwrap_or(after);
     }
 }
 

@@ -10,14 +10,14 @@ use bytes::{Bytes, BytesMut};
 use chunkstore::{ChunkKey, Cutter, StoredChunk};
 use node_base::{Generation, Sha256, Sha256Hasher, TenantId};
 use node_world::Task;
-use raft_meta::Reader;
 use raft_meta::command::{NewChunk, Written};
-use raft_meta::query;
 use raft_meta::query::chunk::Standing;
+use raft_meta::{Reader, query};
 
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::lease::Ticket;
+use crate::meter::Meter;
 
 /// Bytes of one file on their way to the drives; more wait.
 const IN_FLIGHT_MAX: usize = 16 << 20;
@@ -98,7 +98,7 @@ impl FileWriter {
     /// # Errors
     /// Why a chunk before could not be written.
     pub(crate) async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
-        self.ops.meter().count_upload(bytes.len());
+        self.ops.state::<Meter>().count_upload(bytes.len());
         self.size += bytes.len() as u64;
         self.whole.update(bytes);
         self.uncut.extend_from_slice(bytes);
@@ -204,7 +204,7 @@ impl Ops {
     ) -> Result<Vec<Finished>, OpError> {
         let mut chunks = Vec::new();
         for plain in files.iter().filter(|file| !file.is_empty()).cloned() {
-            self.meter().count_upload(plain.len());
+            self.state::<Meter>().count_upload(plain.len());
             let generation = ticket.next().ok_or(OpError::unavailable())?;
             chunks.push(chunkstore::NewChunk { tenant, generation, plain, expected: None });
         }

@@ -7,6 +7,10 @@ mod transfer;
 
 use std::convert::Infallible;
 
+use api_http::error::ApiError;
+use api_http::error::link::refusal_error;
+use api_http::extract::{bearer, bounds};
+use api_http::proxy::ClientAddress;
 use api_ops::OpError;
 use api_ops::files::ListOptions;
 use api_ops::links::{Credentials, LinkClient, SESSION_LIFETIME, Visit};
@@ -22,14 +26,11 @@ use axum::extract::FromRequestParts;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, header};
 
+use crate::present;
+use crate::state::ApiState;
+
 pub(crate) use routes::routes;
 pub(crate) use transfer::{content, upload};
-
-use crate::error::ApiError;
-use crate::extract::{bearer, bounds};
-use crate::present;
-use crate::proxy::ClientAddress;
-use crate::state::ApiState;
 
 const COOKIE: &str = "scaidrive_link";
 /// Session tokens of one request that are checked.
@@ -68,27 +69,6 @@ impl<S: Sync> FromRequestParts<S> for Visitor {
             session_tokens: tokens.take(SESSION_TOKENS_MAX).map(str::to_owned).collect(),
         }))
     }
-}
-
-/// Returns the status and message for a link's refusal.
-pub(crate) fn refusal_error(refusal: LinkRefusal) -> ApiError {
-    use LinkRefusal as Why;
-    let (code, next_step) = match refusal {
-        Why::Revoked | Why::Deleted => (ErrorCode::Expired, " Create a new link."),
-        Why::Expired | Why::LimitReached => (ErrorCode::Expired, " Ask the sender for a new link."),
-        Why::Trashed => (ErrorCode::Trashed, " Ask the sender to restore it."),
-        Why::Disabled | Why::PasswordPolicy | Why::CreatorDenied | Why::IpNotAllowed => {
-            (ErrorCode::LinkNotAllowed, " Contact the sender.")
-        }
-        Why::SharingOff | Why::EmailNotAllowed | Why::ActionNotAllowed | Why::ContentBlocked => {
-            (ErrorCode::LinkNotAllowed, "")
-        }
-        Why::PasswordRequired | Why::EmailRequired | Why::WrongPassword | Why::WrongCode => {
-            (ErrorCode::LinkPasswordRequired, "")
-        }
-        Why::MailUnavailable => (ErrorCode::Unavailable, " Try again later."),
-    };
-    ApiError::new(code, format!("{refusal}{next_step}"))
 }
 
 /// Converts an error for a visitor, who has no account and learns nothing about the owner's.
@@ -140,7 +120,7 @@ async fn visit(
     action: Action,
     path: Option<&str>,
 ) -> Result<Box<Visit>, ApiError> {
-    let visit = Box::pin(state.ops.visit_link(key, &visitor.0, action, path)).await;
+    let visit = Box::pin(state.ops.links().visit_link(key, &visitor.0, action, path)).await;
     visit.map(Box::new).map_err(|error| visitor_error(state, error))
 }
 
@@ -168,7 +148,7 @@ pub(crate) async fn sign_in(
         return Err(ApiError::invalid("body", &["email"], "is required together with code"));
     }
     let credentials = Credentials { password, email, code };
-    let session = Box::pin(state.ops.sign_in_to_link(key, &visitor.0, credentials)).await;
+    let session = Box::pin(state.ops.links().sign_in_to_link(key, &visitor.0, credentials)).await;
     let session = session.map_err(|error| visitor_error(state, error))?;
     let next = session.next.map(present::link::challenge);
     Ok(LinkSession { session_token: session.token, next })

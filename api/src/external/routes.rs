@@ -1,5 +1,10 @@
 //! The JSON routes of a link, which need no account.
 
+use api_http::answer::Created;
+use api_http::error::ApiError;
+use api_http::extract::{Query, parse_json, read_body};
+use api_http::form::Form;
+use api_http::limits::Cost;
 use api_types::v1::links::{
     LinkContentQuery, LinkCredentials, LinkInfo, LinkItemList, LinkItemsQuery, LinkSession,
     LinkUploadForm, LinkUploadResult,
@@ -13,10 +18,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Visitor;
-use crate::answer::Created;
-use crate::error::ApiError;
-use crate::extract::{Query, parse_json, read_body};
-use crate::form::Form;
 use crate::state::ApiState;
 
 /// Bytes of a sign-in request.
@@ -24,11 +25,11 @@ const CREDENTIALS_MAX: usize = 16 << 10;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(describe_link))
-        .routes(routes!(authenticate_to_link))
-        .routes(routes!(list_link_items))
-        .routes(routes!(get_link_content))
-        .routes(routes!(upload_to_link))
+        .routes(Cost::METADATA.for_visitors().of_api(routes!(describe_link)))
+        .routes(Cost::WRITE.for_visitors().of_api(routes!(authenticate_to_link)))
+        .routes(Cost::LIST.for_visitors().of_api(routes!(list_link_items)))
+        .routes(Cost::CONTENT.for_visitors().of_api(routes!(get_link_content)))
+        .routes(Cost::CONTENT.for_visitors().of_api(routes!(upload_to_link)))
 }
 
 /// Describe a link to a visitor

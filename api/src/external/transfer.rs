@@ -1,5 +1,9 @@
 //! Downloads and uploads through a link.
 
+use api_http::download::{requested_bytes, serve};
+use api_http::error::ApiError;
+use api_http::form::Form;
+use api_http::preview::Preview;
 use api_ops::OpError;
 use api_ops::links::Visit;
 use api_ops::meta::table::item::ItemId;
@@ -14,12 +18,8 @@ use http::{HeaderMap, Method};
 use node_base::FileId;
 
 use super::{Visitor, normalize, visit, visitor_error};
-use crate::error::ApiError;
-use crate::form::Form;
 use crate::present::item::media_type;
-use crate::preview::Preview;
 use crate::state::ApiState;
-use crate::v1::content::{requested_bytes, serve};
 
 /// Parts of one upload form, files and other fields together.
 const FORM_PARTS_MAX: usize = 1_000;
@@ -50,7 +50,7 @@ pub(crate) async fn content(
         visit.count_archive().await.map_err(refuse)?;
     }
     let name = archive.name.clone();
-    Ok(crate::archive::respond(archive, &name, method))
+    Ok(api_http::archive::respond(archive, &name, method))
 }
 
 async fn send_file(

@@ -1,5 +1,8 @@
 //! The pages of VIEW and DOWNLOAD links: a folder's listing, and a file with its preview.
 
+use api_http::error::ApiError;
+use api_http::page::Icon;
+use api_http::preview::Preview;
 use api_types::v1::ItemType;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::links::{LinkContentQuery, LinkInfo, LinkItem, LinkItemsQuery};
@@ -9,10 +12,7 @@ use maud::{Markup, html};
 
 use super::view::{self, Summary};
 use super::{PageQuery, Visit, respond};
-use crate::error::ApiError;
 use crate::external;
-use crate::page::Icon;
-use crate::preview::Preview;
 
 /// Rows on one page of a listing.
 const PAGE_ITEMS: u32 = 500;

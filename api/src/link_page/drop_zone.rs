@@ -1,15 +1,15 @@
 //! The page of an UPLOAD link.
 
+use api_http::error::ApiError;
+use api_http::form::Form;
+use api_http::page::{Icon, alert};
 use api_types::v1::links::{LinkInfo, LinkType};
 use axum::response::Response;
 use http::StatusCode;
 use maud::{Markup, html};
 
 use super::{Visit, message, respond, view};
-use crate::error::ApiError;
 use crate::external;
-use crate::form::Form;
-use crate::page::{Icon, alert};
 
 pub(super) fn show(visit: &Visit, info: &LinkInfo) -> Response {
     page(visit, info, StatusCode::OK, "")

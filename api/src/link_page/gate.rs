@@ -1,5 +1,8 @@
 //! The forms before a link's content: password, e-mail address, one-time code, confirmation.
 
+use api_http::error::ApiError;
+use api_http::extract::{FormError, read_form};
+use api_http::page::{Icon, alert, hidden};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::links::{LinkChallenge, LinkCredentials, LinkInfo};
 use axum::body::Body;
@@ -9,10 +12,7 @@ use http::{HeaderMap, StatusCode, header};
 use maud::{Markup, html};
 
 use super::{Visit, message, respond, view};
-use crate::error::ApiError;
 use crate::external;
-use crate::issuer::{FormError, read_form};
-use crate::page::{Icon, alert, hidden};
 
 /// One of the forms. They have no `action`, so the visitor ends at the URL that they asked for.
 #[derive(Default)]

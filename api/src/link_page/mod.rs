@@ -11,6 +11,11 @@ mod view;
 
 use std::sync::LazyLock;
 
+use api_http::error::ApiError;
+use api_http::extract::Query;
+use api_http::layer::framework_error;
+use api_http::limits::Cost;
+use api_http::page::{Icon, InlineSource, Page};
 use api_types::v1::ResourceType;
 use api_types::v1::error::{Detail, ErrorCode, Loc};
 use api_types::v1::links::{LinkContentQuery, LinkCredentials, LinkInfo, LinkType};
@@ -19,15 +24,12 @@ use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use http::request::Parts;
-use http::{HeaderMap, Method, StatusCode};
+use http::{HeaderMap, Method, StatusCode, header};
 use maud::{Markup, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
-use crate::error::ApiError;
 use crate::external::{self, Visitor};
-use crate::extract::Query;
-use crate::page::{Icon, InlineSource, Page};
 use crate::state::ApiState;
 
 /// The characters that are escaped in a key.
@@ -38,12 +40,19 @@ static SCRIPT: LazyLock<InlineSource> =
 
 pub(crate) fn routes() -> Router<ApiState> {
     ["/share", "/s"].into_iter().fold(Router::new(), |router, root| {
-        let page = get(show).post(gate::submit);
+        let page = Cost::METADATA.for_visitors().of(get(show));
+        let page = page.merge(Cost::WRITE.for_visitors().of(post(gate::submit)));
         router
             .route(&format!("{root}/{{key}}"), page.clone())
             .route(&format!("{root}/{{key}}/"), page)
-            .route(&format!("{root}/{{key}}/content"), get(content))
-            .route(&format!("{root}/{{key}}/upload"), post(drop_zone::receive).get(to_page))
+            .route(
+                &format!("{root}/{{key}}/content"),
+                Cost::CONTENT.for_visitors().of(get(content)),
+            )
+            .route(
+                &format!("{root}/{{key}}/upload"),
+                Cost::CONTENT.for_visitors().of(post(drop_zone::receive).get(to_page)),
+            )
     })
 }
 
@@ -80,7 +89,7 @@ impl Visit {
     async fn info(&self) -> Result<LinkInfo, ApiError> {
         match external::info(&self.state, &self.visitor, &self.key).await {
             Err(error) if error.code == ErrorCode::Expired => {
-                let sender = self.state.ops.public_link_sender(&self.key).await?;
+                let sender = self.state.ops.links().public_link_sender(&self.key).await?;
                 let text = message(&error);
                 let text = text.replace("the sender", sender.as_deref().unwrap_or("the sender"));
                 Err(error.reword(ErrorCode::Expired, text))
@@ -194,4 +203,15 @@ pub(crate) fn error_page(status: StatusCode, error: &ApiError) -> Response {
     };
     let content = html! { .badge.warning { (icon) } h1 { (heading) } p { (text) } };
     Page { title: heading, ..Page::default() }.respond(status, &content)
+}
+
+/// Turns an error into a page for a link's visitor.
+pub(crate) fn render_error(mut response: Response) -> Response {
+    let error = response.extensions_mut().remove::<ApiError>();
+    let Some(error) = error.or_else(|| framework_error(&response)) else { return response };
+    let (page, body) = error_page(response.status(), &error).into_parts();
+    let (mut parts, _) = response.into_parts();
+    parts.headers.remove(header::CONTENT_LENGTH);
+    parts.headers.extend(page.headers);
+    Response::from_parts(parts, body)
 }

@@ -1,13 +1,12 @@
 //! The parts that the link's pages share.
 
+use api_http::page::Icon;
+use api_http::preview::Preview;
 use api_types::Time;
 use api_types::v1::links::LinkInfo;
 use maud::{Markup, html};
 use time::OffsetDateTime;
 use time::macros::format_description;
-
-use crate::page::Icon;
-use crate::preview::Preview;
 
 /// Returns the name of what is shared.
 pub(super) fn title(info: &LinkInfo) -> &str {

@@ -1,8 +1,8 @@
 //! The state of the node, its drives and the cluster, read at scrape time.
 
+use api_http::metrics::ProcessStats;
 use api_ops::{ClusterSummary, StorageStats};
 
-use super::ProcessStats;
 use super::page::Page;
 use crate::state::ApiState;
 
@@ -10,13 +10,13 @@ use crate::state::ApiState;
 pub(super) async fn write(page: &mut Page, state: &ApiState) {
     node(page, state);
     raft(page, state).await;
-    if let Ok(summary) = state.ops.cluster_summary().await {
+    if let Ok(summary) = state.ops.cluster().cluster_summary().await {
         cluster(page, &summary);
     }
     if let Ok((_, chunks)) = state.ops.coding().await {
         page.gauge("chunks_to_recode", "Chunks waiting to be re-encoded, cluster-wide", chunks);
     }
-    if let Ok(counts) = state.ops.quota_counts().await {
+    if let Ok(counts) = state.ops.quotas().quota_counts().await {
         let help = "Quotas by target kind and state: ok, warning (first threshold reached) or \
                     full; cluster-wide, the first 100000 quotas";
         page.metric("gauge", "scaidrive_quotas", help);
@@ -24,7 +24,7 @@ pub(super) async fn write(page: &mut Page, state: &ApiState) {
             page.sample(&[("target", &target), ("state", &fill)], count);
         }
     }
-    if let Ok(jobs) = state.ops.job_counts().await {
+    if let Ok(jobs) = state.ops.jobs().job_counts().await {
         let states = [
             ("queued", jobs.queued),
             ("running", jobs.running),
@@ -43,7 +43,7 @@ pub(super) async fn write(page: &mut Page, state: &ApiState) {
     shards(page, &stats);
     drives(page, &stats);
     totals(page, &stats);
-    if let Some(stats) = state.metrics.process_source.get().and_then(|read| read()) {
+    if let Some(stats) = state.metrics.process() {
         process(page, &stats);
     }
 }
@@ -99,7 +99,11 @@ async fn raft(page: &mut Page, state: &ApiState) {
     }
     let help = "Log entries that the leader has applied and a node has not. Only the leader \
                 reports it, for the nodes that respond";
-    page.gauges(("raft_node_lag_entries", "node"), help, state.ops.replication_lag().await);
+    page.gauges(
+        ("raft_node_lag_entries", "node"),
+        help,
+        state.ops.cluster().replication_lag().await,
+    );
 }
 
 fn cluster(page: &mut Page, summary: &ClusterSummary) {

@@ -4,8 +4,6 @@ pub mod audit;
 pub(crate) mod budget;
 pub mod change;
 pub mod cluster;
-pub mod conflict;
-pub mod item;
 pub mod link;
 pub mod people;
 pub mod permission;
@@ -14,9 +12,8 @@ pub(crate) mod search;
 pub mod seen;
 pub mod share;
 
+pub use api_http::present::{conflict, item};
 pub use change::change;
-pub use conflict::conflict;
-pub use item::item;
 
 /// A text that is empty where nobody wrote one.
 pub(crate) fn filled(text: &str) -> Option<String> {

@@ -11,6 +11,7 @@ use api_types::v1::users::AdminRole;
 use node_base::{GroupId, PartnerId, TenantId, UserId};
 
 use super::filled;
+pub use super::item::principal_id;
 
 pub const fn admin_role(role: rows::AdminRole) -> AdminRole {
     match role {
@@ -150,13 +151,5 @@ pub fn group_member(id: UserId, row: &rows::User) -> GroupMember {
         user_id: id.to_string(),
         email: filled(&row.email),
         display_name: filled(&row.display_name),
-    }
-}
-
-/// The text of a principal's id.
-pub fn principal_id(principal: rows::Principal) -> String {
-    match principal {
-        rows::Principal::User(user) => user.to_string(),
-        rows::Principal::Group(group) => group.to_string(),
     }
 }

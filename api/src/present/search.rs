@@ -1,5 +1,6 @@
 //! Search results and errors.
 
+use api_http::error::ApiError;
 use api_ops::meta::table::item::Body;
 use api_search::{
     Context, Health, Highlight, ItemHit, ItemHits, PassageHit, Query, Search, SearchError,
@@ -16,7 +17,6 @@ use maud::html;
 use node_base::TenantId;
 
 use super::item::{item_id, media_type, path};
-use crate::error::ApiError;
 
 pub(crate) fn results(query: Query, found: ItemHits) -> SearchResults {
     SearchResults {
@@ -145,52 +145,53 @@ pub(crate) async fn set_vectorized_at(
     files: Vec<&mut File>,
 ) -> Result<(), ApiError> {
     let ids = files.iter().filter_map(|file| file.id.parse().ok()).collect();
-    for (file, time) in files.into_iter().zip(search.vectorized_at(tenant, ids).await?) {
+    for (file, time) in
+        files.into_iter().zip(search.vectorized_at(tenant, ids).await.map_err(search_error)?)
+    {
         file.vectorized_at = time.map(Time);
     }
     Ok(())
 }
 
-impl From<SearchError> for ApiError {
-    fn from(error: SearchError) -> Self {
-        match error {
-            SearchError::Op(error) => error.into(),
-            SearchError::Disabled => Self::new(
-                ErrorCode::NotConfigured,
-                "Search is turned off on this server. An operator can turn it on with the setting \
+/// Returns the response for a failed search or preview.
+pub(crate) fn search_error(error: SearchError) -> ApiError {
+    match error {
+        SearchError::Op(error) => error.into(),
+        SearchError::Disabled => ApiError::new(
+            ErrorCode::NotConfigured,
+            "Search is turned off on this server. An operator can turn it on with the setting \
                  search.enabled.",
-            ),
-            SearchError::SemanticOff => Self::new(
-                ErrorCode::NotConfigured,
-                "Semantic search is off. An administrator can turn it on by adding an embedding \
+        ),
+        SearchError::SemanticOff => ApiError::new(
+            ErrorCode::NotConfigured,
+            "Semantic search is off. An administrator can turn it on by adding an embedding \
                  provider; keyword search works without one.",
-            ),
-            SearchError::Unavailable(_) | SearchError::Index(_) => {
-                tracing::debug!(%error, "search is unavailable");
-                Self::new(
-                    ErrorCode::Unavailable,
-                    "Search is temporarily unavailable. Retry shortly.",
-                )
-            }
-            SearchError::Provider(error) => {
-                tracing::debug!(%error, "cannot embed a query");
-                let code = match error.is_timeout() {
-                    true => ErrorCode::UpstreamTimeout,
-                    false => ErrorCode::UpstreamFailed,
-                };
-                let message = format!(
-                    "The embedding provider failed ({}). Use keyword search, or ask an \
+        ),
+        SearchError::Unavailable(_) | SearchError::Index(_) => {
+            tracing::debug!(%error, "search is unavailable");
+            ApiError::new(
+                ErrorCode::Unavailable,
+                "Search is temporarily unavailable. Retry shortly.",
+            )
+        }
+        SearchError::Provider(error) => {
+            tracing::debug!(%error, "cannot embed a query");
+            let code = match error.is_timeout() {
+                true => ErrorCode::UpstreamTimeout,
+                false => ErrorCode::UpstreamFailed,
+            };
+            let message = format!(
+                "The embedding provider failed ({}). Use keyword search, or ask an \
                      administrator to check the search status.",
-                    error.code()
-                );
-                Self::new(code, message)
-            }
-            SearchError::NoText(reason) => {
-                Self::new(ErrorCode::NotFound, format!("The file has no text: {reason}."))
-            }
-            SearchError::NoThumbnail(reason) => {
-                Self::new(ErrorCode::NotFound, format!("The file has no preview: {reason}."))
-            }
+                error.code()
+            );
+            ApiError::new(code, message)
+        }
+        SearchError::NoText(reason) => {
+            ApiError::new(ErrorCode::NotFound, format!("The file has no text: {reason}."))
+        }
+        SearchError::NoThumbnail(reason) => {
+            ApiError::new(ErrorCode::NotFound, format!("The file has no preview: {reason}."))
         }
     }
 }

@@ -1,5 +1,7 @@
 //! What `scaidrived backup` asks: a hold, the tables, and chunks.
 
+use api_http::error::ApiError;
+use api_http::extract::JsonBody;
 use api_ops::{Copied, Moment};
 use axum::Json;
 use axum::body::Body;
@@ -11,8 +13,6 @@ use http::header;
 use node_base::{Sha256, TenantId, limits};
 use serde::{Deserialize, Serialize};
 
-use crate::error::ApiError;
-use crate::extract::JsonBody;
 use crate::state::ApiState;
 
 /// Chunks of one question, and bytes of one answer: what is left out can be asked for again.
@@ -51,7 +51,7 @@ pub(super) async fn hold(
     State(state): State<ApiState>,
     JsonBody(order): JsonBody<HoldOrder>,
 ) -> Result<Json<Held>, ApiError> {
-    Ok(Json(Held { hold: state.ops.hold(order.hold, order.seconds).await? }))
+    Ok(Json(Held { hold: state.ops.backup().hold(order.hold, order.seconds).await? }))
 }
 
 fn bytes(body: Body) -> Response {
@@ -60,7 +60,7 @@ fn bytes(body: Body) -> Response {
 
 /// The tables of one moment, as they are stored in a backup.
 pub(super) async fn tables(State(state): State<ApiState>) -> Result<Response, ApiError> {
-    let moment = state.ops.copy_tables().await?;
+    let moment = state.ops.backup().copy_tables().await?;
     let parts = stream::try_unfold(moment, |mut moment: Moment| async move {
         Ok::<_, api_ops::meta::TableError>(moment.next().await?.map(|part| (part, moment)))
     });
@@ -84,7 +84,7 @@ pub(super) async fn chunks(
     let hashes = hashes.map_err(|_| invalid("hashes", "must be SHA-256 hashes in hexadecimal"))?;
     let reads = stream::iter(hashes).map(|hash| {
         let ops = state.ops.clone();
-        async move { ops.copy_chunk(tenant, hash).await }
+        async move { ops.backup().copy_chunk(tenant, hash).await }
     });
     let mut reads = std::pin::pin!(reads.buffered(AT_ONCE));
     let mut answer = BytesMut::new();

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use api_http::error::ApiError;
+use api_http::extract::JsonBody;
 use api_ops::OpError;
 use api_ops::meta::Refusal;
 use api_ops::meta::table::cluster::Seat;
@@ -11,8 +13,6 @@ use axum::extract::State;
 use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::error::ApiError;
-use crate::extract::JsonBody;
 use crate::present;
 use crate::state::ApiState;
 
@@ -86,7 +86,7 @@ pub struct RepairOrder {
 
 /// All nodes that are of the cluster.
 pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
-    let status = state.ops.cluster_status().await?;
+    let status = state.ops.cluster().cluster_status().await?;
     let last = state.ops.raft_status().last_entry;
     let nodes = present::cluster::members(&status).map(|node| present::cluster::node(node, last));
     let nodes = nodes.map(|shown| NodeLine { node: shown.id, shown }).collect();
@@ -111,7 +111,7 @@ pub(super) async fn join_token(
     JsonBody(wish): JsonBody<TokenWish>,
 ) -> Result<Json<JoinToken>, ApiError> {
     let (seconds, uses) = (wish.seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
-    let token = state.ops.invite(seconds, uses).await?;
+    let token = state.ops.cluster().invite(seconds, uses).await?;
     Ok(Json(JoinToken { token, expires_in: seconds, uses }))
 }
 
@@ -121,8 +121,8 @@ pub(super) async fn set_seat(
 ) -> Result<Json<SeatOrder>, ApiError> {
     let node = NodeId(order.node);
     let result = match order.seat {
-        NodeSeat::Removed if !order.force => state.ops.remove_drained(node).await,
-        seat => state.ops.set_seat(node, present::cluster::seat_row(seat)).await,
+        NodeSeat::Removed if !order.force => state.ops.cluster().remove_drained(node).await,
+        seat => state.ops.cluster().set_seat(node, present::cluster::seat_row(seat)).await,
     };
     if let Err(error) = result {
         let message = explain_seat_error(&state, node, error).await?;
@@ -144,7 +144,7 @@ pub(crate) async fn explain_seat_error(
             "Node {node} is the only node that may vote. Add or promote another node first."
         ));
     }
-    let status = state.ops.cluster_status().await?;
+    let status = state.ops.cluster().cluster_status().await?;
     let Some(found) = status.nodes.iter().find(|found| found.row.id == node) else {
         return Err(error.into());
     };
@@ -173,11 +173,13 @@ pub(super) async fn set_repair_rate(
     State(state): State<ApiState>,
     JsonBody(order): JsonBody<RepairOrder>,
 ) -> Result<Json<RepairOrder>, ApiError> {
-    state.ops.set_repair_rate(order.bytes_per_second).await.map_err(|error| match error {
-        OpError::Refused(Refusal::Invalid { .. }) => {
-            ApiError::invalid("body", &[], "The repair rate must be at least 1MB per second.")
-        }
-        error => error.into(),
-    })?;
+    state.ops.cluster().set_repair_rate(order.bytes_per_second).await.map_err(
+        |error| match error {
+            OpError::Refused(Refusal::Invalid { .. }) => {
+                ApiError::invalid("body", &[], "The repair rate must be at least 1MB per second.")
+            }
+            error => error.into(),
+        },
+    )?;
     Ok(Json(order))
 }

@@ -1,5 +1,8 @@
 //! Tokens without a password, for who owns the data directory.
 
+use api_http::error::ApiError;
+use api_http::extract::{JsonBody, Query};
+use api_identity::issuer::{self, LIFETIME_MAX, OwnIssuer, scopes_of};
 use api_ops::meta::table::people::UserStatus;
 use api_ops::meta::{Scopes, UserCaller};
 use api_types::v1::error::ErrorCode;
@@ -9,9 +12,6 @@ use node_base::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::people::{self, Made};
-use crate::error::ApiError;
-use crate::extract::{JsonBody, Query};
-use crate::issuer::{self, LIFETIME_MAX, OwnIssuer, scopes_of};
 use crate::state::ApiState;
 
 /// How long a token is good unless somebody says otherwise.

@@ -1,11 +1,14 @@
 //! People, tenants and partners, managed from the node itself.
 
+use api_http::error::ApiError;
+use api_http::extract::{JsonBody, Query};
+use api_identity::issuer::password::{PasswordError, generate};
 use api_ops::OpError;
-use api_ops::meta::command::NewUser;
+use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::directory;
 use api_ops::meta::table::people::{ProvisioningSource, User, UserStatus};
-use api_ops::meta::{Reader, Refusal, TableError, command};
+use api_ops::meta::{Reader, Refusal, TableError};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::users::AdminRole;
@@ -15,9 +18,6 @@ use node_base::{PartnerId, TenantId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::order::{TokenOrder, own};
-use crate::error::ApiError;
-use crate::extract::{JsonBody, Query};
-use crate::issuer::password::{PasswordError, generate};
 use crate::present;
 use crate::state::ApiState;
 

@@ -1,5 +1,7 @@
 //! The private socket's calls for `scaidrived quota`.
 
+use api_http::error::ApiError;
+use api_http::extract::JsonBody;
 use api_ops::QuotaReport;
 use api_ops::meta::command;
 use api_ops::meta::table::quota::{LimitType, Quota};
@@ -10,8 +12,6 @@ use node_base::QuotaId;
 use serde::{Deserialize, Serialize};
 
 use super::people;
-use crate::error::ApiError;
-use crate::extract::JsonBody;
 use crate::state::ApiState;
 
 /// The feature level from which a node may set quotas without a user's token.
@@ -76,7 +76,7 @@ async fn find(state: &ApiState, selector: &Selector) -> Result<QuotaReport, ApiE
         return Err(ApiError::invalid("body", &[], "A kind and a name are required."));
     };
     let tenant = people::tenant(state, selector.tenant.clone()).await?;
-    let mut found = state.ops.find_quota_targets(kind.clone(), tenant, name).await?;
+    let mut found = state.ops.quotas().find_quota_targets(kind.clone(), tenant, name).await?;
     if found.len() > 1 {
         let ids: Vec<&str> = found.iter().map(|report| report.id.as_str()).collect();
         let message = format!("Several {kind}s are named {name}. Use an id: {}.", ids.join(", "));
@@ -89,7 +89,7 @@ async fn find(state: &ApiState, selector: &Selector) -> Result<QuotaReport, ApiE
 }
 
 async fn require_level(state: &ApiState) -> Result<(), ApiError> {
-    if state.ops.cluster_summary().await?.level >= NODE_QUOTA_LEVEL {
+    if state.ops.cluster().cluster_summary().await?.level >= NODE_QUOTA_LEVEL {
         return Ok(());
     }
     let message = "This command needs feature level 2. Upgrade all nodes, or set the quota \
@@ -105,7 +105,7 @@ pub(super) async fn show(
     if selector.name.is_some() {
         return Ok(Json(QuotaList { quotas: vec![line(find(&state, &selector).await?)] }));
     }
-    let mut all = state.ops.all_quotas().await?;
+    let mut all = state.ops.quotas().all_quotas().await?;
     all.retain(|report| selector.kind.as_deref().is_none_or(|kind| kind == report.kind));
     if selector.tenant.is_some() {
         let tenant = people::tenant(&state, selector.tenant).await?;

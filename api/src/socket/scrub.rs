@@ -1,10 +1,10 @@
 //! What `scaidrived scrub` asks: to read some of this node's bytes now.
 
+use api_http::extract::JsonBody;
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 
-use crate::extract::JsonBody;
 use crate::state::ApiState;
 
 /// A scrub from the first byte on, or more of one that was begun.

@@ -1,11 +1,13 @@
 //! How this node stands, and the cluster as it sees it.
 
+use api_http::error::ApiError;
+use api_ops::loops::{self, LoopStatus};
 use axum::Json;
 use axum::extract::State;
+use node_base::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{self, ClusterLine};
-use crate::error::ApiError;
 use crate::state::ApiState;
 
 /// A node, its place in the agreement, and its drives.
@@ -29,7 +31,33 @@ pub struct Status {
     pub last_backup_at: Option<i64>,
     /// Absent in the response of a version without jobs.
     pub jobs: Option<JobTotals>,
+    /// Empty in the response of a version that does not report them.
+    #[serde(default)]
+    pub loops: Vec<LoopLine>,
     pub cluster: ClusterLine,
+}
+
+/// A background loop of this node. Times are Unix times, and cover the rounds since its start.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LoopLine {
+    pub name: String,
+    /// Whether the latest round failed.
+    pub is_failing: bool,
+    pub last_success_at: Option<i64>,
+    pub last_error_at: Option<i64>,
+    pub last_error: Option<String>,
+}
+
+fn loop_line((name, status): (&str, LoopStatus)) -> LoopLine {
+    let seconds = |at: Timestamp| at.millis().div_euclid(1_000);
+    let (last_error_at, last_error) = status.last_error.unzip();
+    LoopLine {
+        name: name.to_owned(),
+        is_failing: status.failing_since.is_some(),
+        last_success_at: status.last_success_at.map(seconds),
+        last_error_at: last_error_at.map(seconds),
+        last_error,
+    }
 }
 
 /// The cluster's jobs by state. A failed job counts for 7 days.
@@ -66,7 +94,7 @@ pub struct DriveLine {
 
 pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>, ApiError> {
     let cluster = cluster::look(&state).await?;
-    let jobs = state.ops.job_counts().await?;
+    let jobs = state.ops.jobs().job_counts().await?;
     let raft = state.ops.raft_status();
     let stats = state.ops.storage_stats();
     let members = raft.members.into_iter();
@@ -101,6 +129,7 @@ pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>
         compacted_bytes: stats.compacted_bytes,
         last_backup_at: Some(state.metrics.last_backup_at.get()).filter(|at| *at > 0),
         jobs: Some(JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed }),
+        loops: loops::statuses(&state.ops).into_iter().map(loop_line).collect(),
         cluster,
     }))
 }

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
+use api_http::serve::{HEAD_MAX, ServeSettings, serve};
 use axum::Router;
 use axum::body::Body;
 use axum::routing::get;
@@ -12,8 +13,6 @@ use node_base::Duration;
 use node_world::{Instant, World};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::sync::{mpsc, oneshot};
-
-use crate::serve::{HEAD_MAX, ServeSettings, serve};
 
 const REQUEST: &[u8] = b"GET / HTTP/1.1\r\nhost: x\r\n\r\n";
 

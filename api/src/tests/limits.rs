@@ -66,7 +66,7 @@ fn an_aborted_download_is_refunded_and_small_ones_commit_nothing() {
             desk.get(&format!("/files/{small}/content")).await.expect(200);
         }
         assert_eq!(used().await, 0);
-        ops.report_budget_use().await.expect("committed");
+        ops.limits().report_budget_use().await.expect("committed");
         assert_eq!(used().await, 200);
 
         let request = fixture.request("GET", &format!("/files/{large}/content"));
@@ -75,7 +75,7 @@ fn an_aborted_download_is_refunded_and_small_ones_commit_nothing() {
         let response = response.await.expect("infallible");
         assert_eq!(used().await, 200 + (3 << 20));
         drop(response);
-        ops.report_budget_use().await.expect("committed");
+        ops.limits().report_budget_use().await.expect("committed");
         assert_eq!(used().await, 200 + (1 << 20), "only the first chunk was read");
     });
 }

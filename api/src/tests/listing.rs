@@ -80,39 +80,3 @@ fn a_path_leads_to_its_item() {
         desk.get(&format!("/shares/{}/items", desk.share)).await.expect(422);
     });
 }
-
-#[test]
-fn a_feed_consumer_waits_for_changes_and_keeps_its_cursor() {
-    run(|fixture| async move {
-        let desk = Desk::new(fixture).await;
-        let (ops, world) = (&desk.fixture.state.ops, &desk.fixture.world);
-        let register = || ops.register_feed_consumer("search", FeedStart::Latest);
-        let mut consumer = register().await.expect("the cluster is at level 2");
-        assert_eq!(consumer.pending(Duration::from_secs(1)).await.expect("it is registered"), []);
-
-        let waiting = world.spawn(async move { consumer.pending(Duration::from_secs(60)).await });
-        world.sleep(Duration::from_secs(1)).await;
-        folder(&desk, "root", "new").await;
-        let pending = waiting.await.expect("it ends").expect("it is registered");
-        let [found] = pending[..] else { panic!("{pending:?}") };
-
-        let mut consumer = register().await.expect("it is opened again");
-        assert_eq!(consumer.pending(Duration::ZERO).await.expect("it is registered"), [found]);
-        let page = consumer.changes(found.tenant, found.acknowledged, 10).await;
-        let page = page.expect("the node is up").expect("the history is kept");
-        let (mut walk, position) = consumer.snapshot(found.tenant).await.expect("the node is up");
-        let mut items = Vec::new();
-        while !walk.is_done() {
-            items.extend(consumer.walk(&mut walk, 1).await.expect("the node is up"));
-        }
-        items.retain(|record| matches!(record, Record::Item { .. }));
-        assert!(matches!(&items[..], [Record::Item { path, .. }] if path == "/new"));
-        let current: Vec<_> = page.entries.into_iter().filter_map(|entry| entry.current).collect();
-        assert_eq!((current, page.next), (items, position));
-
-        consumer.acknowledge(found.tenant, position).await.expect("it is the latest position");
-        assert_eq!(consumer.pending(Duration::ZERO).await.expect("it is registered"), []);
-        ops.remove_feed_consumer("search").await.expect("the node is up");
-        assert!(consumer.pending(Duration::ZERO).await.is_err());
-    });
-}

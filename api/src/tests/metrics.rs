@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_http::metrics::ProcessStats;
 use axum::body::Body;
 use expect_test::expect_file;
 use serde_json::{Value, json};
 
 use crate::fixture::{Fixture, Reply, answer, run};
-use crate::metrics::ProcessStats;
 
 pub(super) async fn scrape(fixture: &Fixture) -> String {
     let request = http::Request::get("/metrics").body(Body::empty()).expect("a request");

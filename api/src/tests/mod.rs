@@ -2,6 +2,7 @@
 
 mod cluster;
 mod connections;
+mod costs;
 mod downloads;
 mod expiry;
 mod files;
@@ -16,6 +17,7 @@ mod late;
 mod limits;
 mod listing;
 mod lookups;
+mod loops;
 mod media_types;
 mod messages;
 mod metrics;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use api_identity::auth::{IdentitySettings, IssuerSettings};
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use node_base::{Duration, NodeId};
@@ -12,7 +13,6 @@ use simulator_world::{Options, Sim, Simulation};
 
 use super::keys::{EC, RSA};
 use super::sessions::{Browser, location};
-use crate::auth::{IdentitySettings, IssuerSettings};
 use crate::fixture::Fixture;
 
 const ISSUER: &str = "https://id.example.com/realm";

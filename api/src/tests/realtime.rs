@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use api_http::serve::{ServeSettings, serve};
 use axum::serve::Listener;
 use futures_util::{SinkExt, StreamExt};
 use node_base::Duration;
@@ -13,7 +14,6 @@ use tokio_tungstenite::tungstenite::Message;
 
 use super::files::{Desk, text};
 use crate::fixture::run;
-use crate::serve::{ServeSettings, serve};
 
 /// Whoever sends a pipe's end here connects.
 struct Pipes(mpsc::Receiver<DuplexStream>);

@@ -1,7 +1,8 @@
 //! The same request again, and another one, under one idempotency key.
 
-use api_ops::meta::command::ParentRef;
-use api_ops::meta::{Caller, Refusal, Remember, TypedCommand, UserCaller, command};
+use api_identity::issuer::scopes_of;
+use api_ops::meta::command::{self, ParentRef};
+use api_ops::meta::{Caller, Refusal, Remember, TypedCommand, UserCaller};
 use api_ops::parts::{Outcome, Proposal};
 use axum::body::Body;
 use http::header;
@@ -11,7 +12,6 @@ use simulator_world::DiskFaults;
 
 use super::files::{Desk, form, text};
 use crate::fixture::{Fixture, Reply, run, run_in};
-use crate::issuer::scopes_of;
 
 const NODE: NodeId = NodeId(1);
 

@@ -43,7 +43,7 @@ fn table() -> BTreeMap<(String, String), Who> {
 }
 
 fn document() -> Value {
-    serde_json::from_str(openapi::text()).expect("the document is JSON")
+    serde_json::from_str(crate::router::openapi_text()).expect("the document is JSON")
 }
 
 /// Every operation: its address, its method, and what is written about it.
@@ -66,10 +66,10 @@ fn the_document_that_is_checked_in_is_the_one_that_is_served() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/openapi.json");
     let checked_in = expect_test::expect_file![file];
     if std::env::var_os("UPDATE_EXPECT").is_some() {
-        return checked_in.assert_eq(openapi::text());
+        return checked_in.assert_eq(crate::router::openapi_text());
     }
     let known = checked_in.data();
-    let served = openapi::text();
+    let served = crate::router::openapi_text();
     let line = known.lines().zip(served.lines()).position(|(known, served)| known != served);
     let at = line.map_or("at its end".to_owned(), |line| format!("from line {} on", line + 1));
     assert!(known == served, "deploy/openapi.json differs {at}: run with UPDATE_EXPECT=1");
@@ -116,7 +116,7 @@ fn operations_have_names_of_their_own_words_and_every_reference_leads_somewhere(
             .collect();
         assert_eq!(named, said, "{method} {path}");
     }
-    let text = openapi::text();
+    let text = crate::router::openapi_text();
     for reference in text.split("\"$ref\": \"#").skip(1).filter_map(|rest| rest.split('"').next()) {
         assert!(document.pointer(reference).is_some(), "{reference} leads nowhere");
     }
@@ -199,7 +199,7 @@ fn without_a_token_nothing_answers_but_what_is_for_anybody() {
 fn the_document_is_public_and_the_metrics_are_not() {
     run(|fixture| async move {
         let served = fixture.call("GET", "", "/api/v1/openapi.json", None).await.expect(200);
-        assert_eq!(served.text(), openapi::text());
+        assert_eq!(served.text(), crate::router::openapi_text());
         fixture.call("GET", "", "/api/v1/metrics", None).await.expect(404);
     });
 }

@@ -1,5 +1,6 @@
 //! Limits on waiting connections, through a listener.
 
+use api_http::serve::ServeSettings;
 use node_base::Duration;
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
@@ -8,7 +9,6 @@ use tokio::sync::mpsc;
 use super::files::Desk;
 use super::realtime::served_by;
 use crate::fixture::run;
-use crate::serve::ServeSettings;
 
 const POLL: &str = "/sync/changes?cursor=latest&wait=60";
 const EVENTS: &str = "/sync/events";
@@ -82,7 +82,7 @@ fn polls_that_reach_the_nodes_limit_leave_room_for_other_requests() {
             drop(open.remove(0));
             server.desk.fixture.world.sleep(Duration::from_millis(100)).await;
             open.push(server.expect(token, POLL, None).await);
-            assert_eq!(server.desk.fixture.state.ops.wait_stats().waiting, 4, "{closed}");
+            assert_eq!(server.desk.fixture.state.ops.feed().wait_stats().waiting, 4, "{closed}");
         }
     });
 }

@@ -15,10 +15,10 @@ async fn poll(desk: &Desk, user: UserId, share: Option<&str>) -> Task<Reply> {
         desk.fixture.request("GET", &format!("/sync/changes?cursor=latest&wait=60{share}"));
     let request = request.header("authorization", format!("Bearer {token}"));
     let request = request.body(axum::body::Body::empty()).expect("a request");
-    let waiting = desk.fixture.state.ops.wait_stats().waiting;
+    let waiting = desk.fixture.state.ops.feed().wait_stats().waiting;
     let poll = desk.fixture.world.spawn(answer(desk.fixture.router.clone(), request));
     settle(desk).await;
-    assert_eq!(desk.fixture.state.ops.wait_stats().waiting, waiting + 1, "it waits");
+    assert_eq!(desk.fixture.state.ops.feed().wait_stats().waiting, waiting + 1, "it waits");
     poll
 }
 
@@ -30,7 +30,7 @@ async fn settle(desk: &Desk) {
 /// Returns the wakeups so far, and the requests that still wait.
 async fn counts(desk: &Desk) -> (u64, u64) {
     settle(desk).await;
-    let stats = desk.fixture.state.ops.wait_stats();
+    let stats = desk.fixture.state.ops.feed().wait_stats();
     (stats.wakeups, stats.waiting)
 }
 

@@ -1,11 +1,15 @@
 //! Handlers for partners and tenants.
 
-use api_ops::meta::command::TenantSettingsChange;
+use api_http::answer::{CreatedAs, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command::{self, TenantSettingsChange};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::{Denied, link, people};
-use api_ops::meta::table;
 use api_ops::meta::table::people::{AdminRole, Partners, Tenant as TenantRow, Tenants};
-use api_ops::meta::{Reader, Refusal, Scope, command};
+use api_ops::meta::{Reader, Refusal, Scope, table};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::admin::Tenant;
@@ -19,17 +23,16 @@ use node_base::{PartnerId, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, path_id};
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_partners, create_partner))
+        .routes(Cost::LIST.of_api(routes!(list_partners)))
+        .routes(routes!(create_partner))
         .routes(routes!(get_partner, update_partner))
-        .routes(routes!(list_partner_tenants, create_partner_tenant))
+        .routes(Cost::LIST.of_api(routes!(list_partner_tenants)))
+        .routes(routes!(create_partner_tenant))
         .routes(routes!(get_tenant, update_tenant))
 }
 

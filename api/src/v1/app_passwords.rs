@@ -1,10 +1,16 @@
 //! Handlers for app passwords, and the conversions that they share with API keys.
 
+use api_http::answer::Done;
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::credentials::{CredentialRequest, IssuedCredential};
 use api_ops::meta::command::credential::RevokeCredential;
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::credential::{self as query, CredentialView};
+use api_ops::meta::query::credential as query;
+use api_ops::meta::query::credential::CredentialView;
 use api_ops::meta::{Scope, Scopes};
 use api_types::Time;
 use api_types::v1::PageQuery;
@@ -19,16 +25,14 @@ use node_base::{UserId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::Done;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, part, path_id};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_app_passwords, create_app_password))
+        .routes(Cost::LIST.of_api(routes!(list_app_passwords)))
+        .routes(routes!(create_app_password))
         .routes(routes!(revoke_app_password))
-        .routes(routes!(list_user_app_passwords))
+        .routes(Cost::LIST.of_api(routes!(list_user_app_passwords)))
         .routes(routes!(revoke_user_app_password))
 }
 
@@ -129,7 +133,7 @@ async fn create_app_password(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateCredential>,
 ) -> Result<Response, ApiError> {
-    let issued = state.ops.create_app_password(&call, parse_request(new)?).await?;
+    let issued = state.ops.credentials().create_app_password(&call, parse_request(new)?).await?;
     created(&state, &call, call.user(), issued).await
 }
 

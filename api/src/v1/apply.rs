@@ -1,8 +1,11 @@
 //! Applying a device's changes in one commit.
 
+use api_http::error::ApiError;
+use api_http::extract::{client_ref, device, id};
+use api_http::metrics::Metrics;
+use api_identity::caller::AuthenticatedJson;
 use api_ops::files::AppliedChanges;
-use api_ops::meta::command;
-use api_ops::meta::command::{SyncChange, SyncEdit, SyncParent};
+use api_ops::meta::command::{self, SyncChange, SyncEdit, SyncParent};
 use api_ops::meta::outcome::{SyncResult, SyncStatus};
 use api_ops::meta::table::conflict::Stated;
 use api_ops::meta::table::item::ItemId;
@@ -15,9 +18,6 @@ use node_base::{TenantId, limits};
 use super::entry::{Batch, Entries};
 use super::place;
 use super::uploads::{entry_error, item_error};
-use crate::error::ApiError;
-use crate::extract::{AuthenticatedJson, client_ref, device, id};
-use crate::metrics::Metrics;
 use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::ApiState;

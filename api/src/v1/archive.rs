@@ -1,5 +1,9 @@
 //! Downloads a folder as a ZIP archive.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, invalid_query};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::download::ArchiveQuery;
 use axum::extract::{Path, State};
@@ -9,15 +13,13 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::listing::folder_ref;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, invalid_query};
 use crate::state::ApiState;
 
 /// The ids in one selection. This many fit into the longest URL.
 const SELECTION_MAX: usize = 500;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(get_folder_content))
+    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(get_folder_content)))
 }
 
 /// Download a folder as a ZIP archive
@@ -42,7 +44,7 @@ async fn get_folder_content(
     let selection = query.ids.as_deref().map(parse_selection).transpose()?;
     let archive = state.ops.files(&call).archive(folder, selection.unwrap_or_default()).await?;
     let name = archive.name.clone();
-    Ok(crate::archive::respond(archive, &name, &method))
+    Ok(api_http::archive::respond(archive, &name, &method))
 }
 
 fn parse_selection(ids: &str) -> Result<Vec<ItemId>, ApiError> {

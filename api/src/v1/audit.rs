@@ -2,6 +2,11 @@
 
 use std::net::IpAddr;
 
+use api_http::answer::Tagged;
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id, invalid_query, not_null};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::audit::Configure;
 use api_ops::meta::query::audit_log::EventFilter;
 use api_ops::{Call, OpError};
@@ -18,19 +23,15 @@ use node_base::{Sha256, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::Tagged;
-use crate::error::ApiError;
-use crate::extract::{
-    Authenticated, AuthenticatedJson, Query, bounds, id, invalid_query, not_null,
-};
 use crate::state::ApiState;
 use crate::{audit_export, present};
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_audit_events))
-        .routes(routes!(verify_audit_log))
-        .routes(routes!(get_audit_settings, update_audit_settings))
+        .routes(Cost::LIST.of_api(routes!(list_audit_events)))
+        .routes(Cost::SEARCH.of_api(routes!(verify_audit_log)))
+        .routes(Cost::LIST.of_api(routes!(get_audit_settings)))
+        .routes(routes!(update_audit_settings))
 }
 
 /// List or export audit events
@@ -66,10 +67,10 @@ async fn list_audit_events(
     };
     let tenant = call.tenant();
     if let Some(format) = more.format.or_else(|| audit_export::accepted(&headers)) {
-        let pages = Box::pin(state.ops.export_audit_events(&call, filter)).await?;
+        let pages = Box::pin(state.ops.audit().export_audit_events(&call, filter)).await?;
         return Ok(audit_export::respond(tenant, format, pages));
     }
-    let page = Box::pin(state.ops.audit_events(&call, filter, page)).await?;
+    let page = Box::pin(state.ops.audit().audit_events(&call, filter, page)).await?;
     let events = page.items.into_iter();
     let events = events.map(|(number, row)| present::audit::event(tenant, number, row));
     Ok(Json(AttributedEventList { events: events.collect(), total: page.total }).into_response())
@@ -92,7 +93,7 @@ async fn verify_audit_log(
         (Some(number), Some(chain)) => Some((number, id("query", "chain", &chain)?)),
         _ => return Err(invalid_query("chain", "must be given together with number")),
     };
-    let report = Box::pin(state.ops.verify_audit_log(&call, known)).await?;
+    let report = Box::pin(state.ops.audit().verify_audit_log(&call, known)).await?;
     let last_intact = report.broken.map_or(report.last.count, |broken| broken - 1);
     Ok(Json(AuditVerification {
         intact: report.broken.is_none(),
@@ -105,7 +106,7 @@ async fn verify_audit_log(
 }
 
 async fn settings(state: &ApiState, call: &Call) -> Result<Tagged<Json<AuditSettings>>, OpError> {
-    let (policy, mark) = state.ops.audit_policy(call).await?;
+    let (policy, mark) = state.ops.audit().audit_policy(call).await?;
     let (retention_days, record_reads) = (policy.retention_days, policy.records_reads);
     Ok(Tagged(mark, Json(AuditSettings { retention_days, record_reads })))
 }
@@ -131,8 +132,8 @@ async fn update_audit_settings(
     let retention_days = patch.retention_days.into_option();
     let records_reads = not_null("record_reads", patch.record_reads)?;
     // The reads that this node has buffered fall under the old settings.
-    state.ops.audit_policy(&call).await?;
-    Box::pin(state.ops.flush_audit_events()).await?;
+    state.ops.audit().audit_policy(&call).await?;
+    Box::pin(state.ops.audit().flush_audit_events()).await?;
     state.ops.propose(&call, Configure { retention_days, records_reads }).await?;
     Ok(settings(&state, &call).await?)
 }

@@ -1,10 +1,15 @@
 //! Sign-in endpoints for clients that know only the server's URL.
 
+use api_http::error::ApiError;
+use api_http::extract::{FormError, Query, idempotency_key, parse_json, read_body, read_form};
+use api_http::page::{Page, failure};
+use api_identity::auth::{Outside, ProviderReply};
+use api_identity::config::{auth_config, no_issuer};
+use api_identity::issuer::{self, OAuthError, exchange};
 use api_types::v1::auth::{
     AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TokenRefusal,
     TokenRequest, Tokens,
 };
-use api_types::v1::error::ErrorCode;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
@@ -14,16 +19,8 @@ use maud::html;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::auth::{DESKTOP_CALLBACK, Outside, ProviderReply, issuer_failed};
-use crate::error::ApiError;
-use crate::extract::{Query, idempotency_key, parse_json, read_body};
-use crate::issuer::{self, CLIENT_ID, FormError, OAuthError, exchange};
-use crate::page::{Page, failure};
 use crate::state::ApiState;
 
-/// What our own client asks the built-in issuer for; it gives no more than the role allows.
-pub(super) const OWN_SCOPE: &str = "openid profile email offline_access files:read files:write \
-                                    tenant:admin partner:admin admin:*";
 const JSON_MAX: usize = 16 << 10;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -34,12 +31,6 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(start_device_sign_in))
 }
 
-pub(crate) fn no_issuer() -> ApiError {
-    let sentence = "Sign-in is not configured on this server. An administrator must enable \
-        identity.built_in or set client_id for an identity provider.";
-    ApiError::new(ErrorCode::NotConfigured, sentence)
-}
-
 /// Get the sign-in configuration
 ///
 /// Returns the OAuth 2.0 endpoints and client id with which a client signs a user in.
@@ -47,32 +38,6 @@ pub(crate) fn no_issuer() -> ApiError {
     responses((status = 200, description = "The endpoints and client id.", body = AuthConfig)))]
 async fn get_auth_config(State(state): State<ApiState>) -> Result<Json<AuthConfig>, ApiError> {
     auth_config(&state).await.map(Json)
-}
-
-pub(crate) async fn auth_config(state: &ApiState) -> Result<AuthConfig, ApiError> {
-    let base = format!("{}/api/v1/auth", state.public_url.trim_end_matches('/'));
-    let token_url = format!("{base}/token");
-    if let Some(outside) = state.identity.outside() {
-        let discovery = outside.discovery().await.map_err(issuer_failed)?;
-        let has_devices = discovery.device_authorization_endpoint.is_some();
-        return Ok(AuthConfig {
-            authorize_url: outside.authorization_url(&discovery).ok_or_else(no_issuer)?,
-            token_url,
-            client_id: outside.settings.client_id.clone().ok_or_else(no_issuer)?,
-            desktop_callback_url: outside.settings.desktop_callback_url().to_owned(),
-            device_authorization_url: has_devices.then(|| format!("{base}/device")),
-            scope: Some(outside.settings.scope().to_owned()),
-        });
-    }
-    let issuer = state.identity.own().ok_or_else(no_issuer)?.issuer();
-    Ok(AuthConfig {
-        authorize_url: format!("{issuer}/authorize"),
-        token_url,
-        client_id: CLIENT_ID.to_owned(),
-        desktop_callback_url: DESKTOP_CALLBACK.to_owned(),
-        device_authorization_url: Some(format!("{issuer}/device_authorization")),
-        scope: Some(OWN_SCOPE.to_owned()),
-    })
 }
 
 /// Show an authorization code
@@ -155,7 +120,7 @@ async fn token_request(headers: &HeaderMap, body: Body) -> Result<TokenRequest, 
         let bytes = read_body(headers, body, JSON_MAX).await.map_err(FormError::Body)?;
         return parse_json(&bytes).map_err(FormError::Body);
     }
-    issuer::read_form(headers, body).await
+    read_form(headers, body).await
 }
 
 async fn trade_outside(
@@ -201,7 +166,7 @@ async fn start_device_sign_in(
     body: Body,
 ) -> Result<Response, ApiError> {
     let reject = |error, what| OAuthError::new(error, what).into_response();
-    let request: DeviceSignInRequest = match issuer::read_form(&headers, body).await {
+    let request: DeviceSignInRequest = match read_form(&headers, body).await {
         Ok(request) => request,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {

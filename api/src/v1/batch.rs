@@ -2,6 +2,12 @@
 
 use std::collections::VecDeque;
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, client_ref, id};
+use api_http::form::{Form, Part};
+use api_http::json::parse_body;
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::files::{BatchFileWrite, BatchItem as Accepted, FileDetails};
 use api_ops::meta::command::BatchTarget;
 use api_ops::meta::outcome::{BatchResult as Row, BatchStatus as RowStatus};
@@ -23,15 +29,11 @@ use utoipa_axum::routes;
 
 use super::place;
 use super::uploads::item_error;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, client_ref, id};
-use crate::form::{Form, Part};
-use crate::json::parse_body;
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(create))
+    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(create)))
 }
 
 /// The multipart form of a batch upload.

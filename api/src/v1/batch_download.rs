@@ -1,5 +1,9 @@
 //! Downloads many small files in one request.
 
+use api_http::error::ApiError;
+use api_http::extract::id;
+use api_http::limits::Cost;
+use api_identity::caller::AuthenticatedJson;
 use api_ops::files::{BATCH_READ_FILE_MAX, BatchRead};
 use api_types::Hash;
 use api_types::v1::download::{BATCH_MEDIA_TYPE, BatchDownload, BatchDownloadEntry};
@@ -16,15 +20,13 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::uploads::entry_error;
-use crate::error::ApiError;
-use crate::extract::{AuthenticatedJson, id};
 use crate::state::ApiState;
 
 /// Room for the line of JSON of a file with one chunk.
 const ENTRY_BYTES: usize = 256;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(download_files))
+    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(download_files)))
 }
 
 /// Download many small files

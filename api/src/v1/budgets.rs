@@ -1,5 +1,10 @@
 //! Handlers for budgets, rate limit settings and the state of outgoing mail.
 
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::budget::{self, BudgetView};
@@ -21,17 +26,16 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::quotas::require_sight;
-use crate::answer::{Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, path_id};
-use crate::present::budget::{self as present, kind_row, period_row};
+use crate::present::budget as present;
+use crate::present::budget::{kind_row, period_row};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_budgets))
+        .routes(Cost::LIST.of_api(routes!(list_budgets)))
         .routes(routes!(get_budgets, put_budget, remove_budgets))
-        .routes(routes!(get_rate_limits, put_rate_limits))
+        .routes(Cost::LIST.of_api(routes!(get_rate_limits)))
+        .routes(routes!(put_rate_limits))
         .routes(routes!(get_mail_status))
 }
 

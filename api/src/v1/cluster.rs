@@ -3,9 +3,13 @@
 //! These routes use the same operations as the private socket. A node is not created here: it joins
 //! by itself, with a token from here.
 
+use api_http::answer::{CreatedAs, Done};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, part};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::directory;
-use api_ops::meta::query::people;
+use api_ops::meta::query::{directory, people};
 use api_ops::meta::table::cluster::Seat;
 use api_ops::meta::{Reader, Refusal, command};
 use api_ops::{Call, ClusterStatus as Told, OpError};
@@ -20,9 +24,6 @@ use node_base::{NodeId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, part};
 use crate::present::cluster as present;
 use crate::socket::cluster::{SECONDS, USES, explain_seat_error};
 use crate::socket::health::{HealthReport, assess};
@@ -31,7 +32,8 @@ use crate::state::ApiState;
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(get_status))
-        .routes(routes!(list_nodes, admit_nodes))
+        .routes(Cost::LIST.of_api(routes!(list_nodes)))
+        .routes(routes!(admit_nodes))
         .routes(routes!(remove_node))
         .routes(routes!(drain_node))
         .routes(routes!(promote_node))
@@ -53,7 +55,7 @@ async fn require_super_admin(state: &ApiState, call: &Call) -> Result<(), OpErro
 /// The cluster, for who may see it.
 async fn look(state: &ApiState, call: &Call) -> Result<Told, OpError> {
     require_super_admin(state, call).await?;
-    state.ops.cluster_status().await
+    state.ops.cluster().cluster_status().await
 }
 
 fn nodes(state: &ApiState, told: &Told) -> Vec<Node> {
@@ -165,9 +167,9 @@ async fn admit_nodes(
     AuthenticatedJson(call, wish): AuthenticatedJson<AdmitNodes>,
 ) -> Result<CreatedAs<Json<JoinTicket>>, ApiError> {
     let (seconds, uses) = (wish.expires_in_seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
-    let token = state.ops.invite_for(&call, seconds, uses).await;
+    let token = state.ops.cluster().invite_for(&call, seconds, uses).await;
     let token = token.map_err(|error| of_body(error, ["seconds", "expires_in_seconds"]))?;
-    let via = state.ops.addresses().await?;
+    let via = state.ops.cluster().addresses().await?;
     Ok(CreatedAs(Json(JoinTicket { token, expires_in_seconds: seconds, uses, via })))
 }
 
@@ -248,7 +250,7 @@ async fn remove_node(
         state.ops.propose(&call, command::cluster::RemoveDrained { node }).await
     };
     check_seat_change(&state, node, removed).await?;
-    state.ops.wait_until_unseated(node).await?;
+    state.ops.cluster().wait_until_unseated(node).await?;
     Ok(Done)
 }
 

@@ -1,10 +1,14 @@
 //! Handlers for sync conflicts.
 
-use api_ops::meta::command;
+use api_http::answer::Tagged;
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, device, id, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::sync::{self, ConflictFilter};
-use api_ops::meta::table;
 use api_ops::meta::table::conflict::Conflicts;
+use api_ops::meta::{command, table};
 use api_types::v1::conflicts::{Conflict, ConflictList, ConflictsQuery, ResolveQuery};
 use api_types::v1::download::DispositionQuery;
 use axum::Json;
@@ -15,15 +19,15 @@ use node_base::{ConflictId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::Tagged;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, bounds, device, id, path_id};
 use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(content)).routes(routes!(resolve))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(list)))
+        .routes(Cost::CONTENT.of_api(routes!(content)))
+        .routes(routes!(resolve))
 }
 
 /// List conflicts
@@ -77,7 +81,7 @@ async fn content(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let open = state.ops.files(&call).open_conflict(path_id(&text, Noun::Conflict)?).await?;
-    super::content::serve(&state, &open, &method, &headers, disposition).await
+    api_http::download::serve(&state, &open, &method, &headers, disposition).await
 }
 
 /// Resolve a conflict

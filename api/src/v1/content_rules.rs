@@ -1,10 +1,16 @@
 //! Handlers for content rules, and their check of a new link.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::content_rule::Delete;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::content_rule as query;
 use api_ops::meta::table::acl::Target;
-use api_ops::meta::table::content_rule::{self as rows, PatternKind, RuleAction};
+use api_ops::meta::table::content_rule as rows;
+use api_ops::meta::table::content_rule::{PatternKind, RuleAction};
 use api_ops::meta::table::item::ItemId;
 use api_ops::{Call, OpError};
 use api_types::Time;
@@ -21,17 +27,13 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::providers::should_retry;
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, part, path_id};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list_content_rules, create_content_rule)).routes(routes!(
-        get_content_rule,
-        update_content_rule,
-        delete_content_rule
-    ))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(list_content_rules)))
+        .routes(routes!(create_content_rule))
+        .routes(routes!(get_content_rule, update_content_rule, delete_content_rule))
 }
 
 /// Refuses a link to a file that a rule blocks, and returns the names of the rules that warn.
@@ -41,7 +43,7 @@ pub(super) async fn check_new_link(
     root: Target,
 ) -> Result<Vec<String>, ApiError> {
     let Target::Item(ItemId::File(file)) = root else { return Ok(Vec::new()) };
-    let matches = Box::pin(state.ops.check_file_for_link(call, file)).await?;
+    let matches = Box::pin(state.ops.content_rules().check_file_for_link(call, file)).await?;
     if let Some(rule) = matches.iter().find(|rule| rule.action == RuleAction::BlockExternal) {
         let message = format!(
             "The content rule \"{}\" does not allow external links to this file. Remove the \
@@ -142,7 +144,7 @@ async fn create_content_rule(
         created_at: Timestamp::default(),
         updated_at: Timestamp::default(),
     };
-    let id = Box::pin(state.ops.create_content_rule(&call, row)).await?;
+    let id = Box::pin(state.ops.content_rules().create_content_rule(&call, row)).await?;
     Ok(CreatedAs(show(&state, &call, id).await?))
 }
 
@@ -185,7 +187,8 @@ async fn update_content_rule(
     for attempt in 1.. {
         let (old, base) = read(&state, &call, id).await?;
         let row = patched(old, patch.clone())?;
-        let result = Box::pin(state.ops.update_content_rule(&call, (id, base), row)).await;
+        let result =
+            Box::pin(state.ops.content_rules().update_content_rule(&call, (id, base), row)).await;
         if !should_retry(&call, &result, attempt) {
             result?;
             break;

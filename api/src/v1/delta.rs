@@ -1,5 +1,9 @@
 //! Delta uploads: an upload session that refers to its base version.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, invalid_query, read_body};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::files::BaseSegment;
 use api_types::v1::delta::{
     self, DELTA_BYTES_MAX, DeclareDelta, Delta, DeltaSegment, InvalidDelta, SIGNED_BLOCKS_MAX,
@@ -17,15 +21,13 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::uploads::{chunk_result, declared, upload_id};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, invalid_query, read_body};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(declare))
-        .routes(routes!(signatures))
-        .routes(routes!(put_delta))
+        .routes(Cost::CONTENT.of_api(routes!(signatures)))
+        .routes(Cost::CONTENT.of_api(routes!(put_delta)))
 }
 
 /// Declare chunks by their position in the base version

@@ -1,13 +1,17 @@
 //! Handlers for sync devices and their selective sync settings.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, device, id, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::Denied;
 use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::query::sync::{self, DeviceView};
-use api_ops::meta::table;
 use api_ops::meta::table::device::{Devices, Preference, Preferences as DevicePreferences};
-use api_ops::meta::{Reader, command};
+use api_ops::meta::{Reader, command, table};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::sync::{
@@ -21,19 +25,16 @@ use node_base::{DeviceId, ShareId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    Authenticated, AuthenticatedJson, Query, bounds, device, id, not_null, part, path_id,
-};
 use crate::present::filled;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list, register))
+        .routes(Cost::LIST.of_api(routes!(list)))
+        .routes(routes!(register))
         .routes(routes!(patch, remove))
-        .routes(routes!(preferences, prefer))
+        .routes(Cost::LIST.of_api(routes!(preferences)))
+        .routes(routes!(prefer))
 }
 
 fn device_id(text: &str) -> Result<DeviceId, ApiError> {

@@ -6,14 +6,13 @@
 
 use std::fmt;
 
+use api_http::error::ApiError;
+use api_http::extract;
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::sync::ApplyChange;
 use node_base::limits;
 use serde::de::{Deserialize, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
-
-use crate::error::ApiError;
-use crate::extract;
 
 /// What a device changed, each entry to be judged by itself.
 #[derive(serde::Deserialize)]

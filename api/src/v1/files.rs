@@ -1,5 +1,10 @@
 //! Updating and deleting files, and reading their metadata and manifests.
 
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, not_null, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::files::{Files, ItemUpdate};
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::ItemId;
@@ -19,9 +24,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{content, upload_form};
-use crate::answer::{Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, not_null, path_id};
 use crate::present::search::set_vectorized_at;
 use crate::present::seen as present;
 use crate::present::seen::Seen;
@@ -29,9 +31,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(upload_form::create))
+        .routes(Cost::CONTENT.of_api(routes!(upload_form::create)))
         .routes(routes!(get, patch, delete))
-        .routes(routes!(content::get_content, upload_form::put_content))
+        .routes(Cost::CONTENT.of_api(routes!(content::get_content, upload_form::put_content)))
         .routes(routes!(manifest))
 }
 

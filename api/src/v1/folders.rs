@@ -1,5 +1,9 @@
 //! Creating, renaming and deleting folders.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, id, not_null, path_id};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::files::ItemUpdate;
 use api_ops::meta::command::ParentRef;
@@ -17,9 +21,6 @@ use utoipa_axum::routes;
 use super::files::restore;
 use super::jobs::{Prefer, respond};
 use super::place;
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, id, not_null, path_id};
 use crate::present::seen as present;
 use crate::present::seen::Seen;
 use crate::state::ApiState;

@@ -1,10 +1,14 @@
 //! Handlers for groups and their members.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id as body_id, not_null, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
-use api_ops::meta::table;
 use api_ops::meta::table::people::{AdminRole, Groups};
-use api_ops::meta::{Reader, Refusal, Scope, TableError, command};
+use api_ops::meta::{Reader, Refusal, Scope, TableError, command, table};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::admin::{
@@ -16,19 +20,16 @@ use node_base::{GroupId, TenantId, UserId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    Authenticated, AuthenticatedJson, Query, bounds, id as body_id, not_null, path_id,
-};
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_groups, create_group))
+        .routes(Cost::LIST.of_api(routes!(list_groups)))
+        .routes(routes!(create_group))
         .routes(routes!(get_group, update_group, delete_group))
-        .routes(routes!(list_group_members, add_group_member))
+        .routes(Cost::LIST.of_api(routes!(list_group_members)))
+        .routes(routes!(add_group_member))
         .routes(routes!(remove_group_member))
 }
 

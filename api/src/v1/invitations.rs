@@ -1,11 +1,15 @@
 //! Handlers for invitations to a share.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::output::InvitationRef;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::share;
-use api_ops::meta::table;
 use api_ops::meta::table::share::Invitations;
-use api_ops::meta::{Refusal, TypedCommand, command};
+use api_ops::meta::{Refusal, TypedCommand, command, table};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::shares::{CreateInvitation, Invitation, InvitationList};
@@ -15,9 +19,6 @@ use node_base::{InvitationId, ShareId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, path_id};
 use crate::present;
 use crate::state::ApiState;
 
@@ -27,7 +28,8 @@ pub(super) const ALREADY_ANSWERED: &str = "The invitation was already accepted o
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_invitations, create_invitation))
+        .routes(Cost::LIST.of_api(routes!(list_invitations)))
+        .routes(routes!(create_invitation))
         .routes(routes!(resend_invitation))
         .routes(routes!(revoke_invitation))
 }

@@ -2,6 +2,10 @@
 
 use std::convert::Infallible;
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::jobs::{Completion, Execution};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::job::{JobFilter, JobScope as Scope};
@@ -23,12 +27,13 @@ use utoipa::{IntoParams, PartialSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, bounds, path_id};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(get)).routes(routes!(cancel))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(list)))
+        .routes(routes!(get))
+        .routes(routes!(cancel))
 }
 
 /// Whether the request has `Prefer: respond-async` (RFC 7240). Other preferences are ignored.
@@ -147,7 +152,7 @@ async fn list(
         JobScope::Cluster => Scope::Cluster,
     };
     let filter = JobFilter { scope, state: query.status.map(state), offset, limit };
-    let page = api.ops.list_jobs(&call, filter).await?;
+    let page = api.ops.jobs().list_jobs(&call, filter).await?;
     let jobs = page.items.into_iter().map(|(id, row)| present(id, row)).collect();
     Ok(Json(JobList { jobs, total: page.total }))
 }
@@ -164,7 +169,7 @@ async fn get(
     Path(text): Path<String>,
 ) -> Result<Json<Job>, ApiError> {
     let id = path_id(&text, Noun::Job)?;
-    Ok(Json(present(id, api.ops.job(&call, id).await?)))
+    Ok(Json(present(id, api.ops.jobs().job(&call, id).await?)))
 }
 
 /// Cancel a job
@@ -182,7 +187,7 @@ async fn cancel(
     Path(text): Path<String>,
 ) -> Result<Json<Job>, ApiError> {
     let id = path_id(&text, Noun::Job)?;
-    Ok(Json(present(id, api.ops.cancel_job(&call, id).await?)))
+    Ok(Json(present(id, api.ops.jobs().cancel_job(&call, id).await?)))
 }
 
 #[cfg(test)]

@@ -1,10 +1,16 @@
 //! Handlers for legal holds and their eDiscovery exports.
 
+use api_http::answer::{Created, CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{self, Query, bounds, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::compliance::{
     AddHoldItem, CreateHold, DeleteExport, DeleteHold, ReleaseHold, RemoveHoldItem, UpdateHold,
 };
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::compliance::{self as query, HoldItemView, export};
+use api_ops::meta::query::compliance as query;
+use api_ops::meta::query::compliance::{HoldItemView, export};
 use api_ops::meta::table::compliance::{Export, Subject};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
@@ -22,23 +28,21 @@ use node_base::{ExportId, LegalHoldId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{Created, CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    self, Authenticated, AuthenticatedJson, Query, bounds, not_null, part, path_id,
-};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_legal_holds, create_legal_hold))
+        .routes(Cost::LIST.of_api(routes!(list_legal_holds)))
+        .routes(routes!(create_legal_hold))
         .routes(routes!(get_legal_hold, update_legal_hold, delete_legal_hold))
         .routes(routes!(release_legal_hold))
-        .routes(routes!(list_legal_hold_items, add_legal_hold_item))
+        .routes(Cost::LIST.of_api(routes!(list_legal_hold_items)))
+        .routes(routes!(add_legal_hold_item))
         .routes(routes!(remove_legal_hold_item))
-        .routes(routes!(list_exports, create_export))
+        .routes(Cost::LIST.of_api(routes!(list_exports)))
+        .routes(routes!(create_export))
         .routes(routes!(get_export, delete_export))
-        .routes(routes!(download_export))
+        .routes(Cost::CONTENT.of_api(routes!(download_export)))
 }
 
 /// Parses the id in the body's `field` as one of the scope's type.
@@ -309,7 +313,7 @@ async fn create_export(
     AuthenticatedJson(call, new): AuthenticatedJson<CreateEdiscoveryExport>,
 ) -> Result<Created<EdiscoveryExport>, ApiError> {
     let hold = extract::id("body", "hold_id", &new.hold_id)?;
-    let id = Box::pin(state.ops.create_export(&call, hold)).await?;
+    let id = Box::pin(state.ops.compliance().create_export(&call, hold)).await?;
     Ok(Created(present_export(id, read_export(&state, &call, id).await?)))
 }
 
@@ -355,8 +359,8 @@ async fn download_export(
 ) -> Result<Response, ApiError> {
     let id = path_id(&id, Noun::Export)?;
     let created_at = read_export(&state, &call, id).await?.created_at;
-    let parts = Box::pin(state.ops.open_export(&call, id, query.part)).await?;
+    let parts = Box::pin(state.ops.compliance().open_export(&call, id, query.part)).await?;
     let name = format!("{id}-{}", query.part.unwrap_or(1));
     let archive = crate::ediscovery::archive(name.clone(), parts, created_at);
-    Ok(crate::archive::respond(archive, &name, &method))
+    Ok(api_http::archive::respond(archive, &name, &method))
 }

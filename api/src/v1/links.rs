@@ -1,10 +1,16 @@
 //! Handlers with which users manage external links.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{self, Query, bounds, invalid_query, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::links::{LIFETIME_DAYS_MAX, NewLink, parse_network};
 use api_ops::meta::command::link::Revoke;
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::link::{self as query, LinkFilter};
+use api_ops::meta::query::link as query;
+use api_ops::meta::query::link::LinkFilter;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::link::{LinkChange, Links, days};
@@ -21,21 +27,17 @@ use node_base::{LinkId, Timestamp, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    self, Authenticated, AuthenticatedJson, Query, bounds, invalid_query, path_id,
-};
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_links, create_link))
+        .routes(Cost::LIST.of_api(routes!(list_links)))
+        .routes(routes!(create_link))
         .routes(routes!(get_link_policy))
         .routes(routes!(get_link, update_link, revoke_link))
         .routes(routes!(regenerate_link))
-        .routes(routes!(list_link_sessions))
+        .routes(Cost::LIST.of_api(routes!(list_link_sessions)))
 }
 
 async fn read(state: &ApiState, call: &Call, id: LinkId) -> Result<Tagged<Json<Link>>, ApiError> {
@@ -69,7 +71,7 @@ async fn create_link(
     let kind = present::link::kind_row(new.link_type);
     let settings = change(state.world.wall(), new.into_options())?;
     let warnings = super::content_rules::check_new_link(&state, &call, root).await?;
-    let id = state.ops.create_link(&call, NewLink { root, share, kind, settings }).await?;
+    let id = state.ops.links().create_link(&call, NewLink { root, share, kind, settings }).await?;
     let Tagged(mark, Json(link)) = read(&state, &call, id).await?;
     Ok(CreatedAs(Tagged(mark, Json(Link { content_warnings: warnings, ..link }))))
 }
@@ -145,7 +147,7 @@ async fn update_link(
     AuthenticatedJson(call, patch): AuthenticatedJson<PatchLink>,
 ) -> Result<Tagged<Json<Link>>, ApiError> {
     let (id, change) = (path_id(&id, Noun::Link)?, change(state.world.wall(), patch)?);
-    let id = state.ops.update_link(&call, id, change).await?;
+    let id = state.ops.links().update_link(&call, id, change).await?;
     read(&state, &call, id).await
 }
 
@@ -173,7 +175,7 @@ async fn regenerate_link(
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Link>>, ApiError> {
-    let id = state.ops.regenerate_link(&call, path_id(&id, Noun::Link)?).await?;
+    let id = state.ops.links().regenerate_link(&call, path_id(&id, Noun::Link)?).await?;
     read(&state, &call, id).await
 }
 
@@ -191,7 +193,7 @@ async fn list_link_sessions(
 ) -> Result<Json<LinkAccessList>, ApiError> {
     let (id, page) =
         (path_id(&id, Noun::Link)?, bounds(query.limit, query.offset, limits::PAGE_MAX)?);
-    state.ops.flush_link_log().await;
+    state.ops.links().flush_link_log().await;
     let page =
         state.ops.query(&call, move |tables, viewer| query::accesses(tables, viewer, id, page));
     let page = page.await?;

@@ -1,5 +1,9 @@
 //! Folder listings and path lookup.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::OpError;
 use api_ops::files::{FolderRef, ListOptions};
 use api_ops::meta::Refusal;
@@ -16,14 +20,14 @@ use node_base::limits;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, bounds, id, path_id};
 use crate::present::item::{item, path, root_folder};
 use crate::present::search::add_vectorized_at;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(children)).routes(routes!(lookup))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(children)))
+        .routes(Cost::LIST.of_api(routes!(lookup)))
 }
 
 /// Parses a folder id in the path. `root` needs the id of its share.

@@ -1,5 +1,10 @@
 //! Taking, listing and removing file locks.
 
+use api_http::answer::{Created, Done};
+use api_http::error::ApiError;
+use api_http::extract::{self, Query, bounds, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::command::lock::NewLock;
 use api_ops::meta::outcome::Noun;
@@ -17,9 +22,6 @@ use node_base::{ShareId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{Created, Done};
-use crate::error::ApiError;
-use crate::extract::{self, Authenticated, AuthenticatedJson, Query, bounds, part, path_id};
 use crate::present::item::{item_id, item_type, path};
 use crate::state::ApiState;
 
@@ -29,9 +31,11 @@ const NOTE_MAX: usize = 1_000;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_file_locks, lock_file))
-        .routes(routes!(list_folder_locks, lock_folder))
-        .routes(routes!(list_share_locks))
+        .routes(Cost::LIST.of_api(routes!(list_file_locks)))
+        .routes(routes!(lock_file))
+        .routes(Cost::LIST.of_api(routes!(list_folder_locks)))
+        .routes(routes!(lock_folder))
+        .routes(Cost::LIST.of_api(routes!(list_share_locks)))
         .routes(routes!(remove_lock))
 }
 

@@ -1,6 +1,9 @@
 //! `/mcp`: read-only tools for language models. Each tool calls the code behind a REST route, so it
 //! has the same permission checks and limits.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, from_value, read_body};
+use api_identity::caller::Authenticated;
 use api_mcp::{READ_CHARACTERS_DEFAULT, READ_CHARACTERS_MAX, Tool, ToolRunner};
 use api_ops::Call;
 use api_ops::meta::command::access::{self, TOOL_CALL_TEXT_MAX};
@@ -18,8 +21,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::{files, listing, search, shares};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, from_value, read_body};
+use crate::present::search::search_error;
 use crate::present::seen;
 use crate::state::ApiState;
 
@@ -195,7 +197,7 @@ impl UserTools {
             return Err(invalid("max_characters", message));
         }
         let file = self.find_file(&arguments).await?;
-        let document = self.state.search.text(&self.call, file).await?;
+        let document = self.state.search.text(&self.call, file).await.map_err(search_error)?;
         let text = document.text.as_str();
         let mut pages: Vec<(u32, usize)> = Vec::new();
         let (mut bytes, mut characters) = (0, 0);
@@ -220,7 +222,7 @@ impl UserTools {
         let shown: Vec<Value> =
             shown.map(|(page, start)| json!({ "page": page, "offset": start })).collect();
         let part: String = text.chars().skip(offset).take(length).collect();
-        self.state.ops.charge_egress(&self.call.actor, part.len()).await?;
+        self.state.ops.limits().charge_egress(&self.call.actor, part.len()).await?;
         Ok(json!({
             "file_id": file.to_string(),
             "text": part,

@@ -1,5 +1,10 @@
 //! Handlers for the signed-in user's profile, shares, usage, favorites and invitations.
 
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::query::{item, people, quota, recent, share, visible_usage};
 use api_ops::meta::table::acl::Target;
@@ -18,9 +23,6 @@ use node_base::{InvitationId, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, part, path_id};
 use crate::present;
 use crate::state::ApiState;
 use crate::v1::permissions::target_of;
@@ -31,13 +33,14 @@ const RECENT: usize = 100;
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(get_me))
-        .routes(routes!(list_my_shares))
-        .routes(routes!(list_my_shared_items))
+        .routes(Cost::LIST.of_api(routes!(list_my_shares)))
+        .routes(Cost::LIST.of_api(routes!(list_my_shared_items)))
         .routes(routes!(get_my_quota))
-        .routes(routes!(get_my_stats))
-        .routes(routes!(list_my_recent))
-        .routes(routes!(list_my_favorites, add_my_favorite, remove_my_favorite))
-        .routes(routes!(list_my_invitations))
+        .routes(Cost::LIST.of_api(routes!(get_my_stats)))
+        .routes(Cost::LIST.of_api(routes!(list_my_recent)))
+        .routes(Cost::LIST.of_api(routes!(list_my_favorites)))
+        .routes(routes!(add_my_favorite, remove_my_favorite))
+        .routes(Cost::LIST.of_api(routes!(list_my_invitations)))
         .routes(routes!(accept_my_invitation))
         .routes(routes!(decline_my_invitation))
 }

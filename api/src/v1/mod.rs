@@ -12,7 +12,7 @@ mod budgets;
 pub mod cluster;
 pub mod conflicts;
 mod connectors;
-pub(crate) mod content;
+mod content;
 mod content_rules;
 mod delta;
 pub mod devices;
@@ -66,7 +66,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(service::routes())
         .merge(cluster::routes())
         .merge(auth::routes())
-        .merge(crate::session::routes())
+        .merge(api_identity::session::routes())
         .merge(passwords::routes())
         .merge(app_passwords::routes())
         .merge(service_accounts::routes())
@@ -101,7 +101,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(batch_download::routes())
         .merge(versions::routes())
         .merge(locks::routes())
-        .merge(crate::wopi::api_routes())
+        .merge(api_dav::wopi::api_routes())
         .merge(trash::routes())
         .merge(devices::routes())
         .merge(sync::routes())

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use api_http::error::ApiError;
+use api_http::extract::JsonBody;
+use api_identity::caller::Authenticated;
 use api_ops::meta::query::names;
 use api_types::v1::console::{Names, NamesRequest};
 use axum::Json;
@@ -9,8 +12,6 @@ use axum::extract::State;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, JsonBody};
 use crate::state::ApiState;
 
 const IDS_MAX: usize = 100;

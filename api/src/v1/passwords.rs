@@ -1,5 +1,12 @@
 //! Handlers that set passwords of the built-in identity provider.
 
+use api_http::error::ApiError;
+use api_http::extract::{JsonBody, path_id};
+use api_identity::caller::Authenticated;
+use api_identity::issuer::password::{KnownPassword, SignInError, generate};
+use api_identity::issuer::{self, OwnIssuer};
+use api_identity::session::SessionCookies;
+use api_identity::sign_in_audit::Client;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
 use api_ops::meta::table::people::AdminRole;
@@ -15,13 +22,7 @@ use http::{HeaderMap, StatusCode, header};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, JsonBody, path_id};
-use crate::issuer::password::{KnownPassword, SignInError, generate};
-use crate::issuer::{self, OwnIssuer};
 use crate::present;
-use crate::session::SessionCookies;
-use crate::sign_in_audit::Client;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -75,7 +76,7 @@ async fn change_password(
     let mut response = StatusCode::NO_CONTENT.into_response();
     let cookies = SessionCookies::new(&state);
     if !headers.contains_key(header::AUTHORIZATION) && cookies.refresh(&headers).is_some() {
-        let scope = super::auth::OWN_SCOPE;
+        let scope = api_identity::config::OWN_SCOPE;
         // The password is changed either way. Without new tokens, the user signs in again.
         if let Ok(tokens) = issuer::issue_tokens(issuer, &state.ops, (tenant, user), scope).await
             && known.require_current(&state.ops).await.is_ok()

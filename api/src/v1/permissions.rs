@@ -1,7 +1,10 @@
 //! Handlers for permissions and access control lists (ACLs).
 
-use api_ops::meta::command;
-use api_ops::meta::command::EntryFilter;
+use api_http::answer::{CreatedAs, Done};
+use api_http::error::ApiError;
+use api_http::extract::{Query, id as text_id};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command::{self, EntryFilter};
 use api_ops::meta::query::people;
 use api_ops::meta::query::permission::{self, EntryView};
 use api_ops::meta::table::acl::{Target, Trustee};
@@ -19,9 +22,6 @@ use node_base::{AceId, PermissionSet, UserId};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, id as text_id};
 use crate::present;
 use crate::state::ApiState;
 

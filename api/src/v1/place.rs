@@ -1,5 +1,7 @@
 //! Parsing and conversion that the file, folder and upload handlers share.
 
+use api_http::error::ApiError;
+use api_http::extract::id;
 use api_ops::meta::command::output::CommitResult;
 use api_ops::meta::outcome::ItemView;
 use api_ops::meta::table::item::Parent;
@@ -7,8 +9,6 @@ use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
 use node_base::TenantId;
 
-use crate::error::ApiError;
-use crate::extract::id;
 use crate::present;
 use crate::state::ApiState;
 

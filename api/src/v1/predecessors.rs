@@ -1,5 +1,8 @@
 //! Handlers for restrictions that carry over from one item to another.
 
+use api_http::error::ApiError;
+use api_http::extract::id;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::save::{Declaration, DeclarationStatus};
 use api_ops::meta::query::permission;
 use api_ops::meta::table::item::ItemId;
@@ -13,8 +16,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::permissions::target_in_path;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, id};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {

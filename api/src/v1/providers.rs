@@ -1,5 +1,10 @@
 //! Handlers for a tenant's embedding providers.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::Refusal;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::vectorization;
@@ -18,9 +23,6 @@ use node_base::{ProviderId, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, part, path_id};
 use crate::state::ApiState;
 
 /// How often a PATCH is tried when other requests change the same row.
@@ -37,7 +39,8 @@ const KINDS: [(ProviderKind, rows::ProviderKind); 6] = [
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_providers, create_provider))
+        .routes(Cost::LIST.of_api(routes!(list_providers)))
+        .routes(routes!(create_provider))
         .routes(routes!(get_provider, update_provider, delete_provider))
         .routes(routes!(test_provider))
 }

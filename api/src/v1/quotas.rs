@@ -1,14 +1,18 @@
 //! Handlers for quotas and storage usage.
 
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::audit::{self, Counter, Subject};
 use api_ops::meta::query::people::{self, UserFilter};
 use api_ops::meta::query::{Denied, quota, quota_list, share, visible_usage};
-use api_ops::meta::table;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::table::quota::{LimitType, Quota as Row, QuotaTarget, Quotas};
-use api_ops::meta::{Reader, Refusal, Scope, command};
+use api_ops::meta::{Reader, Refusal, Scope, command, table};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::console::{QuotaSummary, QuotaSummaryList, UsageSortQuery};
@@ -21,21 +25,18 @@ use node_base::{Permission, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, path_id};
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_quotas))
+        .routes(Cost::LIST.of_api(routes!(list_quotas)))
         .routes(routes!(get_tenant_quota, put_tenant_quota))
         .routes(routes!(get_partner_quota, put_partner_quota))
         .routes(routes!(get_quota, put_quota, remove_quota))
         .routes(routes!(exempt_quota))
         .routes(routes!(get_tenant_usage))
-        .routes(routes!(list_user_usage))
+        .routes(Cost::LIST.of_api(routes!(list_user_usage)))
         .routes(routes!(get_usage))
 }
 

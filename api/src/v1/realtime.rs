@@ -8,6 +8,11 @@ mod events;
 mod line;
 mod side;
 
+use api_http::error::ApiError;
+use api_http::extract::path_id;
+use api_http::limits::Cost;
+use api_http::serve::{WaitKind, WaitLimits, WaitRefused};
+use api_identity::caller::{access_token, caller};
 use api_ops::meta::outcome::Noun;
 use api_ops::{Call, Consistency};
 use api_types::v1::error::ErrorCode;
@@ -23,16 +28,13 @@ use utoipa_axum::routes;
 
 use self::line::Line;
 use self::side::Side;
-use crate::error::ApiError;
-use crate::extract::{access_token, caller, path_id};
-use crate::serve::{WaitKind, WaitLimits, WaitRefused};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(device_socket))
-        .routes(routes!(viewer_socket))
-        .routes(routes!(events::events))
+        .routes(Cost::LIST.of_api(routes!(viewer_socket)))
+        .routes(Cost::LIST.of_api(routes!(events::events)))
 }
 
 /// How long the token and the user are believed before both are looked at again.

@@ -1,10 +1,16 @@
 //! Handlers that restore a folder or share to a point in time.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::compliance::{StartRestore, UndoRestore};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::compliance::restore::{self as query, PlannedChange};
+use api_ops::meta::query::compliance::restore as query;
+use api_ops::meta::query::compliance::restore::PlannedChange;
 use api_ops::meta::table::acl::Target;
-use api_ops::meta::table::compliance::{self as rows, RestoreSource};
+use api_ops::meta::table::compliance as rows;
+use api_ops::meta::table::compliance::RestoreSource;
 use api_ops::meta::table::item::ItemId;
 use api_ops::{Call, OpError};
 use api_types::Time;
@@ -19,15 +25,13 @@ use node_base::JobId;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, path_id};
 use crate::present::item::{item_id, path};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(start_restore))
-        .routes(routes!(preview_restore))
+        .routes(Cost::SEARCH.of_api(routes!(preview_restore)))
         .routes(routes!(get_restore))
         .routes(routes!(undo_restore))
 }

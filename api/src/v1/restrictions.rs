@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, id, invalid_query};
+use api_identity::caller::Authenticated;
 use api_ops::meta::query::restricted;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::restrictions::{
@@ -10,8 +13,6 @@ use api_types::v1::restrictions::{
 use axum::Json;
 use axum::extract::State;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, id, invalid_query};
 use crate::present::item::item_id;
 use crate::state::ApiState;
 

@@ -1,10 +1,17 @@
 //! Handlers for retention policies.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::compliance::confirmation;
 use api_ops::meta::command::compliance::{DeletePolicy, PutPolicy, RunRetention};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::compliance::{self as query, PolicyView};
-use api_ops::meta::table::compliance::{self as rows, RetentionTerms, Subject};
+use api_ops::meta::query::compliance as query;
+use api_ops::meta::query::compliance::PolicyView;
+use api_ops::meta::table::compliance as rows;
+use api_ops::meta::table::compliance::{RetentionTerms, Subject};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::compliance::{
@@ -22,14 +29,12 @@ use utoipa_axum::routes;
 
 use super::legal_holds::{description, scope_type, subject};
 use super::providers::should_retry;
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, part, path_id};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_retention_policies, create_retention_policy))
+        .routes(Cost::LIST.of_api(routes!(list_retention_policies)))
+        .routes(routes!(create_retention_policy))
         .routes(routes!(get_retention_policy, update_retention_policy, delete_retention_policy))
         .routes(routes!(preview_retention_policy))
         .routes(routes!(preview_retention_update))
@@ -151,7 +156,8 @@ async fn preview(
     policy: PutPolicy,
 ) -> Result<Json<RetentionPreview>, ApiError> {
     let replaces = policy.replaces.map(|(id, _)| id);
-    let found = Box::pin(state.ops.preview_retention(call, replaces, &policy.terms)).await?;
+    let found =
+        Box::pin(state.ops.compliance().preview_retention(call, replaces, &policy.terms)).await?;
     let sample = found.sample.into_iter();
     Ok(Json(RetentionPreview {
         files: found.files,
@@ -189,7 +195,9 @@ async fn create_retention_policy(
     AuthenticatedJson(call, new): AuthenticatedJson<CreateRetentionPolicy>,
 ) -> Result<CreatedAs<Tagged<Json<RetentionPolicy>>>, ApiError> {
     let (confirmed, policy) = (new.confirmation.clone(), created(new)?);
-    let id = Box::pin(state.ops.put_retention_policy(&call, policy, confirmed.as_deref())).await?;
+    let id =
+        Box::pin(state.ops.compliance().put_retention_policy(&call, policy, confirmed.as_deref()))
+            .await?;
     Ok(CreatedAs(show(&state, &call, id).await?))
 }
 
@@ -251,7 +259,8 @@ async fn update_retention_policy(
         let policy = patched(view, patch.clone())?;
         // Terms that stay as they are need no confirmation.
         let confirmed = patch.confirmation.as_deref().unwrap_or(&unchanged);
-        let put = Box::pin(state.ops.put_retention_policy(&call, policy, Some(confirmed)));
+        let put =
+            Box::pin(state.ops.compliance().put_retention_policy(&call, policy, Some(confirmed)));
         let result = put.await.map(drop);
         if !should_retry(&call, &result, attempt) {
             result?;
@@ -284,5 +293,8 @@ async fn run_retention(
     Authenticated(call): Authenticated,
 ) -> Result<(StatusCode, Json<Job>), ApiError> {
     let id = state.ops.propose(&call, RunRetention {}).await?;
-    Ok((StatusCode::ACCEPTED, Json(super::jobs::present(id, state.ops.job(&call, id).await?))))
+    Ok((
+        StatusCode::ACCEPTED,
+        Json(super::jobs::present(id, state.ops.jobs().job(&call, id).await?)),
+    ))
 }

@@ -1,5 +1,7 @@
 //! Receives ScaiKey's webhook events about users and groups.
 
+use api_http::error::ApiError;
+use api_http::extract::{parse_json, read_body};
 use api_ops::meta::command::provisioning::{ApplyEvent, DirectoryEvent};
 use api_types::v1::error::{ErrorBody, ErrorCode};
 use api_types::v1::scaikey::{ScaiKeyEvent, ScaiKeyReceipt};
@@ -12,8 +14,6 @@ use ring::hmac;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{parse_json, read_body};
 use crate::state::ApiState;
 
 const BODY_MAX: usize = 256 << 10;

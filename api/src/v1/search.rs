@@ -1,5 +1,9 @@
 //! Handlers for keyword, semantic and hybrid search, prompt context and the state of the index.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::{Call, CallState, OpError};
 use api_search::{Filter, PassageHit, QUERY_BYTES_MAX, Query as SearchQuery};
 use api_types::v1::search::{
@@ -11,9 +15,8 @@ use axum::extract::State;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, id};
 use crate::present::search as present;
+use crate::present::search::search_error;
 use crate::state::ApiState;
 
 const RESULTS_DEFAULT: u32 = 50;
@@ -28,10 +31,10 @@ const ALPHA_DEFAULT: f32 = 0.5;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(get_keyword, post_keyword))
-        .routes(routes!(get_semantic, post_semantic))
+        .routes(Cost::SEARCH.of_api(routes!(get_keyword, post_keyword)))
+        .routes(Cost::SEMANTIC.of_api(routes!(get_semantic, post_semantic)))
         .routes(routes!(post_hybrid))
-        .routes(routes!(post_context))
+        .routes(Cost::SEMANTIC.of_api(routes!(post_context)))
         .routes(routes!(get_search_health))
 }
 
@@ -119,7 +122,7 @@ async fn run_keyword(
     call: &Call,
     query: SearchQuery,
 ) -> Result<SearchResults, ApiError> {
-    let hits = state.search.keyword(call, query.clone()).await?;
+    let hits = state.search.keyword(call, query.clone()).await.map_err(search_error)?;
     Ok(SearchResults { semantic: None, ..present::results(query, hits) })
 }
 
@@ -128,7 +131,7 @@ async fn run_semantic(
     call: &Call,
     query: SearchQuery,
 ) -> Result<SemanticResults, ApiError> {
-    let passages = state.search.semantic(call, query.clone()).await?;
+    let passages = state.search.semantic(call, query.clone()).await.map_err(search_error)?;
     charge_passages(state, call, &passages).await?;
     let semantic_results = passages.into_iter().map(present::passage).collect();
     Ok(SemanticResults { query: query.text, semantic_results })
@@ -160,11 +163,11 @@ pub(crate) async fn hybrid(
         return Err(Input::BODY.invalid("alpha", "must be between 0 and 1"));
     }
     let query = Input::BODY.search(request)?;
-    let hits = state.search.hybrid(call, query.clone(), alpha).await?;
+    let hits = state.search.hybrid(call, query.clone(), alpha).await.map_err(search_error)?;
     let mut page = present::results(query, hits);
     let passages = page.results.iter().filter_map(|result| result.chunk_content.as_ref());
     let bytes = passages.map(String::len).sum();
-    if state.ops.charge_egress(&call.actor, bytes).await.is_err() {
+    if state.ops.limits().charge_egress(&call.actor, bytes).await.is_err() {
         // A user without budget can still find files.
         page.results.iter_mut().for_each(|result| result.chunk_content = None);
     }
@@ -184,7 +187,7 @@ pub(crate) async fn context(
         offset: 0,
         limit: input.count("max_tokens", tokens, 1, TOKENS_MAX)?,
     };
-    let context = state.search.context(call, query).await?;
+    let context = state.search.context(call, query).await.map_err(search_error)?;
     charge_passages(state, call, &context.passages).await?;
     Ok(present::context(context))
 }
@@ -196,7 +199,7 @@ async fn charge_passages(
     passages: &[PassageHit],
 ) -> Result<(), OpError> {
     let bytes = passages.iter().map(|passage| passage.text.len()).sum();
-    state.ops.charge_egress(&call.actor, bytes).await
+    state.ops.limits().charge_egress(&call.actor, bytes).await
 }
 
 /// A search changes nothing, so a repeated request gets current results and permissions.
@@ -312,5 +315,5 @@ async fn get_search_health(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<SearchHealth>, ApiError> {
-    Ok(Json(present::health(state.search.health(&call).await?)))
+    Ok(Json(present::health(state.search.health(&call).await.map_err(search_error)?)))
 }

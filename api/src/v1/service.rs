@@ -1,5 +1,6 @@
 //! Handlers for health, readiness and service configuration.
 
+use api_identity::issuer;
 use api_search::IndexStatus;
 use api_types::v1::service::{
     CheckStatus, Features, Health, HealthStatus, Ready, ReadyChecks, ReadyStatus, ServiceConfig,
@@ -13,7 +14,6 @@ use node_base::{Duration, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::issuer;
 use crate::state::ApiState;
 
 /// How long one check may take.

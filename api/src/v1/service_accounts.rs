@@ -1,10 +1,16 @@
 //! Handlers for service accounts and their API keys.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::Scopes;
 use api_ops::meta::command::credential as command;
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::credential::{self as query, ServiceAccountView};
+use api_ops::meta::query::credential as query;
+use api_ops::meta::query::credential::ServiceAccountView;
 use api_ops::meta::table::credential as table;
 use api_ops::meta::table::people::UserStatus;
 use api_types::Time;
@@ -21,18 +27,17 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::app_passwords::{self, parse_request, parse_scopes, require_admin, scope_names};
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, part, path_id};
 use crate::state::ApiState;
 
 const NAME_IN_USE: &str = "A service account with this name already exists. Choose another name.";
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_service_accounts, create_service_account))
+        .routes(Cost::LIST.of_api(routes!(list_service_accounts)))
+        .routes(routes!(create_service_account))
         .routes(routes!(get_service_account, update_service_account, delete_service_account))
-        .routes(routes!(list_api_keys, create_api_key))
+        .routes(Cost::LIST.of_api(routes!(list_api_keys)))
+        .routes(routes!(create_api_key))
         .routes(routes!(revoke_api_key))
 }
 
@@ -193,7 +198,8 @@ async fn create_api_key(
     AuthenticatedJson(call, new): AuthenticatedJson<CreateCredential>,
 ) -> Result<Response, ApiError> {
     let account = path_id(&id, Noun::ServiceAccount)?;
-    let issued = state.ops.create_api_key(&call, account, parse_request(new)?).await?;
+    let issued =
+        state.ops.credentials().create_api_key(&call, account, parse_request(new)?).await?;
     app_passwords::created(&state, &call, account, issued).await
 }
 

@@ -1,14 +1,17 @@
 //! Handlers for shares and their members.
 
-use api_ops::meta::command::ShareSettingsChange;
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id as body_id, not_null, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command::{self, ShareSettingsChange};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::people::Found;
-use api_ops::meta::query::share::ShareView;
-use api_ops::meta::query::{people, share};
-use api_ops::meta::table;
+use api_ops::meta::query::people::{self, Found};
+use api_ops::meta::query::share::{self, ShareView};
 use api_ops::meta::table::people::Principal;
 use api_ops::meta::table::share::Members;
-use api_ops::meta::{Refusal, Scope, command};
+use api_ops::meta::{Refusal, Scope, table};
 use api_ops::{Call, OpError};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::shares::{
@@ -23,11 +26,6 @@ use node_base::{Permission, ShareId, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    Authenticated, AuthenticatedJson, Query, bounds, id as body_id, not_null, path_id,
-};
 use crate::present;
 use crate::state::ApiState;
 
@@ -40,11 +38,13 @@ const CENTRAL_NEEDS_ADMIN: &str = "Only administrators can create central shares
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_shares, create_share))
-        .routes(routes!(search_principals))
+        .routes(Cost::LIST.of_api(routes!(list_shares)))
+        .routes(routes!(create_share))
+        .routes(Cost::LIST.of_api(routes!(search_principals)))
         .routes(routes!(get_share, update_share, delete_share))
         .routes(routes!(restore_share))
-        .routes(routes!(list_members, add_member))
+        .routes(Cost::LIST.of_api(routes!(list_members)))
+        .routes(routes!(add_member))
         .routes(routes!(update_member, remove_member))
 }
 

@@ -1,7 +1,13 @@
 //! Change feeds, snapshots and device cursors.
 
-use api_ops::meta::query;
+use api_http::download;
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, device, id, invalid_query};
+use api_http::limits::Cost;
+use api_http::serve::{WaitKind, WaitLimits};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::query::feed::{self, Stream};
+use api_ops::meta::query::{self};
 use api_ops::meta::{Refusal, command};
 use api_ops::{FollowFrom, OpError, Walking};
 use api_types::Time;
@@ -21,23 +27,19 @@ use node_base::{DeviceId, Duration, ShareId, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::content;
 use super::files::{file_id, which};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, device, id, invalid_query};
 use crate::present;
-use crate::serve::{WaitKind, WaitLimits};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(status))
-        .routes(routes!(super::restrictions::list))
-        .routes(routes!(changes))
-        .routes(routes!(snapshot))
+        .routes(Cost::LIST.of_api(routes!(super::restrictions::list)))
+        .routes(Cost::LIST.of_api(routes!(changes)))
+        .routes(Cost::LIST.of_api(routes!(snapshot)))
         .routes(routes!(acknowledge))
         .routes(routes!(super::apply::apply))
-        .routes(routes!(download))
+        .routes(Cost::CONTENT.of_api(routes!(download)))
 }
 
 /// A stream as a query names it.
@@ -126,7 +128,7 @@ async fn changes(
     // A client that may not wait still gets the changes that are already there.
     let refused = slot.as_ref().and_then(|slot| slot.as_ref().err().copied());
     let wait = if refused.is_some() { Duration::ZERO } else { wait };
-    let page = state.ops.changes(&call, stream, from, limit as usize, wait).await;
+    let page = state.ops.feed().changes(&call, stream, from, limit as usize, wait).await;
     let page = page.map_err(of_query)?;
     if let Some(refused) = refused.filter(|_| page.changes.is_empty() && !page.has_more) {
         return Ok(refused.respond(&state.metrics));
@@ -260,5 +262,5 @@ async fn download(
             Some(start..end.saturating_add(1).min(size))
         }
     };
-    content::respond(&state, &open, &method, &headers, only).await
+    download::respond(&state, &open, &method, &headers, only).await
 }

@@ -1,10 +1,13 @@
 //! Handlers with which a partner manages one of its tenants.
 
+use api_http::answer::Tagged;
+use api_http::error::ApiError;
+use api_http::extract::{not_null, path_id};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
-use api_ops::meta::table;
 use api_ops::meta::table::people::{Standing, Tenants};
-use api_ops::meta::{Refusal, command};
+use api_ops::meta::{Refusal, command, table};
 use api_ops::{Call, OpError};
 use api_types::v1::admin::Tenant;
 use api_types::v1::partners::PatchManagedTenant;
@@ -14,9 +17,6 @@ use node_base::TenantId;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::Tagged;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, not_null, path_id};
 use crate::present;
 use crate::state::ApiState;
 

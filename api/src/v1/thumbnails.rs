@@ -1,5 +1,9 @@
 //! Handlers for thumbnails and previews of images and PDFs.
 
+use api_http::error::ApiError;
+use api_http::extract::{Query, invalid_query};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_search::Rendered;
 use api_types::v1::search::{PreviewQuery, ThumbnailQuery};
 use axum::extract::{Path, State};
@@ -8,8 +12,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::files::file_id;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, invalid_query};
+use crate::present::search::search_error;
 use crate::state::ApiState;
 
 /// The sizes that are rendered and stored, in pixels.
@@ -18,7 +21,9 @@ const THUMBNAIL_SIZE_DEFAULT: u32 = 256;
 const PREVIEW_SIZE: u32 = 1_600;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(get_thumbnail)).routes(routes!(get_preview))
+    OpenApiRouter::new()
+        .routes(Cost::CONTENT.of_api(routes!(get_thumbnail)))
+        .routes(Cost::CONTENT.of_api(routes!(get_preview)))
 }
 
 fn respond(Rendered { version, thumbnail }: Rendered, size: u32, page: u32) -> Response {
@@ -53,7 +58,11 @@ async fn get_thumbnail(
     let wanted = query.size.unwrap_or(THUMBNAIL_SIZE_DEFAULT);
     let size = THUMBNAIL_SIZES.into_iter().find(|size| (1..=*size).contains(&wanted));
     let size = size.ok_or_else(|| invalid_query("size", "must be between 1 and 512"))?;
-    Ok(respond(state.search.thumbnail(&call, file_id(&text)?, size, 1).await?, size, 1))
+    Ok(respond(
+        state.search.thumbnail(&call, file_id(&text)?, size, 1).await.map_err(search_error)?,
+        size,
+        1,
+    ))
 }
 
 /// Get a file's preview
@@ -77,6 +86,10 @@ async fn get_preview(
     if page == 0 {
         return Err(invalid_query("page", "must be 1 or more"));
     }
-    let rendered = state.search.thumbnail(&call, file_id(&text)?, PREVIEW_SIZE, page).await?;
+    let rendered = state
+        .search
+        .thumbnail(&call, file_id(&text)?, PREVIEW_SIZE, page)
+        .await
+        .map_err(search_error)?;
     Ok(respond(rendered, PREVIEW_SIZE, page))
 }

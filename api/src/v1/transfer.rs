@@ -1,5 +1,9 @@
 //! Moving and copying files and folders.
 
+use api_http::answer::CreatedAs;
+use api_http::error::ApiError;
+use api_http::extract::id;
+use api_identity::caller::AuthenticatedJson;
 use api_ops::files::Destination;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::files::File;
@@ -14,9 +18,6 @@ use super::files::{file_id, file_response};
 use super::folders::{folder_id, folder_response};
 use super::jobs::{Prefer, respond};
 use super::place;
-use crate::answer::CreatedAs;
-use crate::error::ApiError;
-use crate::extract::{AuthenticatedJson, id};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {

@@ -1,5 +1,10 @@
 //! Listing, restoring and purging the trash.
 
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::{ItemView, Noun};
 use api_ops::meta::table::item::{ItemId, ItemState};
 use api_types::Time;
@@ -11,16 +16,16 @@ use node_base::{TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, bounds, id, path_id};
 use crate::present::item::item;
 use crate::present::seen as present;
 use crate::present::seen::Seen;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(restore)).routes(routes!(delete))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(list)))
+        .routes(routes!(restore))
+        .routes(routes!(delete))
 }
 
 fn item_id(kind: &str, text: &str) -> Result<ItemId, ApiError> {

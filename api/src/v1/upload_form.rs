@@ -1,5 +1,11 @@
 //! Uploads of one file in one request: a multipart form, or new content for an existing file.
 
+use api_http::answer::CreatedAs;
+use api_http::error::ApiError;
+use api_http::etag::EntityTags;
+use api_http::extract::{Query, broken_body, id};
+use api_http::form::{Form, Part};
+use api_identity::caller::Authenticated;
 use api_ops::OpError;
 use api_ops::files::{FileDetails, FileWrite, Files, StagedContent};
 use api_ops::meta::Refusal;
@@ -15,10 +21,6 @@ use node_base::{Timestamp, VersionId};
 
 use super::files::{FileResponse, file_id, file_response};
 use super::place;
-use crate::answer::CreatedAs;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, broken_body, id};
-use crate::form::{Form, Part};
 use crate::state::ApiState;
 
 const NAME_TAKEN: &str = "This name already exists here. Choose another name, or replace the \
@@ -241,9 +243,8 @@ pub(super) async fn put_content(
 
 /// Returns whether `If-Match` has the ETag of a download of this version.
 fn matches_version(headers: &HeaderMap, version: VersionId) -> bool {
-    let tags = headers.get(header::IF_MATCH).and_then(|value| value.to_str().ok());
     let tag = format!("\"{version}\"");
-    tags.unwrap_or_default().split(',').any(|other| other.trim() == tag)
+    EntityTags::if_match(headers).is_some_and(|wanted| wanted.tags().any(|other| other == tag))
 }
 
 fn declared_type(headers: &HeaderMap) -> Option<String> {

@@ -1,5 +1,11 @@
 //! Resumable upload sessions.
 
+use api_http::answer::{Created, Done};
+use api_http::error::ApiError;
+use api_http::extract::{broken_body, id, path_id, read_body};
+use api_http::json::parse_body;
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::files::{FileDetails, NewUpload};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::output::CommitResult;
@@ -26,10 +32,6 @@ use node_base::{Sha256, ShareId, UploadId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{Created, Done};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, broken_body, id, path_id, read_body};
-use crate::json::parse_body;
 use crate::present::seen as present;
 use crate::state::ApiState;
 
@@ -38,8 +40,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(create))
         .routes(routes!(state, abort))
         .routes(routes!(declare))
-        .routes(routes!(put_chunk))
-        .routes(routes!(put_batch))
+        .routes(Cost::CONTENT.of_api(routes!(put_chunk)))
+        .routes(Cost::CONTENT.of_api(routes!(put_batch)))
         .routes(routes!(complete))
 }
 

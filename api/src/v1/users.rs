@@ -1,12 +1,17 @@
 //! Handlers for the users of a tenant.
 
-use api_ops::meta::command::NewUser;
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people::{self, UserFilter};
 use api_ops::meta::query::quota;
 use api_ops::meta::table::people::{AdminRole, ProvisioningSource, User as Row, UserStatus};
 use api_ops::meta::table::quota::{LimitType, Quota, QuotaTarget};
-use api_ops::meta::{Refusal, Remember, Scope, command};
+use api_ops::meta::{Refusal, Remember, Scope};
 use api_ops::{Call, OpError};
 use api_types::v1::admin::{CreateUser, PatchUser, User, UserList, UsersQuery};
 use axum::Json;
@@ -15,15 +20,13 @@ use node_base::{UserId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, path_id};
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_users, create_user))
+        .routes(Cost::LIST.of_api(routes!(list_users)))
+        .routes(routes!(create_user))
         .routes(routes!(get_user, update_user, delete_user))
         .routes(routes!(suspend_user))
         .routes(routes!(activate_user))

@@ -1,5 +1,10 @@
 //! Handlers for the policies that say which files are embedded.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id as body_id, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::vectorization::{CreatePolicy, DeletePolicy, UpdatePolicy};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::vectorization;
@@ -17,19 +22,13 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::providers::should_retry;
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    Authenticated, AuthenticatedJson, Query, bounds, id as body_id, not_null, part, path_id,
-};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list_policies, create_policy)).routes(routes!(
-        get_policy,
-        update_policy,
-        delete_policy
-    ))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(list_policies)))
+        .routes(routes!(create_policy))
+        .routes(routes!(get_policy, update_policy, delete_policy))
 }
 
 fn present(id: VectorPolicyId, row: Policy) -> VectorPolicy {

@@ -1,5 +1,10 @@
 //! Listing, restoring and deleting the versions of a file.
 
+use api_http::answer::Done;
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::Noun;
 use api_types::v1::PageQuery;
 use api_types::v1::files::File;
@@ -11,14 +16,14 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::files::{FileResponse, file_id, file_response};
-use crate::answer::Done;
-use crate::error::ApiError;
-use crate::extract::{Authenticated, Query, bounds, path_id};
 use crate::present::seen as present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(restore)).routes(routes!(delete))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.of_api(routes!(list)))
+        .routes(routes!(restore))
+        .routes(routes!(delete))
 }
 
 /// List a file's versions

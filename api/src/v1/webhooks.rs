@@ -1,8 +1,14 @@
 //! Handlers for webhooks and SIEM sinks.
 
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, part, path_id};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::webhook::{Delete, Resume};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::webhook::{self as query, WebhookState};
+use api_ops::meta::query::webhook as query;
+use api_ops::meta::query::webhook::WebhookState;
 use api_ops::meta::table::webhook::{Delivery, WebhookKind};
 use api_ops::{Call, OpError};
 use api_types::Time;
@@ -19,9 +25,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::providers::should_retry;
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, part, path_id};
 use crate::state::ApiState;
 
 const KINDS: [(WebhookType, WebhookKind); 5] = [
@@ -34,9 +37,10 @@ const KINDS: [(WebhookType, WebhookKind); 5] = [
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_webhooks, create_webhook))
+        .routes(Cost::LIST.of_api(routes!(list_webhooks)))
+        .routes(routes!(create_webhook))
         .routes(routes!(get_webhook, update_webhook, delete_webhook))
-        .routes(routes!(list_webhook_deliveries))
+        .routes(Cost::LIST.of_api(routes!(list_webhook_deliveries)))
         .routes(routes!(test_webhook))
         .routes(routes!(retry_webhook))
 }

@@ -11,8 +11,8 @@
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use api::issuer::OwnIssuer;
-use api::issuer::password::generate;
+use api_identity::issuer::OwnIssuer;
+use api_identity::issuer::password::generate;
 use api_ops::Ops;
 use node_base::{Duration, Release, TenantId};
 use node_world::{OpenMode, World};

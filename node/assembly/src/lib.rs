@@ -20,11 +20,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use api::auth::{Authenticator, IssuerSettingsError};
-use api::issuer::OwnIssuer;
-use api::metrics::Metrics;
 use api::{ApiState, Parts};
 use api_connectors::Connectors;
+use api_http::metrics::Metrics;
+use api_identity::auth::{Authenticator, IssuerSettingsError};
+use api_identity::issuer::OwnIssuer;
 use api_ops::secrets::{KeyFileError, Secrets};
 use api_ops::{Background, Lease, OpError, OpsParts};
 use api_search::{EmbedSettings, Providers, Search, SearchParts, SearchSlot};
@@ -38,10 +38,11 @@ use raft_meta::{Answer, Command, Proposal, TableError};
 
 use crate::map::Map;
 
-pub use api::auth::{ClientSecret, FindingStatus, Unverified, check_provider};
-pub use api::metrics::ProcessStats;
-pub use api::serve::{ServeSettings, serve};
 pub use api::{WebApp, socket};
+pub use api_http::metrics::ProcessStats;
+pub use api_http::serve::{ServeSettings, serve};
+pub use api_identity::auth::{ClientSecret, FindingStatus, check_provider};
+pub use api_identity::token::Unverified;
 pub use api_ops::Ops;
 pub use api_ops::mail::{DeliveryError, MailTransport, Mailer, OutgoingMail};
 pub use axum::{Router, body::Body};
@@ -98,7 +99,7 @@ pub enum StartError {
     #[error("cannot read the cluster's metadata")]
     Read(#[from] raft::ReadError),
     #[error(transparent)]
-    Password(#[from] api::issuer::password::PasswordError),
+    Password(#[from] api_identity::issuer::password::PasswordError),
     #[error(transparent)]
     KeyFile(#[from] KeyFileError),
 }
@@ -237,7 +238,7 @@ impl Node {
             identity: Authenticator::new(ops.clone(), &settings.identity, own),
             ops: ops.clone(),
             metrics: Metrics::new(),
-            editor: api::wopi::Editor::new(settings.wopi.clone()),
+            editor: api_dav::wopi::Editor::new(settings.wopi.clone()),
             connectors,
             providers,
             webhooks,
@@ -332,8 +333,10 @@ impl Node {
         let Self { world, mut raft, ops, background, mut care, map, state, router, .. } = self;
         ops.stop_waiting();
         // Without a quorum, the last second's use of budgets stays uncounted.
-        let _ = world.within(Duration::from_secs(1), Box::pin(ops.report_budget_use())).await;
-        let _ = world.within(Duration::from_secs(2), Box::pin(ops.flush_audit_events())).await;
+        let _ =
+            world.within(Duration::from_secs(1), Box::pin(ops.limits().report_budget_use())).await;
+        let _ =
+            world.within(Duration::from_secs(2), Box::pin(ops.audit().flush_audit_events())).await;
         background.stop();
         map.stop();
         care.abort();

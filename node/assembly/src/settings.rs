@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use api::auth::IdentitySettings;
-use api::proxy::TrustedProxies;
-use api::serve::ServeSettings;
+use api_http::proxy::TrustedProxies;
+use api_http::serve::ServeSettings;
+use api_identity::auth::IdentitySettings;
 use api_ops::BackgroundSettings;
 use api_ops::secrets::SecretsSettings;
 use api_search::{EgressPolicy, SearchSettings};
@@ -47,7 +47,7 @@ pub struct Settings {
     /// Who may sign people in.
     pub identity: IdentitySettings,
     /// The office editor.
-    pub wopi: api::wopi::WopiSettings,
+    pub wopi: api_dav::wopi::WopiSettings,
     /// Outgoing e-mail.
     pub mail: crate::MailSettings,
     /// The agreement: its log and tables.
@@ -81,7 +81,7 @@ impl Default for Settings {
             log: "info,openraft=off".to_owned(),
             http: ServeSettings::default(),
             identity: IdentitySettings::default(),
-            wopi: api::wopi::WopiSettings::default(),
+            wopi: api_dav::wopi::WopiSettings::default(),
             mail: crate::MailSettings::default(),
             raft: raft::Settings::default(),
             chunks: ChunkSettings::default(),

@@ -1,7 +1,9 @@
 //! The text output of `scaidrived status`.
 
 use node_assembly::socket::health::{HealthReport, sum, weak_chunks};
-use node_assembly::socket::{ClusterHealth, ClusterLine, JobTotals, Node, NodeSeat, Status};
+use node_assembly::socket::{
+    ClusterHealth, ClusterLine, JobTotals, LoopLine, Node, NodeSeat, Status,
+};
 
 use crate::output::{count, decimal_size, json_name, size, table, time};
 
@@ -38,7 +40,27 @@ pub(super) fn lines(status: &Status, health: &HealthReport) -> Vec<String> {
         ("This node", format!("{} (*), version {}, Raft log {log}", status.node, status.version)),
     ];
     lines.extend(details.iter().map(|(label, text)| format!("{label:15}{text}")));
+    if !status.loops.is_empty() {
+        let rows: Vec<_> = status.loops.iter().map(loop_row).collect();
+        lines.push(String::new());
+        lines.extend(table(&["LOOP", "STATE", "LAST SUCCESS", "LAST ERROR"], &rows));
+    }
     lines
+}
+
+fn loop_row(line: &LoopLine) -> Vec<String> {
+    let state = match (line.is_failing, line.last_success_at) {
+        (true, _) => "failing",
+        (false, Some(_)) => "ok",
+        (false, None) => "idle",
+    };
+    let error = line.last_error_at.zip(line.last_error.as_ref());
+    vec![
+        line.name.clone(),
+        state.to_owned(),
+        line.last_success_at.map_or("-".to_owned(), time),
+        error.map_or("-".to_owned(), |(at, error)| format!("{}: {error}", time(at))),
+    ]
 }
 
 fn tolerance(health: &HealthReport) -> String {

@@ -94,7 +94,7 @@ impl Cluster {
         loop {
             for other in self.nodes().into_iter().filter(|other| *other != node) {
                 let ordered = self.inspect(other, move |ops| async move {
-                    ops.remove_drained(node).await.map_err(|error| chain(&error))
+                    ops.cluster().remove_drained(node).await.map_err(|error| chain(&error))
                 });
                 match Box::pin(ordered).await {
                     Some(Ok(())) => return true,
@@ -143,7 +143,7 @@ impl Cluster {
             for other in self.nodes().into_iter().filter(|other| *other != node) {
                 let Some(seat) = lock(&self.0.seats).get(&node).copied() else { return false };
                 let ordered = self.inspect(other, move |ops| async move {
-                    ops.set_seat(node, seat).await.map_err(|error| chain(&error))
+                    ops.cluster().set_seat(node, seat).await.map_err(|error| chain(&error))
                 });
                 match Box::pin(ordered).await {
                     // Another order may have come before this one, which is the older.

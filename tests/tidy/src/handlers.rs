@@ -16,7 +16,8 @@ fn is_handler_code(file: &TextFile) -> bool {
     let is_test = file.path.contains("/tests/")
         || file.path.ends_with("/tests.rs")
         || file.path == "api/src/fixture.rs";
-    file.is_rust() && file.path.starts_with("api/src/") && !is_test
+    let folders = ["api/src/", "api/dav/src/", "api/http/src/", "api/identity/src/"];
+    file.is_rust() && folders.iter().any(|folder| file.path.starts_with(folder)) && !is_test
 }
 
 /// Matches `table::get`, and `get::<Rows>(tables, ..)` where the function was imported.

@@ -13,6 +13,7 @@
 )]
 
 mod arrows;
+mod cycles;
 mod fences;
 mod finding;
 mod handlers;

@@ -188,7 +188,7 @@ impl<'a> Pass<'a> {
     /// Charges a transfer before it starts. The caller refunds it if the transfer fails.
     pub(super) async fn charge(&self, bytes: u64) -> Result<BudgetCharge, Failure> {
         let (tenant, kind) = (self.run.view.tenant, BudgetKind::ConnectorBytes);
-        Ok(Box::pin(self.run.ops().charge_budget(tenant, None, kind, bytes)).await?)
+        Ok(Box::pin(self.run.ops().limits().charge_budget(tenant, None, kind, bytes)).await?)
     }
 
     async fn import_folder(&self, path: &str) -> Result<ConnectorChange, Failure> {

@@ -11,9 +11,10 @@ use raft_meta::table::audit::{Category, Severity};
 use raft_meta::{Actor, Reader, SystemService, TableError};
 use tokio::sync::Notify;
 
-use super::NewEvent;
+use super::{AuditOps, NewEvent};
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::loops::LoopMonitor;
 
 const FLUSH_DELAY: Duration = Duration::from_secs(1);
 /// Events in one command. Each command costs a sync of the log, and another write waits for at most
@@ -100,10 +101,10 @@ fn read_policies(
     Ok(policies)
 }
 
-impl Ops {
+impl AuditOps<'_> {
     /// Slows a reader down if events arrive faster than they can be committed.
-    pub(crate) async fn wait_for_audit_backlog(&self) {
-        let backlog = self.audit_buffer().queue().events.len();
+    pub(crate) async fn wait_for_audit_backlog(self) {
+        let backlog = self.ops.state::<AuditBuffer>().queue().events.len();
         if backlog > BACKLOG_MAX {
             // Without a quorum the read goes on, and its event stays buffered.
             let _ = Box::pin(self.flush_audit_events()).await;
@@ -114,13 +115,13 @@ impl Ops {
     ///
     /// # Errors
     /// If a batch cannot be committed. It stays buffered.
-    pub async fn flush_audit_events(&self) -> Result<(), OpError> {
-        let buffer = self.audit_buffer();
+    pub async fn flush_audit_events(self) -> Result<(), OpError> {
+        let buffer = self.ops.state::<AuditBuffer>();
         let mut unconfirmed = buffer.unconfirmed.lock().await;
         let mut left = buffer.queue().events.len();
         loop {
             if let Some(batch) = unconfirmed.clone() {
-                self.propose_as_node(batch).await?;
+                self.ops.propose_as_node(batch).await?;
                 *unconfirmed = None;
             }
             let count = left.min(BATCH_EVENTS);
@@ -128,11 +129,12 @@ impl Ops {
                 break;
             }
             let tenants = buffer.tenants(count);
-            let policies = self.read_local(move |tables| read_policies(tables, tenants)).await?;
+            let policies =
+                self.ops.read_local(move |tables| read_policies(tables, tenants)).await?;
             let events = buffer.take_wanted(count, &policies);
             left -= count;
             if !events.is_empty() {
-                *unconfirmed = Some(RecordBatch { batch: self.world.random(), events });
+                *unconfirmed = Some(RecordBatch { batch: self.ops.world.random(), events });
             }
         }
         let dropped = std::mem::take(&mut buffer.queue().dropped);
@@ -149,12 +151,13 @@ impl Ops {
 
 /// Flushes the buffer shortly after an event arrives. Without events it does nothing.
 pub(crate) async fn run(ops: Ops) {
+    let monitor = LoopMonitor::new(&ops, "audit");
     loop {
-        ops.audit_buffer().pushed.notified().await;
+        ops.state::<AuditBuffer>().pushed.notified().await;
         ops.world.sleep(FLUSH_DELAY).await;
-        if let Err(error) = Box::pin(ops.flush_audit_events()).await {
-            tracing::debug!(%error, "cannot commit buffered audit events; they are kept");
-            ops.audit_buffer().pushed.notify_one();
+        if monitor.report(Box::pin(ops.audit().flush_audit_events()).await).is_none() {
+            // The events are kept for the next round.
+            ops.state::<AuditBuffer>().pushed.notify_one();
         }
     }
 }

@@ -15,10 +15,10 @@ use raft_meta::table::audit::{AuditPolicies, AuditPolicy, Category, Chain, Event
 use raft_meta::table::people::AdminRole;
 use raft_meta::{Actor, Refusal, Scope, table};
 
-pub(crate) use buffer::{AuditBuffer, run};
-
 use crate::call::{Call, Ops};
 use crate::error::OpError;
+
+pub(crate) use buffer::{AuditBuffer, run};
 
 /// Events that one read of an export or a verification covers.
 const PAGE_EVENTS: u64 = 1_000;
@@ -92,14 +92,26 @@ fn administered(viewer: &Viewer) -> Result<TenantId, Refusal> {
     Ok(viewer.tenant())
 }
 
+/// The operations of the audit log.
+#[derive(Clone, Copy)]
+pub struct AuditOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn audit(&self) -> AuditOps<'_> {
+        AuditOps { ops: self }
+    }
+}
+
+impl AuditOps<'_> {
     /// Buffers an event and returns at once. This node commits it within about a second.
-    pub fn record_event(&self, tenant: TenantId, origin: impl Into<Origin>, event: NewEvent) {
+    pub fn record_event(self, tenant: TenantId, origin: impl Into<Origin>, event: NewEvent) {
         let NewEvent { category, severity, action, resource, payload } = event;
         let payload = payload.into_iter().map(|(name, value)| (name.to_owned(), value));
-        self.audit_buffer().push(BufferedEvent {
+        self.ops.state::<AuditBuffer>().push(BufferedEvent {
             tenant,
-            occurred_at: self.world.wall(),
+            occurred_at: self.ops.world.wall(),
             category,
             severity,
             action: action.to_owned(),
@@ -110,15 +122,15 @@ impl Ops {
     }
 
     /// Returns true once a minute for each `subject`, so that a flood is recorded as one event.
-    pub fn is_first_this_minute(&self, subject: &impl serde::Serialize) -> bool {
+    pub fn is_first_this_minute(self, subject: &impl serde::Serialize) -> bool {
         let bytes = postcard::to_allocvec(subject).expect("a subject is plain data");
-        self.audit_buffer().is_first(node_base::sha256(&bytes), self.world.wall())
+        self.ops.state::<AuditBuffer>().is_first(node_base::sha256(&bytes), self.ops.world.wall())
     }
 
     /// Records that an actor has read a version. Every complete download is an event of its own;
     /// ranges and previews of the same version count once a minute.
     pub fn record_read(
-        &self,
+        self,
         actor: &Actor,
         (file, numbered): (FileId, &Numbered),
         kind: ReadKind,
@@ -143,7 +155,7 @@ impl Ops {
     }
 
     /// Records that a rate limit has refused an actor, once a minute.
-    pub(crate) fn record_rate_limit(&self, actor: &Actor, error: &OpError) {
+    pub(crate) fn record_rate_limit(self, actor: &Actor, error: &OpError) {
         let OpError::RateLimited(status) = error else { return };
         let action = "request.throttled";
         if self.is_first_this_minute(&(action, actor.tenant(), actor.user())) {
@@ -159,22 +171,22 @@ impl Ops {
     /// # Errors
     /// If the user is throttled, suspended or gone, or the command cannot be committed.
     pub async fn note_sign_in(
-        &self,
+        self,
         (tenant, user): (TenantId, UserId),
         succeeded: bool,
         client: ClientInfo,
     ) -> Result<(), OpError> {
-        match self.propose_as_node(NoteSignIn { tenant, user, succeeded, client }).await {
+        match self.ops.propose_as_node(NoteSignIn { tenant, user, succeeded, client }).await {
             Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
-                self.propose_as_node(NoteAttempt { tenant, user, succeeded }).await
+                self.ops.propose_as_node(NoteAttempt { tenant, user, succeeded }).await
             }
             noted => noted,
         }
     }
 
     /// Checks that the caller may read the log, and commits what this node has buffered.
-    async fn open_audit_log(&self, call: &Call) -> Result<TenantId, OpError> {
-        let tenant = self.query(call, |_, viewer| Ok(administered(viewer)?)).await?;
+    async fn open_audit_log(self, call: &Call) -> Result<TenantId, OpError> {
+        let tenant = self.ops.query(call, |_, viewer| Ok(administered(viewer)?)).await?;
         if call.consistency == Consistency::Linearizable {
             Box::pin(self.flush_audit_events()).await?;
         }
@@ -186,16 +198,17 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator.
     pub async fn audit_events(
-        &self,
+        self,
         call: &Call,
         filter: EventFilter,
         (offset, limit): (u64, u32),
     ) -> Result<Page<(u64, Event)>, OpError> {
         self.open_audit_log(call).await?;
-        self.query(call, move |tables, viewer| {
-            Ok(audit_log::events(tables, administered(viewer)?, &filter, offset, limit)?)
-        })
-        .await
+        self.ops
+            .query(call, move |tables, viewer| {
+                Ok(audit_log::events(tables, administered(viewer)?, &filter, offset, limit)?)
+            })
+            .await
     }
 
     /// Streams the events that exist now and pass the filter. The export is itself recorded.
@@ -203,13 +216,13 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator. The stream fails if it stops being one.
     pub async fn export_audit_events(
-        &self,
+        self,
         call: &Call,
         filter: EventFilter,
     ) -> Result<EventPages, OpError> {
         let tenant = self.open_audit_log(call).await?;
         let (from, to, after) = (filter.from, filter.to, filter.after);
-        let range = self.query(call, move |tables, _| {
+        let range = self.ops.query(call, move |tables, _| {
             let before = |time| audit_log::last_before(tables, tenant, time);
             let first = from.map_or(Ok(audit_log::start(tables, tenant)?.count), before)?;
             let last = to.map_or(Ok(audit_log::head(tables, tenant)?.count), before)?;
@@ -220,7 +233,7 @@ impl Ops {
         self.record_event(tenant, call.actor.clone(), event.with("last_number", last));
         // The query above has brought this replica up to date.
         let call = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
-        let ops = self.clone();
+        let ops = self.ops.clone();
         let pages = stream::iter((after..last).step_by(PAGE_EVENTS as usize)).then(move |after| {
             let (ops, call, filter) = (ops.clone(), call.clone(), filter.clone());
             let numbers = after + 1..=last.min(after + PAGE_EVENTS);
@@ -239,12 +252,12 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator.
     pub async fn verify_audit_log(
-        &self,
+        self,
         call: &Call,
         known: Option<(u64, Sha256)>,
     ) -> Result<ChainReport, OpError> {
         let tenant = self.open_audit_log(call).await?;
-        let start = self.query(call, move |tables, _| Ok(audit_log::start(tables, tenant)?));
+        let start = self.ops.query(call, move |tables, _| Ok(audit_log::start(tables, tenant)?));
         let start = start.await?;
         let last = known.map_or(start, |(count, hash)| Chain { count, head: hash.0 });
         if last.count < start.count {
@@ -254,7 +267,7 @@ impl Ops {
         let mut report = ChainReport { after: last.count, last, broken: None, has_more: true };
         for _ in 0..VERIFIED_PAGES_MAX {
             let Chain { count, head } = report.last;
-            let page = self.read_local(move |tables| {
+            let page = self.ops.read_local(move |tables| {
                 let verified = audit_log::verify(tables, tenant, count, head, PAGE_EVENTS as usize);
                 Ok((verified?, audit_log::head(tables, tenant)?))
             });
@@ -275,11 +288,12 @@ impl Ops {
     ///
     /// # Errors
     /// If the caller is no administrator.
-    pub async fn audit_policy(&self, call: &Call) -> Result<(AuditPolicy, u64), OpError> {
-        self.query(call, |tables, viewer| {
-            let policy = audit_log::policy(tables, administered(viewer)?)?;
-            Ok((policy, table::mark::<AuditPolicies>(&policy)?))
-        })
-        .await
+    pub async fn audit_policy(self, call: &Call) -> Result<(AuditPolicy, u64), OpError> {
+        self.ops
+            .query(call, |tables, viewer| {
+                let policy = audit_log::policy(tables, administered(viewer)?)?;
+                Ok((policy, table::mark::<AuditPolicies>(&policy)?))
+            })
+            .await
     }
 }

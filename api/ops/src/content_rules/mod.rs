@@ -109,10 +109,22 @@ impl ContentChecks {
     }
 }
 
+/// The operations of content rules.
+#[derive(Clone, Copy)]
+pub struct ContentRuleOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn content_rules(&self) -> ContentRuleOps<'_> {
+        ContentRuleOps { ops: self }
+    }
+}
+
+impl ContentRuleOps<'_> {
     /// Sets how this node reads the text of files. Only the first call has an effect.
-    pub fn install_text_source(&self, source: Box<dyn TextSource>) {
-        self.content_checks().source.get_or_init(|| source);
+    pub fn install_text_source(self, source: Box<dyn TextSource>) {
+        self.ops.state::<Arc<ContentChecks>>().source.get_or_init(|| source);
     }
 
     /// Creates a rule.
@@ -120,13 +132,13 @@ impl Ops {
     /// # Errors
     /// If the caller is no administrator, or the pattern is invalid or too complex.
     pub async fn create_content_rule(
-        &self,
+        self,
         call: &Call,
         row: ContentRule,
     ) -> Result<ContentRuleId, OpError> {
-        self.query(call, content_rule::list).await?;
+        self.ops.query(call, content_rule::list).await?;
         self.check_pattern(&row).await?;
-        self.propose(call, Create { row }).await
+        self.ops.propose(call, Create { row }).await
     }
 
     /// Replaces a rule that still has the mark `base`.
@@ -134,18 +146,18 @@ impl Ops {
     /// # Errors
     /// As [`Self::create_content_rule`], and if the rule has changed.
     pub async fn update_content_rule(
-        &self,
+        self,
         call: &Call,
         (id, base): (ContentRuleId, u64),
         row: ContentRule,
     ) -> Result<(), OpError> {
         self.check_pattern(&row).await?;
-        self.propose(call, Update { id, base, row }).await
+        self.ops.propose(call, Update { id, base, row }).await
     }
 
-    async fn check_pattern(&self, rule: &ContentRule) -> Result<(), OpError> {
-        let (checks, rule) = (Arc::clone(self.content_checks()), rule.clone());
-        let compiled = self.world.blocking(move || checks.compiled(&rule).map(drop)).await;
+    async fn check_pattern(self, rule: &ContentRule) -> Result<(), OpError> {
+        let (checks, rule) = (Arc::clone(self.ops.state::<Arc<ContentChecks>>()), rule.clone());
+        let compiled = self.ops.world.blocking(move || checks.compiled(&rule).map(drop)).await;
         Ok(compiled.map_err(|reason| Refusal::invalid("pattern", Invalid::Rule(reason)))?)
     }
 
@@ -155,12 +167,12 @@ impl Ops {
     /// # Errors
     /// If the file cannot be checked at the moment.
     pub async fn check_file_for_link(
-        &self,
+        self,
         call: &Call,
         file: FileId,
     ) -> Result<Vec<RuleMatch>, OpError> {
         let reader = Call::new(call.actor.clone());
-        let found = self.query(&reader, move |tables, viewer| {
+        let found = self.ops.query(&reader, move |tables, viewer| {
             let rules = content_rule::enabled(tables, viewer.tenant())?;
             if rules.is_empty() {
                 return Ok(None);
@@ -176,12 +188,13 @@ impl Ops {
 
     /// Refuses to deliver a version to a link's visitor if a rule blocks it.
     pub(crate) async fn enforce_content_rules(
-        &self,
+        self,
         call: &Call,
         version: (FileId, &Numbered),
     ) -> Result<(), OpError> {
         let tenant = call.tenant();
-        let rules = self.read_local(move |tables| content_rule::enabled(tables, tenant)).await?;
+        let rules =
+            self.ops.read_local(move |tables| content_rule::enabled(tables, tenant)).await?;
         if rules.is_empty() {
             return Ok(());
         }
@@ -193,7 +206,7 @@ impl Ops {
     }
 
     async fn apply_rules(
-        &self,
+        self,
         call: &Call,
         (file, numbered): (FileId, &Numbered),
         rules: Rows<ContentRules>,
@@ -205,40 +218,46 @@ impl Ops {
             _ => None,
         };
         for found in &matches {
-            if self.is_first_this_minute(&(found.id, numbered.version.id, call.user(), link)) {
+            if self.ops.audit().is_first_this_minute(&(
+                found.id,
+                numbered.version.id,
+                call.user(),
+                link,
+            )) {
                 let event = NewEvent::warning(Category::Compliance, "content_rule.matched", file)
                     .with("rule_id", found.id)
                     .with("rule", &found.name)
                     .with("action", found.action.name())
                     .with("name", &numbered.file_name)
                     .with("version", numbered.number);
-                self.record_event(tenant, call.actor.clone(), event);
+                self.ops.audit().record_event(tenant, call.actor.clone(), event);
             }
         }
         Ok(matches)
     }
 
     async fn find_matches(
-        &self,
+        self,
         file: (TenantId, FileId),
         numbered: &Numbered,
         rules: Rows<ContentRules>,
     ) -> Result<Vec<RuleMatch>, OpError> {
-        let checks = Arc::clone(self.content_checks());
+        let checks = Arc::clone(self.ops.state::<Arc<ContentChecks>>());
         // The name selects the parser.
         let key = digest(&(numbered.version.id, &numbered.file_name, &rules));
-        let known = || lock(&self.content_checks().results).get(&key).cloned();
+        let known = || lock(&self.ops.state::<Arc<ContentChecks>>().results).get(&key).cloned();
         if let Some(matches) = known() {
             return Ok(matches);
         }
-        let _turn = self.content_checks().turns.acquire().await;
+        let _turn = self.ops.state::<Arc<ContentChecks>>().turns.acquire().await;
         // Another request may have checked the file while this one waited.
         if let Some(matches) = known() {
             return Ok(matches);
         }
-        let source = self.content_checks().source.get().ok_or(OpError::unavailable())?;
-        let text = source.text(self, file, numbered).await?;
-        let world = self.world.clone();
+        let source =
+            self.ops.state::<Arc<ContentChecks>>().source.get().ok_or(OpError::unavailable())?;
+        let text = source.text(self.ops, file, numbered).await?;
+        let world = self.ops.world.clone();
         let check = move || {
             let deadline = world.now().after(CHECK_TIME_MAX);
             let is_match = |rule: &ContentRule| {
@@ -253,6 +272,6 @@ impl Ops {
             remember(&checks.results, RESULTS_MAX, key, matches.clone());
             matches
         };
-        Ok(self.world.blocking(check).await)
+        Ok(self.ops.world.blocking(check).await)
     }
 }

@@ -75,7 +75,7 @@ impl Files<'_> {
         let (name, selected) = self.run(Operation::Open, opened).await?;
         // A budget that is used up is reported before the response starts.
         let (tenant, user) = (self.call.tenant(), Some(self.call.user()));
-        Box::pin(self.ops.check_budget(tenant, user, BudgetKind::EgressBytes, 1)).await?;
+        Box::pin(self.ops.limits().check_budget(tenant, user, BudgetKind::EgressBytes, 1)).await?;
         // The query above has brought this replica up to date.
         let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
         let source = Source { ops: self.ops.clone(), call };

@@ -13,7 +13,6 @@ mod edit;
 mod item;
 mod list;
 mod lock;
-mod meter;
 mod multipart;
 mod read_batch;
 mod save;
@@ -24,6 +23,7 @@ mod trash;
 mod version;
 mod write;
 
+pub use crate::meter::{FileStats, Operation};
 pub use archive::{Archive, ArchiveEntry, ArchivePart};
 pub use batch::{BatchFileWrite, BatchItem, FileBatch};
 pub use dav::{EntryListing, Located};
@@ -31,8 +31,6 @@ pub use delta::BaseSegment;
 pub use edit::{Edit, EditResult};
 pub use item::ItemUpdate;
 pub use list::{FolderRef, ListOptions};
-pub(crate) use meter::Meter;
-pub use meter::{FileStats, Operation};
 pub use multipart::{Assembly, PartWrite};
 pub use read_batch::{BATCH_READ_FILE_MAX, BatchRead, BatchReads};
 pub use session::NewUpload;
@@ -45,6 +43,7 @@ use raft_meta::{Actor, Refusal, Scope};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::limits::RequestCost;
+use crate::meter::Meter;
 
 /// The file operations of one call.
 ///
@@ -65,7 +64,7 @@ impl Ops {
 
     /// Returns the totals of file operations on this node since it started.
     pub fn file_stats(&self) -> FileStats {
-        self.meter().stats()
+        self.state::<Meter>().stats()
     }
 }
 
@@ -81,9 +80,10 @@ impl Files<'_> {
         let work = Box::pin(work);
         async move {
             if !self.call.state.is_admitted() {
-                Box::pin(self.ops.admit(self.call, RequestCost::units(operation.units()))).await?;
+                Box::pin(self.ops.limits().admit(self.call, RequestCost::units(operation.units())))
+                    .await?;
             }
-            self.ops.meter().count_operation(operation);
+            self.ops.state::<Meter>().count_operation(operation);
             // A session belongs to a user and has no ACL, through which a scope would apply.
             if let (Actor::User(user), true) = (&self.call.actor, operation.changes_session())
                 && !user.scopes.contains(Scope::FilesWrite)

@@ -21,6 +21,7 @@ use crate::audit::ReadKind;
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::limits::{EgressCharge, RequestCost};
+use crate::meter::Meter;
 
 /// The largest file that a batch returns, in bytes.
 pub const BATCH_READ_FILE_MAX: u64 = CDC_MAX as u64;
@@ -124,7 +125,7 @@ impl BatchReader {
             // Every query fails for a suspended or deleted user, which ends the download.
             self.ops.query(&self.call, |_, _| Ok(())).await?;
         }
-        self.ops.wait_for_audit_backlog().await;
+        self.ops.audit().wait_for_audit_backlog().await;
         let (group, keys) = self.charge_group().await;
         // A task of its own releases the store's read capacity even if the caller stops polling.
         let store = self.ops.store.clone();
@@ -173,11 +174,13 @@ impl BatchReader {
         let is_paid = std::mem::take(&mut self.is_first);
         let (ops, call) = (&self.ops, &*self.call);
         if matches!(call.actor, Actor::Link(_)) {
-            Box::pin(ops.enforce_content_rules(call, (file, numbered))).await?;
+            Box::pin(ops.content_rules().enforce_content_rules(call, (file, numbered))).await?;
         }
         if call.actor.as_user().is_some() && !is_paid {
             let (tenant, user) = (call.tenant(), Some(call.user()));
-            ops.charge_budget(tenant, user, BudgetKind::ApiUnits, RequestCost::CONTENT).await?;
+            ops.limits()
+                .charge_budget(tenant, user, BudgetKind::ApiUnits, RequestCost::CONTENT)
+                .await?;
         }
         EgressCharge::new(ops.clone(), &call.actor, numbered.version.size).await
     }
@@ -195,8 +198,13 @@ impl BatchReader {
             Err(error) => return BatchRead::Failed(error),
         };
         let size = read.iter().map(Bytes::len).sum();
-        self.ops.record_read(&self.call.actor, (file, &*numbered), ReadKind::Download, false);
-        self.ops.meter().count_download(size);
+        self.ops.audit().record_read(
+            &self.call.actor,
+            (file, &*numbered),
+            ReadKind::Download,
+            false,
+        );
+        self.ops.state::<Meter>().count_download(size);
         egress.count_sent(size);
         let listed = chunks.into_iter().map(|(listed, _)| listed);
         BatchRead::Content(numbered, listed.zip(read).collect())

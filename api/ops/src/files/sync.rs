@@ -40,6 +40,6 @@ impl Files<'_> {
         share: ShareId,
         folder: Option<FolderId>,
     ) -> Result<Walking, OpError> {
-        self.run(Operation::Snapshot, self.ops.snapshot(self.call, share, folder)).await
+        self.run(Operation::Snapshot, self.ops.feed().snapshot(self.call, share, folder)).await
     }
 }

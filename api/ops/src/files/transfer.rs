@@ -62,11 +62,13 @@ impl Files<'_> {
     ) -> Result<Execution<ItemView>, OpError> {
         let Self { ops, call } = *self;
         let output = match self.resolve_destination(&to).await {
-            Ok(parent) => ops.propose_subtree(call, operation(parent, to.name), completion).await,
+            Ok(parent) => {
+                ops.jobs().propose_subtree(call, operation(parent, to.name), completion).await
+            }
             // A retry gets its first result, even if the destination has been deleted since.
             Err(error) => ops.answered_before(call, error).await,
         };
-        Ok(match ops.complete_subtree(output?, completion).await? {
+        Ok(match ops.jobs().complete_subtree(output?, completion).await? {
             // Only the stored result of another request can lack the item.
             Execution::Done(view) => Execution::Done(view.ok_or(Refusal::KeyReused)?),
             Execution::Started(id, job) => Execution::Started(id, job),

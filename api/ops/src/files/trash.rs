@@ -74,8 +74,8 @@ impl Files<'_> {
         operation: SubtreeOperation,
         completion: Completion,
     ) -> Result<Execution<()>, OpError> {
-        let output = self.ops.propose_subtree(call, operation, completion).await?;
-        Ok(self.ops.complete_subtree(output, completion).await?.map(drop))
+        let output = self.ops.jobs().propose_subtree(call, operation, completion).await?;
+        Ok(self.ops.jobs().complete_subtree(output, completion).await?.map(drop))
     }
 
     async fn purge_unless_restored(&self, item: ItemId) -> Result<(), OpError> {

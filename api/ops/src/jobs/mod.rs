@@ -7,30 +7,60 @@ mod runner;
 mod subtree;
 mod worker;
 
+use std::sync::atomic::{AtomicU32, Ordering};
+
 use node_base::JobId;
 use raft_meta::command::job::Cancel;
 use raft_meta::query::job::{self, JobCounts, JobFilter};
 use raft_meta::query::page::Page;
 use raft_meta::table::job::Job;
 
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+use crate::settings::STEP_ROWS_DEFAULT;
+
 pub use runner::JobRunner;
 pub use subtree::{Completion, Execution};
 pub use worker::{HeldJob, Worker};
 
-use crate::call::{Call, Ops};
-use crate::error::OpError;
-
-/// Rows above which an operation becomes a job: the default, and the largest setting that applies.
-pub(crate) const STEP_ROWS_DEFAULT: u32 = 1_000;
 const COMMAND_ROWS_MAX: u32 = 5_000;
 
+struct StepRows(AtomicU32);
+
+impl Default for StepRows {
+    fn default() -> Self {
+        Self(AtomicU32::new(STEP_ROWS_DEFAULT))
+    }
+}
+
+/// The operations of jobs.
+#[derive(Clone, Copy)]
+pub struct JobOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn jobs(&self) -> JobOps<'_> {
+        JobOps { ops: self }
+    }
+}
+
+impl JobOps<'_> {
+    /// The rows that one step of a job touches. Larger operations become jobs.
+    fn job_step_rows(self) -> u32 {
+        self.ops.state::<StepRows>().0.load(Ordering::Relaxed)
+    }
+
+    fn set_job_step_rows(self, rows: u32) {
+        self.ops.state::<StepRows>().0.store(rows, Ordering::Relaxed);
+    }
+
     /// Returns a job that the caller started or administers.
     ///
     /// # Errors
     /// `NotFound` for every other job.
-    pub async fn job(&self, call: &Call, id: JobId) -> Result<Job, OpError> {
-        self.query(call, move |tables, viewer| job::get(tables, viewer, id)).await
+    pub async fn job(self, call: &Call, id: JobId) -> Result<Job, OpError> {
+        self.ops.query(call, move |tables, viewer| job::get(tables, viewer, id)).await
     }
 
     /// Returns a page of jobs, newest first.
@@ -38,19 +68,19 @@ impl Ops {
     /// # Errors
     /// If the caller may not see the jobs of the filter's scope.
     pub async fn list_jobs(
-        &self,
+        self,
         call: &Call,
         filter: JobFilter,
     ) -> Result<Page<(JobId, Job)>, OpError> {
-        self.query(call, move |tables, viewer| job::list(tables, viewer, filter)).await
+        self.ops.query(call, move |tables, viewer| job::list(tables, viewer, filter)).await
     }
 
     /// Cancels a job and returns it. A finished job is returned unchanged.
     ///
     /// # Errors
     /// `NotFound` unless the caller started or administers the job.
-    pub async fn cancel_job(&self, call: &Call, id: JobId) -> Result<Job, OpError> {
-        self.propose(call, Cancel { job: id }).await?;
+    pub async fn cancel_job(self, call: &Call, id: JobId) -> Result<Job, OpError> {
+        self.ops.propose(call, Cancel { job: id }).await?;
         let call = Call { consistency: raft::Consistency::Linearizable, ..call.clone() };
         self.job(&call, id).await
     }
@@ -59,7 +89,7 @@ impl Ops {
     ///
     /// # Errors
     /// If the metadata cannot be read.
-    pub async fn job_counts(&self) -> Result<JobCounts, OpError> {
-        self.read_local(job::counts).await
+    pub async fn job_counts(self) -> Result<JobCounts, OpError> {
+        self.ops.read_local(job::counts).await
     }
 }

@@ -16,9 +16,10 @@ use raft_meta::{Refusal, query};
 
 use super::COMMAND_ROWS_MAX;
 use super::worker::{self, HeldJob, Worker};
-use crate::background::BackgroundSettings;
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::loops::LoopMonitor;
+use crate::settings::BackgroundSettings;
 
 /// Jobs that one node runs at the same time. Others stay queued.
 const HELD_MAX: usize = 16;
@@ -35,7 +36,7 @@ pub struct JobRunner {
 impl JobRunner {
     /// Starts running the built-in kinds of job, and those of `more` workers.
     pub fn start(ops: &Ops, settings: &BackgroundSettings, more: Vec<Arc<dyn Worker>>) -> Self {
-        ops.set_job_step_rows(settings.rows_per_command.clamp(1, COMMAND_ROWS_MAX));
+        ops.jobs().set_job_step_rows(settings.rows_per_command.clamp(1, COMMAND_ROWS_MAX));
         let scheduler = Scheduler {
             ops: ops.clone(),
             workers: worker::built_in().into_iter().chain(more).collect(),
@@ -74,6 +75,7 @@ struct Scheduler {
 
 impl Scheduler {
     async fn run(mut self, round: Duration) {
+        let monitor = LoopMonitor::new(&self.ops, "jobs");
         loop {
             let applied = self.ops.raft.applied();
             let is_leader = self.ops.raft.status().leads;
@@ -83,9 +85,7 @@ impl Scheduler {
                 self.ops.world.sleep(round).await;
                 continue;
             }
-            if let Err(error) = self.scan(&workers).await {
-                tracing::debug!(%error, "scanning for jobs failed");
-            }
+            monitor.report(self.scan(&workers).await);
             // A new job arrives with a command; an expired lease or backoff only with time.
             let _ = self.ops.world.within(round, self.ops.raft.applied_after(applied)).await;
             self.ops.world.sleep(SCAN_PAUSE).await;

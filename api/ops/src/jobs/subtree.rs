@@ -8,6 +8,7 @@ use raft_meta::table::item::ItemId;
 use raft_meta::table::job::{Job, JobFailure, JobState};
 use raft_meta::{Command, CommandOutput, Refusal, query};
 
+use super::JobOps;
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 
@@ -50,11 +51,11 @@ impl<T> Execution<T> {
     }
 }
 
-impl Ops {
+impl JobOps<'_> {
     /// Proposes an operation on a subtree. Jobs need feature level 2 and a signed-in user;
     /// otherwise this proposes the single command, with its size limit.
     pub(crate) async fn propose_subtree(
-        &self,
+        self,
         call: &Call,
         operation: SubtreeOperation,
         completion: Completion,
@@ -63,11 +64,11 @@ impl Ops {
             && !matches!(operation, SubtreeOperation::Move { .. });
         if !is_always_small
             && call.actor.as_user().is_some()
-            && self.read_local(query::level::agreed).await? >= 2
+            && self.ops.read_local(query::level::agreed).await? >= 2
         {
             let remember = call.remember.clone().filter(|_| completion == Completion::Wait);
             let command = Subtree { operation, rows: self.job_step_rows(), remember };
-            return self.propose(call, command).await;
+            return self.ops.propose(call, command).await;
         }
         let command = match operation {
             SubtreeOperation::Copy { item, to, name } => ItemCommand::Copy { item, to, name },
@@ -75,13 +76,13 @@ impl Ops {
             SubtreeOperation::Delete { item } => ItemCommand::Delete { item },
             SubtreeOperation::Purge { item } => ItemCommand::Purge { item },
         };
-        let answer = self.propose(call, Command::Item(command)).await?;
+        let answer = self.ops.propose(call, Command::Item(command)).await?;
         Ok(SubtreeOutput::from_answer(answer).ok_or(Refusal::KeyReused)?)
     }
 
     /// Returns the operation's item, if it has one, or its job.
     pub(crate) async fn complete_subtree(
-        &self,
+        self,
         output: SubtreeOutput,
         completion: Completion,
     ) -> Result<Execution<Option<ItemView>>, OpError> {
@@ -108,17 +109,17 @@ impl Ops {
                     return Err(OpError::JobCancelled);
                 }
             }
-            self.world.sleep(pause).await;
+            self.ops.world.sleep(pause).await;
             pause = (pause * 2).min(POLL_MAX);
         }
     }
 
     /// The job goes on without this node, so a failure here is `Unknown`, never "nothing happened".
-    async fn read_started_job(&self, id: JobId) -> Result<Job, OpError> {
-        let since = self.world.now();
-        while !self.is_stopping() && self.world.now().since(since) < UNAVAILABLE_MAX {
-            match self.read_linearizable(move |tables| query::job::row(tables, id)).await {
-                Err(OpError::Unavailable { .. }) => self.world.sleep(POLL_MAX).await,
+    async fn read_started_job(self, id: JobId) -> Result<Job, OpError> {
+        let since = self.ops.world.now();
+        while !self.ops.is_stopping() && self.ops.world.now().since(since) < UNAVAILABLE_MAX {
+            match self.ops.read_linearizable(move |tables| query::job::row(tables, id)).await {
+                Err(OpError::Unavailable { .. }) => self.ops.world.sleep(POLL_MAX).await,
                 row => return Ok(row?.ok_or(Refusal::NotFound(Noun::Job))?),
             }
         }

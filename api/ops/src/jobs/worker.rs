@@ -95,7 +95,7 @@ impl Worker for MetadataWorker {
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
         Box::pin(async move {
             let _turn = self.turn.acquire().await;
-            let rows = job.ops.job_step_rows().min(STEP_ROWS_MAX);
+            let rows = job.ops.jobs().job_step_rows().min(STEP_ROWS_MAX);
             job.ops.propose_as_node(Step { lease: job.lease, rows }).await
         })
     }

@@ -11,10 +11,11 @@ use raft_meta::query::{self, budget, people};
 use raft_meta::table::budget::BudgetKind;
 
 use super::ledger::CounterKey;
-use super::lock;
 use super::rate::TenantLimits;
+use super::{LimitOps, lock};
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::limits::Limits;
 
 /// An account with budgets is read again after this, to learn what other nodes have used.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -62,15 +63,15 @@ impl Accounts {
     }
 }
 
-impl Ops {
+impl LimitOps<'_> {
     /// Returns the cached account, or reads it from this node's replica.
     pub(super) async fn account(
-        &self,
+        self,
         tenant: TenantId,
         user: Option<UserId>,
     ) -> Result<Arc<Account>, OpError> {
-        let cached = lock(&self.limits().accounts.0).get(&(tenant, user)).cloned();
-        match cached.filter(|account| account.is_current(self)) {
+        let cached = lock(&self.ops.state::<Limits>().accounts.0).get(&(tenant, user)).cloned();
+        match cached.filter(|account| account.is_current(self.ops)) {
             Some(account) => Ok(account),
             None => Box::pin(self.load_account(tenant, user, Consistency::Stale)).await,
         }
@@ -78,13 +79,14 @@ impl Ops {
 
     /// Reads an account and updates the counters of its budgets.
     pub(super) async fn load_account(
-        &self,
+        self,
         tenant: TenantId,
         user: Option<UserId>,
         consistency: Consistency,
     ) -> Result<Arc<Account>, OpError> {
-        let (admission, loaded_at, wall) = (self.admission(), self.world.now(), self.world.wall());
-        let read = self.raft.query(consistency, move |tables: &dyn Reader| {
+        let (admission, loaded_at, wall) =
+            (self.ops.admission(), self.ops.world.now(), self.ops.world.wall());
+        let read = self.ops.raft.query(consistency, move |tables: &dyn Reader| {
             let now = query::log_time(tables)?.max(wall);
             let row = user.map(|user| people::user(tables, tenant, user)).transpose()?.flatten();
             let is_admin = row.is_some_and(|row| row.admin_role.is_some());
@@ -93,14 +95,15 @@ impl Ops {
         });
         let (is_admin, rate, states) = read.await?;
         let period_end = states.iter().map(|state| state.key.2.end(state.period_start)).min();
-        let mut ledger = lock(&self.limits().ledger);
-        let observe = |state| ledger.observe(self.node, tenant, state, || self.world.random());
+        let mut ledger = lock(&self.ops.state::<Limits>().ledger);
+        let observe =
+            |state| ledger.observe(self.ops.node, tenant, state, || self.ops.world.random());
         let counters = states.iter().map(observe).collect();
         drop(ledger);
         let rate = TenantLimits::overridden_by(rate);
         let account =
             Arc::new(Account { is_admin, rate, counters, admission, loaded_at, period_end });
-        lock(&self.limits().accounts.0).insert((tenant, user), Arc::clone(&account));
+        lock(&self.ops.state::<Limits>().accounts.0).insert((tenant, user), Arc::clone(&account));
         Ok(account)
     }
 }

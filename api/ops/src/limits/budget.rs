@@ -11,7 +11,7 @@ use raft_meta::query::budget;
 use raft_meta::table::budget::BudgetKind;
 
 use super::ledger::{CounterKey, Verdict};
-use super::lock;
+use super::{LimitOps, Limits, lock};
 use crate::call::Ops;
 use crate::error::OpError;
 
@@ -32,7 +32,7 @@ impl BudgetCharge {
         let amount = amount.min(self.amount);
         if amount > 0 && !self.counters.is_empty() {
             self.amount -= amount;
-            lock(&self.ops.limits().ledger).refund(&self.counters, amount);
+            lock(&self.ops.state::<Limits>().ledger).refund(&self.counters, amount);
         }
     }
 }
@@ -51,7 +51,8 @@ impl EgressCharge {
             return Ok(Self { charge: None, unsent: 0 });
         }
         let (tenant, user) = (actor.tenant(), Some(actor.user()));
-        let charge = ops.charge_budget(tenant, user, BudgetKind::EgressBytes, bytes).await?;
+        let charge =
+            ops.limits().charge_budget(tenant, user, BudgetKind::EgressBytes, bytes).await?;
         Ok(Self { charge: Some(charge), unsent: bytes })
     }
 
@@ -68,7 +69,7 @@ impl Drop for EgressCharge {
     }
 }
 
-impl Ops {
+impl LimitOps<'_> {
     /// Charges `amount` to the budgets of the user, the user's groups, the tenant and its partner:
     /// to all of them or to none.
     ///
@@ -76,7 +77,7 @@ impl Ops {
     /// The refusal `BudgetExceeded` with the lowest level at which the amount does not fit, or an
     /// error of the cluster if a commit was needed.
     pub async fn charge_budget(
-        &self,
+        self,
         tenant: TenantId,
         user: Option<UserId>,
         kind: BudgetKind,
@@ -90,15 +91,15 @@ impl Ops {
         } else {
             Box::pin(self.charge_slowly(request, counters)).await?
         };
-        Ok(BudgetCharge { ops: self.clone(), counters, amount })
+        Ok(BudgetCharge { ops: self.ops.clone(), counters, amount })
     }
 
     /// Charges text that was extracted from files, and is about to be sent, as egress.
     ///
     /// # Errors
     /// As for [`Self::charge_budget`].
-    pub async fn charge_egress(&self, actor: &Actor, bytes: usize) -> Result<(), OpError> {
-        Box::pin(EgressCharge::new(self.clone(), actor, bytes as u64)).await?.count_sent(bytes);
+    pub async fn charge_egress(self, actor: &Actor, bytes: usize) -> Result<(), OpError> {
+        Box::pin(EgressCharge::new(self.ops.clone(), actor, bytes as u64)).await?.count_sent(bytes);
         Ok(())
     }
 
@@ -107,7 +108,7 @@ impl Ops {
     /// # Errors
     /// As for [`Self::charge_budget`].
     pub async fn check_budget(
-        &self,
+        self,
         tenant: TenantId,
         user: Option<UserId>,
         kind: BudgetKind,
@@ -118,7 +119,7 @@ impl Ops {
         }
         let request = BudgetRequest { tenant, user, kind, amount };
         let counters = Box::pin(self.current_counters(request)).await?;
-        let verdict = lock(&self.limits().ledger).check(&counters, amount, 1);
+        let verdict = lock(&self.ops.state::<Limits>().ledger).check(&counters, amount, 1);
         match verdict {
             Verdict::Exceeded(counter) => Err(self.reject(counter)),
             Verdict::Fits | Verdict::NeedsCommit => Ok(()),
@@ -129,14 +130,14 @@ impl Ops {
     ///
     /// # Errors
     /// If the report cannot be committed. It is then repeated later.
-    pub async fn report_budget_use(&self) -> Result<(), OpError> {
-        lock(&self.limits().ledger).evict(self.world.wall());
+    pub async fn report_budget_use(self) -> Result<(), OpError> {
+        lock(&self.ops.state::<Limits>().ledger).evict(self.ops.world.wall());
         self.commit_charge(None, None).await.map(drop)
     }
 
-    fn try_spend(&self, counters: &[CounterKey], amount: u64) -> Verdict {
-        let nodes = self.raft.status().members.len() as u64;
-        let mut ledger = lock(&self.limits().ledger);
+    fn try_spend(self, counters: &[CounterKey], amount: u64) -> Verdict {
+        let nodes = self.ops.raft.status().members.len() as u64;
+        let mut ledger = lock(&self.ops.state::<Limits>().ledger);
         let verdict = ledger.check(counters, amount, nodes);
         if verdict == Verdict::Fits {
             ledger.spend(counters, amount);
@@ -146,7 +147,7 @@ impl Ops {
 
     /// Refuses only after a linearizable read, so that a raised limit applies at once on all nodes.
     async fn charge_slowly(
-        &self,
+        self,
         request: BudgetRequest,
         mut counters: Vec<CounterKey>,
     ) -> Result<Vec<CounterKey>, OpError> {
@@ -167,28 +168,30 @@ impl Ops {
         Err(OpError::unavailable())
     }
 
-    async fn current_counters(&self, request: BudgetRequest) -> Result<Vec<CounterKey>, OpError> {
+    async fn current_counters(self, request: BudgetRequest) -> Result<Vec<CounterKey>, OpError> {
         let account = self.load_account(request.tenant, request.user, Consistency::Linearizable);
         Ok(account.await?.counters(request.kind))
     }
 
     /// Returns whether the request was granted.
     async fn commit_charge(
-        &self,
+        self,
         counters: Option<&[CounterKey]>,
         request: Option<BudgetRequest>,
     ) -> Result<bool, OpError> {
-        let reports = lock(&self.limits().ledger).reports(counters);
+        let reports = lock(&self.ops.state::<Limits>().ledger).reports(counters);
         if reports.is_empty() && request.is_none() {
             return Ok(false);
         }
-        let granted = self.propose_as_node(Charge { reports: reports.clone(), request }).await?;
-        lock(&self.limits().ledger).mark_reported(&reports);
+        let granted =
+            self.ops.propose_as_node(Charge { reports: reports.clone(), request }).await?;
+        lock(&self.ops.state::<Limits>().ledger).mark_reported(&reports);
         Ok(granted > 0)
     }
 
-    fn reject(&self, counter: CounterKey) -> OpError {
-        self.limits().budget_rejections[counter.key.1 as usize].fetch_add(1, Ordering::Relaxed);
+    fn reject(self, counter: CounterKey) -> OpError {
+        self.ops.state::<Limits>().budget_rejections[counter.key.1 as usize]
+            .fetch_add(1, Ordering::Relaxed);
         budget::exceeded(counter.key, counter.period_start).into()
     }
 }

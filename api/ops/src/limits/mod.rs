@@ -18,16 +18,19 @@ use node_base::Duration;
 use raft_meta::Actor;
 use raft_meta::table::budget::BudgetKind;
 
-pub use budget::BudgetCharge;
-pub(crate) use budget::EgressCharge;
-pub use rate::{DEFAULT_RATE_LIMITS, RateStatus, TenantLimits};
-pub use window::WINDOW_SECONDS;
-
 use self::account::Accounts;
 use self::ledger::Ledger;
 use self::rate::{RateKey, RateLimiter};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
+use crate::loops::LoopMonitor;
+
+pub use budget::BudgetCharge;
+pub(crate) use budget::EgressCharge;
+pub use rate::{DEFAULT_RATE_LIMITS, TenantLimits};
+
+pub use crate::error::RateStatus;
+pub use window::WINDOW_SECONDS;
 
 /// The interval at which a node reports its use of budgets and updates its list of peers.
 const ROUND: Duration = Duration::from_secs(1);
@@ -77,7 +80,19 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// The operations of rate limits and budgets.
+#[derive(Clone, Copy)]
+pub struct LimitOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn limits(&self) -> LimitOps<'_> {
+        LimitOps { ops: self }
+    }
+}
+
+impl LimitOps<'_> {
     /// Counts a request against the caller's rate limits and `api_units` budgets.
     ///
     /// A link visitor has a rate limit of its own and uses no budget here, so that strangers cannot
@@ -85,7 +100,7 @@ impl Ops {
     ///
     /// # Errors
     /// [`OpError::RateLimited`], or the refusal `BudgetExceeded`.
-    pub async fn admit(&self, call: &Call, cost: RequestCost) -> Result<(), OpError> {
+    pub async fn admit(self, call: &Call, cost: RequestCost) -> Result<(), OpError> {
         self.admit_and_report(call, cost, drop).await
     }
 
@@ -94,7 +109,7 @@ impl Ops {
     /// # Errors
     /// As for [`Self::admit`].
     pub async fn admit_and_report(
-        &self,
+        self,
         call: &Call,
         cost: RequestCost,
         report: impl FnOnce(RateStatus),
@@ -122,7 +137,8 @@ impl Ops {
             AdminExemption::BudgetsAndRateLimits => self.rate_status(keys),
             _ => {
                 let status = self.limit_rate(keys, cost.units).await;
-                status.inspect_err(|error| self.record_rate_limit(&call.actor, error))?
+                status
+                    .inspect_err(|error| self.ops.audit().record_rate_limit(&call.actor, error))?
             }
         });
         if exemption == AdminExemption::None && account.has_budget(BudgetKind::ApiUnits) {
@@ -136,14 +152,14 @@ impl Ops {
     ///
     /// # Errors
     /// [`OpError::RateLimited`].
-    pub async fn admit_anonymous(&self, client: IpAddr, units: u64) -> Result<RateStatus, OpError> {
+    pub async fn admit_anonymous(self, client: IpAddr, units: u64) -> Result<RateStatus, OpError> {
         let key = RateKey::Address(rate::network(client));
         self.limit_rate(&[(key, rate::ADDRESS_LIMIT)], units).await
     }
 
     /// Returns how many charges this node has refused since it started, by kind of budget.
-    pub fn budget_rejections(&self) -> impl Iterator<Item = (BudgetKind, u64)> {
-        let counts = self.limits().budget_rejections.iter();
+    pub fn budget_rejections(self) -> impl Iterator<Item = (BudgetKind, u64)> {
+        let counts = self.ops.state::<Limits>().budget_rejections.iter();
         BudgetKind::ALL.into_iter().zip(counts.map(|count| count.load(Ordering::Relaxed)))
     }
 }
@@ -151,20 +167,18 @@ impl Ops {
 /// The background work of both kinds of limit. Without use, it sends and proposes nothing.
 pub(crate) async fn run(ops: Ops) {
     let peers = async {
+        let monitor = LoopMonitor::new(&ops, "rate-limits");
         loop {
-            if let Err(error) = rate::update_peers(&ops).await {
-                tracing::debug!(%error, "cannot update the peers for rate limits");
-            }
-            ops.limits().accounts.evict(ops.world.now());
+            monitor.report(rate::update_peers(&ops).await);
+            ops.state::<Limits>().accounts.evict(ops.world.now());
             ops.world.sleep(ROUND).await;
         }
     };
     let reports = async {
+        let monitor = LoopMonitor::new(&ops, "budgets");
         loop {
             ops.world.sleep(ROUND).await;
-            if let Err(error) = ops.report_budget_use().await {
-                tracing::debug!(%error, "cannot report the use of budgets");
-            }
+            monitor.report(ops.limits().report_budget_use().await);
         }
     };
     tokio::select! {

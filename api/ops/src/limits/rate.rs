@@ -17,10 +17,11 @@ use raft_meta::table::budget::RateLimits;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, watch};
 
-use super::lock;
 use super::window::{WINDOW_SECONDS, Window};
+use super::{LimitOps, lock};
 use crate::call::Ops;
-use crate::error::OpError;
+use crate::error::{OpError, RateStatus};
+use crate::limits::Limits;
 
 /// Rate limits in units a minute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,18 +90,6 @@ pub(super) fn network(address: IpAddr) -> u128 {
         IpAddr::V4(address) => address.to_ipv6_mapped().to_bits(),
         IpAddr::V6(address) => address.to_bits() >> 64 << 64,
     }
-}
-
-/// The state of the limit that refused a request, or else of the one with the fewest units left.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RateStatus {
-    /// `token`, `user`, `tenant`, `visitor` or `address`.
-    pub dimension: &'static str,
-    pub limit: u64,
-    pub remaining: u64,
-    /// Seconds until a refused request fits, or until `remaining` next rises.
-    pub reset_seconds: u64,
-    pub reset_at: Timestamp,
 }
 
 /// A key and its limit.
@@ -256,17 +245,17 @@ impl Default for RateLimiter {
     }
 }
 
-impl Ops {
+impl LimitOps<'_> {
     /// Counts `units` against every limit, or refuses them.
     pub(super) async fn limit_rate(
-        &self,
+        self,
         limits: &[Limit],
         units: u64,
     ) -> Result<RateStatus, OpError> {
-        let (limiter, mut may_wait) = (&self.limits().rate, true);
+        let (limiter, mut may_wait) = (&self.ops.state::<Limits>().rate, true);
         loop {
             let mut exchanged = {
-                let now = Now::of(&self.world);
+                let now = Now::of(&self.ops.world);
                 let mut state = lock(&limiter.state);
                 let decision = state.decide(limits, units, now, may_wait);
                 if !state.due.is_empty() {
@@ -278,14 +267,14 @@ impl Ops {
                     Decision::Wait => limiter.exchanged.subscribe(),
                 }
             };
-            let wait = self.world.within(EXCHANGE_TIMEOUT * 2, exchanged.changed());
+            let wait = self.ops.world.within(EXCHANGE_TIMEOUT * 2, exchanged.changed());
             may_wait = Box::pin(wait).await.is_ok();
         }
     }
 
     /// Returns the tightest limit without counting anything.
-    pub(super) fn rate_status(&self, limits: &[Limit]) -> RateStatus {
-        lock(&self.limits().rate.state).tightest(limits, Now::of(&self.world))
+    pub(super) fn rate_status(self, limits: &[Limit]) -> RateStatus {
+        lock(&self.ops.state::<Limits>().rate.state).tightest(limits, Now::of(&self.ops.world))
     }
 }
 
@@ -293,11 +282,11 @@ impl Ops {
 pub(super) async fn update_peers(ops: &Ops) -> Result<(), OpError> {
     let mut peers = ops.raft.status().members;
     peers.retain(|peer| peer.node != ops.node);
-    let is_known = !lock(&ops.limits().rate.state).peers.is_empty();
+    let is_known = !lock(&ops.state::<Limits>().rate.state).peers.is_empty();
     if !peers.is_empty() && !is_known && ops.read_local(level::agreed).await? < 2 {
         peers.clear();
     }
-    let (mut state, Now(now, _)) = (lock(&ops.limits().rate.state), Now::of(&ops.world));
+    let (mut state, Now(now, _)) = (lock(&ops.state::<Limits>().rate.state), Now::of(&ops.world));
     state.peers = peers;
     if now >= state.swept_at + WINDOW_SECONDS / 4 {
         state.swept_at = now;
@@ -308,12 +297,12 @@ pub(super) async fn update_peers(ops: &Ops) -> Result<(), OpError> {
 
 /// Receives the peers' units, and sends this node's whenever some are due.
 pub(super) async fn exchange(ops: &Ops) {
-    let (limiter, world) = (Arc::clone(&ops.limits().rate), ops.world.clone());
+    let (limiter, world) = (Arc::clone(&ops.state::<Limits>().rate), ops.world.clone());
     ops.raft.on_gossip(Box::new(move |message| match postcard::from_bytes::<Vec<_>>(message) {
         Ok(batch) => lock(&limiter.state).receive(&batch, Now::of(&world)),
         Err(error) => tracing::debug!(%error, "cannot decode a peer's rate limit counts"),
     }));
-    let limiter = &ops.limits().rate;
+    let limiter = &ops.state::<Limits>().rate;
     loop {
         if lock(&limiter.state).due.is_empty() {
             limiter.has_due.notified().await;
@@ -332,12 +321,12 @@ pub(super) async fn exchange(ops: &Ops) {
 async fn send(ops: &Ops, batch: &[(RateKey, u64)]) {
     let message = postcard::to_allocvec(batch).expect("counts are plain data");
     let (peers, unresponsive) = {
-        let state = lock(&ops.limits().rate.state);
+        let state = lock(&ops.state::<Limits>().rate.state);
         (state.peers.clone(), state.unresponsive.clone())
     };
     let mut awaited = Vec::new();
     for peer in peers {
-        let (node, limiter) = (peer.node, Arc::clone(&ops.limits().rate));
+        let (node, limiter) = (peer.node, Arc::clone(&ops.state::<Limits>().rate));
         let sent = ops.raft.gossip(peer, &message, EXCHANGE_TIMEOUT);
         let task = ops.world.spawn(async move {
             if sent.await {

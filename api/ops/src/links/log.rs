@@ -6,9 +6,10 @@ use raft_meta::Refusal;
 use raft_meta::command::link::Log;
 use raft_meta::table::link::Access;
 
-use super::lock;
+use super::{LinkOps, lock};
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::links::LinkRuntime;
 
 const FLUSH_DELAY: Duration = Duration::from_secs(1);
 /// Entries with all details in one batch, per link and in all. Further requests are only counted,
@@ -63,28 +64,28 @@ pub(super) fn result_name(error: &OpError) -> &'static str {
     }
 }
 
-impl Ops {
-    pub(super) fn log_link_access(&self, tenant: TenantId, link: LinkId, access: Access) {
-        let mut buffer = lock(&self.links().log);
+impl LinkOps<'_> {
+    pub(super) fn log_link_access(self, tenant: TenantId, link: LinkId, access: Access) {
+        let mut buffer = lock(&self.ops.state::<LinkRuntime>().log);
         buffer.push(tenant, link, access);
         if std::mem::replace(&mut buffer.is_flush_scheduled, true) {
             return;
         }
-        let ops = self.clone();
-        drop(self.world.spawn(async move {
+        let ops = self.ops.clone();
+        drop(self.ops.world.spawn(async move {
             // A stopping node flushes at once.
             let _ = ops.world.within(FLUSH_DELAY, ops.stopping()).await;
-            lock(&ops.links().log).is_flush_scheduled = false;
-            ops.flush_link_log().await;
+            lock(&ops.state::<LinkRuntime>().log).is_flush_scheduled = false;
+            ops.links().flush_link_log().await;
         }));
     }
 
     /// Commits the access log entries that this node has buffered.
-    pub async fn flush_link_log(&self) {
-        let entries = std::mem::take(&mut lock(&self.links().log).entries);
+    pub async fn flush_link_log(self) {
+        let entries = std::mem::take(&mut lock(&self.ops.state::<LinkRuntime>().log).entries);
         let count = entries.len();
         if count > 0
-            && let Err(error) = self.propose_as_node(Log { entries }).await
+            && let Err(error) = self.ops.propose_as_node(Log { entries }).await
         {
             tracing::warn!(%error, count, "cannot store entries of link access logs");
         }

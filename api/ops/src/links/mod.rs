@@ -22,14 +22,14 @@ use raft_meta::query;
 use raft_meta::table::acl::Target;
 use raft_meta::table::link::{LinkChange, LinkKind, LinkSecrets};
 
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+
 pub use raft_meta::apply::link::LIFETIME_DAYS_MAX;
 pub use session::SESSION_LIFETIME;
 pub use sign_in::{Credentials, SignIn};
 pub use transfer::{DropUpload, Receipt};
 pub use visit::{Challenge, LinkClient, Visit, parse_network};
-
-use crate::call::{Call, Ops};
-use crate::error::OpError;
 
 /// Characters of a short code, out of 32: 80 random bits.
 const SHORT_CODE_LENGTH: usize = 16;
@@ -60,15 +60,27 @@ pub struct NewLink {
     pub settings: LinkChange,
 }
 
+/// The operations of external links.
+#[derive(Clone, Copy)]
+pub struct LinkOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn links(&self) -> LinkOps<'_> {
+        LinkOps { ops: self }
+    }
+}
+
+impl LinkOps<'_> {
     /// Creates a link. Requires SHARE on its target.
     ///
     /// # Errors
     /// If a permission, a setting or the tenant's policy forbids it.
-    pub async fn create_link(&self, call: &Call, new: NewLink) -> Result<LinkId, OpError> {
+    pub async fn create_link(self, call: &Call, new: NewLink) -> Result<LinkId, OpError> {
         let NewLink { root, share, kind, settings } = new;
         let (settings, secrets) = (self.with_hashed_password(settings).await?, self.link_secrets());
-        self.propose(call, Create { root, share, kind, secrets, settings }).await
+        self.ops.propose(call, Create { root, share, kind, secrets, settings }).await
     }
 
     /// Changes a link's settings. A password is in plain text; changing it ends all sessions.
@@ -76,34 +88,34 @@ impl Ops {
     /// # Errors
     /// If the caller does not manage the link, or a setting is invalid.
     pub async fn update_link(
-        &self,
+        self,
         call: &Call,
         link: LinkId,
         change: LinkChange,
     ) -> Result<LinkId, OpError> {
         let change = self.with_hashed_password(change).await?;
-        self.propose(call, Update { link, change, signing_key: self.random_bytes() }).await
+        self.ops.propose(call, Update { link, change, signing_key: self.random_bytes() }).await
     }
 
     /// Gives a link new URLs and ends its sessions.
     ///
     /// # Errors
     /// If the caller does not manage the link, or it is revoked.
-    pub async fn regenerate_link(&self, call: &Call, link: LinkId) -> Result<LinkId, OpError> {
-        self.propose(call, Regenerate { link, secrets: self.link_secrets() }).await
+    pub async fn regenerate_link(self, call: &Call, link: LinkId) -> Result<LinkId, OpError> {
+        self.ops.propose(call, Regenerate { link, secrets: self.link_secrets() }).await
     }
 
     async fn with_hashed_password(
-        &self,
+        self,
         mut change: LinkChange,
     ) -> Result<Box<LinkChange>, OpError> {
         if let Some(Some(password)) = &mut change.password {
-            *password = password::hash(self, password).await?;
+            *password = password::hash(self.ops, password).await?;
         }
         Ok(Box::new(change))
     }
 
-    fn link_secrets(&self) -> LinkSecrets {
+    fn link_secrets(self) -> LinkSecrets {
         // Without the characters that are easily confused when a code is typed.
         const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
         let letters: [u8; SHORT_CODE_LENGTH] = self.random_bytes();
@@ -115,23 +127,23 @@ impl Ops {
         }
     }
 
-    fn random_bytes<const N: usize>(&self) -> [u8; N] {
+    fn random_bytes<const N: usize>(self) -> [u8; N] {
         let mut bytes = [0; N];
-        self.world.fill_random(&mut bytes);
+        self.ops.world.fill_random(&mut bytes);
         bytes
     }
 
     /// Cleans up after the next batch of links. Writes nothing unless one of them needs it.
-    pub(crate) async fn sweep_links(&self, limit: u32) -> Result<(), OpError> {
-        let start = *lock(&self.links().sweep_start);
-        let batch = self.read_local(move |tables| {
+    pub(crate) async fn sweep_links(self, limit: u32) -> Result<(), OpError> {
+        let start = *lock(&self.ops.state::<LinkRuntime>().sweep_start);
+        let batch = self.ops.read_local(move |tables| {
             query::link::sweep_batch(tables, query::log_time(tables)?, start, SWEEP_LINKS)
         });
         let batch = batch.await?;
         for (tenant, link) in batch.due {
-            self.propose_as_node(Sweep { tenant, link, limit }).await?;
+            self.ops.propose_as_node(Sweep { tenant, link, limit }).await?;
         }
-        *lock(&self.links().sweep_start) = batch.next;
+        *lock(&self.ops.state::<LinkRuntime>().sweep_start) = batch.next;
         Ok(())
     }
 }

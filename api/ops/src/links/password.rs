@@ -11,6 +11,7 @@ use raft_meta::outcome::Invalid;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use unicode_normalization::UnicodeNormalization;
 
+use super::LinkRuntime;
 use crate::call::Ops;
 use crate::error::OpError;
 
@@ -31,13 +32,13 @@ impl Default for Hashing {
 }
 
 async fn turn(ops: &Ops) -> Result<OwnedSemaphorePermit, OpError> {
-    let turn = Arc::clone(&ops.links().hashing.turn).acquire_owned();
+    let turn = Arc::clone(&ops.state::<LinkRuntime>().hashing.turn).acquire_owned();
     turn.await.map_err(|_| OpError::unavailable())
 }
 
 /// Waits until a visitor may use the hasher. Refuses if too many are waiting.
 pub(super) async fn visitor_turn(ops: &Ops) -> Result<OwnedSemaphorePermit, OpError> {
-    let Ok(_waiting) = ops.links().hashing.waiting.try_acquire() else {
+    let Ok(_waiting) = ops.state::<LinkRuntime>().hashing.waiting.try_acquire() else {
         return Err(
             Refusal::Throttled { until: ops.world.wall().after(Duration::from_secs(5)) }.into()
         );
@@ -53,7 +54,8 @@ pub(super) async fn hash(ops: &Ops, password: &str) -> Result<String, OpError> {
         1..=PASSWORD_MAX => {}
         _ => return Err(too_long.into()),
     }
-    let (password, salt): (String, [u8; 16]) = (password.nfc().collect(), ops.random_bytes());
+    let (password, salt): (String, [u8; 16]) =
+        (password.nfc().collect(), ops.links().random_bytes());
     let turn = turn(ops).await?;
     let hash = ops.world.blocking(move || {
         let _turn = turn;

@@ -2,18 +2,19 @@
 
 use raft_meta::query::{self, link};
 
+use super::LinkOps;
 use crate::call::Ops;
 use crate::error::OpError;
 
-impl Ops {
+impl LinkOps<'_> {
     /// Returns the name of a link's creator, if the link shows it to every visitor: it has no
     /// password, e-mail check or IP rule.
     ///
     /// # Errors
     /// If the metadata store cannot be read.
-    pub async fn public_link_sender(&self, key: &str) -> Result<Option<String>, OpError> {
-        let (key, now) = (key.to_owned(), self.world.wall());
-        let name = self.read_local(move |tables| {
+    pub async fn public_link_sender(self, key: &str) -> Result<Option<String>, OpError> {
+        let (key, now) = (key.to_owned(), self.ops.world.wall());
+        let name = self.ops.read_local(move |tables| {
             let Some(state) = link::find(tables, now, &key)? else { return Ok(None) };
             let rules = &state.link.settings;
             if rules.password.is_some() || rules.needs_email() || !rules.allowed_ips.is_empty() {

@@ -16,9 +16,10 @@ use raft_meta::table::link::{Access, Action, LinkRefusal};
 
 use super::session::{SESSION_LIFETIME, Session, code_digest};
 use super::visit::{Challenge, LinkClient, Visit, visitor_call};
-use super::{lock, password};
+use super::{LinkOps, lock, password};
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::links::LinkRuntime;
 
 /// How long a node refuses a throttled client without reading the link again.
 const THROTTLE_CACHED: Duration = Duration::from_secs(1);
@@ -49,13 +50,13 @@ pub struct SignIn {
     pub next: Option<Challenge>,
 }
 
-impl Ops {
+impl LinkOps<'_> {
     /// Checks a visitor's credentials. An address without a code gets a code by mail.
     ///
     /// # Errors
     /// As [`Ops::visit_link`], for a wrong credential, and `Throttled` after too many.
     pub async fn sign_in_to_link(
-        &self,
+        self,
         key: &str,
         client: &LinkClient,
         credentials: Credentials,
@@ -64,40 +65,43 @@ impl Ops {
         if let Some(Throttle { link: (tenant, link), until, .. }) =
             self.known_throttle(&cache_key).await?
         {
-            let access = client.access(self.world.wall(), Action::Authenticate, "throttled");
+            let access = client.access(self.ops.world.wall(), Action::Authenticate, "throttled");
             self.log_link_access(tenant, link, access);
             return Err(Refusal::Throttled { until }.into());
         }
         let visit = self.visit_link(key, client, Action::Authenticate, None).await?;
         // A task of its own: hanging up must not leave a hash uncounted.
-        let task = self.world.spawn(Box::pin(visit.sign_in(cache_key, credentials)));
+        let task = self.ops.world.spawn(Box::pin(visit.sign_in(cache_key, credentials)));
         task.await.map_err(|_| OpError::unavailable())?
     }
 
     /// Returns the throttle of a client that this node has refused before, if it still applies.
     /// Reads only the local replica: a flood must not queue up for a cluster that has no leader.
-    async fn known_throttle(&self, key: &(Sha256, String)) -> Result<Option<Throttle>, OpError> {
-        let Some(cached) = lock(&self.links().throttled).get(key).copied() else { return Ok(None) };
-        if self.world.now().since(cached.seen_at) < THROTTLE_CACHED {
+    async fn known_throttle(self, key: &(Sha256, String)) -> Result<Option<Throttle>, OpError> {
+        let Some(cached) = lock(&self.ops.state::<LinkRuntime>().throttled).get(key).copied()
+        else {
+            return Ok(None);
+        };
+        if self.ops.world.now().since(cached.seen_at) < THROTTLE_CACHED {
             return Ok(Some(cached));
         }
-        self.read_throttle(key, cached.link, self.world.wall()).await
+        self.read_throttle(key, cached.link, self.ops.world.wall()).await
     }
 
     /// Reads a client's throttle from the local replica, and updates the cache.
     async fn read_throttle(
-        &self,
+        self,
         key: &(Sha256, String),
         link: (TenantId, LinkId),
         now: Timestamp,
     ) -> Result<Option<Throttle>, OpError> {
         let client = key.1.clone();
-        let until = self.read_local(move |tables| {
+        let until = self.ops.read_local(move |tables| {
             Ok(link::attempts(tables, now, link)?.throttled_until(&client))
         });
         let throttle =
-            until.await?.map(|until| Throttle { link, until, seen_at: self.world.now() });
-        let mut cache = lock(&self.links().throttled);
+            until.await?.map(|until| Throttle { link, until, seen_at: self.ops.world.now() });
+        let mut cache = lock(&self.ops.state::<LinkRuntime>().throttled);
         if cache.len() >= THROTTLE_CACHE_MAX {
             cache.clear();
         }
@@ -116,7 +120,7 @@ impl Visit {
         credentials: Credentials,
     ) -> Result<SignIn, OpError> {
         let mut session = self.session.clone().unwrap_or_else(|| {
-            let number = u64::from_le_bytes(self.ops.random_bytes());
+            let number = u64::from_le_bytes(self.ops.links().random_bytes());
             let id = SessionId { expires_at: self.now.after(SESSION_LIFETIME), number };
             Session { id, has_password: false, email: None }
         });
@@ -163,7 +167,7 @@ impl Visit {
     /// Refuses a throttled client without a commit.
     async fn require_unthrottled(&self, cache_key: &(Sha256, String)) -> Result<(), OpError> {
         let link = (self.state.tenant, self.state.id);
-        match self.ops.read_throttle(cache_key, link, self.now).await? {
+        match self.ops.links().read_throttle(cache_key, link, self.now).await? {
             Some(Throttle { until, .. }) => self.logged(Err(Refusal::Throttled { until }.into())),
             None => Ok(()),
         }

@@ -9,10 +9,12 @@ use raft_meta::command::link::{Count, DownloadCharge, SessionId};
 use raft_meta::outcome::{ItemView, Noun};
 use raft_meta::query::children::ChildrenPage;
 use raft_meta::query::link::{self, LinkState};
+use raft_meta::query::{self};
 use raft_meta::table::item::ItemId;
 use raft_meta::table::link::{Access, Action, LinkKind, LinkRefusal};
-use raft_meta::{Actor, LinkVisitor, Refusal, query};
+use raft_meta::{Actor, LinkVisitor, Refusal};
 
+use super::LinkOps;
 use super::log::result_name;
 use super::session::Session;
 use crate::call::{Call, Ops};
@@ -84,21 +86,21 @@ pub struct Visit {
     pub creator_name: String,
 }
 
-impl Ops {
+impl LinkOps<'_> {
     /// Admits a request to the link with this token or short code. `action` and `path` are logged.
     ///
     /// # Errors
     /// `NotFound` for an unknown or revoked link, and `Link` for one that refuses the client.
     pub async fn visit_link(
-        &self,
+        self,
         key: &str,
         client: &LinkClient,
         action: Action,
         path: Option<&str>,
     ) -> Result<Visit, OpError> {
         let (key, tokens, world) =
-            (key.to_owned(), client.session_tokens.clone(), self.world.clone());
-        let found = self.read_linearizable(move |tables| {
+            (key.to_owned(), client.session_tokens.clone(), self.ops.world.clone());
+        let found = self.ops.read_linearizable(move |tables| {
             let now = query::log_time(tables)?.max(world.wall());
             let Some(state) = link::find(tables, now, &key)? else { return Ok(None) };
             let secrets = &state.link.secrets;
@@ -116,7 +118,7 @@ impl Ops {
             *found.await?.ok_or(Refusal::NotFound(Noun::Link))?;
         let email = session.as_ref().and_then(|session| session.email.clone());
         let visit = Visit {
-            ops: self.clone(),
+            ops: self.ops.clone(),
             call: visitor_call(&state, client, email),
             client: client.clone(),
             path: path.map(|path| path[..path.floor_char_boundary(LOGGED_PATH_MAX)].to_owned()),
@@ -254,7 +256,7 @@ impl Visit {
         let email = self.session.as_ref().and_then(|session| session.email.clone());
         let access = self.client.access(self.now, action, result);
         let access = Access { email, path: self.path.clone(), ..access };
-        self.ops.log_link_access(self.state.tenant, self.state.id, access);
+        self.ops.links().log_link_access(self.state.tenant, self.state.id, access);
     }
 
     /// Logs a refusal and returns it as an error.

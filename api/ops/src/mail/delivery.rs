@@ -18,6 +18,7 @@ use super::{Mailer, OutgoingMail, text};
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::jobs::{HeldJob, Worker};
+use crate::mail::MailState;
 
 /// Messages that are sent at the same time, each on its own connection.
 const SENDING_MAX: usize = 8;
@@ -34,8 +35,8 @@ impl Worker for MailWorker {
     }
 
     fn runs_here(&self, is_leader: bool) -> bool {
-        let replaces_leader = self.0.mail_state().replaces_leader.load(Ordering::Relaxed);
-        self.0.mailer().is_some() && (is_leader || replaces_leader)
+        let replaces_leader = self.0.state::<MailState>().replaces_leader.load(Ordering::Relaxed);
+        self.0.mail().mailer().is_some() && (is_leader || replaces_leader)
     }
 
     fn restart_pause(&self) -> Duration {
@@ -49,7 +50,7 @@ impl Worker for MailWorker {
 
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
         Box::pin(async move {
-            drain(&self.0, self.0.mailer().ok_or_else(OpError::unavailable)?).await?;
+            drain(&self.0, self.0.mail().mailer().ok_or_else(OpError::unavailable)?).await?;
             job.report(JobReport::Succeeded).await
         })
     }

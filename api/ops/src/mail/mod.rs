@@ -15,10 +15,11 @@ use raft_meta::command::mail::{Enqueue, SetSender};
 use raft_meta::query::{level, mail};
 use raft_meta::table::mail::{Mail, MailTotals};
 
-pub(crate) use delivery::MailWorker;
-
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::loops::LoopMonitor;
+
+pub(crate) use delivery::MailWorker;
 
 /// The interval at which a node checks its own registration and the leader's.
 const ROUND: Duration = Duration::from_secs(1);
@@ -64,40 +65,35 @@ pub(crate) struct MailState {
     replaces_leader: AtomicBool,
 }
 
+/// The operations of mail.
+#[derive(Clone, Copy)]
+pub struct MailOps<'a> {
+    ops: &'a Ops,
+}
+
 impl Ops {
+    pub fn mail(&self) -> MailOps<'_> {
+        MailOps { ops: self }
+    }
+}
+
+impl<'a> MailOps<'a> {
     /// Sets whether and how this node sends mail. Only the first call has an effect.
-    pub async fn configure_mail(&self, mailer: Option<Mailer>) {
-        self.mail_state().mailer.get_or_init(|| mailer);
-        register(self).await;
-    }
-
-    /// Returns whether any node of the cluster can send mail.
-    ///
-    /// # Errors
-    /// If the cluster is unavailable.
-    pub async fn is_mail_configured(&self) -> Result<bool, OpError> {
-        self.read_linearizable(mail::is_configured).await
-    }
-
-    /// Queues a message durably. Returns false if mail is not configured, or the tenant has too
-    /// many messages of this kind.
-    ///
-    /// # Errors
-    /// If the command cannot be committed.
-    pub async fn send_mail(&self, tenant: TenantId, mail: Mail) -> Result<bool, OpError> {
-        Ok(self.propose_as_node(Enqueue { tenant, mail }).await? > 0)
+    pub async fn configure_mail(self, mailer: Option<Mailer>) {
+        self.ops.state::<MailState>().mailer.get_or_init(|| mailer);
+        register(self.ops).await;
     }
 
     /// Returns the cluster's totals, as far as this node has applied the log.
     ///
     /// # Errors
     /// If the metadata cannot be read.
-    pub async fn mail_totals(&self) -> Result<MailTotals, OpError> {
-        self.read_local(mail::totals).await
+    pub async fn mail_totals(self) -> Result<MailTotals, OpError> {
+        self.ops.read_local(mail::totals).await
     }
 
-    fn mailer(&self) -> Option<&Mailer> {
-        self.mail_state().mailer.get()?.as_ref()
+    fn mailer(self) -> Option<&'a Mailer> {
+        self.ops.state::<MailState>().mailer.get()?.as_ref()
     }
 }
 
@@ -110,7 +106,9 @@ pub(crate) async fn run(ops: Ops) {
 }
 
 async fn register(ops: &Ops) {
-    let Some(is_configured) = ops.mail_state().mailer.get().map(Option::is_some) else { return };
+    let Some(is_configured) = ops.state::<MailState>().mailer.get().map(Option::is_some) else {
+        return;
+    };
     let (node, leader) = (ops.node, ops.raft.status().leader);
     let update = async {
         let read = ops.read_local(move |tables| {
@@ -119,10 +117,10 @@ async fn register(ops: &Ops) {
             Ok((is_due && level::agreed(tables)? >= 2, leader_sends))
         });
         let (is_due, leader_sends) = read.await?;
-        ops.mail_state().replaces_leader.store(leader_sends == Some(false), Ordering::Relaxed);
+        ops.state::<MailState>()
+            .replaces_leader
+            .store(leader_sends == Some(false), Ordering::Relaxed);
         if is_due { ops.propose_as_node(SetSender { is_configured }).await } else { Ok(()) }
     };
-    if let Err(error) = update.await {
-        tracing::debug!(%error, "cannot register this node's mail settings");
-    }
+    LoopMonitor::new(ops, "mail-settings").report(update.await);
 }

@@ -43,7 +43,7 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
     let extractor = Extractor::of_this_program(Limits::default());
     let contents = Contents { ops: ops.clone(), extractor, extractions: Arc::default() };
     let Contents { extractor, extractions, .. } = contents.clone();
-    ops.install_text_source(Box::new(ExtractedText { extractor, extractions }));
+    ops.content_rules().install_text_source(Box::new(ExtractedText { extractor, extractions }));
     let shared = Arc::new(Shared {
         contents: contents.clone(),
         providers,
@@ -156,7 +156,7 @@ impl Search for Service {
                 (Some(content), numbered) if content.format.has_text() => {
                     let document = contents.text(&content).await?.map_err(SearchError::NoText)?;
                     let (actor, kind) = (&call.actor, ReadKind::Preview);
-                    contents.ops.record_read(actor, (file, &numbered), kind, false);
+                    contents.ops.audit().record_read(actor, (file, &numbered), kind, false);
                     Ok(document)
                 }
                 _ => Err(SearchError::NoText("it is empty or not a document".to_owned())),

@@ -38,7 +38,7 @@ impl Thumbnails {
         let thumbnail = self.load_or_render(&content, size, page).await?;
         let thumbnail = thumbnail.map_err(SearchError::NoThumbnail)?;
         let kind = if size > THUMBNAIL_SIZE_MAX { ReadKind::Preview } else { ReadKind::Thumbnail };
-        self.contents.ops.record_read(&call.actor, (file, &numbered), kind, false);
+        self.contents.ops.audit().record_read(&call.actor, (file, &numbered), kind, false);
         Ok(Rendered { version: content.version, thumbnail })
     }
 

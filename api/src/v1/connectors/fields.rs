@@ -1,16 +1,16 @@
 //! Converts the fields that both kinds of connector have.
 
+use api_http::error::ApiError;
+use api_http::extract::{id, not_null};
 use api_ops::meta::query::connector::ConnectorView;
-use api_ops::meta::table::connector::{self as rows, ActionKind, Connector, RunMode, RunStatus};
+use api_ops::meta::table::connector as rows;
+use api_ops::meta::table::connector::{ActionKind, Connector, RunMode, RunStatus};
 use api_types::v1::connectors::{
     ConnectorAction, ConnectorActionType, ConnectorRun, ConnectorRunError, ConnectorRunStatus,
     ConnectorRunTrigger, ConnectorStatus, IdentityMatching,
 };
 use api_types::{Patch, Time};
 use node_base::ShareId;
-
-use crate::error::ApiError;
-use crate::extract::{id, not_null};
 
 /// Completes a connector's JSON type from its view.
 macro_rules! present_with {

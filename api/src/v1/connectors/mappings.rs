@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_connectors::MappingOverview;
 use api_connectors::mapping_table::{self, MappingRow};
+use api_http::error::ApiError;
+use api_http::extract::{parse_json, read_body};
 use api_ops::Call;
 use api_ops::meta::table::connector::MappingTarget;
 use api_ops::meta::table::people::Principal;
@@ -16,8 +18,6 @@ use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, header};
 
 use super::Key;
-use crate::error::ApiError;
-use crate::extract::{parse_json, read_body};
 use crate::state::ApiState;
 
 const TABLE_BYTES_MAX: usize = 8 << 20;

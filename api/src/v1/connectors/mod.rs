@@ -5,6 +5,9 @@ mod mappings;
 mod sharepoint;
 mod smb;
 
+use api_http::answer::Done;
+use api_http::error::ApiError;
+use api_http::extract::{bounds, path_id};
 use api_ops::Call;
 use api_ops::meta::command::connector::{Delete, SetPaused};
 use api_ops::meta::outcome::Noun;
@@ -19,9 +22,6 @@ use node_base::{ConnectorId, limits};
 use utoipa_axum::router::OpenApiRouter;
 
 use super::providers::should_retry;
-use crate::answer::Done;
-use crate::error::ApiError;
-use crate::extract::{bounds, path_id};
 use crate::state::ApiState;
 
 /// A connector is found only under the routes of its kind.

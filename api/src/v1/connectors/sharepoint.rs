@@ -1,6 +1,11 @@
 //! Handlers for SharePoint connectors.
 
 use api_connectors::blank_connector;
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, invalid_query, not_null, part};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::query::connector::ConnectorView;
 use api_ops::meta::table::connector::{
@@ -26,18 +31,14 @@ use utoipa_axum::routes;
 
 use super::fields::{self, present_with, set, set_common, set_optional};
 use super::{Started, connector_id, mappings};
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{
-    Authenticated, AuthenticatedJson, Query, bounds, invalid_query, not_null, part,
-};
 use crate::state::ApiState;
 
 const KIND: ConnectorKind = ConnectorKind::SharePoint;
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_sharepoint_connectors, create_sharepoint_connector))
+        .routes(Cost::LIST.of_api(routes!(list_sharepoint_connectors)))
+        .routes(routes!(create_sharepoint_connector))
         .routes(routes!(
             get_sharepoint_connector,
             update_sharepoint_connector,
@@ -49,10 +50,11 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(decide_sharepoint_connector_deletions))
         .routes(routes!(pause_sharepoint_connector))
         .routes(routes!(resume_sharepoint_connector))
-        .routes(routes!(list_sharepoint_connector_runs))
-        .routes(routes!(get_sharepoint_identity_mappings, set_sharepoint_identity_mappings))
-        .routes(routes!(list_sharepoint_sites))
-        .routes(routes!(list_sharepoint_drives))
+        .routes(Cost::LIST.of_api(routes!(list_sharepoint_connector_runs)))
+        .routes(Cost::LIST.of_api(routes!(get_sharepoint_identity_mappings)))
+        .routes(routes!(set_sharepoint_identity_mappings))
+        .routes(Cost::LIST.of_api(routes!(list_sharepoint_sites)))
+        .routes(Cost::LIST.of_api(routes!(list_sharepoint_drives)))
 }
 
 const fn direction(direction: SharePointDirection) -> Direction {

@@ -1,6 +1,11 @@
 //! Handlers for SMB connectors.
 
 use api_connectors::blank_connector;
+use api_http::answer::{CreatedAs, Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, not_null, part};
+use api_http::limits::Cost;
+use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::query::connector::ConnectorView;
 use api_ops::meta::table::connector::{
@@ -23,16 +28,14 @@ use utoipa_axum::routes;
 
 use super::fields::{self, present_with, set, set_common, set_optional};
 use super::{Started, connector_id, mappings};
-use crate::answer::{CreatedAs, Done, Tagged};
-use crate::error::ApiError;
-use crate::extract::{Authenticated, AuthenticatedJson, Query, bounds, not_null, part};
 use crate::state::ApiState;
 
 const KIND: ConnectorKind = ConnectorKind::Smb;
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(list_smb_connectors, create_smb_connector))
+        .routes(Cost::LIST.of_api(routes!(list_smb_connectors)))
+        .routes(routes!(create_smb_connector))
         .routes(routes!(get_smb_connector, update_smb_connector, delete_smb_connector))
         .routes(routes!(test_smb_connector))
         .routes(routes!(sync_smb_connector))
@@ -40,8 +43,9 @@ pub(super) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(decide_smb_connector_deletions))
         .routes(routes!(pause_smb_connector))
         .routes(routes!(resume_smb_connector))
-        .routes(routes!(list_smb_connector_runs))
-        .routes(routes!(get_smb_identity_mappings, set_smb_identity_mappings))
+        .routes(Cost::LIST.of_api(routes!(list_smb_connector_runs)))
+        .routes(Cost::LIST.of_api(routes!(get_smb_identity_mappings)))
+        .routes(routes!(set_smb_identity_mappings))
 }
 
 const fn direction(direction: SmbDirection) -> Direction {

@@ -1,5 +1,8 @@
 //! Change notifications as server-sent events.
 
+use api_http::error::ApiError;
+use api_http::extract::Query;
+use api_http::serve::{WaitKind, WaitSlot};
 use api_ops::meta::Refusal;
 use api_ops::meta::outcome::Expired;
 use api_ops::meta::query::feed::Stream;
@@ -16,10 +19,7 @@ use node_world::Instant;
 
 use super::super::sync::{of_query, stream_of};
 use super::{CHECKED_EVERY, PAGE, Signed, closing};
-use crate::error::ApiError;
-use crate::extract::Query;
 use crate::present;
-use crate::serve::{WaitKind, WaitSlot};
 use crate::state::ApiState;
 
 /// After so long without a change a line is sent that says nothing, so that everybody between knows
@@ -70,12 +70,13 @@ pub(super) async fn events(
         None => FollowFrom::Now,
     };
     // What is wrong with the question is said before the answer begins.
-    let mut begun = state.ops.changes(&signed.call, stream, from.clone(), 1, Duration::ZERO).await;
+    let mut begun =
+        state.ops.feed().changes(&signed.call, stream, from.clone(), 1, Duration::ZERO).await;
     if matches!(begun, Err(OpError::Refused(_))) {
         // The event may come from a node that was ahead of this one; a browser that is refused does
         // not ask again.
         let call = Call { consistency: Consistency::Linearizable, ..signed.call.clone() };
-        begun = state.ops.changes(&call, stream, from.clone(), 1, Duration::ZERO).await;
+        begun = state.ops.feed().changes(&call, stream, from.clone(), 1, Duration::ZERO).await;
     }
     let begun = begun.map_err(of_query)?;
     let cursor = match from {
@@ -123,7 +124,8 @@ impl Listener {
             self.checked_at = state.world.now();
         }
         let from = self.cursor.clone();
-        let page = state.ops.changes(&signed.call, self.stream, from, PAGE, KEEP_ALIVE).await;
+        let page =
+            state.ops.feed().changes(&signed.call, self.stream, from, PAGE, KEEP_ALIVE).await;
         match page {
             Ok(page) => {
                 // The token may have expired since the last periodic check.

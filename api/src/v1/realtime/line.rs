@@ -73,7 +73,8 @@ impl Who {
     /// The end of the log.
     async fn now(&self) -> FollowFrom {
         let ops = &self.state.ops;
-        let page = ops.changes(&self.call, Stream::All, FollowFrom::Now, 1, Duration::ZERO).await;
+        let page =
+            ops.feed().changes(&self.call, Stream::All, FollowFrom::Now, 1, Duration::ZERO).await;
         page.map_or(FollowFrom::Now, |page| FollowFrom::Cursor(page.cursor))
     }
 
@@ -188,7 +189,7 @@ impl Line {
             if !pause.is_zero() {
                 state.world.sleep(pause).await;
             }
-            state.ops.changes(&call, Stream::All, from, PAGE, WAIT).await
+            state.ops.feed().changes(&call, Stream::All, from, PAGE, WAIT).await
         })
     }
 
@@ -204,7 +205,7 @@ impl Line {
             if !pause.is_zero() {
                 state.world.sleep(pause).await;
             }
-            state.ops.preferences(&call, device, known.as_deref(), WAIT).await
+            state.ops.feed().preferences(&call, device, known.as_deref(), WAIT).await
         })
     }
 

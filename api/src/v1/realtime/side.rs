@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use api_http::error::ApiError;
 use api_ops::meta::Reader;
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::{ItemView, Noun};
@@ -19,7 +20,6 @@ use node_base::{DeviceId, ShareId};
 use serde::Serialize;
 
 use super::line::Who;
-use crate::error::ApiError;
 use crate::present;
 
 /// Shares that one viewer looks at.

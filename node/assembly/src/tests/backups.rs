@@ -38,10 +38,10 @@ async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Repor
     let (inner, ops, to) = (world.clone(), node.ops().clone(), PathBuf::from(to));
     let router = node.socket_router();
     let back_up = async move {
-        let hold = ops.hold(None, 60).await.expect("a leader");
+        let hold = ops.backup().hold(None, 60).await.expect("a leader");
         let mut writing = Writing::begin(&inner, &to).expect("an empty folder");
         writing.check(|_, _| {}).expect("a drive");
-        let mut moment = ops.copy_tables().await.expect("tables");
+        let mut moment = ops.backup().copy_tables().await.expect("tables");
         while let Some(part) = moment.next().await.expect("tables") {
             writing.tables(&part).expect("a copy");
         }
@@ -51,7 +51,7 @@ async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Repor
             assert_eq!(status, StatusCode::OK, "{answer:?}");
             writing.answer(&mut wanted, answer).expect("they are held");
         }
-        ops.hold(Some(hold), 0).await.expect("a leader");
+        ops.backup().hold(Some(hold), 0).await.expect("a leader");
         writing.finish(keep).expect("a drive")
     };
     on(world, back_up).await

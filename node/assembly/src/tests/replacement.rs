@@ -30,7 +30,7 @@ fn replacing_a_dead_node_re_encodes_nothing() {
         // Until node 3 is marked out, the layout has four nodes and asks for 2+2.
         cluster.grow(4).await;
         let (world, ops) = (cluster.node(1).0.clone(), cluster.node(1).1.ops().clone());
-        let remove = |ops: crate::Ops| async move { ops.remove_drained(NodeId(3)).await };
+        let remove = |ops: crate::Ops| async move { ops.cluster().remove_drained(NodeId(3)).await };
         while on(&world, remove(ops.clone())).await.is_err() {
             sim.sleep(Duration::from_secs(5)).await;
         }

@@ -113,7 +113,8 @@ fn a_node_that_is_removed_ends_and_does_not_come_back_and_its_bytes_are_elsewher
         let (world, node) = cluster.node(3);
         let dead = world.spawn(node.dead());
         let (first, ops) = (cluster.node(1).0.clone(), cluster.node(1).1.ops().clone());
-        let removed = on(&first, async move { ops.set_seat(NodeId(3), Seat::Removed).await });
+        let removed =
+            on(&first, async move { ops.cluster().set_seat(NodeId(3), Seat::Removed).await });
         removed.await.expect("others can vote");
         let why = dead.await.expect("it ends").to_string();
         assert!(why.contains("removed from the cluster"), "{why}");
@@ -204,7 +205,8 @@ fn what_was_reaped_is_deleted_by_every_node_and_then_forgotten() {
 async fn coded(cluster: &Cluster, number: usize) -> Vec<(String, u64)> {
     let (world, node) = cluster.node(number);
     let ops = node.ops().clone();
-    let status = on(world, async move { ops.cluster_status().await }).await.expect("tables");
+    let status =
+        on(world, async move { ops.cluster().cluster_status().await }).await.expect("tables");
     status.coded.into_iter().map(|(profile, count)| (profile.to_string(), count)).collect()
 }
 

@@ -61,14 +61,14 @@ impl Shared {
     ) -> Result<Vec<Vec<f32>>, SearchError> {
         let (ops, kind) = (&self.contents.ops, BudgetKind::EmbeddingTokens);
         let purpose = if user.is_some() { Purpose::Query } else { Purpose::Document };
-        let mut charge = ops.charge_budget(tenant, user, kind, estimate).await?;
+        let mut charge = ops.limits().charge_budget(tenant, user, kind, estimate).await?;
         let embedded = embedder.embed(purpose, texts).await;
         let tokens = embedded.as_ref().map_or(0, |embedded| embedded.tokens);
         self.embedded_tokens.fetch_add(tokens, Ordering::Relaxed);
         charge.refund(estimate.saturating_sub(tokens));
         if tokens > estimate {
             // The work is paid for. If it exhausts the budget, the next charge is refused.
-            let _ = ops.charge_budget(tenant, user, kind, tokens - estimate).await;
+            let _ = ops.limits().charge_budget(tenant, user, kind, tokens - estimate).await;
         }
         Ok(embedded?.vectors)
     }

@@ -1,0 +1,123 @@
+//! WebDAV class 1 and 2 (RFC 4918) with quotas (RFC 4331), and the dialect of Nextcloud's clients.
+//!
+//! A handler looks its URL up, checks the request's preconditions and calls file operations. It has
+//! no rules of its own about permissions, quotas, names or versions.
+
+mod address;
+mod checksum;
+mod conditions;
+mod content;
+mod error;
+mod lock;
+mod nextcloud;
+mod properties;
+mod propfind;
+mod proppatch;
+mod request;
+mod tree;
+mod xml;
+mod xml_name;
+
+use api_http::limits::Cost;
+use api_identity::state::IdentityState;
+use api_ops::Call;
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{self, any};
+use futures_util::FutureExt;
+use http::request::Parts;
+use http::{Method, StatusCode, header};
+
+use address::Area;
+use error::DavError;
+use request::DavRequest;
+
+const METHODS: &str =
+    "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK";
+/// Bytes of a refused request's body that are still read. A client that is interrupted while it
+/// sends reports a broken connection instead of the error.
+const DRAINED_MAX: usize = 128 << 20;
+const DRAINED_UNAUTHENTICATED_MAX: usize = 1 << 20;
+
+pub fn routes() -> Router<IdentityState> {
+    Router::new()
+        // Windows and Office ask the server's root whether it speaks WebDAV.
+        .route("/", routing::options(async || options()))
+        .route("/dav", any(serve))
+        .route("/dav/", any(serve))
+        .route("/dav/{*path}", any(serve))
+        .route("/remote.php/{*path}", any(serve))
+        .merge(nextcloud::routes())
+}
+
+/// One route serves all methods, so its cost depends on the method.
+fn cost(method: &Method) -> Cost {
+    match method.as_str() {
+        "GET" | "PUT" | "POST" => Cost::CONTENT,
+        "PROPFIND" => Cost::LIST,
+        "HEAD" | "OPTIONS" => Cost::METADATA,
+        _ => Cost::WRITE,
+    }
+}
+
+fn options() -> Response {
+    let headers = [("dav", "1, 2"), ("ms-author-via", "DAV"), ("allow", METHODS)];
+    (StatusCode::OK, headers).into_response()
+}
+
+async fn serve(State(state): State<IdentityState>, request: Request) -> Response {
+    let (mut parts, mut body) = request.into_parts();
+    parts.extensions.insert(cost(&parts.method));
+    if parts.method == Method::OPTIONS {
+        return options();
+    }
+    let awaits_continue = parts.headers.contains_key(header::EXPECT);
+    let (error, drained_max) = match authenticate(&state, &parts).await {
+        Ok(call) => match dispatch(state.clone(), parts, call, &mut body).await {
+            Ok(response) => return response,
+            Err(error) => (error, DRAINED_MAX),
+        },
+        Err(error) => (error, DRAINED_UNAUTHENTICATED_MAX),
+    };
+    let mut drained = 0;
+    while !awaits_continue
+        && drained < drained_max
+        && let Ok(Some(bytes)) = content::next_bytes(&mut body).await
+    {
+        drained += bytes.len();
+    }
+    error.count(&state);
+    error.into_response()
+}
+
+/// Accepts an app password or a bearer token, and never a browser session.
+async fn authenticate(state: &IdentityState, parts: &Parts) -> Result<Call, DavError> {
+    Ok(Box::pin(api_identity::basic::authenticate(parts, state)).await?)
+}
+
+async fn dispatch(
+    state: IdentityState,
+    parts: Parts,
+    call: Call,
+    body: &mut Body,
+) -> Result<Response, DavError> {
+    let request = &DavRequest::new(state, parts, call)?;
+    let handler = match (request.address.area, request.parts.method.as_str()) {
+        (Area::Uploads, _) => nextcloud::uploads::serve(request, body).boxed(),
+        (Area::Bulk, "POST") => nextcloud::bulk::upload(request, body).boxed(),
+        (Area::Files(_), "GET" | "HEAD") => content::get(request).boxed(),
+        (Area::Files(_), "PUT") => content::put(request, body).boxed(),
+        (Area::Files(_), "PROPFIND") => propfind::propfind(request, body).boxed(),
+        (Area::Files(_), "PROPPATCH") => proppatch::proppatch(request, body).boxed(),
+        (Area::Files(_), "MKCOL") => tree::mkcol(request, body).boxed(),
+        (Area::Files(_), "DELETE") => tree::delete(request).boxed(),
+        (Area::Files(_), "COPY") => tree::transfer(request, false).boxed(),
+        (Area::Files(_), "MOVE") => tree::transfer(request, true).boxed(),
+        (Area::Files(_), "LOCK") => lock::lock(request, body).boxed(),
+        (Area::Files(_), "UNLOCK") => lock::unlock(request).boxed(),
+        _ => return Err(DavError::not_allowed("This URL does not support the request's method.")),
+    };
+    handler.await
+}

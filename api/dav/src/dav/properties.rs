@@ -1,0 +1,300 @@
+//! The properties of files and folders, as the XML of a multistatus response.
+//!
+//! The prefixes `d`, `oc` and `nc` are fixed, and found properties come first, because the
+//! Nextcloud app for iOS depends on both.
+
+use std::fmt::Write;
+use std::time::{Duration, UNIX_EPOCH};
+
+use api_http::present::item::media_type;
+use api_ops::meta::query::dav::{Entry, Space};
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::dav::PropertyName;
+use api_ops::meta::table::item::ItemId;
+use node_base::{Permission, PermissionSet, Timestamp};
+
+use super::error::DavError;
+use super::xml::{self, DAV, Element};
+
+pub(super) const OWNCLOUD: &str = "http://owncloud.org/ns";
+pub(super) const NEXTCLOUD: &str = "http://nextcloud.org/ns";
+pub(super) const MULTISTATUS_START: &str = "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n\
+    <d:multistatus xmlns:d=\"DAV:\" xmlns:oc=\"http://owncloud.org/ns\" \
+    xmlns:nc=\"http://nextcloud.org/ns\">";
+pub(super) const MULTISTATUS_END: &str = "</d:multistatus>\n";
+/// The quota that Nextcloud clients show as unlimited.
+pub(super) const UNLIMITED: i64 = -3;
+
+/// Bytes of the property names in a request. They are repeated for every entry of the response.
+const NAME_BYTES_MAX: usize = 16 << 10;
+const SUPPORTED_LOCKS: &str = "<d:lockentry><d:lockscope><d:exclusive/></d:lockscope><d:locktype>\
+    <d:write/></d:locktype></d:lockentry><d:lockentry><d:lockscope><d:shared/></d:lockscope>\
+    <d:locktype><d:write/></d:locktype></d:lockentry>";
+
+/// A property that the server computes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Live {
+    ResourceType,
+    DisplayName,
+    ContentLength,
+    ContentType,
+    Etag,
+    LastModified,
+    CreationDate,
+    SupportedLock,
+    LockDiscovery,
+    QuotaUsed,
+    QuotaAvailable,
+    Id,
+    FileId,
+    Permissions,
+    Size,
+    Checksums,
+    DataFingerprint,
+    HasPreview,
+    CreationTime,
+}
+
+/// The properties that `allprop` returns.
+const STANDARD: [(&str, Live); 9] = [
+    ("d:resourcetype", Live::ResourceType),
+    ("d:displayname", Live::DisplayName),
+    ("d:getcontentlength", Live::ContentLength),
+    ("d:getcontenttype", Live::ContentType),
+    ("d:getetag", Live::Etag),
+    ("d:getlastmodified", Live::LastModified),
+    ("d:creationdate", Live::CreationDate),
+    ("d:supportedlock", Live::SupportedLock),
+    ("d:lockdiscovery", Live::LockDiscovery),
+];
+/// The properties that are returned only by name.
+const ON_REQUEST: [(&str, Live); 10] = [
+    ("d:quota-used-bytes", Live::QuotaUsed),
+    ("d:quota-available-bytes", Live::QuotaAvailable),
+    ("oc:id", Live::Id),
+    ("oc:fileid", Live::FileId),
+    ("oc:permissions", Live::Permissions),
+    ("oc:size", Live::Size),
+    ("oc:checksums", Live::Checksums),
+    ("oc:data-fingerprint", Live::DataFingerprint),
+    ("nc:has-preview", Live::HasPreview),
+    ("nc:creation_time", Live::CreationTime),
+];
+
+/// Returns the prefixed name of a property in a namespace that clients cannot store values in.
+pub(super) fn reserved_name(name: &PropertyName) -> Option<String> {
+    let prefix = match name.namespace.as_str() {
+        DAV => "d",
+        OWNCLOUD => "oc",
+        NEXTCLOUD => "nc",
+        _ => return None,
+    };
+    Some(format!("{prefix}:{}", name.local))
+}
+
+/// The properties that a PROPFIND asks for.
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    live: Vec<(&'static str, Live)>,
+    /// With the XML that reports each as missing.
+    dead: Vec<(PropertyName, String)>,
+    /// The XML of the properties that nothing has.
+    unknown: String,
+    /// Everything that an entry has, instead of a list of names.
+    is_all: bool,
+    is_names_only: bool,
+}
+
+impl Selection {
+    pub(super) fn parse(propfind: Option<&Element>) -> Result<Self, DavError> {
+        let has = |name: &str| propfind.is_some_and(|root| root.child(name).is_some());
+        let is_names_only = has("propname");
+        let is_all = propfind.is_none() || has("allprop") || is_names_only;
+        if !is_all && !has("prop") {
+            return Err(DavError::bad_request("A propfind needs prop, allprop or propname."));
+        }
+        let live = if is_all { STANDARD.to_vec() } else { Vec::new() };
+        let mut selection = Self { live, is_all, is_names_only, ..Self::default() };
+        let list = propfind.and_then(|root| root.child(if is_all { "include" } else { "prop" }));
+        let mut bytes = 0;
+        for name in list.iter().flat_map(|list| list.elements()).map(|element| &element.name) {
+            bytes += name.namespace.len() + name.local.len() + 16;
+            if bytes > NAME_BYTES_MAX {
+                return Err(DavError::bad_request("The request names too many properties."));
+            }
+            let Some(reserved) = reserved_name(name) else {
+                if !is_all && selection.dead.iter().all(|(other, _)| other != name) {
+                    selection.dead.push((name.clone(), xml::empty_element(name)));
+                }
+                continue;
+            };
+            match STANDARD.iter().chain(&ON_REQUEST).find(|(tag, _)| *tag == reserved) {
+                Some(live) if selection.live.contains(live) => {}
+                Some(live) => selection.live.push(*live),
+                None => selection.unknown += &format!("<{reserved}/>"),
+            }
+        }
+        Ok(selection)
+    }
+
+    pub(super) fn has(&self, property: Live) -> bool {
+        self.live.iter().any(|(_, live)| *live == property)
+    }
+
+    pub(super) fn needs_stored_properties(&self) -> bool {
+        self.is_all || !self.dead.is_empty() || self.has(Live::Checksums)
+    }
+
+    /// Appends the `response` element of one entry.
+    pub(super) fn write(&self, out: &mut String, href: &str, subject: &Subject<'_>) {
+        out.extend(["<d:response><d:href>", href, "</d:href><d:propstat><d:prop>"]);
+        let mut missing = String::new();
+        for &(tag, live) in &self.live {
+            let start = out.len();
+            out.extend(["<", tag, ">"]);
+            let value_start = out.len();
+            if subject.write_value(out, live).is_none() {
+                out.truncate(start);
+                if !self.is_all {
+                    missing.extend(["<", tag, "/>"]);
+                }
+            } else if self.is_names_only || out.len() == value_start {
+                out.truncate(value_start - 1);
+                out.push_str("/>");
+            } else {
+                out.extend(["</", tag, ">"]);
+            }
+        }
+        let stored = subject.entry.properties.dead.iter();
+        let stored: Vec<_> = stored.filter(|(_, value)| xml::is_well_formed(value)).collect();
+        for (name, value) in stored.iter().filter(|_| self.is_all) {
+            match self.is_names_only {
+                true => out.push_str(&xml::empty_element(name)),
+                false => out.push_str(value),
+            }
+        }
+        for (name, empty) in &self.dead {
+            match stored.iter().find(|(other, _)| other == name) {
+                Some((_, value)) => out.push_str(value),
+                None => missing.push_str(empty),
+            }
+        }
+        out.push_str("</d:prop><d:status>HTTP/1.1 200 OK</d:status></d:propstat>");
+        if !missing.is_empty() || !self.unknown.is_empty() {
+            out.extend(["<d:propstat><d:prop>", missing.as_str(), self.unknown.as_str()]);
+            out.push_str("</d:prop><d:status>HTTP/1.1 404 Not Found</d:status></d:propstat>");
+        }
+        out.push_str("</d:response>");
+    }
+}
+
+/// An entry, with what else its properties depend on.
+pub(super) struct Subject<'a> {
+    pub(super) entry: &'a Entry,
+    /// Its `activelock` elements.
+    pub(super) locks: &'a str,
+    pub(super) space: Option<Space>,
+    pub(super) incarnation: Option<u64>,
+    /// Whether it is in a share that appears as a folder.
+    pub(super) is_mounted: bool,
+    pub(super) is_nextcloud: bool,
+}
+
+impl Subject<'_> {
+    /// Appends a property's value. Returns `None` if the entry does not have the property.
+    fn write_value(&self, out: &mut String, property: Live) -> Option<()> {
+        let entry = self.entry;
+        let file = entry.file.as_ref();
+        let space = self.space.filter(|_| file.is_none());
+        match property {
+            Live::ResourceType if file.is_none() => out.push_str("<d:collection/>"),
+            Live::ResourceType => {}
+            Live::DisplayName => xml::push_escaped(out, &entry.name),
+            Live::ContentLength => write!(out, "{}", file?.size).ok()?,
+            Live::ContentType => xml::push_escaped(out, media_type(&file?.mime_type, &entry.name)),
+            Live::Etag => write!(out, "\"{}\"", etag(entry)).ok()?,
+            Live::LastModified => out.push_str(&http_date(entry.modified_at)),
+            Live::CreationDate => {
+                let text = entry.created_at.to_string();
+                out.extend([text.split('.').next()?, "Z"]);
+            }
+            Live::SupportedLock => out.push_str(SUPPORTED_LOCKS),
+            Live::LockDiscovery => out.push_str(self.locks),
+            Live::QuotaUsed => write!(out, "{}", space?.used_bytes).ok()?,
+            Live::QuotaAvailable => match space?.free_bytes {
+                Some(bytes) => write!(out, "{bytes}").ok()?,
+                None if self.is_nextcloud => write!(out, "{UNLIMITED}").ok()?,
+                None => return None,
+            },
+            Live::Id => out.push_str(&full_id(entry.target)),
+            Live::FileId => write!(out, "{}", numeric_id(entry.target)).ok()?,
+            Live::Permissions => {
+                out.push_str(&permissions(entry.target, entry.mask, self.is_mounted));
+            }
+            Live::Size => match entry.target? {
+                Target::Share(_) => write!(out, "{}", space?.used_bytes).ok()?,
+                Target::Item(_) => write!(out, "{}", file?.size).ok()?,
+            },
+            Live::Checksums => {
+                let checksums = super::checksum::of_entry(entry)?;
+                write!(out, "<oc:checksum>{}</oc:checksum>", xml::escaped(&checksums)).ok()?;
+            }
+            // When it changes, the desktop client keeps its files instead of deleting them.
+            Live::DataFingerprint => write!(out, "{}", self.incarnation?).ok()?,
+            Live::HasPreview => out.push_str("false"),
+            Live::CreationTime => write!(out, "{}", entry.created_at.millis() / 1_000).ok()?,
+        }
+        Some(())
+    }
+}
+
+/// Returns the entity tag without quotes. A file has the same one as in the REST API.
+pub(super) fn etag(entry: &Entry) -> String {
+    match &entry.file {
+        Some(file) => file.version_id.to_string(),
+        None => format!("{:032x}", entry.tag),
+    }
+}
+
+/// An HTTP date cannot be before 1970.
+pub(super) fn http_date(at: Timestamp) -> String {
+    let millis = at.millis().clamp(0, Timestamp::MAX.millis()).unsigned_abs();
+    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(millis))
+}
+
+fn id_bits(target: Option<Target>) -> u128 {
+    u128::from_be_bytes(match target {
+        Some(Target::Share(id)) => id.to_bytes(),
+        Some(Target::Item(ItemId::Folder(id))) => id.to_bytes(),
+        Some(Target::Item(ItemId::File(id))) => id.to_bytes(),
+        None => [0; 16],
+    })
+}
+
+/// The mobile apps need an id that fits a signed 64-bit number. The low bits of ours are random.
+fn numeric_id(target: Option<Target>) -> u128 {
+    id_bits(target) & u128::from(u64::MAX >> 1)
+}
+
+/// Returns the id by which Nextcloud clients recognize a moved item. It starts with the number.
+pub(super) fn full_id(target: Option<Target>) -> String {
+    format!("{:08}oc{:032x}", numeric_id(target), id_bits(target))
+}
+
+/// Returns the letters by which Nextcloud clients decide what to offer and what to attempt.
+pub(super) fn permissions(target: Option<Target>, mask: PermissionSet, is_shared: bool) -> String {
+    let is_item = matches!(target, Some(Target::Item(_)));
+    let is_file = matches!(target, Some(Target::Item(ItemId::File(_))));
+    let (may_write, may_delete) =
+        (mask.contains(Permission::Write), mask.contains(Permission::Delete));
+    let letters = [
+        ("S", is_shared),
+        ("G", true),
+        ("D", is_item && may_delete),
+        ("N", is_item && may_write),
+        ("V", is_item && may_delete),
+        ("W", is_file && may_write),
+        ("CK", !is_file && mask.contains(Permission::Create)),
+    ];
+    letters.into_iter().filter(|(_, applies)| *applies).map(|(letter, _)| letter).collect()
+}

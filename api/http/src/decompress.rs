@@ -1,0 +1,116 @@
+//! Request bodies with `Content-Encoding: zstd`.
+//!
+//! A body is one frame that declares its decoded size. It is decoded when the handler first reads
+//! it, so after authentication, and the handler sees none of it unless all of it is valid.
+
+use std::io;
+use std::sync::{Arc, OnceLock};
+
+use api_types::v1::error::ErrorCode;
+use api_types::v1::uploads::COMPRESSED_BODY_MAX;
+use axum::body::Body;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use futures_util::stream;
+use http::{HeaderMap, HeaderValue, header};
+use node_world::World;
+
+use crate::error::ApiError;
+use crate::extract::read_body;
+use crate::state::HttpState;
+
+/// The prefixes of the routes that accept compressed bodies.
+const ROUTES: [&str; 3] = ["/api/v1/uploads", "/api/v1/files/batch", "/api/v1/sync/apply"];
+
+/// Decodes a compressed body, and advertises zstd in every response of the API (RFC 7694).
+pub async fn around(State(state): State<HttpState>, request: Request, next: Next) -> Response {
+    let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
+    let is_api = route.starts_with("/api/v1/");
+    let is_accepted = ROUTES.iter().any(|prefix| route.starts_with(prefix));
+    let encoding = request.headers().get(header::CONTENT_ENCODING);
+    let is_zstd = encoding.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"zstd"));
+    let mut response = if is_accepted && is_zstd {
+        Box::pin(run_decoded(state.world.clone(), request, next)).await
+    } else {
+        next.run(request).await
+    };
+    if is_api {
+        response.headers_mut().insert(header::ACCEPT_ENCODING, HeaderValue::from_static("zstd"));
+    }
+    response
+}
+
+async fn run_decoded(world: World, request: Request, next: Next) -> Response {
+    let (mut parts, body) = request.into_parts();
+    parts.headers.remove(header::CONTENT_ENCODING);
+    parts.headers.remove(header::CONTENT_LENGTH);
+    // A handler only learns that its body failed, so the reason is kept here.
+    let failure: Arc<OnceLock<ApiError>> = Arc::default();
+    let reported = Arc::clone(&failure);
+    let decoded = stream::once(async move {
+        read_decoded(world, body).await.map_err(|error| {
+            reported.get_or_init(|| error);
+            io::Error::from(io::ErrorKind::InvalidData)
+        })
+    });
+    let response = next.run(Request::from_parts(parts, Body::from_stream(decoded))).await;
+    match failure.get() {
+        Some(error) => error.clone().into_response(),
+        None => response,
+    }
+}
+
+async fn read_decoded(world: World, body: Body) -> Result<Bytes, ApiError> {
+    let frame = read_body(&HeaderMap::new(), body, COMPRESSED_BODY_MAX).await?;
+    world.blocking(move || decode(&frame)).await
+}
+
+fn decode(frame: &[u8]) -> Result<Bytes, ApiError> {
+    let Ok(Some(declared)) = zstd::zstd_safe::get_frame_content_size(frame) else {
+        let message = "The request body must be one zstd frame that declares its content size.";
+        return Err(ApiError::new(ErrorCode::BadRequest, message));
+    };
+    if declared > COMPRESSED_BODY_MAX as u64 {
+        let message = format!(
+            "A compressed body may expand to at most {COMPRESSED_BODY_MAX} bytes. Send less, or \
+             send it uncompressed."
+        );
+        return Err(ApiError::new(ErrorCode::PayloadTooLarge, message));
+    }
+    match zstd::bulk::decompress(frame, declared as usize) {
+        Ok(plain) if plain.len() as u64 == declared => Ok(Bytes::from(plain)),
+        Ok(_) | Err(_) => {
+            let message = format!(
+                "The compressed body is corrupt, or does not expand to the {declared} bytes that \
+                 it declares."
+            );
+            Err(ApiError::new(ErrorCode::BadRequest, message))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::{any, prop_assert_eq, proptest};
+
+    use super::decode;
+
+    proptest! {
+        #[test]
+        fn a_corrupt_frame_is_refused_or_has_its_declared_size(
+            edits in vec((4..16_usize, any::<u8>()), 0..3),
+        ) {
+            let mut frame = zstd::bulk::compress("a line\n".repeat(500).as_bytes(), 1).unwrap();
+            for (at, byte) in edits {
+                frame[at] = byte;
+            }
+            if let Ok(plain) = decode(&frame) {
+                let declared = zstd::zstd_safe::get_frame_content_size(&frame).ok().flatten();
+                prop_assert_eq!(Some(plain.len() as u64), declared);
+            }
+        }
+    }
+}

@@ -1,0 +1,559 @@
+//! Error responses.
+//!
+//! A handler fails with an [`ApiError`]. Its response carries the error to the outermost layer,
+//! which knows the request id and writes the body. The router's own errors (unknown path, method
+//! not allowed) get their body there too, so every error has the same shape.
+//!
+//! A message names the thing, the cause and the next step. Clients branch on the code, never on
+//! the message.
+
+mod limits;
+pub mod link;
+
+use api_ops::OpError;
+use api_ops::meta::Refusal;
+use api_ops::meta::outcome::{Expired, Filled, Noun, QuotaLevel};
+use api_ops::meta::table::compliance::ComplianceRefusal;
+use api_ops::meta::table::conflict::Conflict;
+use api_types::v1::error::{
+    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, LOCKED, Level, Loc,
+};
+use axum::response::{IntoResponse, Response};
+use http::{HeaderValue, StatusCode, header};
+use node_base::{ConflictId, TenantId};
+
+use crate::present;
+
+/// Why a request was refused, before its id is known.
+#[derive(Debug, Clone)]
+pub struct ApiError {
+    pub code: ErrorCode,
+    pub detail: Detail,
+    /// What some codes add.
+    pub more: Box<ErrorInfo>,
+    /// The conflict that was raised, to be shown in the words of the caller's tenant.
+    pub conflict: Option<(ConflictId, Box<Conflict>)>,
+    /// How long the content is of which a range was asked that it does not have.
+    pub size: Option<u64>,
+    /// The rate limit that refused the request.
+    pub rate: Option<Box<api_ops::limits::RateStatus>>,
+    /// A file lock refused the request: the response is 423 with the code [`LOCKED`].
+    pub is_locked: bool,
+}
+
+impl ApiError {
+    /// A refusal with one sentence.
+    pub fn new(code: ErrorCode, sentence: impl Into<String>) -> Self {
+        let more = Box::new(ErrorInfo::new(code, String::new()));
+        Self {
+            code,
+            detail: Detail::Sentence(sentence.into()),
+            more,
+            conflict: None,
+            size: None,
+            rate: None,
+            is_locked: false,
+        }
+    }
+
+    /// A value that is not valid, and where it stands.
+    pub fn invalid(place: &str, field: &[&str], message: impl Into<String>) -> Self {
+        let way = std::iter::once(&place).chain(field);
+        let loc = way.map(|part| Loc::Field((*part).to_owned())).collect();
+        Self::invalid_at(loc, message)
+    }
+
+    /// The same with numbered places on the way.
+    pub fn invalid_at(loc: Vec<Loc>, message: impl Into<String>) -> Self {
+        let field = FieldError { loc, msg: message.into(), kind: "value_error".to_owned() };
+        Self { detail: Detail::Fields(vec![field]), ..Self::new(ErrorCode::Validation, "") }
+    }
+
+    /// A refusal by a file lock. Inside a batch it has the code `ALREADY_RUNNING`, because
+    /// released clients cannot parse a batch result with an unknown code.
+    pub fn locked(sentence: impl Into<String>) -> Self {
+        Self { is_locked: true, ..Self::new(ErrorCode::AlreadyRunning, sentence) }
+    }
+
+    /// Returns the HTTP status of the response.
+    pub fn status(&self) -> StatusCode {
+        if self.is_locked {
+            return StatusCode::LOCKED;
+        }
+        StatusCode::from_u16(self.code.status()).expect("codes have real statuses")
+    }
+
+    /// Returns the JSON body of the response.
+    pub fn to_json(&self, request_id: &str, tenant: Option<TenantId>) -> Vec<u8> {
+        let body = self.clone().body(request_id, tenant);
+        let json = if self.is_locked {
+            let error = serde_json::json!({"code": LOCKED, "request_id": request_id});
+            serde_json::to_vec(&serde_json::json!({"detail": body.detail, "error": error}))
+        } else {
+            serde_json::to_vec(&body)
+        };
+        json.expect("errors are plain data")
+    }
+
+    /// What may well succeed after so many seconds.
+    fn unavailable(sentence: &str, retry_after: u64) -> Self {
+        let mut error = Self::new(ErrorCode::Unavailable, sentence);
+        error.more.retry_after = Some(retry_after);
+        error
+    }
+
+    /// A range that a content of `size` bytes does not have.
+    pub fn range_not_satisfiable(size: u64, sentence: impl Into<String>) -> Self {
+        Self { size: Some(size), ..Self::new(ErrorCode::RangeNotSatisfiable, sentence) }
+    }
+
+    /// The error for something that does not exist or that the caller may not see.
+    pub fn not_found(noun: Noun) -> Self {
+        let name = noun_name(noun);
+        let message = match noun {
+            Noun::Share | Noun::Folder | Noun::File | Noun::Conflict => {
+                format!("The {name} does not exist, or you do not have access to it.")
+            }
+            Noun::Member => "The user or group is not a member.".to_owned(),
+            Noun::Device => "The device is not registered. Register it first.".to_owned(),
+            Noun::Quota => "No quota is set for this target.".to_owned(),
+            _ => format!("The {name} does not exist."),
+        };
+        Self::new(ErrorCode::NotFound, message)
+    }
+
+    /// Replaces the message if the error has this code. For a handler that knows more about the
+    /// request than the rejected command does, such as the name that already exists.
+    #[must_use]
+    pub fn reword(mut self, code: ErrorCode, message: impl Into<String>) -> Self {
+        if self.code == code && !self.is_locked {
+            match &mut self.detail {
+                Detail::Sentence(sentence) => *sentence = message.into(),
+                Detail::Fields(fields) => {
+                    let message = message.into();
+                    fields.iter_mut().for_each(|field| field.msg.clone_from(&message));
+                }
+            }
+        }
+        self
+    }
+
+    /// Converts the error of an operation, with this message if something already exists.
+    pub fn if_exists(message: impl Into<String>) -> impl FnOnce(OpError) -> Self {
+        let message = message.into();
+        move |error| Self::from(error).reword(ErrorCode::AlreadyExists, message)
+    }
+
+    /// The body that goes out, for a request with this id by a caller of this tenant.
+    pub fn body(self, request_id: &str, tenant: Option<TenantId>) -> ErrorBody {
+        let mut error = ErrorInfo { request_id: request_id.to_owned(), ..*self.more };
+        if let (Some((id, row)), Some(tenant)) = (&self.conflict, tenant) {
+            error.conflict = Some(Box::new(present::conflict(tenant, *id, row)));
+        }
+        ErrorBody { detail: self.detail, error }
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(mut self) -> Response {
+        let status = self.status();
+        if status == StatusCode::SERVICE_UNAVAILABLE {
+            self.more.retry_after.get_or_insert(1);
+        }
+        let mut response = status.into_response();
+        if let Some(seconds) = self.more.retry_after {
+            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(seconds));
+        }
+        if let Some(size) = self.size
+            && let Ok(value) = HeaderValue::try_from(format!("bytes */{size}"))
+        {
+            response.headers_mut().insert(header::CONTENT_RANGE, value);
+        }
+        if self.code == ErrorCode::AuthTokenInvalid {
+            let bearer = HeaderValue::from_static("Bearer");
+            response.headers_mut().insert(header::WWW_AUTHENTICATE, bearer);
+        }
+        response.extensions_mut().insert(self);
+        response
+    }
+}
+
+/// The noun in a sentence.
+pub const fn noun_name(noun: Noun) -> &'static str {
+    match noun {
+        Noun::Partner => "partner",
+        Noun::Tenant => "tenant",
+        Noun::User => "user",
+        Noun::Group => "group",
+        Noun::Share => "share",
+        Noun::Member => "member",
+        Noun::Invitation => "invitation",
+        Noun::Folder => "folder",
+        Noun::File => "file",
+        Noun::Version => "version",
+        Noun::Upload => "upload session",
+        Noun::Device => "device",
+        Noun::Conflict => "conflict",
+        Noun::Connector => "connector",
+        Noun::Entry => "permission entry",
+        Noun::Quota => "quota",
+        Noun::Budget => "budget",
+        Noun::Webhook => "webhook",
+        Noun::ContentRule => "content rule",
+        Noun::Provider => "embedding provider",
+        Noun::VectorPolicy => "embedding policy",
+        Noun::LegalHold => "legal hold",
+        Noun::HoldItem => "item of the legal hold",
+        Noun::RetentionPolicy => "retention policy",
+        Noun::Export => "export",
+        Noun::Grant => "grant",
+        Noun::Node => "node",
+        Noun::Path => "file or folder",
+        Noun::FeedConsumer => "feed consumer",
+        Noun::ServiceAccount => "service account",
+        Noun::Credential => "API key or app password",
+        Noun::Job => "job",
+        Noun::Link => "link",
+        Noun::Lock => "lock",
+    }
+}
+
+pub const fn level(level: QuotaLevel) -> Level {
+    match level {
+        QuotaLevel::Share => Level::Share,
+        QuotaLevel::User => Level::User,
+        QuotaLevel::Group => Level::Group,
+        QuotaLevel::Tenant => Level::Tenant,
+        QuotaLevel::Partner => Level::Partner,
+    }
+}
+
+impl From<OpError> for ApiError {
+    fn from(error: OpError) -> Self {
+        match error {
+            OpError::Refused(refusal) => refusal.into(),
+            OpError::Unavailable { retry_after } => {
+                let sentence = "The cluster has no leader or quorum. Retry shortly.";
+                Self::unavailable(sentence, retry_after.as_secs().max(1))
+            }
+            OpError::Unknown => Self::new(
+                ErrorCode::Unavailable,
+                "The cluster did not confirm the change, which may or may not have been applied. \
+                 Retry with the same Idempotency-Key.",
+            ),
+            OpError::DrivesFull => Self::unavailable(
+                "The server's drives are full, so nothing was stored. Ask your administrator to \
+                 add space.",
+                60,
+            ),
+            // Both pass by themselves where a node is down. What does not, its drives say.
+            OpError::Unstored(source) => {
+                tracing::warn!(error = &*source, "cannot write file content to enough drives");
+                Self::unavailable(
+                    "The content cannot be stored because too few drives are available. Retry \
+                     shortly.",
+                    1,
+                )
+            }
+            OpError::Unreadable(source) => {
+                tracing::warn!(error = &*source, "cannot read file content from the drives");
+                Self::unavailable(
+                    "The content cannot be read because too few intact shards are available. \
+                     Retry shortly.",
+                    1,
+                )
+            }
+            OpError::TooLarge { max } => {
+                let sentence = format!(
+                    "The change exceeds the limit of {max} bytes of metadata. Split it into \
+                     smaller requests."
+                );
+                Self::new(ErrorCode::PayloadTooLarge, sentence)
+            }
+            OpError::JobFailed(message) => {
+                Self::unavailable(&format!("The job failed and changed nothing: {message}."), 10)
+            }
+            OpError::RateLimited(status) => limits::rate_limited(status),
+            OpError::JobCancelled => {
+                Self::new(ErrorCode::Expired, "The job was cancelled and changed nothing.")
+            }
+            OpError::Failed(source) => {
+                tracing::error!(error = &*source, "this node has failed");
+                Self::new(ErrorCode::Unavailable, "This node has failed. Retry on another node.")
+            }
+        }
+    }
+}
+
+impl From<Refusal> for ApiError {
+    #[allow(clippy::too_many_lines, reason = "one arm for each refusal")]
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::NotFound(noun) => Self::not_found(noun),
+            Refusal::Invalid { field, reason } => {
+                let way: Vec<&str> = field.iter().map(String::as_str).collect();
+                Self::invalid("body", &way, reason.to_string())
+            }
+            Refusal::QuotaExceeded { level: at, filled } => {
+                let mut error = Self::new(ErrorCode::QuotaExceeded, quota_exceeded(at, filled));
+                error.more.level = Some(level(at));
+                error
+            }
+            Refusal::BudgetExceeded { level, kind, resets_at } => {
+                limits::budget_exceeded(level, kind, resets_at)
+            }
+            Refusal::ChunksMissing { indexes } => {
+                let mut error = Self::invalid(
+                    "body",
+                    &[],
+                    "the upload is incomplete; upload the chunks in error.missing first",
+                );
+                error.more.missing = Some(indexes);
+                error
+            }
+            Refusal::VersionConflict { conflict, row } => {
+                let sentence = "The file was changed on the server after your base version. \
+                    Resolve the conflict, or start from the current version.";
+                let mut error = Self::new(ErrorCode::VersionConflict, sentence);
+                error.conflict = Some((conflict, row));
+                error
+            }
+            Refusal::ScopeMissing(scope) => {
+                let sentence = format!(
+                    "This requires the scope {}, which your access token does not have. Sign in \
+                     with an account and token that have it.",
+                    scope.name()
+                );
+                Self::new(ErrorCode::ScopeMissing, sentence)
+            }
+            Refusal::FileTooLarge { limit } => {
+                let sentence = format!(
+                    "The file exceeds the maximum file size of {} ({limit} bytes). An \
+                     administrator can raise the limit.",
+                    size(limit)
+                );
+                Self::new(ErrorCode::PayloadTooLarge, sentence)
+            }
+            Refusal::ChecksumMismatch => {
+                let message = "the content does not match the declared SHA-256; upload it again";
+                let mut error = Self::invalid("body", &[], message);
+                (error.code, error.more.code) =
+                    (ErrorCode::ChecksumMismatch, ErrorCode::ChecksumMismatch);
+                error
+            }
+            Refusal::LevelTooLow { .. } => {
+                let sentence =
+                    "This feature is unavailable until all nodes of the cluster are upgraded.";
+                Self::new(ErrorCode::Unavailable, sentence)
+            }
+            Refusal::Link(refusal) => link::refusal_error(refusal),
+            Refusal::FileLocked { holder, until } => Self::locked(format!(
+                "The item, or a folder above or an item below it, is locked by {} until {until}. \
+                 Try again later, or ask a share admin to break the lock.",
+                holder.as_deref().unwrap_or("another user")
+            )),
+            Refusal::EditorLockMismatch { .. } => {
+                Self::locked("The file is not locked by this editor session. Open it again.")
+            }
+            Refusal::Compliance(refusal) => compliance(refusal),
+            Refusal::KeyReused => {
+                let message = "was already used for a different request; use a new key";
+                Self::invalid("header", &["Idempotency-Key"], message)
+            }
+            Refusal::Expired(what @ Expired::Cursor { history_replaced }) => {
+                let mut error = Self::new(ErrorCode::CursorExpired, expired(what));
+                error.more.history_replaced = Some(history_replaced);
+                error
+            }
+            plain => {
+                let (code, sentence) = sentence(&plain);
+                Self::new(code, sentence)
+            }
+        }
+    }
+}
+
+/// Refusals that need no more than a sentence.
+#[allow(clippy::too_many_lines, reason = "one arm for each refusal")]
+const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
+    use ErrorCode as Code;
+    match refusal {
+        Refusal::PermissionDenied => (
+            Code::PermissionDenied,
+            "You do not have permission to do this. In a share, a reader cannot change files, \
+             only an admin can manage it, and an ACL entry can deny access. Ask the owner for \
+             access.",
+        ),
+        Refusal::RoleMissing => (
+            Code::PermissionDenied,
+            "This requires an administrator role that you do not have. Ask an administrator.",
+        ),
+        Refusal::WrongCaller | Refusal::Misfit(_) => {
+            (Code::PermissionDenied, "Only cluster nodes can perform this operation.")
+        }
+        Refusal::Suspended => {
+            (Code::AuthzUserSuspended, "Your account is suspended. Contact your administrator.")
+        }
+        Refusal::CredentialEnded => (
+            Code::AuthTokenInvalid,
+            "The API key or app password is unknown, revoked or expired. Create a new one.",
+        ),
+        Refusal::PasswordChanged => {
+            (Code::AuthTokenInvalid, "Your password has changed. Sign in again.")
+        }
+        Refusal::CredentialExpires => (
+            Code::PermissionDenied,
+            "This grants access that would outlast your key or delegated token. Sign in as an \
+             administrator, or use a key without an expiry.",
+        ),
+        Refusal::SignInRequired => (
+            Code::PermissionDenied,
+            "An API key or app password cannot be used for this. Sign in as a user instead.",
+        ),
+        Refusal::Throttled { .. } => {
+            (Code::RateLimited, "Too many failed attempts. Try again later.")
+        }
+        Refusal::OwnerOnly => {
+            (Code::OwnerOnly, "Only the owner or a tenant administrator can do this.")
+        }
+        Refusal::NameConflict { .. } => {
+            (Code::NameConflict, "This name already exists here. Choose another name.")
+        }
+        Refusal::AlreadyExists => (Code::AlreadyExists, "The resource already exists."),
+        Refusal::Cycle => (
+            Code::Cycle,
+            "A folder cannot be moved or copied into itself or one of its subfolders.",
+        ),
+        Refusal::Trashed => {
+            (Code::Trashed, "The item, or its folder or share, is in the trash. Restore it first.")
+        }
+        Refusal::Locked => (
+            Code::AlreadyRunning,
+            "The item is read-only while a job copies, moves or deletes it or a folder above it. \
+             Retry when the job has finished.",
+        ),
+        Refusal::TooManyJobs => (
+            Code::RateLimited,
+            "Too many large copies, moves or deletions are running. Retry when one has finished.",
+        ),
+        Refusal::LeaseLost => (Code::Unavailable, "Another node has taken over the job. Retry."),
+        Refusal::Expired(what) => (Code::Expired, expired(*what)),
+        Refusal::PreconditionFailed => (
+            Code::PreconditionFailed,
+            "The resource has changed and no longer matches If-Match. Fetch it again and retry.",
+        ),
+        Refusal::Withdrawn { .. } => (
+            Code::Unavailable,
+            "Another attempt with this Idempotency-Key was rejected in the meantime. Send the \
+             request again.",
+        ),
+        Refusal::ChunksGone { .. } | Refusal::WriterClosed => (
+            Code::Unavailable,
+            "The upload was interrupted on the server. Upload the content again.",
+        ),
+        Refusal::NotFound(_)
+        | Refusal::Invalid { .. }
+        | Refusal::QuotaExceeded { .. }
+        | Refusal::BudgetExceeded { .. }
+        | Refusal::ChunksMissing { .. }
+        | Refusal::Compliance(_)
+        | Refusal::VersionConflict { .. }
+        | Refusal::ScopeMissing(_)
+        | Refusal::FileTooLarge { .. }
+        | Refusal::FileLocked { .. }
+        | Refusal::EditorLockMismatch { .. }
+        | Refusal::ChecksumMismatch
+        | Refusal::Link(_)
+        | Refusal::LevelTooLow { .. }
+        | Refusal::KeyReused => (Code::Internal, "Internal server error: unexpected rejection."),
+    }
+}
+
+const fn expired(what: Expired) -> &'static str {
+    match what {
+        Expired::Upload => "The upload session has expired or ended. Start a new one.",
+        Expired::Invitation => "The invitation has expired. Ask the sender to renew it.",
+        Expired::Grant => "The sign-in has expired. Sign in again.",
+        Expired::Cursor { .. } => {
+            "The cursor has expired. Fetch a new snapshot and continue from its cursor."
+        }
+    }
+}
+
+fn compliance(refusal: ComplianceRefusal) -> ApiError {
+    match refusal {
+        ComplianceRefusal::LegalHold => ApiError::new(
+            ErrorCode::LegalHoldBlockedDeletion,
+            "This content is under a legal hold and cannot be permanently deleted. It can stay in \
+             the trash until an administrator releases the hold.",
+        ),
+        ComplianceRefusal::Retention { until } => ApiError::new(
+            ErrorCode::RetentionBlockedDeletion,
+            format!(
+                "A retention policy keeps this content until {until}. It can be moved to the \
+                 trash, but not permanently deleted before then."
+            ),
+        ),
+        ComplianceRefusal::RestoreRunning => ApiError::new(
+            ErrorCode::AlreadyRunning,
+            "Another restore is running in this share. Wait for it to finish, or cancel its job.",
+        ),
+    }
+}
+
+fn quota_exceeded(level: QuotaLevel, filled: Option<Filled>) -> String {
+    let quota = match level {
+        QuotaLevel::Share => "the share's quota",
+        QuotaLevel::User => "the user quota",
+        QuotaLevel::Group => "the group's quota",
+        QuotaLevel::Tenant => "the tenant's quota",
+        QuotaLevel::Partner => "the partner's quota",
+    };
+    let free = filled.map(|Filled { used_bytes, limit_bytes }| {
+        format!(
+            ": {} of {} is free",
+            size(limit_bytes.saturating_sub(used_bytes)),
+            size(limit_bytes)
+        )
+    });
+    format!(
+        "This exceeds {quota}{}. The trash and old versions count too: empty the trash, or ask an \
+         administrator for more space.",
+        free.unwrap_or_default()
+    )
+}
+
+/// Formats a number of bytes in decimal units.
+fn size(bytes: u64) -> String {
+    bytesize::ByteSize(bytes).display().si().to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use api_ops::meta::Refusal;
+    use api_ops::meta::outcome::{Expired, Filled, QuotaLevel};
+    use api_types::v1::error::ErrorCode;
+
+    use super::ApiError;
+
+    #[test]
+    fn an_exceeded_quota_reports_the_free_space_and_the_trash() {
+        let filled = Some(Filled { used_bytes: 1_800_000, limit_bytes: 3_000_000 });
+        let refusal = Refusal::QuotaExceeded { level: QuotaLevel::Share, filled };
+        assert_eq!(
+            ApiError::from(refusal).body("r", None).sentence(),
+            "This exceeds the share's quota: 1.2 MB of 3.0 MB is free. The trash and old versions \
+             count too: empty the trash, or ask an administrator for more space."
+        );
+    }
+
+    #[test]
+    fn whose_cursor_has_expired_is_told_whether_the_history_is_another_one() {
+        for history_replaced in [false, true] {
+            let refusal = Refusal::Expired(Expired::Cursor { history_replaced });
+            let error = ApiError::from(refusal).body("r", None).error;
+            assert_eq!(error.code, ErrorCode::CursorExpired);
+            assert_eq!(error.history_replaced, Some(history_replaced));
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! The errors of rate limits and budgets.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use api_ops::Call;
+use api_ops::limits::{AdminExemption, RateStatus, RequestCost, WINDOW_SECONDS};
+use api_ops::meta::outcome::QuotaLevel;
+use api_ops::meta::table::budget::BudgetKind;
+use api_types::v1::error::ErrorCode;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use http::{Extensions, HeaderName, Method};
+use node_base::Timestamp;
+
+use crate::error::ApiError;
+use crate::proxy::ClientAddress;
+use crate::state::HttpState;
+
+/// Returns the error for a request over a rate limit.
+pub fn rate_limited(status: RateStatus) -> ApiError {
+    let RateStatus { dimension, limit, .. } = status;
+    let retry_after = status.reset_seconds.max(1);
+    let scope = match dimension {
+        "token" => "this access token",
+        "user" => "your account",
+        "tenant" => "your organization",
+        _ => "your network address",
+    };
+    let sentence = format!(
+        "Too many requests: {scope} is limited to {limit} units a minute. Retry in {retry_after} s."
+    );
+    let mut error = ApiError::new(ErrorCode::RateLimited, sentence);
+    error.more.dimension = Some(dimension.to_owned());
+    (error.more.limit, error.more.window_seconds) = (Some(limit), Some(WINDOW_SECONDS));
+    (error.more.retry_after, error.rate) = (Some(retry_after), Some(Box::new(status)));
+    error
+}
+
+/// Returns the error for a request that does not fit into a budget.
+pub fn budget_exceeded(level: QuotaLevel, kind: BudgetKind, resets_at: Timestamp) -> ApiError {
+    let owner = match level {
+        QuotaLevel::Share => "share",
+        QuotaLevel::User => "user",
+        QuotaLevel::Group => "group",
+        QuotaLevel::Tenant => "tenant",
+        QuotaLevel::Partner => "partner",
+    };
+    let resets_at = resets_at.to_string();
+    let (date, _) = resets_at.split_once('T').unwrap_or_default();
+    let sentence = format!(
+        "This exceeds the {owner}'s budget for {}, which resets on {date} at 00:00 UTC. An \
+         administrator can raise it.",
+        kind.label()
+    );
+    let mut error = ApiError::new(ErrorCode::BudgetExceeded, sentence);
+    error.more.level = Some(crate::error::level(level));
+    error.more.dimension = Some(kind.name().to_owned());
+    error
+}

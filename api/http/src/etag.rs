@@ -1,0 +1,94 @@
+//! Entity tags, and the lists of them in `If-Match` and `If-None-Match` (RFC 9110, section 13.1).
+
+use http::{HeaderMap, HeaderValue, header};
+
+/// The value of `If-Match` or `If-None-Match`: `*`, or a list of tags.
+#[derive(Debug, Clone, Copy)]
+pub struct EntityTags<'a>(&'a str);
+
+impl<'a> EntityTags<'a> {
+    /// A value that is not ASCII matches nothing.
+    pub fn parse(value: &'a HeaderValue) -> Self {
+        Self(value.to_str().unwrap_or_default().trim())
+    }
+
+    pub fn if_match(headers: &'a HeaderMap) -> Option<Self> {
+        headers.get(header::IF_MATCH).map(Self::parse)
+    }
+
+    pub fn if_none_match(headers: &'a HeaderMap) -> Option<Self> {
+        headers.get(header::IF_NONE_MATCH).map(Self::parse)
+    }
+
+    /// Returns whether the value is `*`.
+    pub fn is_any(self) -> bool {
+        self.0 == "*"
+    }
+
+    /// Returns the tags with their quotes. None of this server's tags contains a comma.
+    pub fn tags(self) -> impl Iterator<Item = &'a str> {
+        self.0.split(',').map(str::trim)
+    }
+
+    /// The comparison of `If-Match`.
+    pub fn matches_strongly(self, tag: &str) -> bool {
+        self.is_any() || self.tags().any(|other| other == tag)
+    }
+
+    /// The comparison of `If-None-Match`, which ignores `W/`.
+    pub fn matches_weakly(self, tag: &str) -> bool {
+        let tag = tag.trim_start_matches("W/");
+        self.is_any() || self.tags().any(|other| other.trim_start_matches("W/") == tag)
+    }
+
+    /// Returns the revisions in tags of metadata, or `None` for `*`. Other tags match no revision.
+    pub fn revisions(self) -> Option<Vec<u64>> {
+        (!self.is_any()).then(|| self.tags().filter_map(revision).collect())
+    }
+}
+
+/// The revision in a tag of metadata, `"rREVISION-DIGEST"`. The digest is no part of the condition:
+/// a caller changes the row that it saw, whatever is shown beside it now.
+fn revision(tag: &str) -> Option<u64> {
+    let inner = tag.strip_prefix("\"r")?.strip_suffix('"')?;
+    inner.split_once('-').map_or(inner, |(revision, _)| revision).parse().ok()
+}
+
+/// The tag of metadata at a revision, as this body shows it.
+pub fn metadata_tag(revision: u64, body: &[u8]) -> String {
+    let digest = node_base::sha256(body).to_string();
+    format!("\"r{revision}-{}\"", &digest[..16])
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::{any, proptest};
+
+    use super::*;
+
+    #[test]
+    fn only_if_none_match_accepts_a_weak_tag() {
+        for (value, strong, weak) in [
+            (" * ", true, true),
+            (r#""b" , "a""#, true, true),
+            (r#"W/"a""#, false, true),
+            (r#""b", *"#, false, false),
+            (r#""a", "ä""#, false, false),
+            ("", false, false),
+        ] {
+            let header = HeaderValue::from_bytes(value.as_bytes()).unwrap();
+            let tags = EntityTags::parse(&header);
+            let found = (tags.matches_strongly("\"a\""), tags.matches_weakly("\"a\""));
+            assert_eq!(found, (strong, weak), "{value}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn revisions_are_read_back_from_their_tags(revisions in any::<Vec<u64>>()) {
+            let tags: Vec<_> = revisions.iter().map(|it| metadata_tag(*it, b"{}")).collect();
+            let header = format!("\"other\", {}", tags.join(" ,")).parse().unwrap();
+            assert_eq!(EntityTags::parse(&header).revisions(), Some(revisions));
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! Extractors: what handlers take from a request, and the errors for invalid input.
+
+use std::borrow::Cow;
+
+use api_ops::meta::{Remember, UserCaller};
+use api_ops::{Call, Consistency};
+use api_types::Patch;
+use api_types::v1::error::{ErrorCode, Loc};
+use axum::body::Body;
+use axum::extract::{FromRequest, FromRequestParts, Request};
+use bytes::{Bytes, BytesMut};
+use futures_util::StreamExt;
+use http::request::Parts;
+use http::{HeaderMap, Uri, header};
+use node_base::{DeviceId, limits};
+use serde::de::DeserializeOwned;
+
+use crate::error::ApiError;
+use crate::json::{decode_error, parse_body};
+use crate::repeat::Keyed;
+use crate::request::Whose;
+use crate::state::HttpState;
+
+pub use crate::json::{from_value, parse_json};
+
+pub fn bearer(headers: &HeaderMap) -> Result<&str, ApiError> {
+    let refused = |sentence: &str| ApiError::new(ErrorCode::AuthTokenInvalid, sentence);
+    let mut values = headers.get_all(header::AUTHORIZATION).iter();
+    let value = values.next().ok_or_else(|| {
+        refused(
+            "Sign-in is required. Send an access token in \
+        the header 'Authorization: Bearer TOKEN'.",
+        )
+    })?;
+    if values.next().is_some() {
+        return Err(refused("The request has more than one Authorization header. Send only one."));
+    }
+    let value = value
+        .to_str()
+        .map_err(|_| refused("The Authorization header contains characters that are not ASCII."))?;
+    let (scheme, token) = value.split_once(' ').unwrap_or((value, ""));
+    if scheme.eq_ignore_ascii_case("bearer") && !token.trim().is_empty() {
+        Ok(token.trim())
+    } else {
+        Err(refused("The Authorization header must have the form 'Bearer TOKEN'."))
+    }
+}
+
+pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, ApiError> {
+    let Some(value) = headers.get("idempotency-key") else { return Ok(None) };
+    let key = value.to_str().unwrap_or_default();
+    let plain = |byte: u8| byte.is_ascii_graphic();
+    if !(1..=limits::IDEMPOTENCY_KEY_MAX).contains(&key.len()) || !key.bytes().all(plain) {
+        let message = format!(
+            "must be 1 to {} printable ASCII characters without spaces",
+            limits::IDEMPOTENCY_KEY_MAX
+        );
+        return Err(ApiError::invalid("header", &["Idempotency-Key"], message));
+    }
+    Ok(Some(key))
+}
+
+/// A JSON body that needs no authentication.
+pub struct JsonBody<T>(pub T);
+
+impl<T: DeserializeOwned, S: Sync> FromRequest<S> for JsonBody<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
+        let (parts, body) = request.into_parts();
+        check_json_type(&parts.headers)?;
+        let bytes = read_body(&parts.headers, body, limits::JSON_MAX).await?;
+        Ok(Self(parse_body(&parts, &bytes)?))
+    }
+}
+
+/// Rejects a body that is declared as something other than JSON.
+pub fn check_json_type(headers: &HeaderMap) -> Result<(), ApiError> {
+    let declared = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let essence = declared.map(|value| value.split(';').next().unwrap_or_default().trim());
+    let json = essence.is_none_or(|e| {
+        e.eq_ignore_ascii_case("application/json") || e.to_ascii_lowercase().ends_with("+json")
+    });
+    if json {
+        return Ok(());
+    }
+    Err(ApiError::new(
+        ErrorCode::UnsupportedMediaType,
+        "The request body must be JSON. Send it with 'Content-Type: application/json'.",
+    ))
+}
+
+/// A body that is wanted whole, of at most `max` bytes.
+pub async fn read_body(
+    headers: &HeaderMap,
+    body: axum::body::Body,
+    max: usize,
+) -> Result<Bytes, ApiError> {
+    let too_large = || {
+        let sentence = format!("The request body exceeds the limit of {max} bytes.");
+        ApiError::new(ErrorCode::PayloadTooLarge, sentence)
+    };
+    let declared = headers.get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());
+    if declared.and_then(|value| value.parse().ok()).is_some_and(|length: usize| length > max) {
+        return Err(too_large());
+    }
+    let mut stream = body.into_data_stream();
+    let mut bytes = BytesMut::new();
+    while let Some(frame) = stream.next().await {
+        let frame = frame.map_err(|_| broken_body())?;
+        if bytes.len() + frame.len() > max {
+            return Err(too_large());
+        }
+        bytes.extend_from_slice(&frame);
+    }
+    Ok(bytes.freeze())
+}
+
+/// The client stopped in the middle of its body.
+pub fn broken_body() -> ApiError {
+    ApiError::new(
+        ErrorCode::BadRequest,
+        "The request body was cut off or timed out. Send the request again.",
+    )
+}
+
+/// The query string.
+pub struct Query<T>(pub T);
+
+impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        let parse = |uri: &Uri| axum::extract::Query::<T>::try_from_uri(uri).map(|query| query.0);
+        let parsed = parse(&parts.uri).or_else(|rejection| match escape_offsets(&parts.uri) {
+            Some(escaped) => parse(&escaped),
+            None => Err(rejection),
+        });
+        parsed.map(Self).map_err(|rejection| {
+            let text = rejection.body_text();
+            let text = text.strip_prefix(QUERY_PREFIX).unwrap_or(&text);
+            let (field, message) = match text.split_once(": ") {
+                Some((field, message)) => (Some(Loc::Field(field.to_owned())), message),
+                None => (None, text),
+            };
+            decode_error("query", field.into_iter(), message)
+        })
+    }
+}
+
+/// The prefix of axum's messages about a query string.
+const QUERY_PREFIX: &str = "Failed to deserialize query string: ";
+
+/// Escapes the `+` of a UTC offset at the end of a value, as in `from=2026-12-24T10:00:00+02:00`.
+/// In a query string, a bare `+` means a space.
+fn escape_offsets(uri: &Uri) -> Option<Uri> {
+    let is_offset = |text: &str| {
+        let text = text.replace("%3A", ":").replace("%3a", ":");
+        matches!(text.as_bytes(), [b'0'..=b'2', b'0'..=b'9', b':', b'0'..=b'5', b'0'..=b'9'])
+    };
+    let pairs = uri.query()?.split('&').map(|pair| match pair.rsplit_once('+') {
+        Some((time, offset)) if is_offset(offset) => format!("{time}%2B{offset}"),
+        _ => pair.to_owned(),
+    });
+    format!("/?{}", pairs.collect::<Vec<_>>().join("&")).parse().ok()
+}
+
+/// The bounds of a list: how many to pass over, and how many at most.
+///
+/// # Errors
+/// When `limit` is not from 1 to `most`.
+pub fn bounds(limit: Option<u32>, offset: Option<u32>, most: u32) -> Result<(u64, u32), ApiError> {
+    let limit = limit.unwrap_or(limits::PAGE_DEFAULT.min(most));
+    if (1..=most).contains(&limit) {
+        Ok((u64::from(offset.unwrap_or(0)), limit))
+    } else {
+        Err(invalid_query("limit", &format!("must be between 1 and {most}")))
+    }
+}
+
+/// The part of a list that is asked for, and how long the list is.
+pub fn part<T>(all: Vec<T>, (offset, limit): (u64, u32)) -> (Vec<T>, u64) {
+    let total = all.len() as u64;
+    let offset = usize::try_from(offset).unwrap_or(usize::MAX);
+    (all.into_iter().skip(offset).take(limit as usize).collect(), total)
+}
+
+/// An id in the path. What is not even an id of the kind is simply not there.
+pub fn path_id<I: std::str::FromStr>(
+    text: &str,
+    noun: api_ops::meta::outcome::Noun,
+) -> Result<I, ApiError> {
+    text.parse().map_err(|_| ApiError::not_found(noun))
+}
+
+/// An id in the body or query.
+pub fn id<I>(place: &str, field: &str, text: &str) -> Result<I, ApiError>
+where
+    I: std::str::FromStr,
+    I::Err: std::fmt::Display,
+{
+    text.parse().map_err(|error: I::Err| ApiError::invalid(place, &[field], error.to_string()))
+}
+
+/// A field of a change that can be set and not cleared.
+pub fn not_null<T>(field: &str, patch: Patch<T>) -> Result<Option<T>, ApiError> {
+    match patch {
+        Patch::Absent => Ok(None),
+        Patch::Set(value) => Ok(Some(value)),
+        Patch::Clear => {
+            let way: Vec<&str> = field.split('.').collect();
+            Err(ApiError::invalid("body", &way, "cannot be null"))
+        }
+    }
+}
+
+/// What a client calls an entry of a list, to know it again in the answer.
+pub fn client_ref(text: &str) -> Result<(), ApiError> {
+    let max = limits::CLIENT_REF_MAX;
+    if text.len() > max {
+        let message = format!("must be at most {max} bytes long");
+        return Err(ApiError::invalid("body", &["client_ref"], message));
+    }
+    Ok(())
+}
+
+/// A device's own id.
+pub fn device(place: &str, text: &str) -> Result<DeviceId, ApiError> {
+    id(place, "device_id", text)
+}
+
+/// What is wrong with one field of a query.
+pub fn invalid_query(field: &str, message: &str) -> ApiError {
+    ApiError::invalid("query", &[field], message)
+}
+
+/// Forms are short.
+const FORM_MAX: usize = 16 << 10;
+
+/// Why a form cannot be read.
+pub enum FormError {
+    /// It is too large, or never came whole.
+    Body(ApiError),
+    /// It is not a form, or lacks a field, or has one twice.
+    Shape,
+}
+
+/// The fields of a form that was sent.
+pub async fn read_form<T: DeserializeOwned>(
+    headers: &HeaderMap,
+    body: Body,
+) -> Result<T, FormError> {
+    let kind = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let essence = kind.unwrap_or_default().split(';').next().unwrap_or_default().trim();
+    if !essence.eq_ignore_ascii_case("application/x-www-form-urlencoded") {
+        return Err(FormError::Shape);
+    }
+    let bytes = read_body(headers, body, FORM_MAX).await.map_err(FormError::Body)?;
+    serde_urlencoded::from_bytes(&bytes).map_err(|_| FormError::Shape)
+}

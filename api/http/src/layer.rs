@@ -1,0 +1,329 @@
+//! What happens around every request: its id, the form of refusals, idle bodies, the log line.
+
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll};
+
+use api_types::v1::error::ErrorCode;
+use axum::body::Body;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use futures_util::FutureExt;
+use http::{HeaderValue, Method, StatusCode, header};
+use hyper::body::{Frame, SizeHint};
+use node_base::{Duration, TenantId};
+use node_world::{BoxFuture, Instant, World};
+
+use crate::error::ApiError;
+use crate::etag::EntityTags;
+use crate::proxy::ClientAddress;
+use crate::repeat::{self, Keyed};
+use crate::request::{RequestId, Whose};
+use crate::serve::PeerAddress;
+use crate::state::HttpState;
+
+const UNKNOWN_PATH: &str =
+    "No endpoint matches this URL. API paths start with /api/v1; see /api/docs for the list.";
+const REPEATED_PREFIX: &str = "The URL contains /api/v1 twice. Remove /api/v1 from the server URL \
+                               in your client, which adds it itself.";
+
+/// Gives an error response its body.
+pub type ErrorRenderer = fn(Response) -> Response;
+
+/// How the protocol at a URL wants its responses finished.
+#[derive(Default)]
+pub struct ResponseStyle {
+    /// Replaces the JSON errors of the API.
+    pub render_error: Option<ErrorRenderer>,
+    /// The URL contains a link's token.
+    pub is_url_secret: bool,
+}
+
+/// The state of [`around`].
+#[derive(Clone)]
+pub struct LayerState {
+    pub state: HttpState,
+    /// Selects the style by the request's path and the pattern of its route.
+    pub style: fn(&str, Option<&str>) -> ResponseStyle,
+}
+
+impl LayerState {
+    /// For a router whose errors are all JSON.
+    pub fn json(state: &HttpState) -> Self {
+        Self { state: state.clone(), style: |_, _| ResponseStyle::default() }
+    }
+}
+
+/// Wraps every request.
+pub async fn around(State(layer): State<LayerState>, mut request: Request, next: Next) -> Response {
+    let state = layer.state;
+    let id = request_id(&request, &state.world);
+    let (method, started) = (request.method().clone(), state.world.now());
+    let path = request.extensions().get::<MatchedPath>().map(|path| path.as_str().to_owned());
+    let is_admin_call = request.extensions().get::<crate::request::AdminCall>().is_some();
+    if let Some(peer) = request.extensions().get::<PeerAddress>() {
+        let client = state.trusted_proxies.client(peer.ip(), request.headers());
+        request.extensions_mut().insert(ClientAddress(Some(client)));
+    }
+    let whose = Whose::default();
+    request.extensions_mut().insert(RequestId(id.clone()));
+    request.extensions_mut().insert(whose.clone());
+    let warning = crate::json::FieldWarning::default();
+    request.extensions_mut().insert(warning.clone());
+    let keyed = Keyed::default();
+    request.extensions_mut().insert(keyed.clone());
+    let limit = Duration::from_secs(state.settings.body_idle_seconds);
+    let request =
+        request.map(|body| Body::new(ImpatientBody::new(body, state.world.clone(), limit)));
+    // A handler that panics is a bug; its caller gets an answer all the same.
+    let known = request.headers().get(header::IF_NONE_MATCH).cloned();
+    let wanted = request.headers().get(header::IF_MATCH).cloned();
+    let style = (layer.style)(request.uri().path(), path.as_deref());
+    let repeats_prefix = request.uri().path().starts_with("/api/v1/api/v1");
+    let response = match check_head(&request) {
+        Ok(()) if repeats_prefix => {
+            ApiError::new(ErrorCode::NotFound, REPEATED_PREFIX).into_response()
+        }
+        Ok(()) => {
+            let handled = std::panic::AssertUnwindSafe(next.run(request)).catch_unwind().await;
+            handled.unwrap_or_else(|_| report_panic(&id))
+        }
+        Err(error) => error.into_response(),
+    };
+    let response = Box::pin(repeat::settle(&state, &keyed, response)).await;
+    let response = insist(response, &method, wanted.as_ref());
+    let response = spare(response, &method, known.as_ref());
+    let code = response.extensions().get::<ApiError>().map(|error| error.code);
+    state.metrics.quota_rejections.inc_by(u64::from(code == Some(ErrorCode::QuotaExceeded)));
+    let mut response = match style.render_error {
+        Some(render_error) => render_error(response),
+        None => render(response, &method, &id, whose.tenant()),
+    };
+    if style.is_url_secret {
+        keep_url_secret(&mut response);
+    }
+    response.headers_mut().extend(warning.header().map(|value| (header::WARNING, value)));
+    finish_head(&mut response, &id);
+    let path = path.unwrap_or_else(|| "unmatched".to_owned());
+    let took = state.world.now().since(started);
+    if is_admin_call {
+        state.metrics.admin_request(&method, &path, response.status());
+    } else {
+        state.metrics.request(&method, &path, response.status(), took);
+    }
+    tracing::debug!(%method, path, status = response.status().as_u16(), request_id = %id, ?took);
+    response
+}
+
+fn report_panic(id: &str) -> Response {
+    tracing::error!(request_id = %id, "a handler panicked");
+    let message = "Internal server error. Report it to your administrator with the request id.";
+    ApiError::new(ErrorCode::Internal, message).into_response()
+}
+
+/// The longest address, and all that headers may have together. What is more than twice as long
+/// ends its connection, and need not get here.
+const ADDRESS_MAX: usize = 16 << 10;
+const HEADERS_MAX: usize = 32 << 10;
+
+fn check_head(request: &Request) -> Result<(), ApiError> {
+    let address = request.uri().path_and_query().map_or(0, |address| address.as_str().len());
+    if address > ADDRESS_MAX {
+        return Err(ApiError::new(
+            ErrorCode::UriTooLong,
+            "The URL is too long. The limit is 16 KiB.",
+        ));
+    }
+    let headers = request.headers().iter();
+    let length: usize = headers.map(|(name, value)| name.as_str().len() + value.len() + 4).sum();
+    if length > HEADERS_MAX {
+        return Err(ApiError::new(
+            ErrorCode::HeadersTooLarge,
+            "The request headers are too large. The limit is 32 KiB.",
+        ));
+    }
+    Ok(())
+}
+
+/// Refuses to show something else than what a caller wants to see (`If-Match`). What changes is
+/// compared where it is changed.
+fn insist(response: Response, method: &Method, wanted: Option<&HeaderValue>) -> Response {
+    let asked = matches!(*method, Method::GET | Method::HEAD) && response.status().is_success();
+    let Some(wanted) = wanted.filter(|_| asked) else { return response };
+    let Some(tag) = response.headers().get(header::ETAG) else { return response };
+    if EntityTags::parse(wanted).matches_strongly(tag.to_str().unwrap_or_default()) {
+        return response;
+    }
+    let sentence =
+        "The resource's ETag does not match If-Match. Fetch it again for the current ETag.";
+    ApiError::new(ErrorCode::PreconditionFailed, sentence).into_response()
+}
+
+/// Spares a caller what it has already (`If-None-Match`).
+fn spare(response: Response, method: &Method, known: Option<&HeaderValue>) -> Response {
+    let asked = matches!(*method, Method::GET | Method::HEAD);
+    let Some(known) = known.filter(|_| asked) else {
+        return response;
+    };
+    let tag = response.headers().get(header::ETAG).and_then(|tag| tag.to_str().ok());
+    let Some(tag) = tag.filter(|_| response.status().is_success()) else { return response };
+    if !EntityTags::parse(known).matches_weakly(tag) {
+        return response;
+    }
+    let (mut parts, _) = response.into_parts();
+    parts.status = StatusCode::NOT_MODIFIED;
+    parts.headers.remove(header::CONTENT_LENGTH);
+    parts.headers.remove(header::CONTENT_TYPE);
+    Response::from_parts(parts, Body::empty())
+}
+
+/// What every answer's head has.
+fn finish_head(response: &mut Response, id: &str) {
+    let headers = response.headers_mut();
+    if let Ok(value) = HeaderValue::from_str(id) {
+        headers.insert("x-request-id", value);
+    }
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    // Answers are for who asked; a tag spares the transfer, but not the question.
+    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("private, no-cache"));
+}
+
+fn request_id(request: &Request, world: &World) -> String {
+    let given = request.headers().get("x-request-id").and_then(|value| value.to_str().ok());
+    let sane = |id: &&str| {
+        (1..=64).contains(&id.len())
+            && id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+    };
+    given.filter(sane).map_or_else(|| format!("{:032x}", world.random()), str::to_owned)
+}
+
+/// Gives a refusal its body.
+fn render(mut response: Response, method: &Method, id: &str, tenant: Option<TenantId>) -> Response {
+    let status = response.status();
+    if !status.is_client_error() && !status.is_server_error() {
+        return response;
+    }
+    let error = response.extensions_mut().remove::<ApiError>();
+    let Some(error) = error.or_else(|| framework_error(&response)) else { return response };
+    let body = error.to_json(id, tenant);
+    let (mut parts, _) = response.into_parts();
+    parts.status = error.status();
+    parts.headers.remove(header::CONTENT_LENGTH);
+    let json = HeaderValue::from_static("application/json");
+    parts.headers.insert(header::CONTENT_TYPE, json);
+    let body = if method == Method::HEAD { Body::empty() } else { Body::from(body) };
+    Response::from_parts(parts, body)
+}
+
+/// Keeps a URL that contains a link's token out of referrers, search engines and caches.
+fn keep_url_secret(response: &mut Response) {
+    let headers = response.headers_mut();
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
+    headers.insert("x-robots-tag", HeaderValue::from_static("noindex, nofollow"));
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, no-store"));
+}
+
+/// What the router says without asking us, in our form. Pages and OAuth's refusals stay as they
+/// are.
+pub fn framework_error(response: &Response) -> Option<ApiError> {
+    let kind = response.headers().get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    if kind.is_some_and(|kind| !kind.starts_with("text/plain")) {
+        return None;
+    }
+    let (code, sentence) = match response.status() {
+        StatusCode::NOT_FOUND => (ErrorCode::NotFound, UNKNOWN_PATH),
+        StatusCode::METHOD_NOT_ALLOWED => (
+            ErrorCode::MethodNotAllowed,
+            "This endpoint does not support this HTTP method. See the Allow header.",
+        ),
+        StatusCode::PAYLOAD_TOO_LARGE => {
+            (ErrorCode::PayloadTooLarge, "The request body is too large.")
+        }
+        StatusCode::URI_TOO_LONG => (ErrorCode::UriTooLong, "The URL is too long."),
+        StatusCode::UNSUPPORTED_MEDIA_TYPE => (
+            ErrorCode::UnsupportedMediaType,
+            "This endpoint does not support the request's Content-Type.",
+        ),
+        StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE => {
+            (ErrorCode::HeadersTooLarge, "The request headers are too large.")
+        }
+        StatusCode::BAD_REQUEST => (
+            ErrorCode::BadRequest,
+            "The request is malformed. Check the URL and its percent-encoding.",
+        ),
+        StatusCode::UPGRADE_REQUIRED => {
+            (ErrorCode::BadRequest, "This endpoint requires a WebSocket connection.")
+        }
+        _ => return None,
+    };
+    Some(ApiError::new(code, sentence))
+}
+
+/// Bytes a second that a sender has to bring in the long run: a byte now and then would hold a
+/// connection for days.
+const PACE_MIN: u64 = 1 << 10;
+
+/// A request body that fails when nothing comes for too long, or too little. Waiting uses patience
+/// up, and what comes gives it back; the time that a handler takes does not count.
+struct ImpatientBody {
+    body: Body,
+    world: World,
+    limit: Duration,
+    patience: Duration,
+    /// Since when nothing has come, and what ends the wait.
+    waiting: Option<(Instant, BoxFuture<()>)>,
+}
+
+impl ImpatientBody {
+    fn new(body: Body, world: World, limit: Duration) -> Self {
+        Self { body, world, limit, patience: limit, waiting: None }
+    }
+
+    fn came(&mut self, bytes: usize) {
+        if let Some((since, _)) = self.waiting.take() {
+            self.patience = self.patience.saturating_sub(self.world.now().since(since));
+        }
+        let earned = Duration::from_micros(bytes as u64 * 1_000_000 / PACE_MIN);
+        self.patience = (self.patience + earned).min(self.limit);
+    }
+}
+
+/// The rest of a request's body did not come in time.
+#[derive(Debug, thiserror::Error)]
+#[error("the rest of the body did not come")]
+struct Dawdled;
+
+impl hyper::body::Body for ImpatientBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        if let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(context) {
+            let data = frame.as_ref().and_then(|frame| frame.as_ref().ok()?.data_ref());
+            let bytes = data.map_or(0, Bytes::len);
+            self.came(bytes);
+            return Poll::Ready(frame);
+        }
+        let (world, patience) = (self.world.clone(), self.patience);
+        let (_, end) = self.waiting.get_or_insert_with(|| {
+            (world.now(), Box::pin(async move { world.sleep(patience).await }))
+        });
+        match end.as_mut().poll(context) {
+            Poll::Ready(()) => Poll::Ready(Some(Err(axum::Error::new(Dawdled)))),
+            Poll::Pending => Poll::Pending,
+        }
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}

@@ -1,0 +1,26 @@
+//! What all HTTP protocols share: connections, layers, errors, extractors and downloads.
+//!
+//! Never here: routes, authentication, rules about files.
+
+pub mod answer;
+pub mod archive;
+pub mod compression;
+pub mod cors;
+pub mod decompress;
+pub mod download;
+pub mod error;
+pub mod etag;
+pub mod extract;
+pub mod form;
+pub mod json;
+pub mod layer;
+pub mod limits;
+pub mod metrics;
+pub mod page;
+pub mod present;
+pub mod preview;
+pub mod proxy;
+pub mod repeat;
+pub mod request;
+pub mod serve;
+pub mod state;

@@ -1,0 +1,148 @@
+//! Rate limits and the `api_units` budget over HTTP: what a route costs, and the response headers.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use api_ops::Call;
+use api_ops::limits::{AdminExemption, RateStatus, RequestCost, WINDOW_SECONDS};
+use api_ops::meta::outcome::QuotaLevel;
+use api_ops::meta::table::budget::BudgetKind;
+use api_types::v1::error::ErrorCode;
+use axum::Extension;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::Response;
+use axum::routing::MethodRouter;
+use http::{Extensions, HeaderName, Method};
+use node_base::Timestamp;
+use utoipa_axum::router::UtoipaMethodRouter;
+
+use crate::error::ApiError;
+use crate::proxy::ClientAddress;
+use crate::state::HttpState;
+
+/// The units that a route counts against rate limits and the `api_units` budget.
+///
+/// A route without a declared cost counts as [`Cost::METADATA`] for GET and HEAD, and otherwise as
+/// [`Cost::WRITE`].
+#[derive(Clone, Copy)]
+pub struct Cost {
+    units: u64,
+    is_for_visitors: bool,
+}
+
+impl Cost {
+    pub const METADATA: Self = Self::new(RequestCost::METADATA);
+    pub const LIST: Self = Self::new(RequestCost::LIST);
+    pub const WRITE: Self = Self::new(RequestCost::WRITE);
+    pub const CONTENT: Self = Self::new(RequestCost::CONTENT);
+    pub const SEARCH: Self = Self::new(RequestCost::SEARCH);
+    pub const SEMANTIC: Self = Self::new(RequestCost::SEMANTIC);
+
+    const fn new(units: u64) -> Self {
+        Self { units, is_for_visitors: false }
+    }
+
+    /// For the routes of links: also counts against the client's address, before the handler runs.
+    #[must_use]
+    pub const fn for_visitors(self) -> Self {
+        Self { is_for_visitors: true, ..self }
+    }
+
+    /// Declares the cost of a route.
+    pub fn of<S: Clone + Send + Sync + 'static>(self, route: MethodRouter<S>) -> MethodRouter<S> {
+        let route = route.route_layer(Extension(self));
+        if self.is_for_visitors {
+            return route.route_layer(from_fn_with_state(self, admit_visitor));
+        }
+        route
+    }
+
+    /// Declares the cost of a route of the OpenAPI document.
+    pub fn of_api<S: Clone + Send + Sync + 'static>(
+        self,
+        (schemas, paths, route): UtoipaMethodRouter<S>,
+    ) -> UtoipaMethodRouter<S> {
+        (schemas, paths, self.of(route))
+    }
+}
+
+async fn admit_visitor(
+    State(cost): State<Cost>,
+    Extension(limits): Extension<RequestLimits>,
+    request: Request,
+    next: Next,
+) -> Result<Response, ApiError> {
+    if let Some(client) = ClientAddress::of(request.extensions()) {
+        limits.note(limits.state.ops.limits().admit_anonymous(client, cost.units).await?);
+    }
+    Ok(next.run(request).await)
+}
+
+/// A request's default cost, and the tightest limit that it has met so far.
+#[derive(Clone)]
+struct RequestLimits {
+    state: HttpState,
+    cost: RequestCost,
+    status: Arc<Mutex<Option<RateStatus>>>,
+}
+
+impl RequestLimits {
+    fn note(&self, new: RateStatus) {
+        let mut status = self.status.lock().unwrap_or_else(PoisonError::into_inner);
+        *status = status.filter(|old| old.remaining < new.remaining).or(Some(new));
+    }
+}
+
+/// Gives every request its default cost, and adds the `X-RateLimit` headers.
+pub async fn around(State(state): State<HttpState>, mut request: Request, next: Next) -> Response {
+    let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
+    let route = route.strip_prefix("/api/v1").unwrap_or(route);
+    let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+    let units = if is_read { RequestCost::METADATA } else { RequestCost::WRITE };
+    let cost = RequestCost { units, token: None, exemption: exemption(route) };
+    let limits = RequestLimits { state: state.clone(), cost, status: Arc::default() };
+    request.extensions_mut().insert(limits.clone());
+    let mut response = next.run(request).await;
+    let mut status = *limits.status.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(refused) =
+        response.extensions().get::<ApiError>().and_then(|error| error.rate.as_ref())
+    {
+        state.metrics.rate_limited(refused.dimension);
+        status = Some(**refused);
+    }
+    if let Some(RateStatus { limit, remaining, reset_at, .. }) = status {
+        let reset = reset_at.millis().unsigned_abs().div_ceil(1_000);
+        let headers = response.headers_mut();
+        headers.insert(HeaderName::from_static("x-ratelimit-limit"), limit.into());
+        headers.insert(HeaderName::from_static("x-ratelimit-remaining"), remaining.into());
+        headers.insert(HeaderName::from_static("x-ratelimit-reset"), reset.into());
+    }
+    response
+}
+
+/// Counts a request for its caller, as soon as that is known. `token` is the credential it used.
+pub async fn admit(
+    extensions: &Extensions,
+    state: &HttpState,
+    call: &Call,
+    token: Option<&str>,
+) -> Result<(), ApiError> {
+    let Some(limits) = extensions.get::<RequestLimits>() else { return Ok(()) };
+    let digest = token.map(|token| node_base::sha256(token.as_bytes()).0);
+    let token = digest.and_then(|digest| digest.first_chunk().copied()).map(u128::from_le_bytes);
+    let units = extensions.get::<Cost>().map_or(limits.cost.units, |cost| cost.units);
+    let cost = RequestCost { units, token, ..limits.cost };
+    Ok(state.ops.limits().admit_and_report(call, cost, |status| limits.note(status)).await?)
+}
+
+/// Administrators must be able to open the console and raise a limit that is used up.
+fn exemption(route: &str) -> AdminExemption {
+    let is_below = |prefixes: &[&str]| prefixes.iter().any(|prefix| route.starts_with(prefix));
+    if is_below(&["/budgets", "/admin/tenant/rate-limits"]) {
+        AdminExemption::BudgetsAndRateLimits
+    } else if route == "/users/me" || is_below(&["/admin/", "/auth/", "/cluster/", "/quotas/"]) {
+        AdminExemption::Budgets
+    } else {
+        AdminExemption::None
+    }
+}

@@ -1,0 +1,46 @@
+//! The state that the handlers of every protocol share.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use api_ops::Ops;
+use node_world::World;
+
+use crate::metrics::Metrics;
+use crate::proxy::{self, TrustedProxies};
+use crate::serve::ServeSettings;
+
+/// The contents of an [`HttpState`].
+pub struct HttpParts {
+    pub world: World,
+    pub ops: Ops,
+    pub metrics: Metrics,
+    pub settings: ServeSettings,
+    /// Where people reach this node, such as `http://127.0.0.1:8000`.
+    pub public_url: String,
+    pub trusted_proxies: TrustedProxies,
+}
+
+/// Shared by all requests. Cheap to clone.
+#[derive(Clone)]
+pub struct HttpState(Arc<HttpParts>);
+
+impl HttpState {
+    pub fn new(parts: HttpParts) -> Self {
+        Self(Arc::new(parts))
+    }
+
+    /// Returns the path of `public_url`, which a proxy strips from requests. URLs in pages and the
+    /// paths of cookies begin with it.
+    pub fn path_prefix(&self) -> &str {
+        proxy::path_prefix(&self.public_url)
+    }
+}
+
+impl Deref for HttpState {
+    type Target = HttpParts;
+
+    fn deref(&self) -> &HttpParts {
+        &self.0
+    }
+}

@@ -1,0 +1,185 @@
+//! The OAuth client that the server runs for its users at an external provider.
+//!
+//! Token and device requests pass through the server, so the client secret stays on it.
+
+use api_http::error::ApiError;
+use api_types::v1::auth::{
+    DeviceAuthorization, DeviceAuthorizationRequest, DeviceSignInRequest, TokenRefusal,
+    TokenRequest, Tokens,
+};
+use api_types::v1::error::ErrorCode;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::StatusCode;
+use node_world::FetchReply;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
+
+use super::keys::{Discovery, IssuerError, Outside};
+use super::settings::BearerToken;
+use super::{Authenticator, issuer_failed};
+
+/// Errors after which a grant is still valid, so they must not end a session.
+const TRANSIENT_ERRORS: [&str; 3] = ["server_error", "temporarily_unavailable", "unknown_error"];
+const RETRY_AFTER_DEFAULT_SECONDS: u64 = 10;
+const RETRY_AFTER_MAX_SECONDS: u64 = 3_600;
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// A provider's response, or its OAuth error with the status to pass on.
+pub type ProviderReply<T> = Result<T, (StatusCode, TokenRefusal)>;
+
+fn failed(why: impl Into<String>) -> ApiError {
+    issuer_failed(IssuerError::Failed(why.into()))
+}
+
+fn encode(fields: &impl Serialize) -> String {
+    serde_urlencoded::to_string(fields).expect("fields are text")
+}
+
+fn join(form: String, more: &str) -> String {
+    if more.is_empty() { form } else { form + "&" + more }
+}
+
+fn parse_reply<T: DeserializeOwned>(reply: &FetchReply) -> Result<ProviderReply<T>, ApiError> {
+    let status = reply.status;
+    let unreadable = |_: serde_json::Error| failed(format!("unreadable response ({status})"));
+    match status {
+        200 => Ok(Ok(serde_json::from_slice(&reply.body).map_err(unreadable)?)),
+        429 => {
+            let header = reply.headers.iter().find(|(n, _)| n.eq_ignore_ascii_case("retry-after"));
+            let seconds = header.and_then(|(_, value)| value.trim().parse::<u64>().ok());
+            let seconds = seconds.unwrap_or(RETRY_AFTER_DEFAULT_SECONDS);
+            let message = "The identity provider is limiting requests. Try again shortly.";
+            let mut error = ApiError::new(ErrorCode::RateLimited, message);
+            error.more.retry_after = Some(seconds.clamp(1, RETRY_AFTER_MAX_SECONDS));
+            Err(error)
+        }
+        400..=499 => {
+            let refusal: TokenRefusal = serde_json::from_slice(&reply.body).map_err(unreadable)?;
+            if TRANSIENT_ERRORS.contains(&refusal.error.as_str()) {
+                return Err(failed(format!("it returned {}", refusal.error)));
+            }
+            let status =
+                if status == 401 { StatusCode::UNAUTHORIZED } else { StatusCode::BAD_REQUEST };
+            Ok(Err((status, refusal)))
+        }
+        _ => Err(failed(format!("it returned status {status}"))),
+    }
+}
+
+impl Outside {
+    /// Returns the authorization endpoint with the configured parameters.
+    pub(crate) fn authorization_url(&self, discovery: &Discovery) -> Option<String> {
+        let url = discovery.authorization_endpoint.clone()?;
+        let params = encode(&self.settings.authorization_params);
+        Some(if params.is_empty() || url.contains('?') {
+            join(url, &params)
+        } else {
+            format!("{url}?{params}")
+        })
+    }
+
+    /// Posts a form with the client secret, if there is one (RFC 6749, 2.3.1).
+    async fn post(
+        &self,
+        discovery: &Discovery,
+        url: String,
+        mut form: String,
+    ) -> Result<FetchReply, IssuerError> {
+        let header = |name: &str, value: &str| (name.to_owned(), value.to_owned());
+        let mut headers = vec![
+            header("accept", "application/json"),
+            header("content-type", "application/x-www-form-urlencoded"),
+        ];
+        if let Some(secret) = &self.settings.client_secret {
+            // Providers disagree on how Basic credentials are escaped, so the form is preferred.
+            let methods = &discovery.token_endpoint_auth_methods_supported;
+            if methods.iter().any(|method| method == "client_secret_post") {
+                form = join(form, &encode(&[("client_secret", secret.0.as_str())]));
+            } else {
+                let id = self.settings.client_id.as_deref().unwrap_or_default();
+                let [id, secret] =
+                    [id, secret.0.as_str()].map(|s| utf8_percent_encode(s, RESERVED).to_string());
+                let credentials = STANDARD.encode(format!("{id}:{secret}"));
+                headers.push(header("authorization", &format!("Basic {credentials}")));
+            }
+        }
+        self.fetch("POST", url, headers, form.into()).await
+    }
+
+    pub(super) async fn request_tokens(
+        &self,
+        request: TokenRequest,
+    ) -> Result<ProviderReply<Tokens>, ApiError> {
+        let discovery = self.discovery().await.map_err(issuer_failed)?;
+        let url = discovery.token_endpoint.clone().ok_or_else(|| failed("no token endpoint"))?;
+        let mut form =
+            encode(&TokenRequest { client_id: self.settings.client_id.clone(), ..request });
+        // RFC 8707, 2.2: the token request names the resource again.
+        if let Some(resource) = self.settings.authorization_params.get("resource") {
+            form = join(form, &encode(&[("resource", resource.as_str())]));
+        }
+        parse_reply(&self.post(&discovery, url, form).await.map_err(issuer_failed)?)
+    }
+
+    /// Starts a device sign-in (RFC 8628). Returns `None` if the provider does not offer it.
+    pub async fn request_device_code(
+        &self,
+        challenge: Option<String>,
+    ) -> Result<Option<ProviderReply<DeviceAuthorization>>, ApiError> {
+        let discovery = self.discovery().await.map_err(issuer_failed)?;
+        let Some(url) = discovery.device_authorization_endpoint.clone() else { return Ok(None) };
+        let request = DeviceAuthorizationRequest {
+            client_id: self.settings.client_id.clone().unwrap_or_default(),
+            scope: Some(self.settings.scope().to_owned()),
+        };
+        let form = encode(&DeviceSignInRequest::new(request, challenge));
+        let form = join(form, &encode(&self.settings.authorization_params));
+        let reply = self.post(&discovery, url, form).await.map_err(issuer_failed)?;
+        let mut fields = match parse_reply::<Map<String, Value>>(&reply)? {
+            Ok(fields) => fields,
+            Err(refusal) => return Ok(Some(Err(refusal))),
+        };
+        // Google's name for the field.
+        if let Some(url) = fields.remove("verification_url") {
+            fields.entry("verification_uri").or_insert(url);
+        }
+        let device = serde_json::from_value(Value::Object(fields));
+        Ok(Some(Ok(device.map_err(|_| failed("unreadable device authorization response"))?)))
+    }
+}
+
+impl Authenticator {
+    /// Sends a token request to the provider. With `bearer_token = "id_token"`, the ID token is
+    /// returned as the access token, so clients need not know the difference.
+    pub async fn exchange(
+        &self,
+        provider: &Outside,
+        request: TokenRequest,
+    ) -> Result<ProviderReply<Tokens>, ApiError> {
+        let is_renewal = request.grant_type == "refresh_token";
+        let mut tokens = match provider.request_tokens(request).await? {
+            Ok(tokens) if provider.settings.bearer_token == BearerToken::IdToken => tokens,
+            reply => return Ok(reply),
+        };
+        let Some(id_token) = tokens.id_token.clone() else {
+            let error = "invalid_grant".to_owned();
+            let error_description = Some("the identity provider returned no ID token".to_owned());
+            return Ok(Err((StatusCode::BAD_REQUEST, TokenRefusal { error, error_description })));
+        };
+        let access_token = std::mem::replace(&mut tokens.access_token, id_token);
+        // Only now is there a token for UserInfo.
+        match Box::pin(self.examine(&tokens.access_token, Some(&access_token))).await {
+            Ok(believed) => {
+                let until = believed.until.since(self.world.wall());
+                tokens.expires_in = Some(until.saturating_sub(crate::token::LEEWAY).as_secs());
+            }
+            // The provider may have replaced the refresh token, which the client must receive.
+            Err(_) if is_renewal => {}
+            Err(error) => return Err(error),
+        }
+        Ok(Ok(tokens))
+    }
+}

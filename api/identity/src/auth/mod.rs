@@ -1,0 +1,422 @@
+//! Who is asking: bearer tokens of the built-in issuer and of outside ones.
+//!
+//! A token proves who somebody is and caps what may be done; what the person is here (status, role,
+//! groups) is for the tables to say.
+
+mod check;
+mod client;
+mod credential;
+mod keys;
+mod profile;
+mod settings;
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use api_http::error::ApiError;
+use api_ops::meta::table::credential::ExternalIdentity;
+use api_ops::meta::{Refusal, Scopes, UserCaller, command, query};
+use api_ops::{OpError, Ops, credentials};
+use api_types::v1::error::ErrorCode;
+use node_base::limits::CLOCKS_DIFFER_MAX;
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+use node_world::World;
+
+use self::credential::{CredentialCache, caller_of};
+use self::profile::Profile;
+use crate::issuer::{self, OwnIssuer};
+use crate::token::{Claims, TokenError, Unverified, refused};
+
+pub use check::{Finding, FindingStatus, check_provider};
+pub use client::ProviderReply;
+pub use keys::{Discovery, IssuerError, Outside};
+pub use settings::DESKTOP_CALLBACK;
+pub use settings::{
+    BearerToken, ClaimNames, ClientSecret, GroupSync, IdentitySettings, IssuerSettings,
+    IssuerSettingsError,
+};
+
+/// A token that was believed is not taken apart again for this long.
+const BELIEVED: Duration = Duration::from_secs(300);
+/// How many believed tokens are remembered.
+const BELIEVED_MAX: usize = 10_000;
+
+/// What a believed token says.
+#[derive(Debug, Clone)]
+struct Believed {
+    tenant: TenantId,
+    user: UserId,
+    scopes: Scopes,
+    actor: Option<String>,
+    /// The key of the built-in issuer that signed it; nothing where another issuer's did.
+    kid: Option<String>,
+    /// Only for tokens of the built-in issuer.
+    password_epoch: Option<u64>,
+    until: Timestamp,
+    /// [`Ops::admission`] before its user was looked up and admitted: while that stays, it need not
+    /// be looked up again.
+    admitted: Option<u64>,
+    /// The digest of the external identity through which it acts as a service account.
+    external: Option<Sha256>,
+}
+
+impl Believed {
+    fn caller(&self) -> UserCaller {
+        UserCaller {
+            tenant: self.tenant,
+            user: self.user,
+            scopes: self.scopes,
+            service_account: self.actor.clone(),
+            ip: None,
+            user_agent: None,
+            password_epoch: self.password_epoch,
+        }
+    }
+}
+
+/// How the bearer of a believed token stands by this node's tables.
+enum Standing {
+    /// The key that signed the token is not there.
+    Keyless,
+    Refused,
+    Admitted,
+}
+
+/// Tells who asks.
+pub struct Authenticator {
+    ops: Ops,
+    world: World,
+    outside: Vec<Outside>,
+    own: Option<OwnIssuer>,
+    believed: Mutex<BTreeMap<Sha256, Believed>>,
+    credentials: CredentialCache,
+}
+
+impl Authenticator {
+    /// Trusts the issuers of `settings`, and the built-in one where there is one.
+    pub fn new(ops: Ops, settings: &IdentitySettings, own: Option<OwnIssuer>) -> Self {
+        let world = ops.world.clone();
+        for issuer in &settings.issuers {
+            if issuer.audience.is_none() && issuer.client_id.is_none() {
+                tracing::warn!(
+                    issuer = issuer.issuer.as_str(),
+                    "all tokens of this identity provider are rejected: set audience or client_id \
+                     in identity.issuers"
+                );
+            }
+        }
+        let outside = settings.issuers.iter();
+        let outside = outside.map(|issuer| Outside::new(issuer.clone(), world.clone())).collect();
+        let credentials = CredentialCache::new(ops.clone());
+        Self { ops, world, outside, own, believed: Mutex::default(), credentials }
+    }
+
+    /// Returns the external issuers that have a webhook secret, each with the secret.
+    pub fn webhook_issuers(&self) -> impl Iterator<Item = (&IssuerSettings, &str)> {
+        self.outside.iter().filter_map(|Outside { settings, .. }| {
+            let secret = settings.webhook_secret.as_ref().filter(|secret| !secret.0.is_empty())?;
+            Some((settings, secret.0.as_str()))
+        })
+    }
+
+    /// Returns whether this external issuer is configured.
+    pub fn trusts(&self, issuer: &str) -> bool {
+        self.outside.iter().any(|outside| outside.settings.issuer == issuer)
+    }
+
+    /// Authenticates an e-mail address with an app password or API key.
+    ///
+    /// # Errors
+    /// 401 unless the secret is valid and belongs to that user, 403 for a suspended user.
+    pub async fn authenticate_basic(
+        &self,
+        name: &str,
+        secret: &str,
+    ) -> Result<UserCaller, ApiError> {
+        let invalid = |message: &str| ApiError::new(ErrorCode::AuthTokenInvalid, message);
+        if !credentials::is_secret(secret) {
+            return Err(invalid(
+                "Use an app password here, not the password of your account. Create one in the \
+                 web app, or with 'scaidrive app-password create NAME'.",
+            ));
+        }
+        let found =
+            Box::pin(self.credentials.resolve(node_base::sha256(secret.as_bytes()))).await?;
+        let name = name.trim().to_lowercase();
+        if name != found.email.to_lowercase() && name != found.key.1.to_string().to_lowercase() {
+            return Err(invalid("The user name must be the e-mail address of the account."));
+        }
+        Ok(caller_of(&found))
+    }
+
+    /// The built-in issuer, where it is on.
+    pub fn own(&self) -> Option<&OwnIssuer> {
+        self.own.as_ref()
+    }
+
+    /// The outside issuer that people sign in by: the first that has a client for it.
+    pub fn outside(&self) -> Option<&Outside> {
+        self.outside.iter().find(|issuer| issuer.settings.client_id.is_some())
+    }
+
+    /// Who the bearer of a token is.
+    ///
+    /// # Errors
+    /// 401 with what is wrong with the token, 403 for a suspended user, 502 or 504 when its issuer
+    /// cannot be asked.
+    pub async fn authenticate(&self, token: &str) -> Result<UserCaller, ApiError> {
+        let key = node_base::sha256(token.as_bytes());
+        if credentials::is_secret(token) {
+            return Ok(caller_of(&Box::pin(self.credentials.resolve(key)).await?));
+        }
+        let (now, admission) = (self.world.wall(), self.ops.admission());
+        if let Some(believed) = self.remembered(key, now) {
+            if let Some(digest) = believed.external {
+                return Box::pin(self.service_caller(digest, believed.scopes)).await;
+            }
+            if believed.admitted == Some(admission) {
+                return Ok(believed.caller());
+            }
+            match self.standing(&believed).await? {
+                Standing::Admitted => {
+                    self.admitted(key, admission);
+                    return Ok(believed.caller());
+                }
+                Standing::Refused => return self.admit_now(believed.caller()).await,
+                // A key that is withdrawn takes its tokens along at once.
+                Standing::Keyless => {}
+            }
+        }
+        let believed = Box::pin(self.examine(token, None)).await?;
+        self.remember(key, believed.clone(), now);
+        if let Some(digest) = believed.external {
+            return Box::pin(self.service_caller(digest, believed.scopes)).await;
+        }
+        match self.standing(&believed).await? {
+            Standing::Admitted => {
+                self.admitted(key, admission);
+                Ok(believed.caller())
+            }
+            Standing::Refused | Standing::Keyless => self.admit_now(believed.caller()).await,
+        }
+    }
+
+    async fn service_caller(&self, digest: Sha256, scopes: Scopes) -> Result<UserCaller, ApiError> {
+        let unlinked = "The subject of this token is no longer linked to a service account.";
+        let found = self.credentials.resolve(digest).await;
+        let found = found.map_err(|error| error.reword(ErrorCode::AuthTokenInvalid, unlinked))?;
+        Ok(UserCaller { scopes: scopes.capped_by(found.scopes), ..caller_of(&found) })
+    }
+
+    fn remembered(&self, key: Sha256, now: Timestamp) -> Option<Believed> {
+        let believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
+        believed.get(&key).filter(|believed| now < believed.until).cloned()
+    }
+
+    fn remember(&self, key: Sha256, mut told: Believed, now: Timestamp) {
+        told.until = told.until.min(now.after(BELIEVED));
+        let mut believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
+        if believed.len() >= BELIEVED_MAX {
+            believed.retain(|_, other| now < other.until);
+        }
+        if believed.len() < BELIEVED_MAX {
+            believed.insert(key, told);
+        }
+    }
+
+    fn admitted(&self, key: Sha256, admission: u64) {
+        let mut believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(believed) = believed.get_mut(&key) {
+            believed.admitted = Some(admission);
+        }
+    }
+
+    /// Looks at the token's key and at its user in one moment of the tables.
+    async fn standing(&self, believed: &Believed) -> Result<Standing, ApiError> {
+        let (kid, caller) = (believed.kid.clone(), believed.caller());
+        let looked = self.ops.read_local(move |tables| {
+            if let Some(kid) = kid
+                && !query::directory::has_signing_key(tables, kid)?
+            {
+                return Ok(Standing::Keyless);
+            }
+            let admitted = query::people::admit(tables, &caller)?;
+            Ok(if admitted.is_ok() { Standing::Admitted } else { Standing::Refused })
+        });
+        Ok(looked.await?)
+    }
+
+    /// `access_token` is the token that was issued together with an ID token.
+    async fn examine(&self, text: &str, access_token: Option<&str>) -> Result<Believed, ApiError> {
+        let token = Unverified::parse(text).map_err(refused)?;
+        if let Some(own) = self.own.as_ref().filter(|own| own.issuer() == token.issuer) {
+            let claims = own.verify(&self.ops, &token).await?;
+            return self.own_claims(own, &token, &claims);
+        }
+        let issuer = self.outside.iter().find(|issuer| issuer.settings.issuer == token.issuer);
+        let Some(issuer) = issuer else { return self.of_another_node(&token).await };
+        let profile = Profile::verify(issuer, &token, access_token, self.world.wall()).await;
+        self.outside_claims(profile.map_err(issuer_failed)?).await
+    }
+
+    /// A node that people reach by another address names its issuer by that. The keys are those of
+    /// the cluster, whichever node signed.
+    async fn of_another_node(&self, token: &Unverified<'_>) -> Result<Believed, ApiError> {
+        let is_ours = token.header.kid.is_some() && issuer::is_built_in(&token.issuer);
+        let own = self.own.as_ref().filter(|_| is_ours);
+        let own = own.ok_or_else(|| refused(TokenError::Issuer))?;
+        let claims = own.verify(&self.ops, token).await;
+        self.own_claims(own, token, &claims.map_err(|_| refused(TokenError::Issuer))?)
+    }
+
+    fn own_claims(
+        &self,
+        own: &OwnIssuer,
+        token: &Unverified<'_>,
+        claims: &Claims,
+    ) -> Result<Believed, ApiError> {
+        // A node whose clock is wrong gives out tokens all the same, as long as it is heard.
+        let now = self.world.wall();
+        claims.check(now, CLOCKS_DIFFER_MAX, Some(own.audience())).map_err(refused)?;
+        let user = claims.required("sub").map_err(refused)?.parse();
+        let tenant = claims.required("tenant_id").map_err(refused)?.parse();
+        let (Ok(user), Ok(tenant)) = (user, tenant) else {
+            return Err(refused(TokenError::Malformed));
+        };
+        // We always say which; where we say none, there are none.
+        let scopes = Scopes::parse(&claims.scopes()).unwrap_or(Scopes::NONE);
+        let actor = claims.actor().map(str::to_owned);
+        let kid = Some(token.header.kid.clone().unwrap_or_default());
+        let until = claims.valid_until();
+        Ok(Believed {
+            tenant,
+            user,
+            scopes,
+            actor,
+            kid,
+            password_epoch: Some(claims.password_epoch()),
+            until,
+            admitted: None,
+            external: None,
+        })
+    }
+
+    async fn outside_claims(&self, mut profile: Profile<'_>) -> Result<Believed, ApiError> {
+        let (settings, tenant) = (profile.settings(), profile.tenant);
+        let identity =
+            ExternalIdentity { issuer: settings.issuer.clone(), subject: profile.subject.clone() };
+        let (digest, email) = (identity.digest(tenant), profile.email().to_owned());
+        let known = self.ops.read_local(move |tables| {
+            let subject = (tenant, identity.issuer.as_str(), identity.subject.as_str());
+            query::people::user_by_subject(tables, subject, &email)
+        });
+        let mut found = known.await?.map(|user| (user, None));
+        if found.is_none() {
+            let linked =
+                self.ops.read_linearizable(move |t| query::credential::by_digest(t, digest));
+            found = linked.await?.map(|linked| (linked.key.1, Some(digest)));
+        }
+        let (user, external) = match found {
+            Some(found) => found,
+            None => (self.provision(&mut profile).await?, None),
+        };
+        let default = if external.is_some() {
+            Scopes::ALL
+        } else {
+            self.apply_groups(&mut profile, user).await?;
+            settings.default_scopes.as_deref().and_then(Scopes::parse).unwrap_or(Scopes::DEFAULT)
+        };
+        let claims = &profile.claims;
+        let scopes = Scopes::parse(&claims.scopes()).unwrap_or(default);
+        let (actor, until) = (claims.actor().map(str::to_owned), claims.valid_until());
+        Ok(Believed {
+            tenant,
+            user,
+            scopes,
+            actor,
+            kid: None,
+            password_epoch: None,
+            until,
+            admitted: None,
+            external,
+        })
+    }
+
+    /// Makes the user's memberships follow the token. Writes only if they differ.
+    async fn apply_groups(&self, profile: &mut Profile<'_>, user: UserId) -> Result<(), ApiError> {
+        let Some(claim) = profile.groups(self.world.wall()).await else { return Ok(()) };
+        let (tenant, listed) = (profile.tenant, claim.clone());
+        let differs = self.ops.read_local(move |tables| {
+            Ok(query::level::agreed(tables)? >= 2
+                && query::credential::claim_differs(tables, (tenant, user), &listed)?)
+        });
+        if !differs.await? {
+            return Ok(());
+        }
+        let command = command::credential::ApplyGroupClaim { tenant, user, claim };
+        match self.ops.propose_as_node(command).await {
+            // Admission reports a deleted user.
+            Ok(()) | Err(OpError::Refused(Refusal::NotFound(_))) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Creates the user of a new subject. The e-mail address must be verified, because it claims
+    /// the account and the invitations that were created for it.
+    async fn provision(&self, profile: &mut Profile<'_>) -> Result<UserId, ApiError> {
+        let (email, settings) = (profile.verified_email().await?, profile.settings());
+        let name = profile.claims.text(&settings.claims.name).unwrap_or(&email).to_owned();
+        let (tenant, issuer) = (profile.tenant, settings.issuer.clone());
+        let subject = profile.subject.clone();
+        let provision = command::people::Provision { tenant, issuer, subject, email, name };
+        match self.ops.propose_as_node(provision).await {
+            Ok(user) => Ok(user),
+            Err(OpError::Refused(refusal)) if refusal != Refusal::Suspended => {
+                Err(ApiError::new(ErrorCode::PermissionDenied, provisioning_failure(&refusal)))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// A suspension, of the user or of its tenant, ends everything at once, however long the token
+    /// lives. Nobody is turned away by what this node has not heard yet: that somebody was made or
+    /// let in again.
+    async fn admit_now(&self, caller: UserCaller) -> Result<UserCaller, ApiError> {
+        let who = caller.clone();
+        match self.ops.read_linearizable(move |tables| query::people::admit(tables, &who)).await? {
+            Ok(()) => Ok(caller),
+            Err(Refusal::NotFound(_)) => Err(ApiError::new(
+                ErrorCode::AuthTokenInvalid,
+                "The user of this access token was deleted.",
+            )),
+            Err(refusal) => Err(refusal.into()),
+        }
+    }
+}
+
+fn provisioning_failure(refusal: &Refusal) -> String {
+    let cause = match refusal {
+        Refusal::AlreadyExists => "another account already uses your e-mail address".to_owned(),
+        Refusal::NotFound(_) => "the tenant for this identity provider does not exist".to_owned(),
+        other => format!("the access token's claims were rejected ({other})"),
+    };
+    format!("Your account cannot be created: {cause}. Contact your administrator.")
+}
+
+pub fn issuer_failed(error: IssuerError) -> ApiError {
+    match error {
+        IssuerError::Token(error) => refused(error),
+        IssuerError::TimedOut => ApiError::new(
+            ErrorCode::UpstreamTimeout,
+            "The identity provider timed out. Try again later.",
+        ),
+        IssuerError::Failed(why) => {
+            tracing::warn!(why, "a request to an identity provider failed");
+            ApiError::new(
+                ErrorCode::UpstreamFailed,
+                "The request to the identity provider failed. Try again later; the server log has \
+                 the cause.",
+            )
+        }
+    }
+}

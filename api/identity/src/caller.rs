@@ -1,0 +1,146 @@
+//! Extractors that authenticate a request.
+
+use std::borrow::Cow;
+
+use api_http::error::ApiError;
+use api_http::etag::EntityTags;
+use api_http::extract::{bearer, check_json_type, idempotency_key, invalid_query, read_body};
+use api_http::json::parse_body;
+use api_http::repeat::Keyed;
+use api_http::request::Whose;
+use api_ops::meta::{Remember, UserCaller};
+use api_ops::{Call, Consistency};
+use axum::extract::{FromRequest, FromRequestParts, Request};
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::request::Parts;
+use http::{HeaderMap, header};
+use node_base::limits;
+use serde::de::DeserializeOwned;
+
+use crate::state::IdentityState;
+
+/// Who asks: a signed-in user, and how the call is to be carried out.
+pub struct Authenticated(pub Call);
+
+impl<S: AsRef<IdentityState> + Sync> FromRequestParts<S> for Authenticated {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
+        without_body(parts, state.as_ref()).await.map(Self)
+    }
+}
+
+async fn asking(parts: &mut Parts, state: &IdentityState) -> Result<Call, ApiError> {
+    let token = access_token(parts, state)?;
+    let mut call = Call::new(caller(parts, state, &token).await?);
+    api_http::limits::admit(&parts.extensions, state, &call, Some(&token)).await?;
+    call.consistency = consistency(parts.uri.query().unwrap_or_default())?;
+    call.if_revision = EntityTags::if_match(&parts.headers).and_then(EntityTags::revisions);
+    call.remember = idempotency(parts, &[])?;
+    Ok(call)
+}
+
+/// Tells whoever sends the answer what may be asked again.
+fn tell(parts: &Parts, call: &Call, is_whole: bool) {
+    if let Some(keyed) = parts.extensions.get::<Keyed>() {
+        keyed.tell(call, is_whole);
+    }
+}
+
+/// Who the bearer of a token is, as audit events name them.
+pub async fn caller(
+    parts: &Parts,
+    state: &IdentityState,
+    token: &str,
+) -> Result<UserCaller, ApiError> {
+    Ok(describe_request(parts, state.identity.authenticate(token).await?))
+}
+
+/// Adds the request's client address and user agent to a caller.
+pub(crate) fn describe_request(parts: &Parts, mut caller: UserCaller) -> UserCaller {
+    if let Some(whose) = parts.extensions.get::<Whose>() {
+        whose.tell(caller.tenant);
+    }
+    caller.ip = api_http::proxy::ClientAddress::of(&parts.extensions).map(|ip| ip.to_string());
+    caller.user_agent = text(&parts.headers, header::USER_AGENT.as_str());
+    caller
+}
+
+/// How fresh the answer must be, which any address may say.
+fn consistency(query: &str) -> Result<Consistency, ApiError> {
+    let mut named = query.split('&').filter_map(|pair| pair.strip_prefix("consistency="));
+    match named.next() {
+        None | Some("linearizable") => Ok(Consistency::Linearizable),
+        Some("stale") => Ok(Consistency::Stale),
+        Some(_) => Err(invalid_query("consistency", "must be linearizable or stale")),
+    }
+}
+
+/// Returns the token of the `Authorization` header, or else that of the browser session.
+pub fn access_token<'a>(parts: &'a Parts, state: &IdentityState) -> Result<Cow<'a, str>, ApiError> {
+    match crate::session::access_token(parts, state)? {
+        Some(token) => Ok(token.into()),
+        None => Ok(bearer(&parts.headers)?.into()),
+    }
+}
+
+fn text(headers: &HeaderMap, name: &str) -> Option<String> {
+    let value = headers.get(name)?.to_str().ok()?;
+    Some(value.chars().take(256).collect())
+}
+
+/// The key that a request is remembered by, where it has one, and what it asks.
+fn idempotency(parts: &Parts, body: &[u8]) -> Result<Option<Remember>, ApiError> {
+    let Some(key) = idempotency_key(&parts.headers)? else { return Ok(None) };
+    let body = node_base::sha256(body).0;
+    let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
+    let request = [parts.method.as_str().as_bytes(), b" ", path.as_bytes(), &body].concat();
+    Ok(Some(Remember::new(key.to_owned(), node_base::sha256(&request))))
+}
+
+/// An authenticated call with a JSON body. One extractor: the idempotency key covers the body too.
+pub struct AuthenticatedJson<T, const MAX: usize = { limits::JSON_MAX }>(pub Call, pub T);
+
+impl<T, S, const MAX: usize> FromRequest<S> for AuthenticatedJson<T, MAX>
+where
+    T: DeserializeOwned + Send,
+    S: AsRef<IdentityState> + Sync,
+{
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, ApiError> {
+        let (call, parts, bytes) = with_body(request, state.as_ref(), MAX).await?;
+        Ok(Self(call, parse_body(&parts, &bytes)?))
+    }
+}
+
+/// Boxed, so that authentication is compiled once and not into every handler.
+type Extraction<'a, T> = BoxFuture<'a, Result<T, ApiError>>;
+
+#[inline(never)]
+fn without_body<'a>(parts: &'a mut Parts, state: &'a IdentityState) -> Extraction<'a, Call> {
+    Box::pin(async move {
+        let call = asking(parts, state).await?;
+        tell(parts, &call, false);
+        Ok(call)
+    })
+}
+
+#[inline(never)]
+fn with_body(
+    request: Request,
+    state: &IdentityState,
+    max: usize,
+) -> Extraction<'_, (Call, Parts, Bytes)> {
+    Box::pin(async move {
+        let (mut parts, body) = request.into_parts();
+        // The body of an unauthenticated request is not read.
+        let mut call = asking(&mut parts, state).await?;
+        check_json_type(&parts.headers)?;
+        let bytes = read_body(&parts.headers, body, max).await?;
+        call.remember = idempotency(&parts, &bytes)?;
+        tell(&parts, &call, true);
+        Ok((call, parts, bytes))
+    })
+}

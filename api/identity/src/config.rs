@@ -1,0 +1,45 @@
+//! Which issuer clients sign in with.
+
+use api_http::error::ApiError;
+use api_types::v1::auth::AuthConfig;
+use api_types::v1::error::ErrorCode;
+
+use crate::auth::{DESKTOP_CALLBACK, issuer_failed};
+use crate::issuer::CLIENT_ID;
+use crate::state::IdentityState;
+
+/// What our own client asks the built-in issuer for; it gives no more than the role allows.
+pub const OWN_SCOPE: &str = "openid profile email offline_access files:read files:write \
+                                    tenant:admin partner:admin admin:*";
+
+pub fn no_issuer() -> ApiError {
+    let sentence = "Sign-in is not configured on this server. An administrator must enable \
+        identity.built_in or set client_id for an identity provider.";
+    ApiError::new(ErrorCode::NotConfigured, sentence)
+}
+
+pub async fn auth_config(state: &IdentityState) -> Result<AuthConfig, ApiError> {
+    let base = format!("{}/api/v1/auth", state.public_url.trim_end_matches('/'));
+    let token_url = format!("{base}/token");
+    if let Some(outside) = state.identity.outside() {
+        let discovery = outside.discovery().await.map_err(issuer_failed)?;
+        let has_devices = discovery.device_authorization_endpoint.is_some();
+        return Ok(AuthConfig {
+            authorize_url: outside.authorization_url(&discovery).ok_or_else(no_issuer)?,
+            token_url,
+            client_id: outside.settings.client_id.clone().ok_or_else(no_issuer)?,
+            desktop_callback_url: outside.settings.desktop_callback_url().to_owned(),
+            device_authorization_url: has_devices.then(|| format!("{base}/device")),
+            scope: Some(outside.settings.scope().to_owned()),
+        });
+    }
+    let issuer = state.identity.own().ok_or_else(no_issuer)?.issuer();
+    Ok(AuthConfig {
+        authorize_url: format!("{issuer}/authorize"),
+        token_url,
+        client_id: CLIENT_ID.to_owned(),
+        desktop_callback_url: DESKTOP_CALLBACK.to_owned(),
+        device_authorization_url: Some(format!("{issuer}/device_authorization")),
+        scope: Some(OWN_SCOPE.to_owned()),
+    })
+}

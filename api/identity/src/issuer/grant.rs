@@ -1,0 +1,408 @@
+//! What is traded for tokens: codes, refresh tokens, device codes (RFC 6749, 7636, 8628).
+
+use api_http::error::ApiError;
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::table::identity::{Grant, GrantKind};
+use api_ops::meta::table::people::{AdminRole, User, UserStatus};
+use api_ops::meta::{Refusal, Scopes, UserCaller, command, query};
+use api_ops::{OpError, Ops};
+use api_types::v1::auth::{TokenRefusal, TokenRequest, Tokens};
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::{StatusCode, header};
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+
+use super::{CLIENT_ID, MintError, OwnIssuer, narrowed, scope_text, scopes_of, secret, written};
+
+/// How long an access token is good.
+const ACCESS_LIFETIME: Duration = Duration::from_secs(3_600);
+/// How long an unused refresh token is valid.
+const REFRESH_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3_600);
+/// A code is for the next moment.
+const CODE_LIFETIME: Duration = Duration::from_secs(60);
+/// How often a refresh token is taken before nobody knows whether it was.
+const TAKE_TRIES: usize = 3;
+
+/// The grant of a device code, as RFC 8628 spells it.
+pub const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
+
+/// A refusal in OAuth's words (RFC 6749, 5.2).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OAuthError {
+    pub error: &'static str,
+    pub description: &'static str,
+}
+
+impl OAuthError {
+    pub const fn new(error: &'static str, description: &'static str) -> Self {
+        Self { error, description }
+    }
+}
+
+impl IntoResponse for OAuthError {
+    fn into_response(self) -> Response {
+        let unknown_client = self.error == "invalid_client";
+        let status =
+            if unknown_client { StatusCode::UNAUTHORIZED } else { StatusCode::BAD_REQUEST };
+        let error_description = Some(self.description.to_owned());
+        let body = TokenRefusal { error: self.error.to_owned(), error_description };
+        (status, [(header::CACHE_CONTROL, "no-store")], Json(body)).into_response()
+    }
+}
+
+/// Why there are no tokens.
+#[derive(Debug)]
+pub enum ExchangeError {
+    Refused(OAuthError),
+    Failed(ApiError),
+}
+
+impl From<OAuthError> for ExchangeError {
+    fn from(error: OAuthError) -> Self {
+        Self::Refused(error)
+    }
+}
+
+impl From<OpError> for ExchangeError {
+    fn from(error: OpError) -> Self {
+        match error {
+            // Whatever stands in the way of a grant, it is no longer one.
+            OpError::Refused(_) => INVALID.into(),
+            error => Self::Failed(error.into()),
+        }
+    }
+}
+
+impl From<MintError> for ExchangeError {
+    fn from(error: MintError) -> Self {
+        Self::Failed(error.into())
+    }
+}
+
+impl IntoResponse for ExchangeError {
+    fn into_response(self) -> Response {
+        match self {
+            Self::Refused(error) => error.into_response(),
+            Self::Failed(error) => error.into_response(),
+        }
+    }
+}
+
+const INVALID: OAuthError = OAuthError::new(
+    "invalid_grant",
+    "the code or refresh token is invalid, expired or already used; sign in again",
+);
+
+/// Trades a grant for tokens. `key` is the idempotency key of the request: whoever sends a refresh
+/// token again under the same one gets the same new one, and is not taken for a thief.
+///
+/// # Errors
+/// What is wrong with the grant, or why nothing could be agreed.
+pub async fn exchange(
+    issuer: &OwnIssuer,
+    ops: &Ops,
+    request: &TokenRequest,
+    key: Option<&str>,
+) -> Result<Tokens, ExchangeError> {
+    if request.client_id.as_deref().is_some_and(|client| client != CLIENT_ID) {
+        return Err(OAuthError::new("invalid_client", "the client_id is unknown").into());
+    }
+    match request.grant_type.as_str() {
+        "authorization_code" => by_code(issuer, ops, request).await,
+        "refresh_token" => by_refresh(issuer, ops, request, key).await,
+        DEVICE_GRANT => by_device(issuer, ops, request).await,
+        _ => Err(OAuthError::new("unsupported_grant_type", "grant_type is not supported").into()),
+    }
+}
+
+fn needed<'a>(value: &'a Option<String>, what: &'static str) -> Result<&'a str, OAuthError> {
+    value.as_deref().ok_or(OAuthError::new("invalid_request", what))
+}
+
+fn hash(secret: &str) -> Sha256 {
+    node_base::sha256(secret.as_bytes())
+}
+
+/// Takes a grant; a refresh token stands under `replacement` then.
+async fn take(ops: &Ops, secret: Sha256, replacement: Sha256) -> Result<Grant, OpError> {
+    let (client_id, replacement) = (CLIENT_ID.to_owned(), Some(replacement));
+    let command = command::identity::TakeGrant { secret, client_id, replacement };
+    // No grant means that the secret was used twice, which revoked all that came from it.
+    ops.propose_as_node(command).await?.ok_or_else(|| Refusal::NotFound(Noun::Grant).into())
+}
+
+/// Takes a refresh token. When a leader is lost nobody knows whether it was taken; the very same is
+/// asked again then, which is answered as the first time. Whoever sent the token would come with it
+/// once more, and be taken for a thief.
+async fn take_refresh(ops: &Ops, secret: Sha256, replacement: Sha256) -> Result<Grant, OpError> {
+    for _ in 1..TAKE_TRIES {
+        match take(ops, secret, replacement).await {
+            // The first try may have been agreed on before nobody could be reached.
+            Err(OpError::Unknown | OpError::Unavailable { .. }) => {}
+            taken => return taken,
+        }
+    }
+    take(ops, secret, replacement).await
+}
+
+/// The grant as it stands, without taking it.
+async fn look_at(ops: &Ops, secret: Sha256) -> Result<Option<Grant>, OpError> {
+    ops.read_linearizable(move |tables| query::directory::stored_grant(tables, secret)).await
+}
+
+async fn by_code(
+    issuer: &OwnIssuer,
+    ops: &Ops,
+    request: &TokenRequest,
+) -> Result<Tokens, ExchangeError> {
+    let code = hash(needed(&request.code, "code is missing")?);
+    let verifier = needed(&request.code_verifier, "code_verifier is missing: PKCE is required")?;
+    let at = needed(&request.redirect_uri, "redirect_uri is missing")?;
+    let kind = look_at(ops, code).await?.map(|grant| grant.kind);
+    if !matches!(kind, Some(GrantKind::Code { .. } | GrantKind::Spent { .. })) {
+        return Err(INVALID.into());
+    }
+    let (refresh, replacement) = secret(ops);
+    let grant = take(ops, code, replacement).await?;
+    let GrantKind::Code { redirect_uri, challenge, nonce } = &grant.kind else {
+        return Err(INVALID.into());
+    };
+    let proof = URL_SAFE_NO_PAD.encode(hash(verifier).0);
+    if challenge.as_deref() != Some(proof.as_str()) || redirect_uri != at {
+        return Err(INVALID.into());
+    }
+    let user = grant.user.ok_or(INVALID)?;
+    let given =
+        tokens(issuer, ops, user, Asked::all(&grant.scope), nonce.as_deref(), refresh).await?;
+    // After a password reset in between, the access token would have the new epoch. Signing it has
+    // then seen the reset on this replica, which also removed the refresh token.
+    let stored = ops.read_local(move |tables| query::directory::stored_grant(tables, replacement));
+    stored.await?.ok_or(INVALID)?;
+    Ok(given)
+}
+
+async fn by_device(
+    issuer: &OwnIssuer,
+    ops: &Ops,
+    request: &TokenRequest,
+) -> Result<Tokens, ExchangeError> {
+    let code = hash(needed(&request.device_code, "device_code is missing")?);
+    let grant = look_at(ops, code).await?.ok_or(INVALID)?;
+    let GrantKind::Device { denied, .. } = grant.kind else { return Err(INVALID.into()) };
+    if denied {
+        return Err(OAuthError::new("access_denied", "the user denied the request").into());
+    }
+    if ops.world.wall() >= grant.expires_at {
+        return Err(
+            OAuthError::new("expired_token", "the device code has expired; sign in again").into()
+        );
+    }
+    let Some(user) = grant.user else {
+        return Err(OAuthError::new(
+            "authorization_pending",
+            "the user has not confirmed the code yet",
+        )
+        .into());
+    };
+    let (refresh, replacement) = secret(ops);
+    // What can fail comes first: the device asks again with the same code.
+    let given = tokens(issuer, ops, user, Asked::all(&grant.scope), None, refresh).await?;
+    take(ops, code, replacement).await?;
+    Ok(given)
+}
+
+async fn by_refresh(
+    issuer: &OwnIssuer,
+    ops: &Ops,
+    request: &TokenRequest,
+    key: Option<&str>,
+) -> Result<Tokens, ExchangeError> {
+    let token = needed(&request.refresh_token, "refresh_token is missing")?;
+    let old = hash(token);
+    let grant = look_at(ops, old).await?.ok_or(INVALID)?;
+    let GrantKind::Refresh { used, .. } = grant.kind else { return Err(INVALID.into()) };
+    let (refresh, replacement) = match key {
+        Some(key) => {
+            let words = format!("refresh token {token} {key}");
+            written(ops.cluster().secret_of(words.as_bytes()).await?.0)
+        }
+        None => secret(ops),
+    };
+    if used {
+        // Either its answer was lost, or it is known to somebody else: this ends its whole family.
+        take(ops, old, replacement).await?;
+    }
+    let user = grant.user.ok_or(INVALID)?;
+    let asked = Asked { granted: &grant.scope, less: request.scope.as_deref() };
+    // What can fail comes before the old token is used up: whoever is told to try again has no
+    // other.
+    let given = tokens(issuer, ops, user, asked, None, refresh).await?;
+    take_refresh(ops, old, replacement).await?;
+    Ok(given)
+}
+
+/// This node's time, or that of the log where it is ahead: what the tables keep is judged by that.
+pub(crate) async fn now(ops: &Ops) -> Result<Timestamp, OpError> {
+    Ok(ops.read_local(query::log_time).await?.max(ops.world.wall()))
+}
+
+/// Has a grant kept under the hash of its secret.
+pub(crate) async fn keep(
+    ops: &Ops,
+    secret: Sha256,
+    kind: GrantKind,
+    scope: &str,
+    user: Option<(TenantId, UserId)>,
+    lifetime: Duration,
+) -> Result<(), OpError> {
+    let grant = Grant {
+        kind,
+        client_id: CLIENT_ID.to_owned(),
+        scope: scope.to_owned(),
+        expires_at: now(ops).await?.after(lifetime),
+        user,
+    };
+    let command = command::identity::AddGrant { secret, grant };
+    ops.propose_as_node(command).await
+}
+
+/// A code for a browser to carry to the client.
+pub(crate) async fn give_code(
+    ops: &Ops,
+    kind: GrantKind,
+    scope: &str,
+    user: (TenantId, UserId),
+) -> Result<String, OpError> {
+    let (code, hash) = secret(ops);
+    keep(ops, hash, kind, scope, Some(user), CODE_LIFETIME).await?;
+    Ok(code)
+}
+
+/// Returns a user who may sign in. A service account may not: it would exceed its scopes.
+pub(crate) async fn active_user(
+    ops: &Ops,
+    key: (TenantId, UserId),
+) -> Result<Option<User>, OpError> {
+    let user =
+        ops.read_linearizable(move |tables| query::directory::user(tables, key.0, key.1)).await?;
+    let user = user.filter(|user| !user.is_service_account);
+    Ok(user.filter(|user| matches!(user.status, UserStatus::Active | UserStatus::Pending)))
+}
+
+/// What a token shall have: what was granted first, or less of it.
+#[derive(Clone, Copy)]
+struct Asked<'a> {
+    granted: &'a str,
+    less: Option<&'a str>,
+}
+
+impl<'a> Asked<'a> {
+    const fn all(granted: &'a str) -> Self {
+        Self { granted, less: None }
+    }
+
+    /// Never more than was granted, whatever is asked later. Who names nothing of ours then means
+    /// what they have of it.
+    fn scopes(self, role: Option<AdminRole>) -> Scopes {
+        let granted = narrowed(self.granted, scopes_of(role));
+        match self.less.filter(|less| Scopes::parse(less).is_some()) {
+            Some(less) => narrowed(less, granted),
+            None => granted,
+        }
+    }
+
+    fn opens(self) -> bool {
+        let names = |text: &str| text.split_ascii_whitespace().any(|word| word == "openid");
+        names(self.granted) && self.less.is_none_or(names)
+    }
+}
+
+async fn tokens(
+    issuer: &OwnIssuer,
+    ops: &Ops,
+    (tenant, id): (TenantId, UserId),
+    asked: Asked<'_>,
+    nonce: Option<&str>,
+    refresh_token: String,
+) -> Result<Tokens, ExchangeError> {
+    let user = active_user(ops, (tenant, id)).await?.ok_or(INVALID)?;
+    let scopes = asked.scopes(user.admin_role);
+    let caller = UserCaller::new(tenant, id, scopes);
+    let access_token = issuer.mint(ops, &caller, ACCESS_LIFETIME).await?;
+    let id_token = if asked.opens() {
+        Some(issuer.mint_id(ops, id, &user, nonce, ACCESS_LIFETIME).await?)
+    } else {
+        None
+    };
+    Ok(Tokens {
+        access_token,
+        token_type: "Bearer".to_owned(),
+        expires_in: Some(ACCESS_LIFETIME.as_secs()),
+        refresh_token: Some(refresh_token),
+        scope: Some(scope_text(scopes)),
+        id_token,
+    })
+}
+
+/// Issues tokens to a user who has just proved their identity in another way.
+pub async fn issue_tokens(
+    issuer: &OwnIssuer,
+    ops: &Ops,
+    user: (TenantId, UserId),
+    scope: &str,
+) -> Result<Tokens, ExchangeError> {
+    let (refresh, hash) = secret(ops);
+    let kind = GrantKind::Refresh { family: hash, used: false };
+    keep(ops, hash, kind, scope, Some(user), REFRESH_LIFETIME).await?;
+    tokens(issuer, ops, user, Asked::all(scope), None, refresh).await
+}
+
+/// Ends what a secret stands for. One that stands for nothing is as good as ended.
+pub async fn revoke(ops: &Ops, secret: &str) -> Result<(), OpError> {
+    let secret = hash(secret);
+    // Anybody may ask: a guess is not worth an agreement.
+    if look_at(ops, secret).await?.is_none() {
+        return Ok(());
+    }
+    ops.propose_as_node(command::identity::RevokeGrant { secret }).await
+}
+
+/// Whose browser session this secret is.
+pub(crate) async fn session(
+    ops: &Ops,
+    secret: &str,
+) -> Result<Option<(TenantId, UserId)>, OpError> {
+    let grant = look_at(ops, hash(secret)).await?;
+    let now = ops.world.wall();
+    let live = grant.filter(|grant| grant.kind == GrantKind::Session && now < grant.expires_at);
+    Ok(live.and_then(|grant| grant.user))
+}
+
+#[cfg(test)]
+mod tests {
+    use api_ops::meta::table::people::AdminRole;
+
+    use super::Asked;
+    use crate::issuer::scope_text;
+
+    #[test]
+    fn a_renewed_token_has_no_more_than_the_first() {
+        let root = Some(AdminRole::SuperAdmin);
+        for (granted, less, has) in [
+            ("openid files:read", None, "files:read"),
+            ("openid files:read", Some("openid"), "files:read"),
+            ("openid files:read", Some("files:read files:write"), "files:read"),
+            ("openid files:read", Some("admin:*"), ""),
+            ("openid", Some("admin:*"), ""),
+            ("files:read files:write tenant:admin", Some("files:read"), "files:read"),
+        ] {
+            let asked = Asked { granted, less };
+            assert_eq!(scope_text(asked.scopes(root)), has, "{granted} {less:?}");
+        }
+        assert!(Asked::all("openid files:read").opens());
+        assert!(!Asked { granted: "files:read", less: Some("openid") }.opens());
+        assert!(!Asked { granted: "openid", less: Some("files:read") }.opens());
+    }
+}

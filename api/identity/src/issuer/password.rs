@@ -1,0 +1,271 @@
+//! Passwords: hashed by argon2id, off the threads that serve requests, and hard to guess in bulk.
+
+use std::sync::Arc;
+
+use api_ops::meta::command::audit::ClientInfo;
+use api_ops::meta::table::identity::Password;
+use api_ops::meta::{Reader, Refusal, TableError, query};
+use api_ops::{OpError, Ops};
+use argon2::Argon2;
+use argon2::password_hash::phc::PasswordHash;
+use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+use futures_util::future::join_all;
+use node_base::{Duration, TenantId, Timestamp, UserId, limits};
+
+use super::{OwnIssuer, grant};
+use crate::sign_in_audit::record_throttled;
+
+/// A password longer than this is not looked at.
+pub const PASSWORD_MAX: usize = 1_024;
+/// A password shorter than this is not taken.
+pub const PASSWORD_MIN: usize = 8;
+/// Tenants in which one address may have a password.
+const TENANTS_MAX: usize = 16;
+
+/// Why nobody is signed in.
+#[derive(Debug, thiserror::Error)]
+pub enum SignInError {
+    #[error("wrong e-mail or password")]
+    Wrong,
+    #[error("too many failed attempts; try again in {seconds} seconds")]
+    Wait { seconds: u64 },
+    #[error("the account is suspended")]
+    Suspended,
+    #[error(transparent)]
+    Op(#[from] OpError),
+}
+
+/// A password that cannot be taken.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("the password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long")]
+pub struct PasswordError;
+
+/// A password that a client has proved to know.
+pub struct KnownPassword {
+    pub user: (TenantId, UserId),
+    pub phc: String,
+}
+
+impl KnownPassword {
+    /// Fails if the password has been replaced. Call this after storing a grant and before sending
+    /// its secret: a reset while the hash was being checked could not remove that grant.
+    pub async fn require_current(&self, ops: &Ops) -> Result<(), OpError> {
+        let (tenant, user) = self.user;
+        let row =
+            ops.read_linearizable(move |tables| query::identity::password(tables, tenant, user));
+        let is_current = row.await?.is_some_and(|row| row.phc == self.phc);
+        if is_current { Ok(()) } else { Err(Refusal::PasswordChanged.into()) }
+    }
+}
+
+struct Candidate {
+    tenant: TenantId,
+    user: UserId,
+    password: Password,
+}
+
+/// Everybody of this address who has a password, one for each tenant.
+fn candidates(tables: &dyn Reader, email: &str) -> Result<Vec<Candidate>, TableError> {
+    let mut found = Vec::new();
+    for (tenant, _) in query::directory::tenants(tables)? {
+        let user = query::people::user_by_email(tables, tenant, email)?;
+        // Earlier releases could store a password for a service account.
+        let Some((user, _)) = user.filter(|(_, row)| !row.is_service_account) else { continue };
+        let password = query::identity::password(tables, tenant, user)?;
+        found.extend(password.map(|password| Candidate { tenant, user, password }));
+        if found.len() == TENANTS_MAX {
+            break;
+        }
+    }
+    Ok(found)
+}
+
+/// How many seconds until another attempt may be made, if not now.
+fn wait(until: Option<Timestamp>, now: Timestamp) -> Option<u64> {
+    let left = until?.since(now);
+    // The tables count the same attempt a moment later.
+    (left > Duration::ZERO).then(|| left.as_secs() + 2)
+}
+
+/// Notes an attempt; answers why it does not count, where it came too early or is of no use.
+async fn note(
+    ops: &Ops,
+    user: (TenantId, UserId),
+    succeeded: bool,
+    client: &ClientInfo,
+) -> Result<Option<SignInError>, OpError> {
+    match Box::pin(ops.audit().note_sign_in(user, succeeded, client.clone())).await {
+        Ok(()) => Ok(None),
+        Err(OpError::Refused(Refusal::Suspended)) => Ok(Some(SignInError::Suspended)),
+        // Too early, which would tell that there is such a user; or there is none any longer.
+        Err(OpError::Refused(Refusal::Throttled { .. } | Refusal::NotFound(_))) => {
+            Ok(Some(SignInError::Wrong))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Records throttled attempts once a minute. The response does not wait for it, since its timing
+/// would reveal whether the address is a user's.
+fn note_throttled(ops: &Ops, email: String, client: &ClientInfo) {
+    if !ops.audit().is_first_this_minute(&("throttled address", &email)) {
+        return;
+    }
+    tracing::warn!(ip = client.ip.as_deref(), "throttling sign-ins after too many wrong passwords");
+    let (world, ops, client) = (&ops.world, ops.clone(), client.clone());
+    drop(world.spawn(async move {
+        let found = ops.read_local(move |tables| candidates(tables, &email)).await;
+        for candidate in found.unwrap_or_default() {
+            record_throttled(&ops, (candidate.tenant, candidate.user), &client);
+        }
+    }));
+}
+
+impl OwnIssuer {
+    /// Who somebody with this address and password is.
+    ///
+    /// # Errors
+    /// Why not; an unknown address and a wrong password are not told apart, and take equally long.
+    /// Nor is a right password that comes too early by the count of the whole cluster.
+    pub async fn sign_in(
+        &self,
+        ops: &Ops,
+        email: &str,
+        password: &str,
+        client: &ClientInfo,
+    ) -> Result<KnownPassword, SignInError> {
+        self.verify_password(ops, email, password, None, client).await
+    }
+
+    /// Checks the password of a signed-in user. Wrong guesses are throttled like sign-ins.
+    pub async fn check_password(
+        &self,
+        ops: &Ops,
+        user: (TenantId, UserId),
+        password: &str,
+        client: &ClientInfo,
+    ) -> Result<(), SignInError> {
+        let row = grant::active_user(ops, user).await?.ok_or(SignInError::Suspended)?;
+        self.verify_password(ops, &row.email, password, Some(user), client).await.map(drop)
+    }
+
+    async fn verify_password(
+        &self,
+        ops: &Ops,
+        email: &str,
+        password: &str,
+        only: Option<(TenantId, UserId)>,
+        client: &ClientInfo,
+    ) -> Result<KnownPassword, SignInError> {
+        let email = email.trim().to_lowercase();
+        if email.len() > limits::EMAIL_MAX || password.len() > PASSWORD_MAX {
+            return Err(SignInError::Wrong);
+        }
+        let now = ops.world.wall();
+        if let Some(seconds) = wait(self.attempts.until(&email, now), now) {
+            note_throttled(ops, email, client);
+            return Err(SignInError::Wait { seconds });
+        }
+        let named = email.clone();
+        let mut found = ops.read_linearizable(move |tables| candidates(tables, &named)).await?;
+        found
+            .retain(|candidate| only.is_none_or(|only| only == (candidate.tenant, candidate.user)));
+        if found.is_empty() {
+            // Takes as long as a wrong password.
+            self.hash(ops, password).await;
+        }
+        let phcs = found.iter().map(|candidate| candidate.password.phc.clone());
+        let now = grant::now(ops).await?;
+        let fits = join_all(phcs.map(|phc| self.fits(ops, password, phc))).await;
+        let mut refused = SignInError::Wrong;
+        let (mut wrong, mut fitted) = (Vec::new(), false);
+        for (Candidate { tenant, user, password: row }, fits) in found.into_iter().zip(fits) {
+            let until = query::identity::throttled_until(row.failures, row.failed_at);
+            if until.is_some_and(|until| now < until) {
+                // Right or wrong, it does not count, and nobody is told so.
+                record_throttled(ops, (tenant, user), client);
+                continue;
+            }
+            if fits {
+                fitted = true;
+                match note(ops, (tenant, user), true, client).await? {
+                    None => return Ok(KnownPassword { user: (tenant, user), phc: row.phc }),
+                    Some(why) => refused = why,
+                }
+            } else {
+                wrong.push((tenant, user));
+            }
+        }
+        // Who signs in to one tenant has not guessed at another.
+        for who in wrong.into_iter().filter(|_| !fitted) {
+            // The answer does not wait for it: for an address that nobody has there is nothing to
+            // agree on, and the time would tell.
+            let (ops, client) = (ops.clone(), client.clone());
+            let world = ops.world.clone();
+            drop(world.spawn(async move {
+                if let Err(error) = note(&ops, who, false, &client).await {
+                    tracing::debug!(%error, "a wrong password is not counted");
+                }
+            }));
+        }
+        if matches!(refused, SignInError::Wrong) {
+            self.attempts.note(&email, ops.world.wall());
+        }
+        Err(refused)
+    }
+
+    async fn fits(&self, ops: &Ops, password: &str, phc: String) -> bool {
+        let turn = Arc::clone(&self.hashing).acquire_owned().await;
+        let password = password.to_owned();
+        let fits = move || {
+            // Until it is done: who asked may have hung up long before.
+            let _turn = turn;
+            let hash = PasswordHash::new(&phc);
+            hash.is_ok_and(|hash| {
+                Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
+            })
+        };
+        ops.world.blocking(fits).await
+    }
+
+    /// A password as it is stored: argon2id in PHC format.
+    async fn hash(&self, ops: &Ops, password: &str) -> Option<String> {
+        let turn = Arc::clone(&self.hashing).acquire_owned().await;
+        let mut salt = [0; 16];
+        ops.world.fill_random(&mut salt);
+        let password = password.to_owned();
+        let hash = move || {
+            let _turn = turn;
+            let hash = Argon2::default().hash_password_with_salt(password.as_bytes(), &salt);
+            hash.ok().map(|hash: PasswordHash| hash.to_string())
+        };
+        ops.world.blocking(hash).await
+    }
+
+    /// A password that somebody chose, as it is stored.
+    ///
+    /// # Errors
+    /// When it is too short or too long.
+    pub async fn hash_chosen(&self, ops: &Ops, password: &str) -> Result<String, PasswordError> {
+        if !(PASSWORD_MIN..=PASSWORD_MAX).contains(&password.len()) {
+            return Err(PasswordError);
+        }
+        self.hash(ops, password).await.ok_or(PasswordError)
+    }
+}
+
+/// A password that nobody chose: 99 random bits, in groups that can be read aloud.
+pub fn generate(ops: &Ops) -> String {
+    const LETTERS: &[u8; 32] = b"abcdefghjkmnpqrstuvwxyz23456789-";
+    let mut bits = ops.world.random();
+    let mut text = String::new();
+    for at in 0..20 {
+        if at > 0 && at % 5 == 0 {
+            text.push('-');
+        }
+        // 31 letters: the hyphen is only between groups.
+        text.push(char::from(LETTERS[(bits % 31) as usize]));
+        bits /= 31;
+    }
+    text
+}

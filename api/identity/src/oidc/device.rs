@@ -1,0 +1,274 @@
+//! Signing in at one device for another (RFC 8628): a terminal shows a short code, a browser
+//! anywhere confirms it.
+
+use api_http::error::ApiError;
+use api_http::extract::{FormError, Query, read_form};
+use api_http::page::{alert, hidden, success};
+use api_ops::OpError;
+use api_ops::meta::Refusal;
+use api_ops::meta::command::identity::{AnswerDevice, ApproveDevice};
+use api_ops::meta::table::identity::GrantKind;
+use api_types::v1::auth::{DeviceAuthorization, DeviceAuthorizationRequest};
+use api_types::v1::error::ErrorCode;
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use http::{HeaderMap, StatusCode, header};
+use maud::html;
+use node_base::{TenantId, UserId};
+use serde::Deserialize;
+
+use super::authorize::complaint;
+use super::form::{self, FormPage, SignInForm, Word, begin_session, own, session_of, wrong};
+use crate::issuer::grant::{self, OAuthError};
+use crate::issuer::pending::DEVICE_LIFETIME;
+use crate::issuer::{CLIENT_ID, OwnIssuer, secret};
+use crate::sign_in_audit::Client;
+use crate::state::IdentityState;
+
+/// Letters of user codes: no vowels, so that no code is a word (RFC 8628, 6.1).
+const LETTERS: &[u8; 20] = b"BCDFGHJKLMNPQRSTVWXZ";
+/// Seconds between two questions of the device.
+const INTERVAL: u64 = 3;
+
+/// `POST /oidc/device_authorization`.
+pub(super) async fn authorization(
+    State(state): State<IdentityState>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, ApiError> {
+    let issuer = own(&state)?;
+    let request: DeviceAuthorizationRequest = match read_form(&headers, body).await {
+        Ok(request) => request,
+        Err(FormError::Body(error)) => return Err(error),
+        Err(FormError::Shape) => {
+            let what = "send a URL-encoded form with client_id";
+            return Ok(OAuthError::new("invalid_request", what).into_response());
+        }
+    };
+    if request.client_id != CLIENT_ID {
+        let what = "the client_id is unknown";
+        return Ok(OAuthError::new("invalid_client", what).into_response());
+    }
+    if !issuer.pending.admit(state.ops.world.wall()) {
+        let sentence = "Too many device sign-ins are pending. Try again in a few minutes.";
+        return Err(ApiError::new(ErrorCode::RateLimited, sentence));
+    }
+    let (device_code, hash) = secret(&state.ops);
+    let user_code = user_code(state.ops.world.random());
+    let kind = GrantKind::Device { user_code: user_code.clone(), denied: false };
+    let scope = request.scope.unwrap_or_default();
+    let scope: String = scope.chars().take(1_024).collect();
+    grant::keep(&state.ops, hash, kind, &scope, None, DEVICE_LIFETIME).await?;
+    let verification_uri = format!("{}/device", issuer.issuer());
+    let answer = DeviceAuthorization {
+        device_code,
+        verification_uri_complete: Some(format!("{verification_uri}?user_code={user_code}")),
+        user_code,
+        verification_uri,
+        expires_in: DEVICE_LIFETIME.as_secs(),
+        interval: Some(INTERVAL),
+    };
+    Ok(([(header::CACHE_CONTROL, "no-store")], Json(answer)).into_response())
+}
+
+/// Eight letters with a hyphen in the middle: 34 bits, for a quarter of an hour.
+fn user_code(mut random: u128) -> String {
+    let mut code = String::new();
+    for at in 0..8 {
+        if at == 4 {
+            code.push('-');
+        }
+        code.push(char::from(LETTERS[(random % 20) as usize]));
+        random /= 20;
+    }
+    code
+}
+
+/// A code as somebody typed it, in the form it was given out.
+fn tidied(typed: &str) -> String {
+    let letters = typed.chars().filter(char::is_ascii_alphabetic).take(8);
+    let mut code: String = letters.map(|letter| letter.to_ascii_uppercase()).collect();
+    if code.len() > 4 {
+        code.insert(4, '-');
+    }
+    code
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Shown {
+    user_code: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Answer {
+    user_code: String,
+    csrf: String,
+    email: String,
+    password: String,
+    /// Whether an earlier attempt on this form failed.
+    retry: bool,
+    /// `allow` or `deny`.
+    choice: String,
+}
+
+/// `GET /oidc/device`.
+pub(super) async fn ask(
+    State(state): State<IdentityState>,
+    headers: HeaderMap,
+    asks: Result<Query<Shown>, ApiError>,
+) -> Result<Response, ApiError> {
+    let issuer = own(&state)?;
+    let code = asks.map(|Query(shown)| tidied(&shown.user_code)).unwrap_or_default();
+    match session_of(&state, &headers).await? {
+        Some(user) => confirm_page(&state, issuer, &code, user, "").await,
+        None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, &SignInForm::default())),
+    }
+}
+
+const PAGE: FormPage<'_> = FormPage {
+    title: "Connect a device",
+    heading: "Connect a device to ScaiDrive",
+    action: "/oidc/device",
+    origin: "",
+};
+
+fn sign_in_page(
+    state: &IdentityState,
+    issuer: &OwnIssuer,
+    code: &str,
+    status: StatusCode,
+    form: &SignInForm<'_>,
+) -> Response {
+    let fields = html! { (hidden("user_code", code)) (form.fields()) };
+    PAGE.show(state, issuer, status, (&alert(form.error), &fields))
+}
+
+async fn confirm_page(
+    state: &IdentityState,
+    issuer: &OwnIssuer,
+    code: &str,
+    user: (TenantId, UserId),
+    complaint: &str,
+) -> Result<Response, ApiError> {
+    let Some(user) = grant::active_user(&state.ops, user).await? else {
+        return Ok(sign_in_page(state, issuer, code, StatusCode::OK, &SignInForm::default()));
+    };
+    let above = html! {
+        (alert(complaint))
+        p { "A device requests access as " b { (user.email) } ". Does it show this code?" }
+    };
+    let fields = html! {
+        label for="code" { "Code" }
+        input.code #code name="user_code" value=(code) autocomplete="off" required;
+        .actions {
+            button name="choice" value="allow" { "Yes, connect it" }
+            button.secondary name="choice" value="deny" { "No" }
+        }
+    };
+    Ok(PAGE.show(state, issuer, StatusCode::OK, (&above, &fields)))
+}
+
+/// `POST /oidc/device`.
+pub(super) async fn answer(
+    State(state): State<IdentityState>,
+    Client(client): Client,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, ApiError> {
+    let issuer = own(&state)?;
+    let answer: Answer = match read_form(&headers, body).await {
+        Ok(answer) => answer,
+        Err(FormError::Body(error)) => return Err(error),
+        Err(FormError::Shape) => {
+            return Ok(wrong(
+                StatusCode::BAD_REQUEST,
+                "The form is invalid. Reload the page and try again.",
+            ));
+        }
+    };
+    let code = tidied(&answer.user_code);
+    if !Word::agrees(&headers, &answer.csrf) {
+        let again = "This page has expired. Please try again.";
+        let form = SignInForm { email: "", error: again };
+        return Ok(sign_in_page(&state, issuer, &code, StatusCode::FORBIDDEN, &form));
+    }
+    if matches!(answer.choice.as_str(), "allow" | "deny") {
+        return match session_of(&state, &headers).await? {
+            Some(user) => {
+                settle(&state, issuer, &headers, &code, user, answer.choice == "allow").await
+            }
+            None => Ok(sign_in_page(&state, issuer, &code, StatusCode::OK, &SignInForm::default())),
+        };
+    }
+    match super::count_sign_in(
+        &state,
+        issuer.sign_in(&state.ops, &answer.email, &answer.password, &client).await,
+    ) {
+        Ok(known) => {
+            let mut response = confirm_page(&state, issuer, &code, known.user, "").await?;
+            begin_session(&state, issuer, known.user, &mut response).await?;
+            known.require_current(&state.ops).await?;
+            Ok(response)
+        }
+        Err(error) => {
+            let (status, message) = complaint(error, answer.retry)?;
+            let form = SignInForm { email: &answer.email, error: &message };
+            Ok(sign_in_page(&state, issuer, &code, status, &form))
+        }
+    }
+}
+
+async fn settle(
+    state: &IdentityState,
+    issuer: &OwnIssuer,
+    headers: &HeaderMap,
+    code: &str,
+    user: (TenantId, UserId),
+    allowed: bool,
+) -> Result<Response, ApiError> {
+    let answer =
+        |user| state.ops.propose_as_node(AnswerDevice { user_code: code.to_owned(), user });
+    let answered = if allowed {
+        let (user_code, session) = (code.to_owned(), form::session_key(headers));
+        match state.ops.propose_as_node(ApproveDevice { user_code, session }).await {
+            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => answer(Some(user)).await,
+            approved => approved,
+        }
+    } else {
+        answer(None).await
+    };
+    match answered {
+        Ok(()) => {
+            let heading =
+                if allowed { "The device is connected" } else { "The device was not connected" };
+            Ok(success(heading, "You can close this page."))
+        }
+        Err(OpError::Refused(_)) => {
+            let sentence = "This code is wrong or has expired. Check the code on your device.";
+            confirm_page(state, issuer, code, user, sentence).await
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::{tidied, user_code};
+
+    #[test]
+    fn a_code_is_found_however_it_is_typed() {
+        let code = user_code(0x1234_5678_9abc_def0);
+        assert_eq!(code.len(), 9);
+        for typed in [code.clone(), code.to_lowercase(), code.replace('-', " ")] {
+            assert_eq!(tidied(&typed), code);
+        }
+        assert_eq!(tidied(&format!("{code}XYZ")), code, "what is too long is cut");
+        assert_eq!(tidied("<b>"), "B");
+        assert_eq!(tidied(""), "");
+    }
+}

@@ -1,0 +1,132 @@
+//! What the issuer says of itself, and its addresses for programs.
+
+use api_http::error::ApiError;
+use api_http::extract::{FormError, read_form};
+use api_http::page::success;
+use api_types::v1::auth::TokenRequest;
+use axum::Json;
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use http::{HeaderMap, StatusCode, header};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::form::{self, own};
+use crate::caller::Authenticated;
+use crate::issuer::grant::{self, DEVICE_GRANT, OAuthError, revoke as revoke_grant};
+use crate::issuer::{exchange, sign};
+use crate::state::IdentityState;
+
+/// `GET /oidc/.well-known/openid-configuration`.
+pub(super) async fn discovery(State(state): State<IdentityState>) -> Result<Response, ApiError> {
+    let issuer = own(&state)?.issuer();
+    let document = json!({
+        "issuer": issuer,
+        "authorization_endpoint": format!("{issuer}/authorize"),
+        "token_endpoint": format!("{issuer}/token"),
+        "device_authorization_endpoint": format!("{issuer}/device_authorization"),
+        "userinfo_endpoint": format!("{issuer}/userinfo"),
+        "revocation_endpoint": format!("{issuer}/revoke"),
+        "end_session_endpoint": format!("{issuer}/logout"),
+        "jwks_uri": format!("{issuer}/jwks"),
+        "response_types_supported": ["code"],
+        "response_modes_supported": ["query"],
+        "grant_types_supported": ["authorization_code", "refresh_token", DEVICE_GRANT],
+        "code_challenge_methods_supported": ["S256"],
+        "subject_types_supported": ["public"],
+        "id_token_signing_alg_values_supported": ["EdDSA"],
+        "token_endpoint_auth_methods_supported": ["none"],
+        "revocation_endpoint_auth_methods_supported": ["none"],
+        "authorization_response_iss_parameter_supported": true,
+        "claims_supported": ["sub", "iss", "aud", "exp", "iat", "nonce", "email", "name"],
+        "scopes_supported": [
+            "openid", "profile", "email", "offline_access",
+            "files:read", "files:write", "tenant:admin", "partner:admin", "admin:*",
+            "tenant:provision",
+        ],
+    });
+    Ok(([(header::CACHE_CONTROL, "max-age=300")], Json(document)).into_response())
+}
+
+/// `GET /oidc/jwks`.
+pub(super) async fn jwks(State(state): State<IdentityState>) -> Result<Response, ApiError> {
+    own(&state)?;
+    let keys = sign::published(&state.ops).await?;
+    Ok(([(header::CACHE_CONTROL, "max-age=300")], Json(keys)).into_response())
+}
+
+/// `POST /oidc/token`.
+pub(super) async fn token(
+    State(state): State<IdentityState>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, ApiError> {
+    let issuer = own(&state)?;
+    let request: TokenRequest = match read_form(&headers, body).await {
+        Ok(request) => request,
+        Err(FormError::Body(error)) => return Err(error),
+        Err(FormError::Shape) => {
+            let what = "send a URL-encoded form with grant_type and no repeated field";
+            return Ok(OAuthError::new("invalid_request", what).into_response());
+        }
+    };
+    Ok(match exchange(issuer, &state.ops, &request, None).await {
+        Ok(tokens) => ([(header::CACHE_CONTROL, "no-store")], Json(tokens)).into_response(),
+        Err(error) => error.into_response(),
+    })
+}
+
+/// `GET` and `POST /oidc/userinfo`.
+pub(super) async fn userinfo(
+    State(state): State<IdentityState>,
+    Authenticated(call): Authenticated,
+) -> Result<Response, ApiError> {
+    own(&state)?;
+    let who = (call.tenant(), call.user());
+    let Some(user) = grant::active_user(&state.ops, who).await? else {
+        return Err(ApiError::not_found(api_ops::meta::outcome::Noun::User));
+    };
+    let claims = json!({
+        "sub": call.user().to_string(),
+        "email": user.email,
+        "name": user.display_name,
+        "tenant_id": call.tenant().to_string(),
+    });
+    Ok(Json(claims).into_response())
+}
+
+#[derive(Debug, Deserialize)]
+struct Revocation {
+    token: String,
+}
+
+/// `POST /oidc/revoke` (RFC 7009): refresh tokens and codes. An access token ends by itself.
+pub(super) async fn revoke(
+    State(state): State<IdentityState>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<Response, ApiError> {
+    own(&state)?;
+    let revocation: Revocation = match read_form(&headers, body).await {
+        Ok(revocation) => revocation,
+        Err(FormError::Body(error)) => return Err(error),
+        Err(FormError::Shape) => {
+            let what = "send a URL-encoded form with token";
+            return Ok(OAuthError::new("invalid_request", what).into_response());
+        }
+    };
+    revoke_grant(&state.ops, &revocation.token).await?;
+    Ok(StatusCode::OK.into_response())
+}
+
+/// `GET` and `POST /oidc/logout` (OpenID Connect RP-Initiated Logout): the browser stays here.
+pub(super) async fn end_session(
+    State(state): State<IdentityState>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let issuer = own(&state)?;
+    let mut response = success("You are signed out", "You can close this page.");
+    form::end_session(&state, issuer, &headers, &mut response).await?;
+    Ok(response)
+}

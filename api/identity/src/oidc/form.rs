@@ -1,0 +1,188 @@
+//! Forms and cookies of the issuer's own pages.
+//!
+//! A form that acts carries a random word that a cookie of the browser repeats: another site can
+//! have the form sent, but not make the two agree.
+
+use api_http::error::ApiError;
+use api_http::page::{Page, failure, hidden};
+use api_http::proxy::path_prefix;
+use api_ops::Ops;
+use api_ops::meta::table::identity::GrantKind;
+use api_types::v1::error::ErrorCode;
+use axum::response::Response;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::{HeaderMap, HeaderValue, StatusCode, header};
+use maud::{Markup, html};
+use node_base::{Duration, TenantId, UserId};
+
+use crate::issuer::{OwnIssuer, grant, secret};
+use crate::state::IdentityState;
+
+const SESSION_COOKIE: &str = "scaidrive_session";
+const FORM_COOKIE: &str = "scaidrive_form";
+/// How long a browser stays signed in at the issuer's pages.
+const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3_600);
+
+/// The issuer, if it is on: else its addresses are not there.
+pub(super) fn own(state: &IdentityState) -> Result<&OwnIssuer, ApiError> {
+    let absent = || {
+        ApiError::new(
+            ErrorCode::NotFound,
+            "The built-in identity provider is not enabled on this server.",
+        )
+    };
+    state.identity.own().ok_or_else(absent)
+}
+
+/// A cookie that the browser sent.
+fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
+    let mut pairs = lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.split_once('='));
+    pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+}
+
+fn set_cookie(issuer: &OwnIssuer, response: &mut Response, name: &str, value: &str, site: &str) {
+    let secure = if issuer.is_encrypted() { "; Secure" } else { "" };
+    let life = if value.is_empty() { "; Max-Age=0" } else { "" };
+    let path = path_prefix(issuer.issuer());
+    let text = format!("{name}={value}; Path={path}; HttpOnly; SameSite={site}{secure}{life}");
+    if let Ok(value) = HeaderValue::from_str(&text) {
+        response.headers_mut().append(header::SET_COOKIE, value);
+    }
+}
+
+/// A new form's word: to be put into the form and, by [`Word::set`], into the browser.
+pub(super) struct Word(String);
+
+impl Word {
+    fn new(ops: &Ops) -> Self {
+        Self(URL_SAFE_NO_PAD.encode(ops.world.random().to_le_bytes()))
+    }
+
+    fn field(&self) -> Markup {
+        hidden("csrf", &self.0)
+    }
+
+    fn set(&self, issuer: &OwnIssuer, response: &mut Response) {
+        set_cookie(issuer, response, FORM_COOKIE, &self.0, "Strict");
+    }
+
+    /// Whether a form that was sent came from a page of ours.
+    pub(super) fn agrees(headers: &HeaderMap, field: &str) -> bool {
+        // Pages of sibling hosts, and of other ports of ours, can plant the cookie: browsers tell
+        // whose page sends a form.
+        let site = headers.get("sec-fetch-site").map(HeaderValue::as_bytes);
+        let is_ours = site.is_none_or(|site| site == b"same-origin" || site == b"none");
+        is_ours && !field.is_empty() && cookie(headers, FORM_COOKIE) == Some(field)
+    }
+}
+
+/// The state of a sign-in form.
+#[derive(Default)]
+pub(super) struct SignInForm<'a> {
+    /// The e-mail address of the previous attempt, which is kept.
+    pub(super) email: &'a str,
+    /// Why the previous attempt failed; empty if there was none.
+    pub(super) error: &'a str,
+}
+
+impl SignInForm<'_> {
+    /// Returns the HTML of the fields and the button.
+    pub(super) fn fields(&self) -> Markup {
+        let is_retry = !self.email.is_empty();
+        html! {
+            @if is_retry { (hidden("retry", "true")) }
+            label for="email" { "E-mail" }
+            input #email name="email" value=(self.email.trim()) type="email"
+                autocomplete="username" required autofocus[!is_retry];
+            label for="password" { "Password" }
+            input #password name="password" type="password"
+                autocomplete="current-password" required autofocus[is_retry];
+            .actions { button { "Sign in" } }
+        }
+    }
+}
+
+/// A page of ours with a form in it.
+pub(super) struct FormPage<'a> {
+    pub(super) title: &'a str,
+    pub(super) heading: &'a str,
+    /// Where the form goes to.
+    pub(super) action: &'a str,
+    /// The origin that the browser ends at when it was sent; empty when that is ours.
+    pub(super) origin: &'a str,
+}
+
+impl FormPage<'_> {
+    /// The page, with what stands above the form and the fields in it.
+    pub(super) fn show(
+        &self,
+        state: &IdentityState,
+        issuer: &OwnIssuer,
+        status: StatusCode,
+        (above, fields): (&Markup, &Markup),
+    ) -> Response {
+        let word = Word::new(&state.ops);
+        let content = html! {
+            h1 { (self.heading) }
+            (above)
+            form method="post" action={ (state.path_prefix()) (self.action) } {
+                (word.field())
+                (fields)
+            }
+        };
+        let page = Page { title: self.title, form_origin: self.origin, ..Page::default() };
+        let mut response = page.respond(status, &content);
+        word.set(issuer, &mut response);
+        response
+    }
+}
+
+/// Whose browser this is.
+pub(super) async fn session_of(
+    state: &IdentityState,
+    headers: &HeaderMap,
+) -> Result<Option<(TenantId, UserId)>, ApiError> {
+    match cookie(headers, SESSION_COOKIE) {
+        Some(secret) => Ok(grant::session(&state.ops, secret).await?),
+        None => Ok(None),
+    }
+}
+
+/// Returns the key of the browser's session among the grants.
+pub(super) fn session_key(headers: &HeaderMap) -> node_base::Sha256 {
+    node_base::sha256(cookie(headers, SESSION_COOKIE).unwrap_or_default().as_bytes())
+}
+
+/// Keeps a browser signed in.
+pub(super) async fn begin_session(
+    state: &IdentityState,
+    issuer: &OwnIssuer,
+    user: (TenantId, UserId),
+    response: &mut Response,
+) -> Result<(), ApiError> {
+    let (text, hash) = secret(&state.ops);
+    grant::keep(&state.ops, hash, GrantKind::Session, "", Some(user), SESSION_LIFETIME).await?;
+    set_cookie(issuer, response, SESSION_COOKIE, &text, "Lax");
+    Ok(())
+}
+
+/// Signs a browser out.
+pub(super) async fn end_session(
+    state: &IdentityState,
+    issuer: &OwnIssuer,
+    headers: &HeaderMap,
+    response: &mut Response,
+) -> Result<(), ApiError> {
+    if let Some(secret) = cookie(headers, SESSION_COOKIE) {
+        grant::revoke(&state.ops, secret).await?;
+    }
+    set_cookie(issuer, response, SESSION_COOKIE, "", "Lax");
+    Ok(())
+}
+
+/// A page that says what is wrong.
+pub(super) fn wrong(status: StatusCode, sentence: &str) -> Response {
+    failure(status, "Sign-in failed", sentence)
+}

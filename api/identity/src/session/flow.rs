@@ -1,0 +1,175 @@
+//! The authorization code flow with PKCE, run for a browser.
+//!
+//! The `state` parameter is `NONCE.RETURN_TO.CHECK`. The check and the PKCE verifier are derived
+//! from it and from a secret in a cookie, so any node can finish the flow, several tabs can sign in
+//! at once, and a callback URL is useless in another browser.
+
+use api_http::error::ApiError;
+use api_http::extract::Query;
+use api_http::page::{Page, alert};
+use api_types::v1::auth::{CallbackQuery, TokenRequest};
+use api_types::v1::error::{Detail, ErrorCode};
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::{HeaderMap, HeaderValue, StatusCode, header};
+use maud::html;
+use ring::hmac;
+
+use super::{SessionCookies, request_tokens};
+use crate::auth::{IssuerError, issuer_failed};
+use crate::config::auth_config;
+use crate::issuer::CALLBACK_PATH;
+use crate::sign_in_audit::{Client, record_external};
+use crate::state::IdentityState;
+
+/// Longer destinations are replaced with `/`, so that `state` fits the issuers' limits.
+const RETURN_TO_BYTES_MAX: usize = 1_024;
+
+/// The built-in issuer redirects to a path, so a node works under every name that reaches it.
+fn redirect_uri(state: &IdentityState) -> String {
+    match state.identity.outside() {
+        Some(_) => format!("{}{CALLBACK_PATH}", state.public_url.trim_end_matches('/')),
+        None => CALLBACK_PATH.to_owned(),
+    }
+}
+
+/// Returns `path` if browsers resolve it on this server, and `/` otherwise.
+fn local_path(path: &str) -> &str {
+    let is_plain = path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
+    let is_local = path.starts_with('/') && !path.starts_with("//");
+    if is_plain && is_local && path.len() <= RETURN_TO_BYTES_MAX { path } else { "/" }
+}
+
+fn derive(binding: &str, purpose: &str, payload: &str) -> String {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, binding.as_bytes());
+    URL_SAFE_NO_PAD.encode(hmac::sign(&key, format!("{purpose} {payload}").as_bytes()))
+}
+
+fn redirect(location: &str) -> Result<Response, ApiError> {
+    let invalid = |_| issuer_failed(IssuerError::Failed("invalid authorization URL".to_owned()));
+    let location = [(header::LOCATION, HeaderValue::from_str(location).map_err(invalid)?)];
+    let private = [(header::CACHE_CONTROL, "no-store"), (header::REFERRER_POLICY, "no-referrer")];
+    Ok((StatusCode::SEE_OTHER, location, private).into_response())
+}
+
+pub(super) async fn start(
+    state: &IdentityState,
+    headers: &HeaderMap,
+    return_to: &str,
+) -> Result<Response, ApiError> {
+    let config = match auth_config(state).await {
+        Ok(config) => config,
+        Err(error) => return Ok(failure_page(&error)),
+    };
+    let cookies = SessionCookies::new(state);
+    let random = || format!("{:032x}", state.world.random());
+    let known = cookies.binding(headers);
+    let binding = known.clone().unwrap_or_else(|| random() + &random());
+    let payload = format!("{}.{}", random(), URL_SAFE_NO_PAD.encode(local_path(return_to)));
+    let verifier = derive(&binding, "verifier", &payload);
+    let query = serde_urlencoded::to_string([
+        ("response_type", "code"),
+        ("client_id", &config.client_id),
+        ("redirect_uri", &redirect_uri(state)),
+        ("scope", config.scope.as_deref().unwrap_or("openid")),
+        ("state", &format!("{payload}.{}", derive(&binding, "state", &payload))),
+        ("code_challenge", &URL_SAFE_NO_PAD.encode(node_base::sha256(verifier.as_bytes()).0)),
+        ("code_challenge_method", "S256"),
+    ]);
+    let query = query.expect("pairs of strings can be encoded");
+    let url = state.identity.outside().map_or("/oidc/authorize", |_| &config.authorize_url);
+    let separator = if url.contains('?') { '&' } else { '?' };
+    let mut response = redirect(&format!("{url}{separator}{query}"))?;
+    if known.is_none() {
+        cookies.store_binding(&binding, &mut response);
+    }
+    Ok(response)
+}
+
+/// Finish signing in
+///
+/// The redirect URI of the web app. Register it with an external identity provider.
+#[utoipa::path(get, path = "/auth/session/callback", tag = "sign-in", security(()),
+    params(CallbackQuery),
+    responses(
+        (status = 303, description = "A redirect to the app, with the session cookies."),
+        (status = 200, description = "An HTML page that says why sign-in failed.",
+            content_type = "text/html", body = String)))]
+pub(super) async fn finish_session(
+    State(state): State<IdentityState>,
+    client: Client,
+    headers: HeaderMap,
+    query: Result<Query<CallbackQuery>, ApiError>,
+) -> Response {
+    let query = query.map(|Query(query)| query).unwrap_or_default();
+    finish(&state, &headers, query, client).await.unwrap_or_else(|error| failure_page(&error))
+}
+
+async fn finish(
+    state: &IdentityState,
+    headers: &HeaderMap,
+    query: CallbackQuery,
+    Client(client): Client,
+) -> Result<Response, ApiError> {
+    let failed = |message: String| ApiError::new(ErrorCode::AuthTokenInvalid, message);
+    let stale = || failed("This sign-in has expired or was started in another browser.".to_owned());
+    let cookies = SessionCookies::new(state);
+    let binding = cookies.binding(headers).ok_or_else(stale)?;
+    let parts = query.state.as_deref().and_then(|state| state.rsplit_once('.'));
+    let parts = parts.filter(|(payload, check)| *check == derive(&binding, "state", payload));
+    let (payload, _) = parts.ok_or_else(stale)?;
+    if let Some(error) = query.error {
+        let cause = query.error_description.unwrap_or(error);
+        return Err(failed(format!("The identity provider refused the sign-in: {cause}")));
+    }
+    let request = TokenRequest {
+        grant_type: "authorization_code".to_owned(),
+        code: Some(query.code.ok_or_else(stale)?),
+        redirect_uri: Some(redirect_uri(state)),
+        code_verifier: Some(derive(&binding, "verifier", payload)),
+        ..TokenRequest::default()
+    };
+    let tokens = request_tokens(state, request).await?.ok_or_else(stale)?;
+    // A token that is not accepted would send the app back to the issuer, in a loop.
+    let caller = state.identity.authenticate(&tokens.access_token).await?;
+    if state.identity.outside().is_some() {
+        record_external(&state.ops, &caller, client);
+    }
+    let path = payload.split_once('.').and_then(|(_, path)| URL_SAFE_NO_PAD.decode(path).ok());
+    let path = String::from_utf8(path.unwrap_or_default()).unwrap_or_default();
+    let mut response = redirect(local_path(&path))?;
+    cookies.store(&tokens, headers, &mut response)?;
+    Ok(response)
+}
+
+fn failure_page(error: &ApiError) -> Response {
+    let message = match &error.detail {
+        Detail::Sentence(message) => message,
+        _ => "The request is invalid.",
+    };
+    let content = html! {
+        h1 { "Sign-in failed" }
+        (alert(message))
+        p { a.button href="/api/v1/auth/session/start" { "Sign in again" } }
+    };
+    Page { title: "Sign-in failed", ..Page::default() }.respond(StatusCode::OK, &content)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::local_path;
+
+    #[test]
+    fn the_browser_returns_only_to_this_server() {
+        for path in ["/", "/files/shr_1/fld_2?sort=name#top", "/search?q=a%20b"] {
+            assert_eq!(local_path(path), path);
+        }
+        let long = "/a".repeat(600);
+        for path in ["", "files", "//example.com", "/\\example.com", "/\t/example.com", &long] {
+            assert_eq!(local_path(path), "/", "{path}");
+        }
+        assert_eq!(local_path("https://example.com/"), "/");
+    }
+}

@@ -1,0 +1,201 @@
+//! Browser sessions for the web app.
+//!
+//! The server runs the authorization code flow on the browser's behalf and keeps the tokens in
+//! `HttpOnly` cookies, so scripts never see them. Nodes keep no state of their own for a session.
+
+mod cookies;
+mod csrf;
+mod flow;
+
+use api_http::error::ApiError;
+use api_http::extract::Query;
+use api_types::v1::auth::{TokenRequest, Tokens};
+use api_types::v1::error::ErrorCode;
+use api_types::v1::session::{SessionStatus, StartSessionQuery};
+use axum::Json;
+use axum::extract::{FromRef, FromRequestParts, State};
+use axum::response::{IntoResponse, Response};
+use http::request::Parts;
+use http::{HeaderMap, StatusCode, header};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+use crate::issuer::{self, ExchangeError};
+use crate::state::IdentityState;
+
+pub use cookies::SessionCookies;
+
+/// With one idempotency key, tabs that renew at the same time receive the same refresh token. The
+/// built-in issuer would otherwise treat the second use as theft and end the session.
+const RENEWAL_KEY: &str = "browser session";
+
+pub fn routes<S>() -> OpenApiRouter<S>
+where
+    S: AsRef<IdentityState> + Clone + Send + Sync + 'static,
+    IdentityState: FromRef<S>,
+{
+    OpenApiRouter::new()
+        .routes(routes!(get_session, end_session))
+        .routes(routes!(start_session))
+        .routes(routes!(flow::finish_session))
+        .routes(routes!(refresh_session))
+}
+
+/// Returns the access token of the request's session, if it has one and no `Authorization` header.
+pub fn access_token(parts: &Parts, state: &IdentityState) -> Result<Option<String>, ApiError> {
+    if parts.headers.contains_key(header::AUTHORIZATION) {
+        return Ok(None);
+    }
+    let Some(access) = SessionCookies::new(state).access(&parts.headers) else { return Ok(None) };
+    csrf::check(&parts.method, &parts.headers, &state.public_url)?;
+    Ok(Some(access.token))
+}
+
+/// The headers of a request that passed the cross-site check.
+struct SameOriginHeaders(HeaderMap);
+
+impl<S: AsRef<IdentityState> + Sync> FromRequestParts<S> for SameOriginHeaders {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
+        let state = state.as_ref();
+        // Without a session there is nothing that another site could use.
+        if SessionCookies::new(state).are_present(&parts.headers) {
+            csrf::check(&parts.method, &parts.headers, &state.public_url)?;
+        }
+        Ok(Self(parts.headers.clone()))
+    }
+}
+
+/// Sends a token request to the issuer that users sign in with. Returns `None` if it is rejected.
+async fn request_tokens(
+    state: &IdentityState,
+    request: TokenRequest,
+) -> Result<Option<Tokens>, ApiError> {
+    if let Some(outside) = state.identity.outside() {
+        let is_renewal = request.grant_type == "refresh_token";
+        return match Box::pin(state.identity.exchange(outside, request)).await? {
+            Ok(tokens) => Ok(Some(tokens)),
+            Err((_, refusal)) if is_renewal || refusal.error == "invalid_grant" => Ok(None),
+            Err((_, refusal)) => {
+                let cause = refusal.error_description.unwrap_or(refusal.error);
+                let message = format!("The identity provider refused the sign-in: {cause}");
+                Err(ApiError::new(ErrorCode::AuthTokenInvalid, message))
+            }
+        };
+    }
+    let issuer = state.identity.own().ok_or_else(crate::config::no_issuer)?;
+    match issuer::exchange(issuer, &state.ops, &request, Some(RENEWAL_KEY)).await {
+        Ok(tokens) => Ok(Some(tokens)),
+        Err(ExchangeError::Refused(_)) => Ok(None),
+        Err(ExchangeError::Failed(error)) => Err(error),
+    }
+}
+
+/// Exchanges the session's refresh token. Returns `None` if the user must sign in again.
+async fn renew(state: &IdentityState, headers: &HeaderMap) -> Result<Option<Tokens>, ApiError> {
+    let Some(old) = SessionCookies::new(state).refresh(headers) else { return Ok(None) };
+    let request = TokenRequest {
+        grant_type: "refresh_token".to_owned(),
+        refresh_token: Some(old.clone()),
+        ..TokenRequest::default()
+    };
+    let Some(mut tokens) = request_tokens(state, request).await? else { return Ok(None) };
+    // Issuers that do not rotate refresh tokens return none.
+    tokens.refresh_token.get_or_insert(old);
+    Ok(Some(tokens))
+}
+
+/// Returns whether a token is accepted. Fails only if that cannot be decided now.
+async fn is_accepted(state: &IdentityState, token: &str) -> Result<bool, ApiError> {
+    match state.identity.authenticate(token).await {
+        Ok(_) => Ok(true),
+        Err(error) if matches!(error.code.status(), 401 | 403) => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+/// Get the browser session
+///
+/// Says whether the request's cookies belong to a signed-in user, and renews them if the access
+/// token has expired.
+#[utoipa::path(get, path = "/auth/session", tag = "sign-in", security(()),
+    responses((status = 200, description = "The session's status.", body = SessionStatus)))]
+async fn get_session(
+    State(state): State<IdentityState>,
+    SameOriginHeaders(headers): SameOriginHeaders,
+) -> Result<Response, ApiError> {
+    let cookies = SessionCookies::new(&state);
+    let uses_passwords = state.identity.outside().is_none() && state.identity.own().is_some();
+    let respond = |expires_in: Option<u64>| {
+        let signed_in = expires_in.is_some();
+        let status = SessionStatus::new(expires_in, signed_in && uses_passwords);
+        ([(header::CACHE_CONTROL, "no-store")], Json(status)).into_response()
+    };
+    if let Some(access) = cookies.access(&headers)
+        && access.expires_in > 0
+        && is_accepted(&state, &access.token).await?
+    {
+        return Ok(respond(Some(access.expires_in)));
+    }
+    let Some(tokens) = renew(&state, &headers).await? else { return Ok(respond(None)) };
+    // The old refresh token is used up, so the new one is stored whatever the check returns.
+    let is_rejected = matches!(is_accepted(&state, &tokens.access_token).await, Ok(false));
+    let mut response = respond((!is_rejected).then(|| cookies::lifetime(&tokens)));
+    cookies.store(&tokens, &headers, &mut response)?;
+    Ok(response)
+}
+
+/// Start a browser session
+///
+/// Redirects the browser to the identity provider. After sign-in, it returns to `return_to` with
+/// session cookies, which authenticate requests that have no `Authorization` header. With cookies,
+/// requests other than GET and HEAD need the header `X-Requested-With: ScaiDrive`.
+#[utoipa::path(get, path = "/auth/session/start", tag = "sign-in", security(()),
+    params(StartSessionQuery),
+    responses((status = 303, description = "A redirect to the sign-in page.")))]
+async fn start_session(
+    State(state): State<IdentityState>,
+    headers: HeaderMap,
+    Query(query): Query<StartSessionQuery>,
+) -> Result<Response, ApiError> {
+    flow::start(&state, &headers, query.return_to.as_deref().unwrap_or("/")).await
+}
+
+/// Renew the browser session
+#[utoipa::path(post, path = "/auth/session/refresh", tag = "sign-in", security(()),
+    responses((status = 204, description = "The cookies were renewed.")))]
+async fn refresh_session(
+    State(state): State<IdentityState>,
+    SameOriginHeaders(headers): SameOriginHeaders,
+) -> Result<Response, ApiError> {
+    let Some(tokens) = renew(&state, &headers).await? else {
+        let message = "Your session has expired. Sign in again.";
+        return Err(ApiError::new(ErrorCode::AuthTokenInvalid, message));
+    };
+    let mut response = StatusCode::NO_CONTENT.into_response();
+    SessionCookies::new(&state).store(&tokens, &headers, &mut response)?;
+    Ok(response)
+}
+
+/// End the browser session
+///
+/// Removes the cookies, and revokes the refresh token if the built-in provider issued it. A session
+/// at an external identity provider stays open.
+#[utoipa::path(delete, path = "/auth/session", tag = "sign-in", security(()),
+    responses((status = 204, description = "The browser is signed out.")))]
+async fn end_session(
+    State(state): State<IdentityState>,
+    SameOriginHeaders(headers): SameOriginHeaders,
+) -> Result<Response, ApiError> {
+    let cookies = SessionCookies::new(&state);
+    if let Some(token) = cookies.refresh(&headers)
+        && let Err(error) = issuer::revoke(&state.ops, &token).await
+    {
+        // The browser must be signed out even without a quorum. Only it had the token.
+        tracing::warn!(%error, "cannot revoke the refresh token of a browser session");
+    }
+    let mut response = StatusCode::NO_CONTENT.into_response();
+    cookies.clear(&headers, &mut response);
+    Ok(response)
+}

@@ -1,0 +1,391 @@
+//! Tokens: what they say, and whether they may be believed.
+//!
+//! The library checks the signature; everything that needs a clock or a rule of ours is checked
+//! here. A token says which key signed it only by name: the key itself always comes from the
+//! issuer's published set, and its kind must fit the algorithm.
+
+use api_http::error::ApiError;
+use api_types::v1::error::ErrorCode;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use jsonwebtoken::jwk::{Jwk, JwkSet, KeyAlgorithm, PublicKeyUse};
+use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation};
+use node_base::{Duration, Timestamp};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+/// Clocks of issuers and nodes may differ by this many seconds.
+const LEEWAY_SECONDS: i64 = 60;
+/// The same as a time.
+pub(crate) const LEEWAY: Duration = Duration::from_secs(LEEWAY_SECONDS as u64);
+/// A token longer than this is not looked at.
+const TOKEN_MAX: usize = 16 << 10;
+
+/// Algorithms that are believed: never `none`, never a shared secret.
+const ALGORITHMS: [(&str, Algorithm, KeyAlgorithm); 9] = [
+    ("RS256", Algorithm::RS256, KeyAlgorithm::RS256),
+    ("RS384", Algorithm::RS384, KeyAlgorithm::RS384),
+    ("RS512", Algorithm::RS512, KeyAlgorithm::RS512),
+    ("PS256", Algorithm::PS256, KeyAlgorithm::PS256),
+    ("PS384", Algorithm::PS384, KeyAlgorithm::PS384),
+    ("PS512", Algorithm::PS512, KeyAlgorithm::PS512),
+    ("ES256", Algorithm::ES256, KeyAlgorithm::ES256),
+    ("ES384", Algorithm::ES384, KeyAlgorithm::ES384),
+    ("EdDSA", Algorithm::EdDSA, KeyAlgorithm::EdDSA),
+];
+
+/// Why a token is rejected. The message is sent to the caller, so it contains no secret.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TokenError {
+    #[error("the access token is not a valid JSON Web Token (JWT). Sign in again")]
+    Malformed,
+    #[error("the access token is larger than 16 KiB. Remove claims at the identity provider")]
+    TooLarge,
+    #[error("the access token must be signed with RSA (RS or PS), ES256, ES384 or EdDSA")]
+    Algorithm,
+    #[error("the access token requires an unsupported extension (header 'crit')")]
+    Critical,
+    #[error("this server does not trust the issuer of the access token. Sign in to this server")]
+    Issuer,
+    #[error("the access token was signed with an unknown or withdrawn key. Sign in again")]
+    Key,
+    #[error("the signature of the access token is invalid. Sign in again")]
+    Signature,
+    #[error("the access token has expired. Refresh it or sign in again")]
+    Expired,
+    #[error("the access token is not valid yet. Check the clocks of the server and the issuer")]
+    NotYet,
+    #[error(
+        "the access token has the audience {seen}, but this server requires '{expected}'. \
+         Add that audience at the identity provider, or change 'audience' in identity.issuers"
+    )]
+    Audience { seen: String, expected: String },
+    #[error(
+        "the access token was issued to the client {seen}, but this server accepts only \
+         '{expected}'. Sign in with that client, or set 'audience' in identity.issuers"
+    )]
+    Client { seen: String, expected: String },
+    #[error(
+        "the access token was issued to the client {seen}, but this server cannot tell whether it \
+         is meant for ScaiDrive. Set 'audience' or 'client_id' in identity.issuers"
+    )]
+    Unrestricted { seen: String },
+    #[error(
+        "the token is an ID token. Send the access token instead, or set bearer_token in \
+         identity.issuers"
+    )]
+    NotAccess,
+    #[error("this account may not sign in here: its '{0}' claim lacks the required value")]
+    Required(String),
+    #[error("the access token has no valid '{0}' claim. Add it at the identity provider")]
+    Missing(String),
+}
+
+/// Claims that name the client to which a token was issued: RFC 9068, OpenID Connect, Okta, and
+/// version 1 tokens of Entra ID.
+const CLIENT_CLAIMS: [&str; 4] = ["client_id", "azp", "cid", "appid"];
+
+/// Quotes claim values for an error message, with a bounded length.
+fn quoted(values: &[&str]) -> String {
+    let quote = |value: &&str| format!("'{:.100}'", value.replace(char::is_control, " "));
+    let quoted: Vec<String> = values.iter().take(5).map(quote).collect();
+    if quoted.is_empty() { "(none)".to_owned() } else { quoted.join(", ") }
+}
+
+/// A token taken apart, of which nothing is believed yet.
+#[derive(Debug)]
+pub struct Unverified<'a> {
+    text: &'a str,
+    pub header: Header,
+    pub issuer: String,
+}
+
+/// The claims that are read before the signature is.
+#[derive(Deserialize)]
+struct IssuerClaim {
+    iss: String,
+}
+
+impl<'a> Unverified<'a> {
+    /// Takes a token apart.
+    ///
+    /// # Errors
+    /// When it is no JSON Web Token, or of a kind that is never believed.
+    pub fn parse(text: &'a str) -> Result<Self, TokenError> {
+        if text.len() > TOKEN_MAX {
+            return Err(TokenError::TooLarge);
+        }
+        let parts: Vec<&str> = text.split('.').collect();
+        if parts.len() != 3 {
+            return Err(TokenError::Malformed);
+        }
+        // Each part by itself: members named twice are refused where they are read.
+        let header = URL_SAFE_NO_PAD.decode(parts[0]).map_err(|_| TokenError::Malformed)?;
+        let raw: Map<String, Value> = unique(&header)?;
+        let algorithm = raw.get("alg").and_then(Value::as_str).unwrap_or_default();
+        if !ALGORITHMS.iter().any(|(name, ..)| *name == algorithm) {
+            return Err(TokenError::Algorithm);
+        }
+        if raw.contains_key("crit") {
+            return Err(TokenError::Critical);
+        }
+        let header = jsonwebtoken::decode_header(text).map_err(|_| TokenError::Malformed)?;
+        let claims = URL_SAFE_NO_PAD.decode(parts[1]).map_err(|_| TokenError::Malformed)?;
+        let _: Map<String, Value> = unique(&claims)?;
+        let IssuerClaim { iss } =
+            serde_json::from_slice(&claims).map_err(|_| TokenError::Missing("iss".to_owned()))?;
+        Ok(Self { text, header, issuer: iss })
+    }
+
+    pub fn text(&self) -> &'a str {
+        self.text
+    }
+
+    /// Returns whether the header marks it as an access token (RFC 9068, 2.1).
+    pub(crate) fn is_typed_access_token(&self) -> bool {
+        let kind = self.header.typ.as_deref().unwrap_or_default().to_ascii_lowercase();
+        kind.trim_start_matches("application/") == "at+jwt"
+    }
+
+    /// Whether `key` may have signed it.
+    pub fn fits(&self, key: &Jwk) -> bool {
+        let named = match (&self.header.kid, &key.common.key_id) {
+            (Some(wanted), Some(kid)) => wanted == kid,
+            (Some(_), None) => false,
+            (None, _) => true,
+        };
+        let for_signatures = !matches!(key.common.public_key_use, Some(PublicKeyUse::Encryption));
+        let algorithm = key.common.key_algorithm.is_none_or(|stated| {
+            ALGORITHMS.iter().any(|(_, token, key)| *token == self.header.alg && *key == stated)
+        });
+        named && for_signatures && algorithm
+    }
+
+    /// Checks the signature by the issuer's keys.
+    ///
+    /// # Errors
+    /// [`TokenError::Key`] when none of them fits, [`TokenError::Signature`] when those that fit
+    /// did not sign it.
+    pub fn verify(&self, keys: &JwkSet) -> Result<Claims, TokenError> {
+        let mut fitting = keys.keys.iter().filter(|key| self.fits(key)).peekable();
+        if fitting.peek().is_none() {
+            return Err(TokenError::Key);
+        }
+        let mut validation = Validation::new(self.header.alg);
+        // Time and audience are checked below, by the node's own clock.
+        validation.required_spec_claims.clear();
+        validation.validate_exp = false;
+        validation.validate_aud = false;
+        let claims = fitting.find_map(|key| {
+            let key = DecodingKey::from_jwk(key).ok()?;
+            jsonwebtoken::decode::<Map<String, Value>>(self.text, &key, &validation).ok()
+        });
+        claims.map(|data| Claims(data.claims)).ok_or(TokenError::Signature)
+    }
+}
+
+/// An object in which no member is named twice.
+fn unique(json: &[u8]) -> Result<Map<String, Value>, TokenError> {
+    struct Unique(Map<String, Value>);
+    impl<'de> Deserialize<'de> for Unique {
+        fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+            struct Visitor;
+            impl<'de> serde::de::Visitor<'de> for Visitor {
+                type Value = Unique;
+                fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                    f.write_str("an object")
+                }
+                fn visit_map<A: serde::de::MapAccess<'de>>(
+                    self,
+                    mut access: A,
+                ) -> Result<Unique, A::Error> {
+                    let mut members = Map::new();
+                    while let Some((name, value)) = access.next_entry::<String, Value>()? {
+                        if members.insert(name, value).is_some() {
+                            return Err(serde::de::Error::custom("a member is named twice"));
+                        }
+                    }
+                    Ok(Unique(members))
+                }
+            }
+            deserializer.deserialize_map(Visitor)
+        }
+    }
+    let Unique(members) = serde_json::from_slice(json).map_err(|_| TokenError::Malformed)?;
+    Ok(members)
+}
+
+/// Claims whose signature was right.
+#[derive(Debug, Clone, Deserialize)]
+pub struct Claims(Map<String, Value>);
+
+impl Claims {
+    /// Checks time and audience. The clock of who signed it may be ahead by `ahead`.
+    ///
+    /// # Errors
+    /// What is wrong with them.
+    pub fn check(
+        &self,
+        now: Timestamp,
+        ahead: Duration,
+        audience: Option<&str>,
+    ) -> Result<(), TokenError> {
+        let latest = now.after(ahead).millis().div_euclid(1_000);
+        let now = now.millis().div_euclid(1_000);
+        let moment = |name: &str| match self.0.get(name) {
+            None => Ok(None),
+            Some(value) => match value.as_f64() {
+                Some(seconds) if seconds.is_finite() => Ok(Some(seconds as i64)),
+                _ => Err(TokenError::Malformed),
+            },
+        };
+        let expires = moment("exp")?.ok_or_else(|| TokenError::Missing("exp".to_owned()))?;
+        if expires.saturating_add(LEEWAY_SECONDS) <= now {
+            return Err(TokenError::Expired);
+        }
+        for name in ["nbf", "iat"] {
+            if moment(name)?.is_some_and(|from| from > latest) {
+                return Err(TokenError::NotYet);
+            }
+        }
+        match audience {
+            Some(audience) if !self.audiences().contains(&audience) => Err(TokenError::Audience {
+                seen: quoted(&self.audiences()),
+                expected: audience.to_owned(),
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that the token was issued to this client. Without an audience check, this is what
+    /// keeps out the tokens of the provider's other applications (RFC 8725, 3.9).
+    ///
+    /// # Errors
+    /// If it was issued to another client, or no client is configured.
+    pub fn check_client(&self, client_id: Option<&str>) -> Result<(), TokenError> {
+        let mut seen: Vec<&str> = CLIENT_CLAIMS.iter().filter_map(|name| self.text(name)).collect();
+        if seen.is_empty() {
+            // OpenID Connect lets a provider omit `azp` if the client is the only audience.
+            seen = self.audiences();
+        }
+        seen.dedup();
+        match client_id {
+            Some(expected) if seen == [expected] => Ok(()),
+            Some(expected) => {
+                Err(TokenError::Client { seen: quoted(&seen), expected: expected.to_owned() })
+            }
+            None => Err(TokenError::Unrestricted { seen: quoted(&seen) }),
+        }
+    }
+
+    /// When it stops being valid, leeway included.
+    pub fn valid_until(&self) -> Timestamp {
+        let seconds = self.0.get("exp").and_then(Value::as_f64).unwrap_or(0.0) as i64;
+        Timestamp::from_millis(seconds.saturating_add(LEEWAY_SECONDS).saturating_mul(1_000))
+    }
+
+    fn audiences(&self) -> Vec<&str> {
+        match self.0.get("aud") {
+            Some(Value::String(one)) => vec![one],
+            Some(Value::Array(all)) => all.iter().filter_map(Value::as_str).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the built-in issuer's claim. Tokens of earlier releases lack it.
+    pub fn password_epoch(&self) -> u64 {
+        self.0.get("password_epoch").and_then(Value::as_u64).unwrap_or(0)
+    }
+
+    pub(crate) fn issued_at(&self) -> Option<Timestamp> {
+        let seconds = self.0.get("iat")?.as_f64()? as i64;
+        Some(Timestamp::from_millis(seconds.saturating_mul(1_000)))
+    }
+
+    pub(crate) fn are_of_id_token(&self) -> bool {
+        ["at_hash", "c_hash"].iter().any(|claim| self.text(claim).is_some())
+            || self.text("typ") == Some("ID")
+    }
+
+    /// Returns the values of a claim that is a list, one text, or an object with them as its keys.
+    pub fn list(&self, name: &str) -> Option<Vec<String>> {
+        match self.0.get(name)? {
+            Value::String(one) => Some(vec![one.clone()]),
+            Value::Array(all) => {
+                Some(all.iter().filter_map(Value::as_str).map(str::to_owned).collect())
+            }
+            Value::Object(all) => Some(all.keys().cloned().collect()),
+            Value::Null | Value::Bool(_) | Value::Number(_) => None,
+        }
+    }
+
+    /// Returns whether the provider left a claim out because of its size, as Entra ID does.
+    pub(crate) fn is_withheld(&self, name: &str) -> bool {
+        self.0.get("_claim_names").is_some_and(|names| names.get(name).is_some())
+            || (name == "groups" && self.flag("hasgroups") == Some(true))
+    }
+
+    /// Copies a claim if `other` has it.
+    pub(crate) fn replace_from(&mut self, other: &Self, name: &str) {
+        if let Some(value) = other.0.get(name) {
+            self.0.insert(name.to_owned(), value.clone());
+        }
+    }
+
+    /// Copies a claim that is missing here.
+    pub(crate) fn fill_from(&mut self, other: &Self, name: &str) {
+        if self.0.get(name).is_none_or(Value::is_null) {
+            self.replace_from(other, name);
+        }
+    }
+
+    /// A claim that is text and not empty.
+    pub fn text(&self, name: &str) -> Option<&str> {
+        self.0.get(name).and_then(Value::as_str).filter(|text| !text.is_empty())
+    }
+
+    /// A claim that is true or false. Some issuers write it as text; what is neither is false.
+    pub fn flag(&self, name: &str) -> Option<bool> {
+        let value = self.0.get(name).filter(|value| !value.is_null())?;
+        Some(value.as_bool().unwrap_or(value.as_str() == Some("true")))
+    }
+
+    /// A claim that must be there.
+    ///
+    /// # Errors
+    /// [`TokenError::Missing`] when it is not, or is too long to be one.
+    pub fn required(&self, name: &str) -> Result<&str, TokenError> {
+        let sane = |text: &&str| text.len() <= 255 && !text.contains('\0');
+        self.text(name).filter(sane).ok_or_else(|| TokenError::Missing(name.to_owned()))
+    }
+
+    /// The scopes: `scope` as RFC 8693 writes it, or a list under `scp`.
+    pub fn scopes(&self) -> String {
+        if let Some(scope) = self.text("scope") {
+            return scope.to_owned();
+        }
+        match self.0.get("scp") {
+            Some(Value::String(one)) => one.clone(),
+            Some(Value::Array(all)) => {
+                let words: Vec<&str> = all.iter().filter_map(Value::as_str).collect();
+                words.join(" ")
+            }
+            _ => String::new(),
+        }
+    }
+
+    /// The client that acts for the subject (RFC 8693 `act`).
+    pub fn actor(&self) -> Option<&str> {
+        let act = self.0.get("act")?;
+        let client = act.get("client_id").or_else(|| act.get("sub"))?;
+        client.as_str()
+    }
+}
+
+pub fn refused(error: TokenError) -> ApiError {
+    let sentence = error.to_string();
+    let mut letters = sentence.chars();
+    let first = letters.next().map(|letter| letter.to_ascii_uppercase());
+    let sentence = first.into_iter().chain(letters).chain(['.']).collect::<String>();
+    ApiError::new(ErrorCode::AuthTokenInvalid, sentence)
+}

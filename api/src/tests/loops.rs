@@ -1,0 +1,45 @@
+//! Background loops in the node's status.
+
+use api_ops::loops::LoopMonitor;
+use api_ops::{Background, BackgroundSettings};
+use axum::body::Body;
+use http::Request;
+use node_base::Duration;
+
+use crate::fixture::{Fixture, answer, run};
+use crate::socket::{LoopLine, Status, router};
+
+async fn line(fixture: &Fixture, name: &str) -> LoopLine {
+    let request = Request::get("/status").body(Body::empty()).unwrap();
+    let reply = answer(router(fixture.state.clone()), request).await.expect(200);
+    let status: Status = serde_json::from_value(reply.json()).unwrap();
+    status.loops.into_iter().find(|line| line.name == name).expect(name)
+}
+
+#[test]
+fn the_loops_of_a_node_report_their_rounds() {
+    run(|fixture| async move {
+        let background = Background::start(&fixture.state.ops, BackgroundSettings::default());
+        fixture.world.sleep(Duration::from_secs(5)).await;
+        for name in "budgets checksums jobs lost-chunks maintenance rate-limits".split(' ') {
+            let line = line(&fixture, name).await;
+            assert!(line.last_success_at.is_some() && !line.is_failing, "{line:?}");
+        }
+        background.stop();
+    });
+}
+
+#[test]
+fn the_last_error_is_kept_after_a_loop_recovers() {
+    run(|fixture| async move {
+        let monitor = LoopMonitor::new(&fixture.state.ops, "probe");
+        assert_eq!(monitor.report(Err::<u8, _>("no quorum")), None);
+        let failed = line(&fixture, "probe").await;
+        assert!(failed.is_failing && failed.last_success_at.is_none(), "{failed:?}");
+        fixture.world.sleep(Duration::from_secs(2)).await;
+        assert_eq!(monitor.report(Ok::<_, &str>(7)), Some(7));
+        let recovered = line(&fixture, "probe").await;
+        assert!(!recovered.is_failing && recovered.last_success_at > recovered.last_error_at);
+        assert_eq!(recovered.last_error.as_deref(), Some("no quorum"));
+    });
+}

@@ -1,0 +1,72 @@
+//! The top-level modules of a package do not import each other, directly or through others.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::finding::{Finding, demand_none, demand_places};
+use crate::source;
+use crate::tree::{self, TextFile};
+
+const PACKAGES: [&str; 7] =
+    ["api", "api/dav", "api/http", "api/identity", "api/ops", "api/search", "api/search/engine"];
+
+fn first_word(text: &str) -> String {
+    text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()
+}
+
+/// Returns `a` for the path `a::b`, and `a` and `c` for `{a::{b}, c}`.
+fn first_segments(path: &str) -> Vec<String> {
+    if !path.starts_with('{') {
+        return vec![first_word(path)];
+    }
+    let (mut depth, mut segments) = (0, Vec::new());
+    for (at, character) in path.char_indices() {
+        depth += i32::from(character == '{') - i32::from(character == '}');
+        match (depth, character) {
+            (0, _) => break,
+            (1, '{' | ',') => segments.push(first_word(&path[at + 1..])),
+            _ => {}
+        }
+    }
+    segments
+}
+
+fn check(package: &str, files: &[TextFile]) -> Vec<Finding> {
+    let folder = format!("{package}/src/");
+    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for file in files.iter().filter(|file| file.is_rust()) {
+        let Some(module) = file.path.strip_prefix(&folder).map(first_word) else { continue };
+        let code: String = source::lines(&file.text).into_iter().map(|line| line.code).collect();
+        let named = code.split("crate::").skip(1).flat_map(first_segments);
+        imports.entry(module.clone()).or_default().extend(named.filter(|name| *name != module));
+    }
+    assert!(!imports.is_empty(), "{package} has moved");
+    let reaches_itself = |start: &&String| {
+        let (mut seen, mut pending) = (BTreeSet::new(), vec![*start]);
+        while let Some(module) = pending.pop() {
+            pending.extend(imports.get(module).into_iter().flatten().filter(|it| seen.insert(*it)));
+        }
+        seen.contains(start)
+    };
+    let (rule, instead) = ("the module is in an import cycle", "move the shared items below it");
+    let cyclic = imports.keys().filter(reaches_itself);
+    cyclic.map(|module| Finding::new(format!("{folder}{module}"), rule, instead)).collect()
+}
+
+#[test]
+fn modules_form_no_cycle() {
+    demand_none(PACKAGES.iter().flat_map(|package| check(package, tree::files())).collect());
+}
+
+#[test]
+fn a_cycle_is_found() {
+    let files = |last| {
+        [
+            TextFile::planted("p/src/a.rs", "use crate::{a::X,\n b::{d}};"),
+            TextFile::planted("p/src/b/inner.rs", "crate::c::run();"),
+            TextFile::planted("p/src/c.rs", last),
+            TextFile::planted("p/src/d.rs", "use crate::a;"),
+        ]
+    };
+    demand_places(&check("p", &files("use crate::a::X;")), &["p/src/a", "p/src/b", "p/src/c"]);
+    demand_none(check("p", &files("// crate::a")));
+}
