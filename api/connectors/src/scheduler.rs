@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_ops::OpError;
+use api_ops::loops::LoopMonitor;
 use api_ops::meta::command::connector::{DeleteStaleRecords, StartRun};
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::table::connector::{Connector, Direction, RunMode};
@@ -30,6 +31,7 @@ const STALE_RECORDS_PER_COMMAND: u32 = 2_000;
 pub(crate) async fn run(connectors: Connectors) {
     let ops = connectors.0.ops.clone();
     let mut scheduler = Scheduler { connectors, watches: BTreeMap::new() };
+    let monitor = LoopMonitor::new(&ops, "connectors");
     loop {
         tokio::select! {
             biased;
@@ -39,8 +41,8 @@ pub(crate) async fn run(connectors: Connectors) {
         if !ops.leads() {
             scheduler.watches.clear();
             scheduler.connectors.keep_only(&[]);
-        } else if let Err(error) = Box::pin(scheduler.tick()).await {
-            tracing::debug!(%error, "scheduling connectors failed");
+        } else {
+            monitor.report(Box::pin(scheduler.tick()).await);
         }
     }
 }

@@ -9,6 +9,7 @@
 mod tests;
 mod tool;
 
+use std::pin::Pin;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -46,22 +47,34 @@ pub trait ToolRunner: Send + Sync + 'static {
 
 /// Serves one request. The caller has authenticated it and checked its `Origin`.
 pub async fn respond(runner: impl ToolRunner, request: Request<Body>) -> Response {
+    let runner = Arc::new(runner);
+    let run: Runner = Arc::new(move |tool, arguments| {
+        let runner = Arc::clone(&runner);
+        Box::pin(async move { runner.run(tool, arguments).await })
+    });
+    serve(run, request).await
+}
+
+// With the types erased, the MCP library is compiled in this package and not in the caller's.
+type Pending<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+type Runner = Arc<dyn Fn(Tool, Map<String, Value>) -> Pending<Result<Value, String>> + Send + Sync>;
+
+fn serve(runner: Runner, request: Request<Body>) -> Pending<Response> {
     let config = StreamableHttpServerConfig::default()
         .with_legacy_session_mode(false)
         .with_json_response(true)
         .with_max_request_body_bytes(REQUEST_BYTES_MAX)
         // A node is reached under many names, and a rebound name comes without a token.
         .disable_allowed_hosts();
-    let runner = Arc::new(runner);
     let factory = move || Ok(Server(Arc::clone(&runner)));
     let service =
         StreamableHttpService::new(factory, Arc::new(NeverSessionManager::default()), config);
-    Box::pin(service.handle(request)).await.map(Body::new)
+    Box::pin(async move { Box::pin(service.handle(request)).await.map(Body::new) })
 }
 
-struct Server<R>(Arc<R>);
+struct Server(Runner);
 
-impl<R: ToolRunner> ServerHandler for Server<R> {
+impl ServerHandler for Server {
     fn get_info(&self) -> ServerConfig {
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
             .with_server_info(Implementation::new("scaidrive", env!("CARGO_PKG_VERSION")))
@@ -84,7 +97,7 @@ impl<R: ToolRunner> ServerHandler for Server<R> {
         let tool = Tool::ALL.into_iter().find(|tool| tool.name() == request.name);
         let unknown = || ErrorData::invalid_params("Unknown tool. See tools/list.", None);
         let arguments = request.arguments.unwrap_or_default();
-        let result = match self.0.run(tool.ok_or_else(unknown)?, arguments).await {
+        let result = match self.0(tool.ok_or_else(unknown)?, arguments).await {
             Ok(value) => CallToolResult::structured(value),
             Err(message) => CallToolResult::error(vec![ContentBlock::text(message)]),
         };

@@ -5,7 +5,7 @@
 
 use std::io;
 
-use node_base::Duration;
+use node_base::{Duration, backoff};
 use node_world::OpenMode;
 
 use super::index::Index;
@@ -27,7 +27,7 @@ impl Drive {
             if compacting.unread.is_empty() || now < at {
                 return 0;
             }
-            compacting.again = (now.after(wait), (wait * 2).min(AGAIN_AFTER_MAX));
+            compacting.again = (now.after(wait), backoff::next(wait, AGAIN_AFTER_MAX));
             compacting.unread.clone()
         };
         let mut found = 0;

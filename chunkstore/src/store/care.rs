@@ -9,14 +9,14 @@ use std::sync::atomic::Ordering;
 use chunkstore_core::shard::ChunkKey;
 use chunkstore_core::stripe::Shape;
 use futures_util::StreamExt;
-use node_base::{DriveId, Duration};
+use node_base::{DriveId, Duration, backoff};
 use node_world::Instant;
 
 use super::list::last_of;
 use super::mend::Mended;
 use super::read::read_checked;
-use super::stats::LACKING;
-use super::{Inner, Store, stats};
+use super::stats::{self, LACKING};
+use super::{Inner, Store};
 use crate::drive::index::Index;
 use crate::drive::{Drive, Held, ReadError};
 
@@ -99,7 +99,7 @@ impl Store {
                 (tried, wait) = (self.0.world.now(), RETRY_WAIT_MIN);
             } else if self.0.world.now().since(tried) >= wait {
                 self.retry_rotten().await;
-                (tried, wait) = (self.0.world.now(), (wait * 2).min(RETRY_WAIT_MAX));
+                (tried, wait) = (self.0.world.now(), backoff::next(wait, RETRY_WAIT_MAX));
             }
         }
     }
@@ -139,7 +139,7 @@ impl Store {
             let is_held_up = report.postponed_chunks > 0 && report.mended_chunks == 0;
             let longest = surveyed.since(begun).saturating_mul(SURVEY_SHARE);
             let longest = longest.clamp(SURVEY_WAIT_MIN, SURVEY_WAIT_MAX).max(every);
-            wait = if is_held_up { (wait * 2).min(longest) } else { every };
+            wait = if is_held_up { backoff::next(wait, longest) } else { every };
         }
     }
 

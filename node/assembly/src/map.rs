@@ -1,6 +1,7 @@
 //! What the agreement says about nodes and drives, told to the chunk store: at the start, and
 //! whenever it changes.
 
+use api_ops::loops::LoopMonitor;
 use api_ops::{OpError, Ops};
 use node_base::{ClusterMap, Duration};
 use node_world::{Peer, Task};
@@ -86,15 +87,12 @@ fn tell(ops: &Ops, known: &Known) {
 
 /// Looks whenever something was applied, and tells what is new.
 async fn follow(ops: Ops, mut told: Known) {
+    let monitor = LoopMonitor::new(&ops, "layout");
     loop {
         let applied = ops.raft().applied();
-        match look(&ops).await {
-            Ok(known) if known != told => {
-                tell(&ops, &known);
-                told = known;
-            }
-            Ok(_) => {}
-            Err(error) => tracing::debug!(%error, "the map cannot be read"),
+        if let Some(known) = monitor.report(look(&ops).await).filter(|known| *known != told) {
+            tell(&ops, &known);
+            told = known;
         }
         ops.raft().applied_after(applied).await;
         ops.world.sleep(PAUSE).await;

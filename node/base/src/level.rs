@@ -20,7 +20,7 @@ pub const FIRST_LEVEL: u32 = 1;
 /// | level | what it adds |
 /// |---|---|
 /// | 1 | everything in release 0.1.0 |
-/// | 2 | link and system actors, jobs, listing indexes, change feed consumers |
+/// | 2 | link and system actors, jobs, listing indexes |
 /// | 3 | one rule for saves, stable share paths, credential limits, detailed audit events |
 pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 3 };
 

@@ -150,6 +150,16 @@ fn a_rebuilt_node_is_named_for_removal() {
 }
 
 #[test]
+fn a_failing_loop_shows_its_error() {
+    let loops = serde_json::from_value(json!([
+        {"name": "jobs", "is_failing": true, "last_error_at": 60, "last_error": "no quorum"},
+    ]));
+    let status = Status { loops: loops.unwrap(), ..status(3, "2+1", "") };
+    let last = lines(&status, &assess(&status, "")).pop().unwrap();
+    assert!(last.starts_with("jobs  failing  -") && last.ends_with(": no quorum"), "{last}");
+}
+
+#[test]
 fn a_missing_field_is_an_error() {
     let mut document = cluster(1, "1+0");
     document["cluster"].as_object_mut().expect("an object").remove("lost_chunks");

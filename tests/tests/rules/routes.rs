@@ -12,6 +12,8 @@ use super::scene::Stage;
 use super::table::{Row, lines};
 
 const METHODS: [&str; 8] = ["get", "head", "post", "put", "patch", "delete", "options", "any"];
+/// The folders below `api` that can define routes.
+const SOURCES: [&str; 4] = ["src", "dav/src", "http/src", "identity/src"];
 /// The code that serves several operations on one route, selected by a name in capitals.
 const DISPATCHERS: [(&str, &str); 3] =
     [("dav/mod.rs", "dav"), ("dav/nextcloud/", "nextcloud"), ("wopi/", "wopi")];
@@ -19,7 +21,8 @@ const DISPATCHERS: [(&str, &str); 3] =
 /// Returns a message for each route that is missing from the tables, or only in them.
 pub(super) fn check(stage: &Stage) -> Vec<String> {
     let rest = rest_routes(&stage.admin("GET", "openapi.json", Value::Null));
-    let mut served: BTreeSet<String> = rest.iter().cloned().chain(source_routes()).collect();
+    let others = SOURCES.into_iter().flat_map(source_routes);
+    let mut served: BTreeSet<String> = rest.iter().cloned().chain(others).collect();
     let list = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/list"});
     for tool in stage.admin("POST", "/mcp", list)["result"]["tools"].as_array().expect("a list") {
         served.insert(format!("{} mcp", tool["name"].as_str().expect("a name")));
@@ -61,8 +64,8 @@ fn rest_route(row: &Row, routes: &[String]) -> Option<String> {
 }
 
 /// Returns `METHOD MODULE:PATH` for each `.route(…)`, and `NAME DISPATCHER` for each operation.
-fn source_routes() -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api/src");
+fn source_routes(folder: &str) -> Vec<String> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api").join(folder);
     let mut routes = Vec::new();
     for file in product_files(&root) {
         let name = file.strip_prefix(&root).expect("it is below the root").to_string_lossy();

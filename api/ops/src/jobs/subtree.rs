@@ -1,6 +1,6 @@
 //! Starts copies, moves, deletions and purges, and waits for those that become jobs.
 
-use node_base::{Duration, JobId};
+use node_base::{Duration, JobId, backoff};
 use raft_meta::command::job::Subtree;
 use raft_meta::command::{ItemCommand, SubtreeOperation, SubtreeOutput};
 use raft_meta::outcome::{ItemView, Noun};
@@ -110,7 +110,7 @@ impl JobOps<'_> {
                 }
             }
             self.ops.world.sleep(pause).await;
-            pause = (pause * 2).min(POLL_MAX);
+            pause = backoff::next(pause, POLL_MAX);
         }
     }
 

@@ -2,13 +2,13 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, backoff};
 
 use crate::apply::identity::user_code_key;
+use crate::table;
 use crate::table::identity::{
     Grant, GrantKind, Grants, Password, PasswordEpochs, Passwords, SigningKey, SigningKeys,
 };
-use crate::table::{self};
 use crate::tables::{Reader, TableError};
 
 /// Wrong attempts that cost nothing; each one more doubles the wait, from a second up to the most.
@@ -36,8 +36,7 @@ pub fn password_epoch(
 /// Until when no attempt is taken after so many wrong ones; nothing when there were few.
 pub fn throttled_until(failures: u32, failed_at: Option<Timestamp>) -> Option<Timestamp> {
     let over = failures.checked_sub(FREE_ATTEMPTS)?;
-    let seconds = 1u64.checked_shl(over).unwrap_or(u64::MAX);
-    let wait = Duration::from_secs(seconds).min(WAIT_MAX);
+    let wait = backoff::delay(Duration::from_secs(1), over, WAIT_MAX);
     failed_at.map(|failed_at| failed_at.after(wait))
 }
 

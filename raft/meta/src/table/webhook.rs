@@ -3,7 +3,7 @@
 //! The audit log is the queue. A destination stores only its position in it, the events that wait
 //! for a retry, and its latest attempts, so recording an event costs nothing more.
 
-use node_base::{Duration, EventId, TenantId, Timestamp, WebhookId};
+use node_base::{Duration, EventId, TenantId, Timestamp, WebhookId, backoff};
 use serde::{Deserialize, Serialize};
 
 use super::tables;
@@ -113,10 +113,11 @@ impl Cursor {
     /// Returns when a sink may make its next attempt.
     pub fn sink_due_at(&self) -> Timestamp {
         match self.failed_at.filter(|at| self.failures > 0 && *at >= self.resumed_at) {
-            Some(at) => {
-                let backoff = Duration::from_secs(2_u64.saturating_pow(self.failures - 1));
-                at.after(backoff.min(SINK_BACKOFF_MAX))
-            }
+            Some(at) => at.after(backoff::delay(
+                Duration::from_secs(1),
+                self.failures - 1,
+                SINK_BACKOFF_MAX,
+            )),
             None => self.resumed_at,
         }
     }

@@ -17,7 +17,7 @@ mod walk;
 use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
-use node_base::{Duration, JobId, NodeId, TenantId, UserId, limits};
+use node_base::{Duration, JobId, NodeId, TenantId, UserId, backoff, limits};
 
 use super::audit::{self, Draft};
 use super::item::index;
@@ -244,8 +244,8 @@ fn fail(
         }
         job.state = JobState::Queued;
     }
-    let backoff = Duration::from_secs(2_u64.saturating_pow(job.failed_attempts - 1));
-    (job.holder, job.claimable_at) = (None, step.now.after(backoff.min(BACKOFF_MAX)));
+    let delay = backoff::delay(Duration::from_secs(1), job.failed_attempts - 1, BACKOFF_MAX);
+    (job.holder, job.claimable_at) = (None, step.now.after(delay));
     Ok(())
 }
 

@@ -8,14 +8,12 @@ mod tests;
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, TenantId, Timestamp, UserId};
+use node_base::{Duration, TenantId, Timestamp, UserId, backoff};
 
 use super::{Step, Stop, quota};
 use crate::caller::Caller;
 use crate::command::mail::{DeliveryResult, MailCommand};
 use crate::outcome::{Answer, Refusal};
-use crate::query;
-use crate::table;
 use crate::table::mail::{
     Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue, MailSenders, QueuedMail,
     UsageWarning,
@@ -24,6 +22,7 @@ use crate::table::people::{AdminRole, Principal, User, UserStatus, Users};
 use crate::table::quota::QuotaTarget;
 use crate::table::share::{Invitation, Shares};
 use crate::tables::{Reader, TableError};
+use crate::{query, table};
 
 /// Messages of one class that a tenant may have in the queue.
 const QUEUED_MAX: u32 = 5_000;
@@ -97,8 +96,8 @@ fn settle(step: &mut Step<'_>, key: MailKey, result: DeliveryResult) -> Result<(
         DeliveryResult::Expired => totals.expired += 1,
         DeliveryResult::Deferred => {
             let is_code = matches!(row.mail.content, MailContent::LinkCode { .. });
-            let backoff = Duration::from_secs(2_u64.saturating_pow(row.failed_attempts));
-            let backoff = backoff.min(if is_code { CODE_BACKOFF_MAX } else { BACKOFF_MAX });
+            let max = if is_code { CODE_BACKOFF_MAX } else { BACKOFF_MAX };
+            let backoff = backoff::delay(Duration::from_secs(1), row.failed_attempts, max);
             row.failed_attempts = row.failed_attempts.saturating_add(1);
             totals.failed_attempts += 1;
             table::put::<MailQueue>(step.tables, &(step.now.after(backoff), key.1), &row)?;
