@@ -4,13 +4,9 @@ use std::ops::Range;
 
 use api_ops::audit::ReadKind;
 use api_ops::{OpError, OpenContent, VerifiedChunk};
-use api_types::v1::download::{
-    ACCEPT_COMPRESSION, COMPRESSION, Disposition, DispositionQuery, UNCOMPRESSED_LENGTH, ZSTD,
-};
+use api_types::v1::download::{COMPRESSION, Disposition, UNCOMPRESSED_LENGTH, ZSTD};
 use api_types::v1::error::ErrorCode;
-use api_types::v1::files::VersionQuery;
 use axum::body::Body;
-use axum::extract::{Path, State};
 use axum::response::Response;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -19,7 +15,7 @@ use httpdate::HttpDate;
 use node_base::limits::RANGES_MAX;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::compression::{accepts_zstd, stored_frames};
+use crate::compression::stored_frames;
 use crate::error::ApiError;
 use crate::etag::EntityTags;
 use crate::present::item::media_type;

@@ -1,9 +1,5 @@
 //! Extractors: what handlers take from a request, and the errors for invalid input.
 
-use std::borrow::Cow;
-
-use api_ops::meta::{Remember, UserCaller};
-use api_ops::{Call, Consistency};
 use api_types::Patch;
 use api_types::v1::error::{ErrorCode, Loc};
 use axum::body::Body;
@@ -17,9 +13,6 @@ use serde::de::DeserializeOwned;
 
 use crate::error::ApiError;
 use crate::json::{decode_error, parse_body};
-use crate::repeat::Keyed;
-use crate::request::Whose;
-use crate::state::HttpState;
 
 pub use crate::json::{from_value, parse_json};
 

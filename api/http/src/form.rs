@@ -16,7 +16,6 @@ use futures_util::Stream;
 use percent_encoding::percent_decode_str;
 
 use crate::error::ApiError;
-use crate::state::HttpState;
 
 /// A field that is not a file's content.
 const TEXT_MAX: usize = 64 << 10;

@@ -1,7 +1,6 @@
 //! What happens around every request: its id, the form of refusals, idle bodies, the log line.
 
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 
 use api_types::v1::error::ErrorCode;

@@ -3,17 +3,13 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use api_ops::Call;
-use api_ops::limits::{AdminExemption, RateStatus, RequestCost, WINDOW_SECONDS};
-use api_ops::meta::outcome::QuotaLevel;
-use api_ops::meta::table::budget::BudgetKind;
-use api_types::v1::error::ErrorCode;
+use api_ops::limits::{AdminExemption, RateStatus, RequestCost};
 use axum::Extension;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::MethodRouter;
 use http::{Extensions, HeaderName, Method};
-use node_base::Timestamp;
 use utoipa_axum::router::UtoipaMethodRouter;
 
 use crate::error::ApiError;

@@ -7,11 +7,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 
 use api_ops::meta::Refusal;
-use axum::Router;
-use axum::extract::State;
-use axum::response::{IntoResponse, Response};
-use axum::routing::get;
-use http::{Method, StatusCode, header};
+use http::{Method, StatusCode};
 use node_base::Duration;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
@@ -20,8 +16,6 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
-
-use crate::state::HttpState;
 
 mod operations;
 

@@ -14,7 +14,6 @@ use raft_meta::query::chunk::{self, Departing, Standing};
 use raft_meta::query::upkeep::is_membership_due;
 use raft_meta::table::cluster::{Maps, Nodes, RepairRates};
 use raft_meta::{Reader, TypedCommand, command, table};
-use serde::{Deserialize, Serialize};
 
 use crate::call::Ops;
 use crate::error::OpError;

@@ -1,7 +1,5 @@
-//! Cursor paging, path lookup and the system change feed, through a whole node.
+//! Cursor paging and path lookup, through a whole node.
 
-use api_ops::meta::command::FeedStart;
-use api_ops::meta::query::system_feed::Record;
 use node_base::Duration;
 use serde_json::{Value, json};
 

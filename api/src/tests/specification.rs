@@ -6,7 +6,6 @@ use axum::body::Body;
 use serde_json::{Value, json};
 
 use crate::fixture::run;
-use crate::openapi;
 
 /// Who may call: everybody, whoever has a token, or an administrator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

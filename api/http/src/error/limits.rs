@@ -1,24 +1,15 @@
 //! The errors of rate limits and budgets.
 
-use std::sync::{Arc, Mutex, PoisonError};
-
-use api_ops::Call;
-use api_ops::limits::{AdminExemption, RateStatus, RequestCost, WINDOW_SECONDS};
+use api_ops::limits::{RateStatus, WINDOW_SECONDS};
 use api_ops::meta::outcome::QuotaLevel;
 use api_ops::meta::table::budget::BudgetKind;
 use api_types::v1::error::ErrorCode;
-use axum::extract::{MatchedPath, Request, State};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
-use http::{Extensions, HeaderName, Method};
 use node_base::Timestamp;
 
 use crate::error::ApiError;
-use crate::proxy::ClientAddress;
-use crate::state::HttpState;
 
 /// Returns the error for a request over a rate limit.
-pub fn rate_limited(status: RateStatus) -> ApiError {
+pub(super) fn rate_limited(status: RateStatus) -> ApiError {
     let RateStatus { dimension, limit, .. } = status;
     let retry_after = status.reset_seconds.max(1);
     let scope = match dimension {
@@ -38,7 +29,11 @@ pub fn rate_limited(status: RateStatus) -> ApiError {
 }
 
 /// Returns the error for a request that does not fit into a budget.
-pub fn budget_exceeded(level: QuotaLevel, kind: BudgetKind, resets_at: Timestamp) -> ApiError {
+pub(super) fn budget_exceeded(
+    level: QuotaLevel,
+    kind: BudgetKind,
+    resets_at: Timestamp,
+) -> ApiError {
     let owner = match level {
         QuotaLevel::Share => "share",
         QuotaLevel::User => "user",

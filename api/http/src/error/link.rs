@@ -1,20 +1,7 @@
 //! The errors of external links.
 
-use api_ops::OpError;
-use api_ops::files::ListOptions;
-use api_ops::links::{Credentials, LinkClient, SESSION_LIFETIME, Visit};
-use api_ops::meta::Refusal;
-use api_ops::meta::outcome::{ItemView, Noun};
-use api_ops::meta::query::children::Sort;
-use api_ops::meta::table::link::{Access, Action, Attempts, LinkRefusal};
+use api_ops::meta::table::link::LinkRefusal;
 use api_types::v1::error::ErrorCode;
-use api_types::v1::links::{
-    LinkCredentials, LinkInfo, LinkItem, LinkItemList, LinkItemsQuery, LinkSession,
-};
-use axum::extract::FromRequestParts;
-use http::request::Parts;
-use http::{HeaderMap, HeaderValue, header};
-use std::convert::Infallible;
 
 use super::ApiError;
 

@@ -20,7 +20,7 @@ const NAME_CHARS_MAX: usize = 64;
 pub(crate) struct FieldWarning(Arc<OnceLock<HeaderValue>>);
 
 impl FieldWarning {
-    pub fn header(&self) -> Option<HeaderValue> {
+    pub(crate) fn header(&self) -> Option<HeaderValue> {
         self.0.get().cloned()
     }
 }

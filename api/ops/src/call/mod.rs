@@ -4,7 +4,7 @@ mod passes;
 
 use std::any::Any;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 use chunkstore::Store;
 use futures_util::future::BoxFuture;
@@ -17,7 +17,7 @@ use raft_meta::{
     Actor, Answer, Command, CommandOutput, Proposal, Reader, Refusal, Remember, TableError,
     TypedCommand,
 };
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 
 use crate::error::OpError;
 use crate::lease::Lease;

@@ -9,7 +9,7 @@ use raft_meta::table::job::{Job, JobFailure, JobState};
 use raft_meta::{Command, CommandOutput, Refusal, query};
 
 use super::JobOps;
-use crate::call::{Call, Ops};
+use crate::call::Call;
 use crate::error::OpError;
 
 /// A waiting request reads its job at intervals that double between these.

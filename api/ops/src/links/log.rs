@@ -7,7 +7,6 @@ use raft_meta::command::link::Log;
 use raft_meta::table::link::Access;
 
 use super::{LinkOps, lock};
-use crate::call::Ops;
 use crate::error::OpError;
 use crate::links::LinkRuntime;
 

@@ -3,7 +3,6 @@
 use raft_meta::query::{self, link};
 
 use super::LinkOps;
-use crate::call::Ops;
 use crate::error::OpError;
 
 impl LinkOps<'_> {

@@ -17,7 +17,6 @@ use raft_meta::table::link::{Access, Action, LinkRefusal};
 use super::session::{SESSION_LIFETIME, Session, code_digest};
 use super::visit::{Challenge, LinkClient, Visit, visitor_call};
 use super::{LinkOps, lock, password};
-use crate::call::Ops;
 use crate::error::OpError;
 use crate::links::LinkRuntime;
 

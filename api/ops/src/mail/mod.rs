@@ -9,11 +9,11 @@ mod text;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use node_base::{Duration, TenantId, Timestamp};
+use node_base::{Duration, Timestamp};
 use node_world::BoxFuture;
-use raft_meta::command::mail::{Enqueue, SetSender};
+use raft_meta::command::mail::SetSender;
 use raft_meta::query::{level, mail};
-use raft_meta::table::mail::{Mail, MailTotals};
+use raft_meta::table::mail::MailTotals;
 
 use crate::call::Ops;
 use crate::error::OpError;
