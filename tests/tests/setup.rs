@@ -19,7 +19,8 @@ fn run(line: &str, uid: &str, programs: &[&str]) -> (Ran, String) {
         let real = std::env::split_paths(&path).map(|it| it.join(name)).find(|it| it.exists());
         symlink(real.expect("a standard program"), home.join(name)).expect("writable");
     }
-    for name in ["id", "cargo", "rustc", "node", "release/scaidrived"].iter().chain(programs) {
+    let always = ["id", "cargo", "rustc", "node", "unshare", "release/scaidrived"];
+    for name in always.iter().chain(programs) {
         symlink(format!("{ROOT}/tests/tests/setup-fake.sh"), home.join(name)).expect("writable");
     }
     let mut words = line.split(' ');

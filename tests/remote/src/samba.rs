@@ -4,6 +4,7 @@
 //! machine's accounts stay unchanged.
 
 mod ace;
+mod fakeroot;
 mod user;
 
 use std::fs;
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 pub use self::ace::Ace;
+use self::fakeroot::Fakeroot;
 pub use self::user::{OpenFile, SmbUser};
 
 const INSTALL: &str = "install samba, samba-vfs-modules, libnss-wrapper and libuid-wrapper";
@@ -34,6 +36,7 @@ pub struct Samba {
     settings: String,
     port: u16,
     child: Option<Child>,
+    fakeroot: Option<Fakeroot>,
 }
 
 impl Samba {
@@ -53,7 +56,9 @@ impl Samba {
     /// Starts a server with more lines at the end of `[global]`. They can add sections.
     pub fn with_settings(settings: &str) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
-        let mut samba = Self { directory, settings: settings.to_owned(), port: 0, child: None };
+        let fakeroot = (!geteuid().is_root()).then(Fakeroot::start);
+        let mut samba =
+            Self { directory, settings: settings.to_owned(), port: 0, child: None, fakeroot };
         for name in [Self::SHARE, "state"] {
             fs::create_dir(samba.file(name)).expect("the directory is writable");
         }
@@ -177,21 +182,22 @@ impl Samba {
     }
 
     fn write_configuration(&self) {
-        // Only root can store security descriptors in extended attributes.
-        let attributes = if geteuid().is_root() { "" } else { "xattr_tdb" };
         let text = include_str!("samba/smb.conf")
             .replace("@SETTINGS@", &self.settings)
-            .replace("@ATTRIBUTES@", attributes)
             .replace("@PORT@", &self.port.to_string())
             .replace("@DIRECTORY@", &self.directory.path().to_string_lossy());
         self.write("smb.conf", &text);
     }
 
     fn command(&self, program: &str) -> Command {
+        let wrappers = "libnss_wrapper.so libuid_wrapper.so";
         let mut command = Command::new(program);
+        command.env("LD_PRELOAD", wrappers);
+        if let Some(fakeroot) = &self.fakeroot {
+            command = fakeroot.command(program, wrappers);
+        }
         command.arg("-s").arg(self.file("smb.conf")).arg("-l").arg(self.directory.path());
         command.env("PATH", std::env::var("PATH").unwrap_or_default() + ":/usr/sbin");
-        command.env("LD_PRELOAD", "libnss_wrapper.so libuid_wrapper.so");
         command.env("UID_WRAPPER", "1").env("UID_WRAPPER_ROOT", "1");
         command.env("NSS_WRAPPER_PASSWD", self.file("passwd"));
         command.env("NSS_WRAPPER_GROUP", self.file("group"));

@@ -74,8 +74,6 @@ impl SmbUser {
 
     /// Sets one item's list. Samba does not propagate it to existing children.
     pub fn set_acl(&self, path: &str, protected: bool, entries: &[Ace]) -> Result<(), String> {
-        let is_root = rustix::process::geteuid().is_root();
-        assert!(is_root, "run this test as root: otherwise Samba does not apply inheritance");
         let file = self.open(path, Access::WRITE_DAC | Access::READ_CONTROL, SHARE_ALL)?;
         file.set(InfoType::Security, 0, DACL, Ace::descriptor(protected, entries))
     }
