@@ -19,6 +19,7 @@ use crate::input::path_parser;
 use crate::outcome::{Exit, Failure, warn};
 use crate::output::{count, print_json, print_line, size, time};
 use crate::progress::Progress;
+use crate::runtime::block_on;
 use crate::serve::start_log;
 use crate::socket::At;
 
@@ -85,7 +86,7 @@ fn backup_failure(error: &BackupError) -> Failure {
 /// Makes a backup of the cluster, through one running node.
 pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
     let runtime = runtime()?;
-    runtime.block_on(async {
+    block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         let started = world.now();
         let failed = |error| backup_failure(&error);
@@ -270,7 +271,7 @@ pub(crate) fn restore(
 ) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = runtime()?;
-    runtime.block_on(async {
+    block_on(&runtime, async {
         let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
         let started = world.now();
         let address = advertised(settings)?;

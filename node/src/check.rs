@@ -16,6 +16,7 @@ use crate::outcome::{Exit, Failure};
 use crate::output::{count, print_json, print_line, size};
 use crate::progress::Progress;
 use crate::recover::seen;
+use crate::runtime::block_on;
 use crate::serve::start_log;
 
 #[derive(Debug, Args)]
@@ -32,7 +33,7 @@ pub(crate) struct How {
 pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = runtime()?;
-    let found = runtime.block_on(async {
+    let found = block_on(&runtime, async {
         // Nobody is spoken to: the number does not matter.
         let world = RealWorld::client(runtime.handle());
         let settings = of_drives(&world, settings, how.without_drives).await?;

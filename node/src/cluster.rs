@@ -18,6 +18,7 @@ use crate::outcome::{Exit, Failure};
 use crate::output::{decimal_size, print_json, print_line};
 use crate::progress::Progress;
 use crate::ready::{NO_SIGN_IN, SignIn};
+use crate::runtime::block_on;
 use crate::serve::{ASKED, bind, release, start_failure, start_log};
 use crate::socket::At;
 
@@ -127,7 +128,7 @@ pub(crate) fn home(settings: &Settings) -> PathBuf {
 pub(crate) fn init(settings: &Settings, flags: &str, as_json: bool) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = runtime()?;
-    runtime.block_on(async {
+    block_on(&runtime, async {
         let handle = runtime.handle();
         let address = advertised(settings)?;
         if let Some(node) = identity(&RealWorld::client(handle), settings).await? {
@@ -184,7 +185,7 @@ pub(crate) fn join(
 ) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = runtime()?;
-    runtime.block_on(async {
+    block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         if let Some(node) = identity(&world, settings).await? {
             return Err(conflict(settings, node, flags));
@@ -280,8 +281,9 @@ pub(crate) fn drain(args: &DrainArgs) -> Result<(), Failure> {
         print_line(&format!("Draining node {node}: moving its data to the other nodes."))?;
     }
     let runtime = runtime()?;
-    runtime
-        .block_on(async { until_drained(&RealWorld::client(runtime.handle()), at, node).await })?;
+    block_on(&runtime, async {
+        until_drained(&RealWorld::client(runtime.handle()), at, node).await
+    })?;
     let next = format!("Node {node} may be removed: scaidrived remove {node}{}", at.typed());
     done(at, &json!({ "node": node, "may_be_removed": true }), &next)
 }

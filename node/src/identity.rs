@@ -10,6 +10,7 @@ use serde_json::json;
 use crate::input::{path_parser, read_text};
 use crate::outcome::{Exit, Failure};
 use crate::output::{json_name, print_json, print_line, print_lines, table};
+use crate::runtime::block_on;
 
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
@@ -61,7 +62,7 @@ pub(crate) fn check(settings: Settings, args: &CheckArgs, as_json: bool) -> Resu
     let (mut reports, mut has_failed) = (Vec::new(), false);
     for (index, issuer) in issuers.iter().enumerate() {
         let token = token.filter(|_| index == owner);
-        let findings = runtime.block_on(Box::pin(check_provider(&world, issuer, &url, token)));
+        let findings = block_on(&runtime, Box::pin(check_provider(&world, issuer, &url, token)));
         has_failed |= findings.iter().any(|finding| finding.status == FindingStatus::Failed);
         if !as_json {
             let rows = findings.iter().map(|finding| {

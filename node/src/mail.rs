@@ -15,6 +15,7 @@ use serde_json::json;
 use crate::input::read_text;
 use crate::outcome::{Exit, Failure};
 use crate::output::{print_json, print_line};
+use crate::runtime::block_on;
 
 pub(crate) const PASSWORD_VARIABLE: &str = "SCAIDRIVE_MAIL_PASSWORD";
 
@@ -119,7 +120,7 @@ pub(crate) fn test(settings: &Settings, args: &TestArgs, as_json: bool) -> Resul
         id: world.random(),
         date_ms: world.wall().millis().unsigned_abs(),
     };
-    runtime.block_on(client.send(&email)).map_err(|error| {
+    block_on(&runtime, client.send(&email)).map_err(|error| {
         let failure = Failure::because("cannot send the test message", &error);
         failure.hint(if error.is_permanent {
             "check the recipient's address"

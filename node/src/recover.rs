@@ -16,6 +16,7 @@ use crate::address::{advertised_to, keep};
 use crate::cluster::{not_joined, runtime};
 use crate::outcome::{Exit, Failure};
 use crate::output::{print_json, print_line};
+use crate::runtime::block_on;
 use crate::serve::{release, start_log};
 
 pub(crate) const EXAMPLE: &str = "\
@@ -67,7 +68,7 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = runtime()?;
-    runtime.block_on(async {
+    block_on(&runtime, async {
         // Whom it speaks to, it speaks to as a stranger.
         let world = RealWorld::client(runtime.handle());
         if how.follow {

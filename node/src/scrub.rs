@@ -8,11 +8,12 @@ use crate::cluster::runtime;
 use crate::outcome::{Exit, Failure};
 use crate::output::{count, print_json, print_line, size};
 use crate::progress::Progress;
+use crate::runtime::block_on;
 use crate::socket::At;
 
 pub(crate) fn run(at: &At) -> Result<(), Failure> {
     let runtime = runtime()?;
-    runtime.block_on(async {
+    block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         let started = world.now();
         let (mut progress, mut is_first) = (Progress::new(&world, "read", 0), true);

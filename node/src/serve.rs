@@ -18,6 +18,7 @@ use crate::https::{Certificate, renew_when_told};
 use crate::listener::{Private, Tcp};
 use crate::outcome::{Exit, Failure};
 use crate::ready::{FirstSignIn, Ready, SignIn, say_ready};
+use crate::runtime::block_on;
 
 /// How long the process waits for work that is under way on drives when all else has ended.
 const BLOCKED_MAX: Duration = Duration::from_secs(5);
@@ -42,7 +43,7 @@ pub(crate) fn run(settings: &Settings, json: bool) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = node_os::runtime("scaidrived")
         .map_err(|error| Failure::because("cannot start the runtime", &error))?;
-    let ended = runtime.block_on(serve(settings, json));
+    let ended = block_on(&runtime, serve(settings, json));
     // What a drive that hangs was asked for is not waited for: nobody would be told why it ends.
     runtime.shutdown_timeout(BLOCKED_MAX);
     ended

@@ -14,6 +14,7 @@ use serde_json::Value;
 use crate::input::path_parser;
 use crate::outcome::{Exit, Failure, exit_of};
 use crate::output::shell_word;
+use crate::runtime::block_on;
 use crate::serve::SOCKET;
 
 /// The default data directory.
@@ -73,7 +74,7 @@ impl At {
             .enable_all()
             .build()
             .map_err(|error| Failure::because("cannot start the runtime", &error))?;
-        runtime.block_on(self.ask_now(method, path, body))
+        block_on(&runtime, self.ask_now(method, path, body))
     }
 
     /// The same within a runtime.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
 use node_base::plant::{self, Bug};
@@ -21,18 +22,22 @@ use crate::machine::{Machine, RULES, Rules};
 use crate::network::Network;
 use crate::older::Acknowledged;
 use crate::proof::{self, ProofError};
-use crate::propose::ProposeError;
-use crate::read::{Consistency, ReadError};
+use crate::propose::{self, ProposeError};
+use crate::read::{self, Consistency, ReadError};
 use crate::server::{ConsensusHandler, ControlHandler};
 use crate::settings::{EngineKind, Settings};
 use crate::snapshot::Note;
-use crate::succession::Successor;
-use crate::tables::{Engine, Snapshot, buffered::Buffered, memory::Memory, redb::Redb, sled::Sled};
+use crate::succession::{self, Successor};
+use crate::tables::buffered::Buffered;
+use crate::tables::memory::Memory;
+use crate::tables::redb::Redb;
+use crate::tables::sled::Sled;
+use crate::tables::{Engine, Snapshot};
 use crate::types::{Entry, LogId, Types, encode_entry};
 use crate::voters::Voters;
 use crate::watch::Watch;
 use crate::wire::{Control, ControlReply, Raw, pack, unpack_reply};
-use crate::{alone, deposed, forward, members, propose, read, succession};
+use crate::{alone, deposed, forward, members};
 
 /// What openraft says of it; for the log.
 type Cause = Box<dyn std::error::Error + Send + Sync>;
@@ -135,15 +140,17 @@ impl Raft {
     ///
     /// # Errors
     /// When the folder is another's, is in use, or is damaged, or the cluster's level is not known.
-    pub async fn open(
-        world: &World,
+    #[inline(never)]
+    pub fn open<'a>(
+        world: &'a World,
         node: NodeId,
         folder: PathBuf,
-        settings: &Settings,
+        settings: &'a Settings,
         levels: Levels,
-    ) -> Result<Self, OpenError> {
+    ) -> Pin<Box<dyn Future<Output = Result<Self, OpenError>> + Send + 'a>> {
         let rules = Rules { levels, ..RULES };
-        Self::open_with(world, node, folder, settings, rules).await
+        // Boxed, so that openraft is compiled in this package and with its optimisation level.
+        Box::pin(Self::open_with(world, node, folder, settings, rules))
     }
 
     pub(crate) async fn open_with(

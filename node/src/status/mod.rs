@@ -17,6 +17,7 @@ use crate::cluster::runtime;
 use crate::input::duration;
 use crate::outcome::{Exit, Failure};
 use crate::output::{note, print_json, print_lines};
+use crate::runtime::block_on;
 use crate::socket::{At, parse};
 
 /// The pause between two polls.
@@ -40,7 +41,7 @@ pub(crate) struct StatusArgs {
 pub(crate) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let runtime = runtime()?;
     let world = RealWorld::client(runtime.handle());
-    let (mut document, status, health) = runtime.block_on(poll(&world, args))?;
+    let (mut document, status, health) = block_on(&runtime, poll(&world, args))?;
     if args.at.json {
         document["health"] = serde_json::to_value(&health).expect("health is plain data");
         print_json(&document)?;
