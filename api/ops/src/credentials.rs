@@ -44,7 +44,7 @@ fn secret(prefix: &str, seed: [u8; 32]) -> String {
     format!("{prefix}{}", &Sha256(seed).to_string()[..SECRET_DIGITS])
 }
 
-/// Returns the app password that [`Ops::create_app_password_from`] creates for a seed.
+/// Returns the app password that [`CredentialOps::create_app_password_from`] creates for a seed.
 pub fn app_password_secret(seed: [u8; 32]) -> String {
     secret(APP_PASSWORD_PREFIX, seed)
 }

@@ -44,7 +44,7 @@ impl ReadKind {
     }
 }
 
-/// An event for [`Ops::record_event`].
+/// An event for [`AuditOps::record_event`].
 #[derive(Debug, Clone)]
 pub struct NewEvent {
     pub category: Category,

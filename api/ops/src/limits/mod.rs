@@ -1,6 +1,6 @@
 //! Rate limits and budgets, for every protocol.
 //!
-//! A protocol calls [`Ops::admit`] once per request. A call that reaches a file operation without
+//! A protocol calls [`LimitOps::admit`] once per request. A call that reaches `Files` without
 //! that is admitted there. Both kinds of limit are decided from memory: see [`rate`] and [`budget`]
 //! for how nodes keep the cluster's total within bounds.
 

@@ -53,7 +53,7 @@ impl LinkOps<'_> {
     /// Checks a visitor's credentials. An address without a code gets a code by mail.
     ///
     /// # Errors
-    /// As [`Ops::visit_link`], for a wrong credential, and `Throttled` after too many.
+    /// As [`LinkOps::visit_link`], for a wrong credential, and `Throttled` after too many.
     pub async fn sign_in_to_link(
         self,
         key: &str,
