@@ -78,6 +78,19 @@ export const test = base.extend<Fixtures, { node: ServerNode }>({
   },
 });
 
+/** Brings colours to their final values. The end of one transition can start others. */
+async function finishTransitions(page: Page): Promise<void> {
+  await page.evaluate(async () => {
+    // Listeners of media queries run before the next frame.
+    await new Promise((resolve) => requestAnimationFrame(resolve));
+    for (;;) {
+      const running = document.getAnimations().filter((it) => it instanceof CSSTransition);
+      if (running.length === 0) return;
+      for (const transition of running) transition.finish();
+    }
+  });
+}
+
 /** A document without frames loads axe's source, which is over a megabyte, only once. */
 async function prepareAxe(page: Page): Promise<AxeBuilder> {
   const isLoaded = page.frames().length === 1 && (await page.evaluate(() => 'axe' in window));
@@ -94,6 +107,7 @@ export async function checkScreen(page: Page, name: string): Promise<void> {
   const folder = process.env.SCAIDRIVE_SCREENSHOTS;
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme });
+    await finishTransitions(page);
     if (folder) await page.screenshot({ path: `${folder}/${name}-${colorScheme}.png` });
     const axe = await prepareAxe(page);
     // The two schemes differ only in colour.
