@@ -45,6 +45,11 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
             ("keep-leaver-usage", "a file that is handed over stays in the leaver's usage")
         }
         Bug::KeepFirstLanguage => ("keep-first-language", "a user's language cannot be changed"),
+        Bug::SkipConversion => ("skip-conversion", "the encryption job skips chunks"),
+        Bug::KeepDeletedTenantRows => ("keep-tenant-rows", "a deleted tenant leaves rows behind"),
+        Bug::CompleteFailedBackup => {
+            ("complete-failed-backup", "a failed backup counts as complete")
+        }
         Bug::IgnoreDirectoryStatus => {
             ("ignore-directory-status", "directory sync leaves a disabled user active")
         }
@@ -84,6 +89,9 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::ClaimLinkedAccount
         | Bug::ReuseRecoveryCode
         | Bug::KeepLeaverUsage
+        | Bug::SkipConversion
+        | Bug::KeepDeletedTenantRows
+        | Bug::CompleteFailedBackup
         | Bug::KeepFirstLanguage
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::ForgetOutcome => options.network.client_loss = 0.05,

@@ -9,6 +9,7 @@
 
 pub mod backoff;
 pub mod buffer;
+pub mod crypto;
 pub mod hash;
 pub mod id;
 pub mod level;
@@ -20,6 +21,7 @@ pub mod plant;
 pub mod save_names;
 pub mod time;
 
+pub use crypto::{KeyFingerprint, SecretKey};
 pub use hash::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
 pub use id::{
     AceId, BudgetId, ChangeId, ConflictId, ContentRuleId, CredentialId, DeviceId, EventId, FileId,

@@ -50,10 +50,16 @@ pub enum Bug {
     IgnoreDirectoryStatus,
     /// A user keeps the first language that was saved.
     KeepFirstLanguage,
+    /// The encryption job finishes although chunks are still plain or under an old key.
+    SkipConversion,
+    /// Deleting a tenant leaves some of its rows behind.
+    KeepDeletedTenantRows,
+    /// A backup run that failed is recorded as complete.
+    CompleteFailedBackup,
 }
 
 impl Bug {
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 24] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -75,6 +81,9 @@ impl Bug {
         Self::KeepLeaverUsage,
         Self::IgnoreDirectoryStatus,
         Self::KeepFirstLanguage,
+        Self::SkipConversion,
+        Self::KeepDeletedTenantRows,
+        Self::CompleteFailedBackup,
     ];
 }
 
