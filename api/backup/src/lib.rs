@@ -1,0 +1,20 @@
+//! Encrypted backups and tenant archives, in a directory or an S3 bucket.
+//!
+//! A [`Repository`] on a [`Target`] holds snapshots: rows of the metadata, and the chunks that they
+//! reference. The README describes the format.
+//!
+//! Never here: HTTP routes, direct access to the chunk store.
+
+mod error;
+mod repository;
+mod target;
+mod targets;
+
+pub use api_types::v1::backup_target::{BackupTarget, SecretAccessKey};
+pub use error::RepositoryError;
+pub use repository::{
+    Owner, PruneReport, Repository, RepositoryKey, Retention, Row, RowPage, Snapshot,
+    SnapshotEntry, SnapshotInfo, SnapshotWriter, Verification, VerifyProgress,
+};
+pub use target::Target;
+pub use targets::Targets;
