@@ -21,6 +21,7 @@ pub mod editor;
 pub mod identity;
 pub mod item;
 pub mod job;
+pub mod keys;
 pub mod link;
 pub mod lock;
 pub mod mail;
@@ -105,6 +106,7 @@ pub enum Command {
     SecondFactor(second_factor::SecondFactorCommand),
     SignIn(sign_in::SignInCommand),
     DirectorySync(directory_sync::DirectorySyncCommand),
+    Key(keys::KeyCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -153,6 +155,7 @@ impl Command {
             Self::Compliance(command) => command.spec(),
             Self::FeedConsumers(retired) => match *retired {},
             Self::Job(command) => command.spec(),
+            Self::Key(command) => command.spec(),
             Self::Link(command) => command.spec(),
             Self::Lock(command) => command.spec(),
             Self::Vectorization(command) => command.spec(),

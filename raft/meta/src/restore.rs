@@ -108,6 +108,8 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     clear::<Nodes>(tables)?;
     clear::<Releases>(tables)?;
     clear::<crate::table::mail::MailSenders>(tables)?;
+    clear::<crate::table::keys::KeyReports>(tables)?;
+    clear::<crate::table::keys::KeyProbes>(tables)?;
     clear::<JoinTokens>(tables)?;
     clear::<Authorities>(tables)?;
     clear::<Holds>(tables)?;

@@ -21,6 +21,7 @@ pub(crate) mod feed;
 pub(crate) mod identity;
 pub(crate) mod item;
 pub(crate) mod job;
+mod keys;
 mod levels;
 pub mod link;
 pub(crate) mod lock;
@@ -259,6 +260,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Cluster(command) => nodes::run(step, command),
         Command::FeedConsumers(retired) => match *retired {},
         Command::Job(command) => job::run(step, command),
+        Command::Key(command) => keys::run(step, command),
         Command::Link(command) => link::run(step, command),
         Command::Lock(command) => lock::run(step, command),
         Command::Vectorization(command) => vectorization::run(step, command),

@@ -25,6 +25,7 @@ pub mod feed;
 pub mod folder_size;
 pub mod item;
 pub mod job;
+pub mod keys;
 pub mod level;
 pub mod link;
 pub mod lock;

@@ -31,6 +31,7 @@ const MODULES: &[&[TableInfo]] = &[
     listing::TABLES,
     super::lock::TABLES,
     job::TABLES,
+    super::keys::TABLES,
     super::mail::TABLES,
     super::offboarding::TABLES,
     people::TABLES,

@@ -30,6 +30,7 @@ pub mod directory_sync;
 pub mod identity;
 pub mod item;
 pub mod job;
+pub mod keys;
 pub mod link;
 pub mod listing;
 pub mod lock;
