@@ -13,6 +13,7 @@ pub mod cluster;
 pub mod compliance;
 pub mod connector;
 pub mod content_rule;
+pub mod conversion;
 pub mod credential;
 pub mod dav;
 pub mod derived;
@@ -107,6 +108,7 @@ pub enum Command {
     SignIn(sign_in::SignInCommand),
     DirectorySync(directory_sync::DirectorySyncCommand),
     Key(keys::KeyCommand),
+    Conversion(conversion::ConversionCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -140,6 +142,7 @@ impl Command {
             Self::Identity(command) => command.spec(),
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),
+            Self::Conversion(command) => command.spec(),
             Self::Save(command) => command.spec(),
             Self::SignIn(command) => command.spec(),
             Self::SecondFactor(command) => command.spec(),

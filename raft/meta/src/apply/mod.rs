@@ -13,6 +13,7 @@ pub(crate) mod compliance;
 mod connector;
 pub(crate) mod content;
 mod content_rule;
+pub(crate) mod conversion;
 pub(crate) mod credential;
 pub(crate) mod dav;
 pub(crate) mod derived;
@@ -247,6 +248,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Credential(command) => credential::run(step, command),
         Command::Dav(command) => dav::run(step, command),
         Command::Editor(command) => editor::run(step, command),
+        Command::Conversion(command) => conversion::run(step, command),
         Command::Save(command) => save::run(step, command),
         Command::SecondFactor(command) => second_factor::run(step, command),
         Command::Derived(command) => derived::run(step, command),

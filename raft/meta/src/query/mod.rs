@@ -13,6 +13,7 @@ mod cipher;
 pub mod compliance;
 pub mod connector;
 pub mod content_rule;
+pub mod conversion;
 pub mod credential;
 pub mod dav;
 mod denied;

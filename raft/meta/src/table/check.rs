@@ -20,6 +20,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::compliance::TABLES,
     conflict::TABLES,
     super::connector::TABLES,
+    super::conversion::TABLES,
     super::credential::TABLES,
     super::dav::TABLES,
     derived::TABLES,

@@ -1,4 +1,4 @@
-//! Coding chunks anew: a record names another generation, with another profile.
+//! Coding chunks anew: a record names another generation, with another profile or key.
 //!
 //! A chunk keeps the profile that the cluster had when it was written, until a node reads it and
 //! writes it again. The copy is a generation like any other: written under the node's lease, taken
@@ -11,6 +11,7 @@ use super::reap;
 use crate::apply::{Step, Stop};
 use crate::command::Recoded;
 use crate::outcome::{Answer, Refusal};
+use crate::query::conversion::is_outdated;
 use crate::table::chunk::{Chunks, Spent};
 use crate::table::upload::{Writer, Writers};
 use crate::table::{self};
@@ -49,9 +50,12 @@ fn take_up(step: &mut Step<'_>, tenant: TenantId, chunk: &Recoded) -> Result<boo
         // The same command, a second time.
         return Ok(true);
     }
+    // An unreferenced chunk is converted too: a backup may hold it, or a commit reference it again.
+    let converts = is_outdated(step.reader(), tenant, row.generation)?
+        && !is_outdated(step.reader(), tenant, written.generation)?;
+    let changes_profile = row.condemned_at.is_none() && row.profile != written.profile;
     if row.generation != chunk.from
-        || row.condemned_at.is_some()
-        || row.profile == written.profile
+        || !(converts || changes_profile)
         || table::has::<Spent>(step.reader(), &(written.generation,))?
     {
         return Ok(false);

@@ -149,7 +149,6 @@ fn session(books: &mut Books, id: UploadId, upload: &Upload, wants: &Wanted) {
     books.stored(Subject::SessionChunks(id), upload.chunks);
     books.stored(Subject::SessionBytes(id), upload.bytes);
     books.stored(Subject::Wanted(id), upload.wanted);
-    books.counted(Subject::Writer(id), upload.writer);
     let wanted = match upload.cutting {
         Cutting::Content => {
             let from = (id, Sha256([0; 32]));
@@ -169,6 +168,13 @@ fn writers(
     open: &BTreeMap<UploadId, Upload>,
     books: &mut Books,
 ) -> Result<(), TableError> {
+    // A conversion closes the write ids of older sessions.
+    let started = crate::query::conversion::current(tables)?.map_or(0, |it| it.started);
+    for (id, upload) in open {
+        if upload.writer >= started || table::has::<Writers>(tables, &(upload.writer,))? {
+            books.counted(Subject::Writer(*id), upload.writer);
+        }
+    }
     table::scan::<Writers>(tables, &(), &mut |(number,), writer| {
         match writer {
             Writer::Upload(of, id) if of == tenant || open.contains_key(&id) => {

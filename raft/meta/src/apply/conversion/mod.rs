@@ -1,0 +1,81 @@
+//! The stages in which existing chunks are brought under the newest keys.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use node_base::TenantId;
+
+use super::{Step, Stop};
+use crate::caller::Caller;
+use crate::command::conversion::ConversionCommand::{
+    self, CloseSessionWriters, EndStage, ReportStage, Restart,
+};
+use crate::outcome::{Answer, Refusal};
+use crate::query::conversion::{current, old_writers, pending_nodes};
+use crate::table;
+use crate::table::conversion::{Conversion, Conversions, Stage, TenantRotations};
+use crate::table::upload::Writers;
+use crate::tables::TableError;
+
+/// Write ids that one command closes.
+const CLOSED_MAX: usize = 1_000;
+
+/// Marks the existing chunks of a tenant, or of all tenants, as outdated.
+pub(crate) fn require(step: &mut Step<'_>, tenant: Option<TenantId>) -> Result<(), TableError> {
+    match (tenant, current(step.reader())?) {
+        (Some(tenant), Some(last)) => {
+            table::put::<TenantRotations>(step.tables, &(tenant,), &step.index)?;
+            start(step, last.all_rotated)
+        }
+        _ => start(step, step.index),
+    }
+}
+
+fn start(step: &mut Step<'_>, all_rotated: u64) -> Result<(), TableError> {
+    let (started, stage, reported) = (step.index, Stage::Converting, BTreeSet::new());
+    let conversion = Conversion { started, all_rotated, stage, reported, lost: 0 };
+    table::put::<Conversions>(step.tables, &(), &conversion)
+}
+
+pub(super) fn run(step: &mut Step<'_>, command: &ConversionCommand) -> Result<Answer, Stop> {
+    let Caller::Node(node) = *step.caller else { return Err(Refusal::WrongCaller.into()) };
+    let expected = match *command {
+        CloseSessionWriters { started } => (started, Stage::Converting),
+        ReportStage { started, stage } | EndStage { started, stage, .. } => (started, stage),
+        Restart { started } => (started, Stage::Finished),
+    };
+    let conversion = current(step.reader())?.filter(|it| (it.started, it.stage) == expected);
+    let Some(mut conversion) = conversion else { return Ok(Answer::Done) };
+    match *command {
+        CloseSessionWriters { started } => {
+            let old = old_writers(step.reader(), started)?;
+            // A request that writes under a session's id also keeps its node's lease open.
+            if old.leases.is_empty() {
+                for writer in old.sessions.into_iter().take(CLOSED_MAX) {
+                    table::delete::<Writers>(step.tables, &(writer,))?;
+                }
+            }
+        }
+        ReportStage { .. } => {
+            conversion.reported.insert(node);
+            table::put::<Conversions>(step.tables, &(), &conversion)?;
+        }
+        EndStage { lost, .. } => end_stage(step, &conversion, lost)?,
+        Restart { .. } => start(step, conversion.all_rotated)?,
+    }
+    Ok(Answer::Done)
+}
+
+fn end_stage(step: &mut Step<'_>, conversion: &Conversion, lost: u64) -> Result<(), TableError> {
+    let tables = step.reader();
+    let stage = match conversion.stage {
+        Stage::Converting if old_writers(tables, conversion.started)?.is_empty() => Stage::Deleting,
+        Stage::Deleting if pending_nodes(tables, conversion)?.is_empty() => Stage::Wiping,
+        Stage::Wiping if pending_nodes(tables, conversion)?.is_empty() => Stage::Finished,
+        _ => return Ok(()),
+    };
+    let next = Conversion { stage, lost, reported: BTreeSet::new(), ..*conversion };
+    table::put::<Conversions>(step.tables, &(), &next)
+}

@@ -1,0 +1,24 @@
+//! Commands of the job that encrypts existing chunks. It replaces them with `upkeep::Recode`.
+
+use serde::{Deserialize, Serialize};
+
+use super::commands;
+use crate::table::conversion::Stage;
+
+/// The kind of the job.
+pub const ENCRYPTION_JOB: &str = "encryption";
+
+commands! {
+    /// A command for another conversion or stage than the current one has no effect.
+    pub enum ConversionCommand in Command::Conversion {
+        /// Closes the write ids of some older upload sessions, once the older leases are closed.
+        /// The sessions stay open: encrypted chunks are written under leases.
+        CloseSessionWriters { started: u64 } -> (), level 3, by Node;
+        /// Records that the calling node has finished a stage on its drives.
+        ReportStage { started: u64, stage: Stage } -> (), level 3, by Node;
+        /// Ends a stage, unless it still waits for a writer or a node.
+        EndStage { started: u64, stage: Stage, lost: u64 } -> (), level 3, by Node;
+        /// Starts again, because a lost chunk has come back or has been deleted.
+        Restart { started: u64 } -> (), level 3, by Node;
+    }
+}

@@ -1,0 +1,114 @@
+//! Queries of the job that encrypts existing chunks.
+
+use std::ops::ControlFlow;
+
+use node_base::{Generation, NodeId, Sha256, TenantId};
+
+use super::chunk::Page;
+use crate::table::chunk::{Chunks, Lost};
+use crate::table::cluster::{Nodes, Seat};
+use crate::table::conversion::{Conversion, Conversions, TenantRotations};
+use crate::table::upload::{Writer, Writers};
+use crate::table::{self};
+use crate::tables::{Reader, TableError};
+
+/// Returns the running or the last conversion; `None` while encryption is off.
+pub fn current(tables: &dyn Reader) -> Result<Option<Conversion>, TableError> {
+    table::get::<Conversions>(tables, &())
+}
+
+/// Returns the log index of the tenant's last key change, or 0.
+fn rotated(tables: &dyn Reader, tenant: TenantId) -> Result<u64, TableError> {
+    let Some(conversion) = current(tables)? else { return Ok(0) };
+    let own = table::get::<TenantRotations>(tables, &(tenant,))?;
+    Ok(conversion.all_rotated.max(own.unwrap_or_default()))
+}
+
+/// Whether encryption is on, and this copy of a chunk may be plain or under an old key.
+pub fn is_outdated(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    generation: Generation,
+) -> Result<bool, TableError> {
+    Ok(generation.writer() < rotated(tables, tenant)?)
+}
+
+/// Looks at up to `rows` chunks behind `after`. Returns the outdated ones that can be read, also
+/// those without a reference, and the number of outdated ones that are lost.
+pub fn outdated(
+    tables: &dyn Reader,
+    after: Option<(TenantId, Sha256)>,
+    rows: usize,
+) -> Result<(Page, u64), TableError> {
+    let mut seen = Vec::new();
+    let from = after.unwrap_or((TenantId::from(0), Sha256([0; 32])));
+    table::scan_from::<Chunks>(tables, &(), &from, &mut |key, chunk| {
+        seen.extend((Some(key) != after).then_some((key, chunk)));
+        if seen.len() < rows { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    let next = seen.last().filter(|_| seen.len() == rows).map(|(key, _)| *key);
+    let (mut chunks, mut lost) = (Vec::new(), 0);
+    for group in seen.chunk_by(|a, b| a.0.0 == b.0.0) {
+        let rotated = rotated(tables, group[0].0.0)?;
+        for (key, chunk) in group.iter().filter(|(_, it)| it.generation.writer() < rotated) {
+            match table::get::<Lost>(tables, key)? == Some(chunk.generation) {
+                true => lost += 1,
+                false => chunks.push((key.0, key.1, *chunk)),
+            }
+        }
+    }
+    Ok((Page { chunks, next }, lost))
+}
+
+/// Counts the outdated chunks that are lost.
+pub fn count_lost(tables: &dyn Reader) -> Result<u64, TableError> {
+    let (mut after, mut count) = (None, 0);
+    loop {
+        let page = super::chunk::lost(tables, after, 1_000)?;
+        for (tenant, _, chunk) in page.chunks {
+            count += u64::from(is_outdated(tables, tenant, chunk.generation)?);
+        }
+        after = page.next;
+        if after.is_none() {
+            return Ok(count);
+        }
+    }
+}
+
+/// The open writers that could still commit an outdated chunk.
+#[derive(Debug, Default)]
+pub struct OldWriters {
+    pub leases: Vec<(NodeId, u64)>,
+    pub sessions: Vec<u64>,
+}
+
+impl OldWriters {
+    pub fn is_empty(&self) -> bool {
+        self.leases.is_empty() && self.sessions.is_empty()
+    }
+}
+
+/// Returns the writers that were opened before this log index.
+pub fn old_writers(tables: &dyn Reader, before: u64) -> Result<OldWriters, TableError> {
+    let mut old = OldWriters::default();
+    table::scan::<Writers>(tables, &(), &mut |(number,), writer| {
+        match writer {
+            _ if number >= before => return ControlFlow::Break(()),
+            Writer::Lease { node, .. } => old.leases.push((node, number)),
+            Writer::Upload(..) => old.sessions.push(number),
+        }
+        ControlFlow::Continue(())
+    })?;
+    Ok(old)
+}
+
+/// Returns the nodes that have not finished the stage. A node that is marked out still counts,
+/// because its drives hold the old shards.
+pub fn pending_nodes(
+    tables: &dyn Reader,
+    conversion: &Conversion,
+) -> Result<Vec<NodeId>, TableError> {
+    let nodes = table::all::<Nodes>(tables, &())?.into_iter().map(|(_, node)| node);
+    let members = nodes.filter(|node| node.seat != Seat::Removed && node.incarnation > 0);
+    Ok(members.map(|node| node.id).filter(|id| !conversion.reported.contains(id)).collect())
+}

@@ -1,0 +1,42 @@
+//! Which chunks have to be encrypted again, and how far that has come. Needs feature level 3.
+//!
+//! A writer's number is the log index at which it was opened, and a writer uses no key older than
+//! that. A chunk is therefore *outdated* if its writer is older than its tenant's last key change.
+
+use std::collections::BTreeSet;
+
+use node_base::{NodeId, TenantId};
+use serde::{Deserialize, Serialize};
+
+use super::tables;
+
+tables! {
+    /// Absent until encryption is turned on.
+    Conversions(530, "conversion"): () => Conversion;
+    /// The log index of the last rotation of a single tenant's key.
+    TenantRotations(531, "tenant_rotations"): (TenantId,) => u64;
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Conversion {
+    /// The log index at which this conversion started. It identifies the conversion.
+    pub started: u64,
+    /// The log index at which the keys of all tenants last changed.
+    pub all_rotated: u64,
+    pub stage: Stage,
+    /// The nodes that have finished this stage on their drives.
+    pub reported: BTreeSet<NodeId>,
+    /// Outdated chunks that could not be converted because they are lost.
+    pub lost: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stage {
+    /// The job replaces outdated chunks.
+    Converting,
+    /// Each node deletes the replaced shards, so that repair cannot copy them any more.
+    Deleting,
+    /// Each node rewrites the packs that held them.
+    Wiping,
+    Finished,
+}
