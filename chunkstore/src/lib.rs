@@ -1,7 +1,7 @@
 //! Keeps shards on this node's drives and moves them between nodes.
 //!
 //! Whoever writes a chunk hands its plain bytes to [`Store::put`] and gets an answer once they are
-//! durable; [`Store::get`] hands them out again, never without having hashed them on the way. What
+//! durable; [`Store::get`] hands them out again, never without having checked them on the way. What
 //! happens in between — packing, coding, drives that fail, bits that rot, garbage — stays in here.
 //! Chunks are known by [`ChunkKey`] alone. When one may be deleted is for the caller to know.
 //!
@@ -11,6 +11,7 @@
 //! Never here: the agreed tables or how they are agreed, HTTP, and what chunks are chunks of.
 
 mod drive;
+mod keys;
 mod peer;
 mod settings;
 mod store;
@@ -19,9 +20,12 @@ mod tests;
 mod transfers;
 
 pub use chunkstore_core::cut::{Cutter, Parameters};
+pub use chunkstore_core::envelope::DataKey;
 pub use chunkstore_core::payload::{InvalidFrame, Payload};
 pub use chunkstore_core::shard::ChunkKey;
 pub use drive::identity::{OpenError, drive_in};
+pub use drive::wipe::{Selection, WipeError};
+pub use keys::{KeyError, KeySource, MaskKey};
 pub use settings::{Settings, SettingsError};
 pub use store::Store;
 pub use store::care::CareReport;

@@ -4,6 +4,7 @@ use node_base::limits::BATCH_BYTES_MAX;
 use node_base::{Duration, NodeId};
 
 use crate::drive::index::PACK_MAX;
+use crate::keys::MaskKey;
 
 /// No pack is closed before it has about this size.
 pub(crate) const PACK_BYTES_MIN: u64 = 1 << 16;
@@ -13,6 +14,7 @@ pub(crate) const PACK_BYTES_MIN: u64 = 1 << 16;
 pub struct Settings {
     /// The cluster whose drives these are; those of another one are refused.
     pub cluster: u128,
+    pub mask: MaskKey,
     /// This node and the zone it is in, as its drives appear in the cluster map.
     pub node: NodeId,
     pub zone: String,
@@ -31,6 +33,7 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             cluster: 0,
+            mask: MaskKey::new(&[0; 32]),
             node: NodeId(1),
             zone: "default".to_owned(),
             pack_bytes: 1 << 30,

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use node_base::sha256;
 
+use crate::envelope;
 use crate::pack::unpack;
 use crate::shard::{ChunkKey, ShardHeader};
 use crate::stripe::Assembly;
@@ -35,8 +36,19 @@ pub struct Whole {
     pub header: ShardHeader,
     /// What its shards are cut from.
     pub stored: Bytes,
-    /// What its hash is of.
-    pub plain: Bytes,
+    /// What its hash is of, unless the chunk is encrypted.
+    pub plain: Option<Bytes>,
+}
+
+impl Whole {
+    /// Checks stored bytes without a key: plaintext by its SHA-256, an envelope by its digest.
+    pub fn verify(header: ShardHeader, stored: Bytes) -> Option<Self> {
+        if header.is_encrypted {
+            return envelope::is_intact(&stored).then_some(Self { header, stored, plain: None });
+        }
+        let plain = unpack(header.compression, header.plain_len, stored.clone()).ok()?;
+        (sha256(&plain) == header.key.hash).then_some(Self { header, stored, plain: Some(plain) })
+    }
 }
 
 impl<S: Copy> Gather<S> {
@@ -96,8 +108,7 @@ impl<S: Copy> Gather<S> {
         if set.len() < like.shape.needed() {
             return Err(Vec::new());
         }
-        let key = self.key;
-        if let Some(whole) = put_together(&key, like, set) {
+        if let Some(whole) = put_together(like, set) {
             return Ok(whole);
         }
         let mut bad = Vec::new();
@@ -121,11 +132,7 @@ impl<S: Copy> Gather<S> {
     }
 }
 
-fn put_together<S>(
-    key: &ChunkKey,
-    like: &ShardHeader,
-    set: &BTreeMap<u8, Piece<S>>,
-) -> Option<Whole> {
+fn put_together<S>(like: &ShardHeader, set: &BTreeMap<u8, Piece<S>>) -> Option<Whole> {
     let mut assembly = Assembly::new(like.shape);
     for (index, piece) in set {
         let index = usize::from(*index);
@@ -134,9 +141,7 @@ fn put_together<S>(
             assembly.keep(index);
         }
     }
-    let stored = assembly.finish().ok()?;
-    let plain = unpack(like.compression, like.plain_len, stored.clone()).ok()?;
-    (sha256(&plain) == key.hash).then_some(Whole { header: *like, stored, plain })
+    Whole::verify(*like, assembly.finish().ok()?)
 }
 
 #[cfg(test)]
@@ -163,6 +168,7 @@ mod tests {
             key,
             shape,
             compression: Compression::Plain,
+            is_encrypted: false,
             index: index as u8,
             plain_len: plain.len(),
             checksum: checksum(body),

@@ -1,7 +1,8 @@
 //! Decides where bytes go and how they come back.
 //!
-//! A stream is [`cut`] into chunks, a chunk is [`pack`]ed, coded into shards ([`stripe`] by a
-//! [`codec`]), each shard gets a [`shard`] header, and [`place`] says which drives they belong on.
+//! A stream is [`cut`] into chunks. A chunk is [`pack`]ed, encrypted into an [`envelope`] if there
+//! is a key, and coded into shards ([`stripe`] by a [`codec`]). Each shard gets a [`shard`] header,
+//! and [`place`] says which drives they belong on.
 //! [`gather`] puts a chunk together again from shards that come from anywhere, [`home`] plans how
 //! shards get to where they belong, and [`decide`] and [`pace`] hold the other rules that keep them
 //! safe and near. All of it is arithmetic on values handed in: the server keeps bytes with it, the
@@ -13,6 +14,7 @@
 pub mod codec;
 pub mod cut;
 pub mod decide;
+pub mod envelope;
 pub mod gather;
 pub mod home;
 pub mod pace;

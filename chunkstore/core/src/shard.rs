@@ -1,17 +1,23 @@
 //! The header every shard carries, wherever it lies or travels.
 
+use std::ops::Range;
+
 use node_base::limits::CHUNK_MAX;
 use node_base::{Generation, Profile, Sha256, TenantId};
 use twox_hash::XxHash3_128;
 
+use crate::envelope;
 use crate::pack::Compression;
 use crate::stripe::{Form, Shape};
 
 /// How long an encoded header is.
 pub const HEADER_LEN: usize = 96;
+/// Where an encoded header has the SHA-256 of its chunk.
+pub const HASH_RANGE: Range<usize> = 28..60;
 
 const MAGIC: [u8; 4] = *b"SDsh";
 const VERSION: u8 = 2;
+const VERSION_ENCRYPTED: u8 = 3;
 
 /// Which chunk, and which writing of it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -25,7 +31,7 @@ pub struct ChunkKey {
 ///
 /// ```text
 ///   0   4  magic "SDsh"
-///   4   1  version, 2
+///   4   1  version: 2, or 3 if the stored chunk is an encrypted envelope
 ///   5   1  form: 1 copies, 2 stripe
 ///   6   1  compression: 1 plain, 2 zstd
 ///   7   1  data shards of the profile
@@ -51,6 +57,7 @@ pub struct ShardHeader {
     pub key: ChunkKey,
     pub shape: Shape,
     pub compression: Compression,
+    pub is_encrypted: bool,
     pub index: u8,
     pub plain_len: usize,
     pub checksum: u128,
@@ -61,7 +68,7 @@ pub struct ShardHeader {
 pub enum HeaderError {
     #[error("a shard header is {HEADER_LEN} bytes and starts with SDsh")]
     NotAHeader,
-    #[error("the shard header has version {0}, and only version {VERSION} is known here")]
+    #[error("the shard header has version {0}, and only versions 2 and 3 are known here")]
     Version(u8),
     #[error("the shard header's {0} is out of bounds")]
     Field(&'static str),
@@ -95,10 +102,10 @@ impl ShardHeader {
             Compression::Plain => 1,
             Compression::Zstd => 2,
         };
-        // All three are at most CHUNK_MAX.
+        // All three are at most CHUNK_MAX and the overhead of an envelope.
         let len = |len: usize| (len as u32).to_le_bytes();
         put(&MAGIC);
-        put(&[VERSION, form, compression]);
+        put(&[if self.is_encrypted { VERSION_ENCRYPTED } else { VERSION }, form, compression]);
         put(&[self.shape.profile.data, self.shape.profile.parity, self.index, 0, 0]);
         put(&self.key.tenant.to_bytes());
         put(&self.key.hash.0);
@@ -119,7 +126,7 @@ impl ShardHeader {
         if bytes[..4] != MAGIC {
             return Err(HeaderError::NotAHeader);
         }
-        if bytes[4] != VERSION {
+        if ![VERSION, VERSION_ENCRYPTED].contains(&bytes[4]) {
             return Err(HeaderError::Version(bytes[4]));
         }
         let form = match bytes[5] {
@@ -135,7 +142,7 @@ impl ShardHeader {
         let header = Self {
             key: ChunkKey {
                 tenant: TenantId::from_bytes(part(bytes, 12)),
-                hash: Sha256(part(bytes, 28)),
+                hash: Sha256(part(bytes, HASH_RANGE.start)),
                 generation: Generation(u64::from_le_bytes(part(bytes, 60))),
             },
             shape: Shape {
@@ -144,6 +151,7 @@ impl ShardHeader {
                 stored_len: u32::from_le_bytes(part(bytes, 68)) as usize,
             },
             compression,
+            is_encrypted: bytes[4] == VERSION_ENCRYPTED,
             index: bytes[9],
             plain_len: u32::from_le_bytes(part(bytes, 72)) as usize,
             checksum: u128::from_le_bytes(part(bytes, 80)),
@@ -157,13 +165,15 @@ impl ShardHeader {
 
     fn check(&self, shard_len: usize) -> Result<(), HeaderError> {
         let Shape { profile, stored_len, .. } = self.shape;
+        let overhead = if self.is_encrypted { envelope::OVERHEAD } else { 0 };
+        let packed_len = stored_len.saturating_sub(overhead);
         let bounds = 1..=CHUNK_MAX;
         let checks = [
             (profile.data > 0 && profile.shards() < 256, "profile"),
             (usize::from(self.index) < self.shape.shards(), "index"),
-            (bounds.contains(&stored_len), "stored length"),
+            (bounds.contains(&packed_len), "stored length"),
             (bounds.contains(&self.plain_len), "plain length"),
-            (self.compression == Compression::Zstd || stored_len == self.plain_len, "plain length"),
+            (self.compression == Compression::Zstd || packed_len == self.plain_len, "plain length"),
             // The profile is checked before: its number of data shards divides.
             (profile.data > 0 && shard_len == self.shape.shard_len(), "shard length"),
         ];
@@ -201,6 +211,7 @@ mod tests {
             },
             shape: Shape::new(Profile { data: 4, parity: 2 }, 200_001),
             compression: Compression::Zstd,
+            is_encrypted: false,
             index: 5,
             plain_len: 400_000,
             checksum: checksum(b"shard"),
@@ -257,7 +268,7 @@ mod tests {
         };
         let told = [
             with(0, b"X"),
-            with(4, &[3]),
+            with(4, &[4]),
             with(5, &[3]),
             with(6, &[0]),
             with(7, &[0]),
@@ -271,7 +282,7 @@ mod tests {
         ];
         expect_test::expect![[r#"
             a shard header is 96 bytes and starts with SDsh
-            the shard header has version 3, and only version 2 is known here
+            the shard header has version 4, and only versions 2 and 3 are known here
             the shard header's form is out of bounds
             the shard header's compression is out of bounds
             the shard header's profile is out of bounds

@@ -164,14 +164,23 @@ impl Assembly {
     ///
     /// # Errors
     /// [`CodecError::TooFew`] when not enough shards came in.
-    pub fn finish(mut self) -> Result<Bytes, CodecError> {
+    pub fn finish(self) -> Result<Bytes, CodecError> {
+        let len = self.shape.stored_len;
+        Ok(self.into_buffer()?.freeze(len))
+    }
+
+    /// Returns a buffer that starts with the stored bytes.
+    ///
+    /// # Errors
+    /// As [`Self::finish`].
+    pub fn into_buffer(mut self) -> Result<Buffer, CodecError> {
         if !self.is_enough() {
             return Err(CodecError::TooFew);
         }
         if self.shape.form == Form::Stripe {
             self.restore()?;
         }
-        Ok(self.data.freeze(self.shape.stored_len))
+        Ok(self.data)
     }
 
     fn restore(&mut self) -> Result<(), CodecError> {

@@ -50,7 +50,7 @@ impl Drive {
             return None;
         };
         let shard_len = header.shape.shard_len();
-        let is_wanted = self.seal.print(&header.key, header.index) == print;
+        let is_wanted = self.seal.print_of(&header) == print;
         (is_wanted && shard_len <= rest.len()).then(|| (header, rest.slice(..shard_len)))
     }
 }

@@ -57,6 +57,8 @@ pub(crate) enum CompactError {
     Append(#[from] AppendError),
     #[error("cannot copy the live shards of a pack file")]
     Sync(#[from] SyncFailed),
+    #[error("pack file {0} contains unreadable shards")]
+    Unreadable(u32),
 }
 
 /// What a compaction did.
@@ -78,23 +80,32 @@ impl Drive {
             // looked.
             return Ok(None);
         }
+        let Ok(_alone) = self.rewriting.try_lock() else { return Ok(None) };
         let drive = Arc::clone(self);
         let chosen = self.world.blocking(move || drive.choose_pack()).await?;
         let Some(pack) = chosen else { return Ok(None) };
         let before = self.with_index(super::Index::pack_bytes);
-        if !self.copy_pack(pack).await? {
+        if !self.rewrite_pack(pack).await? {
             let live = held(&self.index).live_in(pack);
             let until = self.world.now().after(HELD_BACK_FOR);
             held(&self.compacting).held_back.insert(pack, (live, until));
             return Ok(Some(Compacted::default()));
+        }
+        let after = self.with_index(super::Index::pack_bytes);
+        Ok(Some(Compacted { packs: 1, freed_bytes: before.saturating_sub(after) }))
+    }
+
+    /// Copies a closed pack's live records and removes it. Returns false if some are unreadable.
+    pub(super) async fn rewrite_pack(self: &Arc<Self>, pack: u32) -> Result<bool, CompactError> {
+        if !self.copy_pack(pack).await? {
+            return Ok(false);
         }
         // Nothing comes to live in a closed pack again. What took the place of its last shards,
         // copies or what others wrote meanwhile, is written by now, and durable after this.
         self.settle().await?;
         let drive = Arc::clone(self);
         self.world.blocking(move || drive.remove_pack(pack)).await?;
-        let after = self.with_index(super::Index::pack_bytes);
-        Ok(Some(Compacted { packs: 1, freed_bytes: before.saturating_sub(after) }))
+        Ok(true)
     }
 
     /// The closed pack that is most worth it; blocks.

@@ -28,7 +28,7 @@ pub(crate) const ENTRIES_MAX: usize = 1 << 14;
 ///           0  16  what stands for tenant, hash, generation and index
 ///          16   8  offset of the record
 ///          24   4  length of its body
-///          28   1  kind, as in the record
+///          28   1  kind, as in the record, but 1 for every shard
 ///          29   3  zero
 ///          32   8  log time
 /// ```
@@ -158,6 +158,7 @@ mod tests {
     use super::{read, write};
     use crate::drive::index::{Entry, Note, Print, What};
     use crate::drive::record::Seal;
+    use crate::keys::MaskKey;
 
     /// A file that can be read.
     struct Readable(Vec<u8>);
@@ -189,7 +190,7 @@ mod tests {
 
     fn told(bytes: Vec<u8>) -> Vec<Entry> {
         let mut entries = Vec::new();
-        let seal = Seal::new(DriveId(7));
+        let seal = Seal::new(DriveId(7), &MaskKey::new(&[1; 32]));
         let told = read(&Readable(bytes), &seal, 9, 900, |entry| entries.push(*entry));
         assert!(told.to <= 900, "no more than the pack has");
         entries
@@ -205,7 +206,7 @@ mod tests {
                 print: Print(u128::from(at)), at, body_len: 8, what: what[at as usize % 2],
             };
             let entries: Vec<Entry> = (0..9).map(entry).collect();
-            let (seal, mut bytes) = (Seal::new(DriveId(7)), Vec::new());
+            let (seal, mut bytes) = (Seal::new(DriveId(7), &MaskKey::new(&[1; 32])), Vec::new());
             for (number, block) in entries.chunks(3).enumerate() {
                 let span = (number as u64 * 300, number as u64 * 300 + 300);
                 let at = bytes.len() as u64;

@@ -29,7 +29,7 @@ impl Drive {
         settings: DriveSettings,
     ) -> Result<Self, OpenError> {
         let (id, lock) = identity::take(world, folder, settings.cluster)?;
-        let seal = Seal::new(id);
+        let seal = Seal::new(id, &settings.mask);
         let failed = |source| OpenError::Io { path: folder.to_owned(), source };
         let mut index = Index::default();
         let (appender, found) = load(world, folder, &seal, &mut index).map_err(failed)?;
@@ -45,6 +45,7 @@ impl Drive {
             files: Mutex::new(BTreeMap::new()),
             turn: tokio::sync::Mutex::new(()),
             scrubbing: tokio::sync::Mutex::default(),
+            rewriting: tokio::sync::Mutex::default(),
             suspect_until: Mutex::new(None),
             lost_a_sync: AtomicBool::new(false),
             is_torn: found.is_torn,

@@ -22,6 +22,7 @@ pub(crate) mod index;
 mod load;
 pub(crate) mod record;
 mod unread;
+pub(crate) mod wipe;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -33,6 +34,7 @@ use chunkstore_core::shard::{ChunkKey, ShardHeader};
 use node_base::{DriveId, Duration, Timestamp};
 use node_world::{File, Instant, OpenMode, Space, World};
 
+use crate::keys::MaskKey;
 use append::Appender;
 pub(crate) use append::{AppendError, Condition, NewRecord, SyncFailed, Ticket};
 use index::{Index, Note, Print, Slot};
@@ -44,9 +46,10 @@ const SUSPECT_FOR: Duration = Duration::from_secs(30);
 const OPEN_FILES_MAX: usize = 128;
 
 /// How a drive is kept.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct DriveSettings {
     pub(crate) cluster: u128,
+    pub(crate) mask: MaskKey,
     pub(crate) pack_bytes: u64,
     pub(crate) reserve_bytes: u64,
 }
@@ -65,6 +68,8 @@ pub(crate) struct Drive {
     turn: tokio::sync::Mutex<()>,
     /// Held by who scrubs it: a cycle that is begun anew must not be led on by who went before.
     pub(crate) scrubbing: tokio::sync::Mutex<()>,
+    /// Held during a compaction or a wipe.
+    rewriting: tokio::sync::Mutex<()>,
     suspect_until: Mutex<Option<Instant>>,
     lost_a_sync: AtomicBool,
     /// Something was written here that could not be read when the drive was opened.
@@ -143,17 +148,22 @@ impl Drive {
     fn append_now(&self, records: &[NewRecord], len: u64) -> Result<Ticket, AppendError> {
         let mut appender = held(&self.appender);
         if appender.is_closing(len, self.settings.pack_bytes) {
-            let was_broken = appender.is_broken();
-            // What was written before the failure counts as kept all the same.
-            let mut is_lost = was_broken && appender.file.sync_data().is_err();
-            let rolled = appender.roll(&self.world, &self.folder, &self.seal, &self.index);
-            is_lost |= appender.is_broken() && !was_broken;
-            if is_lost {
-                self.lose_a_sync();
-            }
-            rolled?;
+            self.roll(&mut appender)?;
         }
         appender.append(&self.seal, &self.index, records)
+    }
+
+    /// Closes the open pack and starts the next one.
+    fn roll(&self, appender: &mut Appender) -> io::Result<()> {
+        let was_broken = appender.is_broken();
+        // What was written before the failure counts as kept all the same.
+        let mut is_lost = was_broken && appender.file.sync_data().is_err();
+        let rolled = appender.roll(&self.world, &self.folder, &self.seal, &self.index);
+        is_lost |= appender.is_broken() && !was_broken;
+        if is_lost {
+            self.lose_a_sync();
+        }
+        rolled
     }
 
     /// Waits until what the ticket is for is durable.
@@ -213,8 +223,9 @@ impl Drive {
 
     /// The shards of a chunk on this drive.
     pub(crate) fn find(&self, key: &ChunkKey) -> Vec<Held> {
+        let prints = [true, false].map(|is_encrypted| self.seal.print(key, 0, is_encrypted));
         let index = held(&self.index);
-        let shards = index.shards(self.seal.print(key, 0)).into_iter();
+        let shards = prints.into_iter().flat_map(|print| index.shards(print));
         shards
             .map(|(print, slot)| Held { print, slot, is_rotten: index.is_rotten(print) })
             .collect()
@@ -273,7 +284,7 @@ impl Drive {
             _ => ReadError::Io(error),
         })?;
         match self.seal.read(slot.pack, slot.at(), &head) {
-            Some(Record::Shard(header)) if self.seal.print(&header.key, header.index) == print => {
+            Some(Record::Shard(header)) if self.seal.print_of(&header) == print => {
                 Ok((file, slot, header))
             }
             _ => Err(ReadError::Rotten),

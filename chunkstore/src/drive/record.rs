@@ -2,14 +2,17 @@
 
 use std::io;
 
-use chunkstore_core::shard::{ChunkKey, HEADER_LEN, ShardHeader};
+use chunkstore_core::shard::{ChunkKey, HASH_RANGE, HEADER_LEN, ShardHeader};
+use node_base::crypto::SecretKey;
 use node_base::{DriveId, Timestamp};
 use node_world::File;
 
 use super::index::{Entry, Note, Print, What};
+use crate::keys::MaskKey;
 
 const MAGIC: [u8; 4] = *b"SDrc";
 const VERSION: u8 = 1;
+const KIND_ENCRYPTED: u8 = 5;
 const FRAME_LEN: usize = 24;
 const NOTE_LEN: usize = 24;
 /// What stands before a shard's bytes.
@@ -30,7 +33,10 @@ const SPARSE_BODY: u32 = 64 << 10;
 /// look like a record, a record copied elsewhere, and a write that went astray all fail it, so a
 /// pack can be searched for records behind a torn or rotten stretch.
 pub(crate) struct Seal {
+    /// Follows from the drive's id, so it is no secret from anyone who has the drive.
     key: [u8; 32],
+    /// For records of encrypted chunks. It is not stored on the drive.
+    secret: SecretKey,
 }
 
 /// The head of a record.
@@ -41,19 +47,49 @@ pub(crate) enum Record {
 }
 
 impl Seal {
-    pub(crate) fn new(drive: DriveId) -> Self {
-        Self { key: blake3::derive_key("scaidrive pack records v1", &drive.0.to_be_bytes()) }
+    pub(crate) fn new(drive: DriveId, mask: &MaskKey) -> Self {
+        let key = blake3::derive_key("scaidrive pack records v1", &drive.0.to_be_bytes());
+        Self { key, secret: mask.for_drive(drive) }
     }
 
-    /// What stands for a chunk's shards on this drive.
-    pub(crate) fn print(&self, key: &ChunkKey, index: u8) -> Print {
+    /// What stands for a shard on this drive.
+    pub(crate) fn print_of(&self, header: &ShardHeader) -> Print {
+        self.print(&header.key, header.index, header.is_encrypted)
+    }
+
+    /// The print of an encrypted shard depends on the secret, or it would confirm a guessed hash.
+    pub(crate) fn print(&self, key: &ChunkKey, index: u8, is_encrypted: bool) -> Print {
         let mut bytes = [0; 56];
         bytes[..32].copy_from_slice(&key.hash.0);
         bytes[32..48].copy_from_slice(&key.tenant.to_bytes());
         bytes[48..].copy_from_slice(&key.generation.0.to_le_bytes());
-        let mut head = [0; 16];
-        head.copy_from_slice(&blake3::keyed_hash(&self.key, &bytes).as_bytes()[..16]);
-        Print::new(u128::from_be_bytes(head), index)
+        let digest = match is_encrypted {
+            true => self.secret.digest("print", &bytes),
+            false => blake3::keyed_hash(&self.key, &bytes).into(),
+        };
+        Print::new(u128::from_be_bytes(std::array::from_fn(|at| digest[at])), index)
+    }
+
+    /// Masks or unmasks the hash in an encoded header. The pad derives from the other fields, of
+    /// which the checksum of the ciphertext is unique to the chunk.
+    fn toggle_mask(&self, header: &mut [u8; HEADER_LEN]) {
+        let mut others = *header;
+        others[HASH_RANGE].fill(0);
+        let pad = self.secret.digest("hash mask", &others);
+        header[HASH_RANGE].iter_mut().zip(pad).for_each(|(byte, pad)| *byte ^= pad);
+    }
+
+    /// Returns a record's check. Without the secret, an encrypted shard cannot get a new checksum.
+    fn check_record(&self, pack: u32, at: u64, frame: &[u8], rest: &[u8]) -> [u8; 8] {
+        let check = self.check(pack, at, &[frame, rest]);
+        if frame[5] != KIND_ENCRYPTED {
+            return check;
+        }
+        let mut message = [0; 8 + HEADER_LEN];
+        message[..8].copy_from_slice(&check);
+        message[8..].copy_from_slice(rest);
+        let digest = self.secret.digest("record check", &message);
+        std::array::from_fn(|at| digest[at])
     }
 
     /// A keyed hash of bytes at a place.
@@ -73,7 +109,7 @@ impl Seal {
     /// ```text
     ///  0   4  magic "SDrc"
     ///  4   1  version, 1
-    ///  5   1  kind: 1 shard, 2 trash, 3 restore, 4 gone
+    ///  5   1  kind: 1 shard, 2 trash, 3 restore, 4 gone, 5 encrypted shard with a masked hash
     ///  6   2  zero
     ///  8   4  length of what follows the head: the shard's bytes
     /// 12   4  zero
@@ -85,12 +121,16 @@ impl Seal {
     /// Numbers are little-endian. A record begins at a multiple of 8; zeros fill the gap. There is
     /// no checksum of the body here: a shard's header has a better one.
     pub(crate) fn write(&self, pack: u32, at: u64, record: &Record, out: &mut Vec<u8>) {
-        let of_shard;
+        let mut of_shard;
         let mut of_note = [0; NOTE_LEN];
         let (kind, body_len, rest): (u8, u32, &[u8]) = match record {
             Record::Shard(header) => {
                 of_shard = header.encode();
-                (1, header.shape.shard_len() as u32, &of_shard)
+                if header.is_encrypted {
+                    self.toggle_mask(&mut of_shard);
+                }
+                let kind = if header.is_encrypted { KIND_ENCRYPTED } else { 1 };
+                (kind, header.shape.shard_len() as u32, &of_shard)
             }
             Record::Note(print, note) => {
                 let (kind, at) = match note {
@@ -109,7 +149,7 @@ impl Seal {
         frame[5] = kind;
         frame[8..12].copy_from_slice(&body_len.to_le_bytes());
         out.extend_from_slice(&frame);
-        out.extend_from_slice(&self.check(pack, at, &[&frame, rest]));
+        out.extend_from_slice(&self.check_record(pack, at, &frame, rest));
         out.extend_from_slice(rest);
     }
 
@@ -120,15 +160,20 @@ impl Seal {
         }
         let kind = *head.get(5)?;
         let rest = match kind {
-            1 => head.get(FRAME_LEN..SHARD_PREFIX)?,
+            1 | KIND_ENCRYPTED => head.get(FRAME_LEN..SHARD_PREFIX)?,
             2..=4 => head.get(FRAME_LEN..NOTE_RECORD)?,
             _ => return None,
         };
-        if head[16..FRAME_LEN] != self.check(pack, at, &[&head[..16], rest]) {
+        if head[16..FRAME_LEN] != self.check_record(pack, at, &head[..16], rest) {
             return None;
         }
-        if kind == 1 {
-            let header = ShardHeader::decode(rest).ok()?;
+        if matches!(kind, 1 | KIND_ENCRYPTED) {
+            let (mut bytes, is_masked) = (*rest.first_chunk()?, kind == KIND_ENCRYPTED);
+            if is_masked {
+                self.toggle_mask(&mut bytes);
+            }
+            let header =
+                ShardHeader::decode(&bytes).ok().filter(|it| it.is_encrypted == is_masked)?;
             let told = u32::from_le_bytes(head[8..12].try_into().ok()?);
             return (header.shape.shard_len() as u32 == told).then_some(Record::Shard(header));
         }
@@ -156,7 +201,7 @@ impl Record {
     pub(crate) fn entry(&self, seal: &Seal, at: u64) -> Entry {
         match self {
             Self::Shard(header) => Entry {
-                print: seal.print(&header.key, header.index),
+                print: seal.print_of(header),
                 at,
                 body_len: header.shape.shard_len() as u32,
                 what: What::Shard,
@@ -260,9 +305,12 @@ mod tests {
 
     use super::super::index::{Entry, Note, Print, What};
     use super::{NOTE_RECORD, Record, SHARD_PREFIX, Seal};
+    use crate::keys::MaskKey;
+
+    const MASK: MaskKey = MaskKey::new(&[1; 32]);
 
     fn seal() -> Seal {
-        Seal::new(DriveId(7))
+        Seal::new(DriveId(7), &MASK)
     }
 
     fn records() -> Vec<Record> {
@@ -274,14 +322,31 @@ mod tests {
             },
             shape: Shape::new(Profile { data: 2, parity: 1 }, 100_000),
             compression: Compression::Plain,
+            is_encrypted: false,
             index: 2,
             plain_len: 100_000,
             checksum: checksum(b"shard"),
         };
-        let print = seal().print(&header.key, 2);
+        let print = seal().print(&header.key, 2, false);
         let notes = [Note::Trash(Timestamp::from_millis(-9)), Note::Restore, Note::Gone];
         let notes = notes.into_iter().map(|note| Record::Note(print, note));
         [Record::Shard(header)].into_iter().chain(notes).collect()
+    }
+
+    fn encrypted() -> ShardHeader {
+        let Record::Shard(header) = records()[0] else { panic!("the first is a shard") };
+        ShardHeader { is_encrypted: true, compression: Compression::Zstd, ..header }
+    }
+
+    #[test]
+    fn records_of_encrypted_shards_are_stable_and_depend_on_the_secret() {
+        let (header, mut bytes) = (encrypted(), Vec::new());
+        seal().write(9, 800, &Record::Shard(header), &mut bytes);
+        let other = Seal::new(DriveId(7), &MaskKey::new(&[2; 32]));
+        assert_eq!(other.read(9, 800, &bytes), None);
+        assert_ne!(other.print_of(&header), seal().print_of(&header));
+        bytes.extend(seal().print_of(&header).0.to_be_bytes());
+        assert_eq!(blake3::hash(&bytes).to_hex()[..32], *"GOLDEN");
     }
 
     /// A released format does not change: these are the bytes on people's drives.
@@ -300,13 +365,13 @@ mod tests {
 
     #[test]
     fn a_record_is_one_only_where_it_was_written() {
-        for record in records() {
+        for record in records().into_iter().chain([Record::Shard(encrypted())]) {
             let mut bytes = Vec::new();
             seal().write(9, 800, &record, &mut bytes);
             assert_eq!(seal().read(9, 800, &bytes), Some(record));
             assert_eq!(seal().read(8, 800, &bytes), None);
             assert_eq!(seal().read(9, 808, &bytes), None);
-            assert_eq!(Seal::new(DriveId(8)).read(9, 800, &bytes), None);
+            assert_eq!(Seal::new(DriveId(8), &MASK).read(9, 800, &bytes), None);
             for at in 0..bytes.len() {
                 assert_eq!(seal().read(9, 800, &bytes[..at]), None);
                 bytes[at] ^= 4;
@@ -319,7 +384,8 @@ mod tests {
     #[test]
     fn shards_of_a_chunk_lie_side_by_side() {
         let Record::Shard(header) = records()[0] else { panic!("the first is a shard") };
-        let (first, last) = (seal().print(&header.key, 0), seal().print(&header.key, 255));
+        let (first, last) =
+            (seal().print(&header.key, 0, false), seal().print(&header.key, 255, false));
         assert_eq!((first.index(), last.index()), (0, 255));
         assert_eq!(last.0 - first.0, 255);
         assert_eq!(Print::new(last.0, 7).index(), 7);

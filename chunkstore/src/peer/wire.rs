@@ -280,6 +280,7 @@ mod tests {
     fn shard(index: u8) -> Shard {
         let body = Bytes::from(vec![index; 300]);
         let header = ShardHeader {
+            is_encrypted: false,
             key: key(),
             shape: Shape::new(Profile { data: 2, parity: 1 }, 300),
             compression: Compression::Plain,

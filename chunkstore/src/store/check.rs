@@ -3,7 +3,8 @@
 //!
 //! The index of each drive, made of its hints, is compared with one made of the packs alone; every
 //! shard's head is read, and deep, every byte: each shard by its own hash, and the chunk by its
-//! SHA-256 wherever enough of it lies here.
+//! SHA-256 wherever enough of it lies here. An encrypted chunk is checked by the digest of its
+//! envelope, which needs no key.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -156,22 +157,26 @@ impl Inner {
                 Ok(header) if deep => {
                     page.rotten += u64::from(super::read::read_checked(drive, &held).is_err());
                     if self.is_first(at, &held, &header.key) {
-                        keys.insert(header.key);
+                        keys.insert((header.key, header.is_encrypted));
                     }
                 }
                 Ok(_) => {}
                 Err(ReadError::Rotten | ReadError::Io(_)) => page.rotten += 1,
             }
         }
-        for key in keys {
+        for (key, is_encrypted) in keys {
             let sources = self.sources(&key);
             if !self.is_enough(&sources) {
                 continue;
             }
             page.whole_chunks += 1;
-            let (plain, is_damaged) = self.read_chunk(&key, &sources);
-            let is_right = plain.is_ok_and(|chunk| node_base::sha256(&chunk.plain) == key.hash);
-            if !is_right || is_damaged {
+            let is_intact = if is_encrypted {
+                self.examine(&key).is_readable
+            } else {
+                let (plain, is_damaged) = self.read_chunk(&key, &sources);
+                !is_damaged && plain.is_ok_and(|chunk| node_base::sha256(&chunk.plain) == key.hash)
+            };
+            if !is_intact {
                 page.wrong.push(key);
             }
         }

@@ -6,6 +6,8 @@ use chunkstore_core::codec::CodecError;
 use chunkstore_core::payload::InvalidFrame;
 use node_base::Sha256;
 
+use crate::keys::KeyError;
+
 /// Why a chunk was not stored. Nothing of it counts as stored then; orphaned shards are collected.
 #[derive(Debug, thiserror::Error)]
 pub enum PutError {
@@ -24,6 +26,8 @@ pub enum PutError {
     Codec(#[from] CodecError),
     #[error("cannot create a compressor")]
     Compressor(#[source] io::Error),
+    #[error(transparent)]
+    Key(#[from] KeyError),
 }
 
 /// Why a chunk was not handed out.
@@ -39,6 +43,8 @@ pub enum GetError {
     Checksum,
     #[error("cannot read the chunk's shards")]
     Io(#[source] io::Error),
+    #[error(transparent)]
+    Key(#[from] KeyError),
 }
 
 impl GetError {
@@ -47,7 +53,7 @@ impl GetError {
     pub fn is_lost(&self) -> bool {
         match self {
             Self::NotFound | Self::Damaged { .. } | Self::Checksum => true,
-            Self::Unanswered { .. } | Self::Io(_) => false,
+            Self::Unanswered { .. } | Self::Io(_) | Self::Key(_) => false,
         }
     }
 }

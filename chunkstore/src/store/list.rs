@@ -30,6 +30,7 @@ pub struct Listed {
     pub shape: Shape,
     pub drive: DriveId,
     pub is_trashed: bool,
+    pub is_encrypted: bool,
 }
 
 /// Some shards, and where to go on; nothing behind the last.
@@ -72,6 +73,7 @@ impl Inner {
                         shape: header.shape,
                         drive: drive.id,
                         is_trashed: drive.is_trashed(held.print),
+                        is_encrypted: header.is_encrypted,
                     }),
                     Err(ReadError::Rotten) => self.note_nameless(drive, &held),
                     // It is known, and the others are to be listed all the same.

@@ -3,6 +3,7 @@
 pub(crate) mod care;
 pub(crate) mod check;
 mod doubts;
+mod encryption;
 pub(crate) mod error;
 pub(crate) mod fresh;
 pub(crate) mod layout;
@@ -24,7 +25,7 @@ pub(crate) mod write;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
 
 use chunkstore_core::decide;
 use chunkstore_core::pack::Packer;
@@ -38,6 +39,7 @@ use tokio::sync::Semaphore;
 use crate::drive::identity::OpenError;
 use crate::drive::index::Print;
 use crate::drive::{Drive, DriveSettings};
+use crate::keys::KeySource;
 use crate::peer::{Peers, Server};
 use crate::settings::{PACK_BYTES_MIN, Settings};
 use crate::transfers::Transfers;
@@ -68,6 +70,9 @@ pub(crate) struct Inner {
     refusing: Mutex<BTreeMap<DriveId, Instant>>,
     packers: Mutex<Vec<Packer>>,
     pub(crate) buffers: Buffers,
+    /// Memory for encrypted chunks that are being written.
+    envelopes: Buffers,
+    keys: Mutex<Option<Weak<dyn KeySource>>>,
     care: Mutex<BTreeMap<DriveId, scrub::Progress>>,
     /// Shards that were rotten when the node ended, each with the place of its drive.
     doubted: Mutex<Vec<(usize, Print)>>,
@@ -114,6 +119,8 @@ impl Store {
             refusing: Mutex::default(),
             packers: Mutex::default(),
             buffers: Buffers::keeping(BUFFERS_KEPT_MAX),
+            envelopes: Buffers::keeping(settings.in_flight_bytes as usize),
+            keys: Mutex::default(),
             care: Mutex::default(),
             doubted: Mutex::default(),
             fresh: fresh::Fresh::default(),
@@ -196,6 +203,7 @@ fn open_drives(
         let pack_max = reserve_bytes.max(PACK_BYTES_MIN);
         let settings = DriveSettings {
             cluster: settings.cluster,
+            mask: settings.mask.clone(),
             pack_bytes: settings.pack_bytes.min(pack_max),
             reserve_bytes,
         };

@@ -12,6 +12,7 @@ use node_base::{Duration, NodeId, Timestamp};
 use super::error::DeleteError;
 use super::{Inner, Store};
 use crate::drive::index::Note;
+use crate::drive::wipe::{Selection, WipeError};
 use crate::drive::{AppendError, ReadError, SyncFailed, Ticket};
 use crate::peer::{KEYS_MAX, Key, Request};
 
@@ -84,6 +85,30 @@ impl Store {
     /// When a drive cannot note it.
     pub async fn purge(&self, keys: Vec<ChunkKey>) -> Result<(), DeleteError> {
         self.0.end(keys).await
+    }
+
+    /// Removes purged shards of a selection from all files on this node's drives. Returns how many
+    /// selected shards remain because they are not purged. Safe to cancel and to repeat.
+    ///
+    /// # Errors
+    /// If a pack cannot be rewritten. The other packs are wiped regardless.
+    pub async fn wipe(&self, selection: Selection) -> Result<u64, WipeError> {
+        let wipes = self.0.drives.iter().map(|drive| drive.wipe(selection));
+        let remaining = join_all(wipes).await.into_iter().sum();
+        // Copying a shard can reveal that it is corrupt.
+        if self.0.drives.iter().any(|drive| !drive.rotten(1).is_empty()) {
+            self.0.want_survey();
+        }
+        remaining
+    }
+
+    /// Returns how many selected shards are in this node's packs, including purged ones.
+    ///
+    /// # Errors
+    /// If a pack cannot be read.
+    pub async fn count_records(&self, selection: Selection) -> Result<u64, WipeError> {
+        let counts = self.0.drives.iter().map(|drive| drive.count_records(selection));
+        join_all(counts).await.into_iter().sum()
     }
 
     /// Ends chunks that nobody was told of, on all nodes: what was written for nothing. Nodes that

@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use chunkstore_core::gather::Whole;
 use chunkstore_core::shard::ChunkKey;
 use node_base::{Generation, NodeId, Sha256, TenantId};
 use node_world::Class;
 
 use super::error::{GetError, PutError};
-use super::read::plain_of;
+use super::read::whole_of;
 use super::write::{NewChunk, StoredChunk};
 use super::{Store, stats};
 
@@ -36,13 +37,26 @@ impl Store {
     /// Damage that is found on the way is mended in the background.
     ///
     /// # Errors
-    /// When the chunk is not here, or too little of it.
+    /// When the chunk is not here, or too little of it, or its key is unavailable.
     pub async fn get_behind(&self, key: &ChunkKey) -> Result<Bytes, GetError> {
+        let whole = self.collect_behind(key).await?;
+        Ok(Box::pin(self.0.content_of(whole)).await?.plain)
+    }
+
+    /// Checks that a chunk can be reconstructed. Needs no key.
+    ///
+    /// # Errors
+    /// If too few intact shards were found.
+    pub async fn probe(&self, key: &ChunkKey) -> Result<(), GetError> {
+        self.collect_behind(key).await.map(drop)
+    }
+
+    async fn collect_behind(&self, key: &ChunkKey) -> Result<Whole, GetError> {
         let collected = self.0.collect(*key, Class::ShardBackground).await;
         if collected.is_damaged {
             self.0.mend_soon(*key);
         }
-        plain_of(collected)
+        whole_of(collected)
     }
 
     /// Reads a chunk of about `size` bytes and stores it again under `generation`, by the newest

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use chunkstore_core::pack::unpack;
+use chunkstore_core::gather::Whole;
 use chunkstore_core::shard::{ChunkKey, ShardHeader};
 use chunkstore_core::stripe::Assembly;
-use node_base::{DriveId, sha256};
+use node_base::DriveId;
 
 use super::read::read_checked;
 use super::{Inner, Store};
@@ -20,7 +20,7 @@ pub struct Verdict {
     pub rotten: Vec<(u8, DriveId)>,
     /// Indexes of which no sound shard is here.
     pub missing: Vec<u8>,
-    /// Whether the sound shards give back bytes of the chunk's hash.
+    /// Whether the sound shards give back bytes of the chunk's hash, or an intact envelope.
     pub is_readable: bool,
 }
 
@@ -34,7 +34,7 @@ impl Store {
 
 impl Inner {
     /// Reads and checks every shard; blocks.
-    fn examine(&self, key: &ChunkKey) -> Verdict {
+    pub(super) fn examine(&self, key: &ChunkKey) -> Verdict {
         let mut verdict = Verdict::default();
         let mut reading: Option<(ShardHeader, Assembly)> = None;
         let mut indexes = BTreeSet::new();
@@ -60,10 +60,8 @@ impl Inner {
         let Some((header, assembly)) = reading else { return verdict };
         let all = 0..u8::try_from(header.shape.shards()).unwrap_or(u8::MAX);
         verdict.missing = all.filter(|index| !indexes.contains(index)).collect();
-        verdict.is_readable = assembly.finish().is_ok_and(|stored| {
-            let plain = unpack(header.compression, header.plain_len, stored);
-            plain.is_ok_and(|plain| sha256(&plain) == key.hash)
-        });
+        verdict.is_readable =
+            assembly.finish().is_ok_and(|stored| Whole::verify(header, stored).is_some());
         verdict
     }
 }

@@ -1,10 +1,11 @@
-//! Storing chunks: hash, pack, code and write in one go, then wait until enough of it is durable.
+//! Storing chunks: hash, pack, encrypt, code and write, then wait until enough of it is durable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use chunkstore_core::decide::{is_acknowledged, is_reachable};
+use chunkstore_core::envelope::{self, DataKey};
 use chunkstore_core::pack::Packer;
 use chunkstore_core::payload::{Decoded, Payload};
 use chunkstore_core::shard::{ChunkKey, ShardHeader, checksum};
@@ -14,6 +15,7 @@ use node_base::limits::CHUNK_MAX;
 use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId, sha256_each};
 use node_world::Class;
 
+use super::encryption::WriteKey;
 use super::error::PutError;
 use super::fresh::Writing;
 use super::{Inner, Store, held};
@@ -89,20 +91,21 @@ impl Inner {
         chunks: Vec<NewChunk>,
         class: Class,
     ) -> Vec<Result<StoredChunk, PutError>> {
+        let keys = self.write_keys(&chunks).await;
         let bytes = chunks.iter().map(|chunk| chunk.payload.weight().min(CHUNK_MAX)).sum::<usize>();
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(self.settings.in_flight_bytes);
         // The semaphore is never closed.
         let in_flight = Arc::clone(&self.writing).acquire_many_owned(bytes).await;
         let inner = Arc::clone(&self);
         if self.layout().is_shared(self.settings.node) {
-            let batch = self.world.blocking(move || Batch::code_all(inner, chunks)).await;
+            let batch = self.world.blocking(move || Batch::code_all(inner, chunks, keys)).await;
             let until_written = (in_flight, batch.begin());
             let coded = |chunk: Coded| (chunk.stored, chunk.shape);
             let chunks = batch.chunks.into_iter().map(|chunk| chunk.map(coded)).collect();
             return spread(Arc::clone(&self), chunks, batch.pending, class, until_written).await;
         }
         let write = move || {
-            let batch = Batch::code_all(inner, chunks);
+            let batch = Batch::code_all(inner, chunks, keys);
             let writing = batch.begin();
             (batch.write(), writing)
         };
@@ -161,7 +164,7 @@ struct Written {
 
 impl Batch {
     /// Makes the shards of all chunks; blocks.
-    fn code_all(inner: Arc<Inner>, chunks: Vec<NewChunk>) -> Self {
+    fn code_all(inner: Arc<Inner>, chunks: Vec<NewChunk>, keys: Vec<WriteKey>) -> Self {
         let (layout, drives) = (inner.layout(), inner.drives.len());
         let mut suspects: BTreeSet<usize> = (0..drives).collect();
         suspects.retain(|drive| inner.drives[*drive].is_suspect());
@@ -183,9 +186,10 @@ impl Batch {
                 let decoded: Vec<_> = chunks.iter().map(|chunk| chunk.payload.decode()).collect();
                 let plain = decoded.iter().map(|it| it.as_ref().map_or(&[][..], |it| &it.plain));
                 let hashes = sha256_each(plain);
-                for ((chunk, decoded), hash) in chunks.iter().zip(decoded).zip(hashes) {
+                let contents = decoded.into_iter().zip(hashes);
+                for ((chunk, key), (decoded, hash)) in chunks.iter().zip(keys).zip(contents) {
                     let coded = decoded.map_err(PutError::from).and_then(|decoded| {
-                        batch.code(layout.current(), &mut packer, chunk, decoded, hash)
+                        batch.code(layout.current(), &mut packer, chunk, decoded, hash, key?)
                     });
                     batch.chunks.push(coded);
                 }
@@ -214,6 +218,7 @@ impl Batch {
         chunk: &NewChunk,
         Decoded { plain, packed }: Decoded,
         hash: Sha256,
+        data_key: Option<DataKey>,
     ) -> Result<Coded, PutError> {
         let size = plain.len();
         if !(1..=CHUNK_MAX).contains(&size) {
@@ -224,9 +229,14 @@ impl Batch {
         }
         let key = ChunkKey { tenant: chunk.tenant, hash, generation: chunk.generation };
         let packed = packed.unwrap_or_else(|| packer.pack(&plain));
+        let (compression, is_encrypted) = (packed.compression, data_key.is_some());
+        let stored = match data_key {
+            Some(data_key) => envelope::seal(&data_key, &key, &packed, &self.inner.envelopes),
+            None => packed.bytes,
+        };
         let profile = map.profile();
-        let shape = Shape::new(profile, packed.bytes.len());
-        let shards = encode(shape, &packed.bytes, &self.inner.buffers)?;
+        let shape = Shape::new(profile, stored.len());
+        let shards = encode(shape, &stored, &self.inner.buffers)?;
         let of_copies = checksum(&shards[0]);
         for (index, body) in shards.into_iter().enumerate() {
             let checksum = match shape.form {
@@ -234,10 +244,17 @@ impl Batch {
                 Form::Stripe if index == 0 => of_copies,
                 Form::Stripe => checksum(&body),
             };
-            let compression = packed.compression;
             // A profile has fewer than 256 shards.
             let index = index as u8;
-            let header = ShardHeader { key, shape, compression, index, plain_len: size, checksum };
+            let header = ShardHeader {
+                key,
+                shape,
+                compression,
+                is_encrypted,
+                index,
+                plain_len: size,
+                checksum,
+            };
             self.pending.push(Pending { chunk: self.chunks.len(), header, body });
         }
         let stored_size = (shape.shards() * shape.shard_len()) as u64;

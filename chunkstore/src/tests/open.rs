@@ -112,7 +112,9 @@ fn an_index_made_from_hints_or_from_the_packs_alone_is_the_one_that_was() {
                     store.purge(keys[40..60].to_vec()).await.expect("noted");
                     assert!(store.compact().await.compacted_packs > 0);
                 }
-                let settings = DriveSettings { cluster: 0, pack_bytes: 1 << 19, reserve_bytes: 0 };
+                let mask = super::settings().mask;
+                let settings =
+                    DriveSettings { cluster: 0, mask, pack_bytes: 1 << 19, reserve_bytes: 0 };
                 // The live store is left open: what it has in memory is compared.
                 let old = std::sync::Arc::clone(&store.0.drives[0]);
                 drop(store);

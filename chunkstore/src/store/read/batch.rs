@@ -9,13 +9,12 @@ use std::sync::Arc;
 use chunkstore_core::pack::unpack;
 use chunkstore_core::shard::ChunkKey;
 use futures_util::future::join_all;
-use node_base::buffer::Buffers;
 use node_base::limits::CHUNK_MAX;
 use node_base::sha256_each;
 
 use super::{REMOTE_GUESS, Reading, VerifiedChunk, on_drives};
 use crate::drive::Held;
-use crate::peer::{Fetch, KEYS_MAX, Shard};
+use crate::peer::{Fetch, KEYS_MAX};
 use crate::store::error::GetError;
 use crate::store::{Inner, Store};
 
@@ -103,8 +102,8 @@ impl Inner {
             .flat_map(|fetch| &fetch.shards)
             .map(|(header, _)| header.plain_len)
             .sum();
-        let buffers = self.buffers.clone();
-        let verify = move || verify_all(partials, fetches, &buffers);
+        let inner = Arc::clone(self);
+        let verify = move || verify_all(partials, fetches, &inner);
         let is_small = plain_bytes <= INLINE_BYTES_MAX;
         let verified = if is_small { verify() } else { self.world.blocking(verify).await };
         for (position, chunk) in verified {
@@ -124,7 +123,7 @@ impl Inner {
             let result = if reading.is_damaged {
                 None
             } else if is_enough {
-                reading.plain(&key).ok()
+                reading.plain(&key, self).ok()
             } else {
                 let mut indexes: Vec<u8> = sources.iter().map(|(_, at)| at.print.index()).collect();
                 indexes.sort_unstable();
@@ -139,28 +138,31 @@ impl Inner {
     }
 }
 
-/// Returns the chunks that match their SHA-256, each with its position in the batch.
+/// Returns the chunks that match their SHA-256 or tag, each with its position in the batch.
 fn verify_all(
     partials: Vec<Partial>,
     fetches: Vec<Fetch>,
-    buffers: &Buffers,
+    store: &Inner,
 ) -> Vec<(usize, VerifiedChunk)> {
-    let mut decoded = Vec::with_capacity(partials.len());
-    for (Partial { position, key, reading }, fetch) in partials.into_iter().zip(fetches) {
-        if let Some(chunk) = decode(reading, fetch.shards, buffers) {
+    let (mut decoded, mut verified) = (Vec::new(), Vec::with_capacity(partials.len()));
+    for (Partial { position, key, mut reading }, fetch) in partials.into_iter().zip(fetches) {
+        for (header, body) in fetch.shards {
+            reading.take(header, &body, &store.buffers);
+        }
+        if reading.assembly.as_ref().is_some_and(|(header, _)| header.is_encrypted) {
+            verified.extend(reading.plain(&key, store).ok().map(|chunk| (position, chunk)));
+        } else if let Some(chunk) = decode(reading) {
             decoded.push((position, key.hash, chunk));
         }
     }
     let hashes = sha256_each(decoded.iter().map(|(_, _, chunk)| &chunk.plain[..]));
     let intact = decoded.into_iter().zip(hashes).filter(|((_, wanted, _), hash)| wanted == hash);
-    intact.map(|((position, _, chunk), _)| (position, chunk)).collect()
+    verified.extend(intact.map(|((position, _, chunk), _)| (position, chunk)));
+    verified
 }
 
 /// Restores a chunk from its local and remote shards. The result is not verified yet.
-fn decode(mut reading: Reading, shards: Vec<Shard>, buffers: &Buffers) -> Option<VerifiedChunk> {
-    for (header, body) in shards {
-        reading.take(header, &body, buffers);
-    }
+fn decode(reading: Reading) -> Option<VerifiedChunk> {
     let (header, assembly) = reading.assembly?;
     let stored = assembly.finish().ok()?;
     let plain = unpack(header.compression, header.plain_len, stored.clone()).ok()?;

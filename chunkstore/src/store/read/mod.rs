@@ -2,7 +2,8 @@
 //!
 //! A shard that is the whole of the stored chunk is checked against its own checksum, which was
 //! computed when the chunk's SHA-256 had been, from the same bytes; what is put together of several
-//! is hashed again and compared with the chunk's own hash.
+//! is hashed again and compared with the chunk's own hash. An encrypted chunk is verified by its
+//! authentication tag instead.
 
 mod batch;
 
@@ -10,6 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use chunkstore_core::gather::Whole;
 use chunkstore_core::pack::{Compression, unpack};
 use chunkstore_core::shard::{ChunkKey, ShardHeader};
 use chunkstore_core::stripe::Assembly;
@@ -23,6 +25,7 @@ use tokio::sync::SemaphorePermit;
 use super::error::GetError;
 use super::{Inner, Store};
 use crate::drive::{Drive, Held, ReadError};
+use crate::keys::KeyError;
 use crate::peer::Collected;
 
 /// What a chunk that lies on other nodes alone is taken for, in bytes.
@@ -37,7 +40,7 @@ pub struct VerifiedChunk {
 }
 
 impl VerifiedChunk {
-    fn new(compression: Compression, stored: Bytes, plain: Bytes) -> Self {
+    pub(super) fn new(compression: Compression, stored: Bytes, plain: Bytes) -> Self {
         Self { plain, zstd: (compression == Compression::Zstd).then_some(stored) }
     }
 }
@@ -46,7 +49,7 @@ impl Store {
     /// The plain bytes of a chunk. Damage that is found on the way is mended in the background.
     ///
     /// # Errors
-    /// When the chunk is not here, or too little of it.
+    /// When the chunk is not here, or too little of it, or its key is unavailable.
     pub async fn get(&self, key: &ChunkKey) -> Result<Bytes, GetError> {
         self.get_many(vec![*key]).await.pop().unwrap_or(Err(GetError::NotFound))
     }
@@ -68,22 +71,31 @@ impl Store {
         }
         let inner = Arc::clone(&self.0);
         let sources: Vec<_> = keys.iter().map(|key| inner.sources(key)).collect();
-        let _in_flight = self.0.reading_room(sources.iter().map(|of| on_drives(of)).sum()).await;
+        let in_flight = self.0.reading_room(sources.iter().map(|of| on_drives(of)).sum()).await;
         let read = move || {
             let each = keys.into_iter().zip(sources);
             each.map(|(key, sources)| (key, inner.read_chunk(&key, &sources))).collect()
         };
         let read: Vec<(ChunkKey, (_, bool))> = self.0.world.blocking(read).await;
-        let each = read.into_iter().map(|(key, (plain, is_damaged))| {
+        drop(in_flight);
+        let (mut chunks, mut retries) = (Vec::with_capacity(read.len()), Vec::new());
+        for (position, (key, (chunk, is_damaged))) in read.into_iter().enumerate() {
             if is_damaged {
                 self.0.mend_soon(key);
             }
-            plain
-        });
-        each.collect()
+            if matches!(chunk, Err(GetError::Key(_))) {
+                retries.push(async move { (position, self.get_shared(key).await) });
+            }
+            chunks.push(chunk);
+        }
+        for (position, chunk) in join_all(retries).await {
+            chunks[position] = chunk;
+        }
+        chunks
     }
 
     /// The same where other nodes have shards: this one's own are enough, or theirs are asked for.
+    /// Also the path for chunks that no cached key decrypts.
     async fn get_shared(&self, key: ChunkKey) -> Result<VerifiedChunk, GetError> {
         let sources = self.0.sources(&key);
         // What others have of it is as long again, or not known yet.
@@ -153,7 +165,10 @@ impl Inner {
         }
         let collected = self.collect(key, Class::ShardForeground).await;
         let is_damaged = collected.is_damaged;
-        (chunk_of(collected), is_damaged)
+        match whole_of(collected) {
+            Ok(whole) => (Box::pin(self.content_of(whole)).await, is_damaged),
+            Err(error) => (Err(error), is_damaged),
+        }
     }
 
     /// Whether these shards, if they are sound, give their chunk back; blocks.
@@ -177,12 +192,14 @@ impl Inner {
         // does not come out is each one looked at.
         let reading = self.read_shards(sources, false);
         let is_damaged = reading.is_damaged;
-        if let Ok(plain) = reading.plain(key) {
-            return (Ok(plain), is_damaged);
+        if let result @ (Ok(_) | Err(GetError::Key(KeyError::Unavailable(_)))) =
+            reading.plain(key, self)
+        {
+            return (result, is_damaged);
         }
         let reading = self.read_shards(sources, true);
         let is_damaged = reading.is_damaged;
-        (reading.plain(key), is_damaged)
+        (reading.plain(key, self), is_damaged)
     }
 
     fn read_shards(&self, sources: &[(usize, Held)], check: bool) -> Reading {
@@ -218,16 +235,10 @@ impl Inner {
 }
 
 /// The chunk that was put together of what several nodes have, or why there is none.
-pub(super) fn plain_of(collected: Collected) -> Result<Bytes, GetError> {
-    chunk_of(collected).map(|chunk| chunk.plain)
-}
-
-fn chunk_of(collected: Collected) -> Result<VerifiedChunk, GetError> {
+pub(super) fn whole_of(collected: Collected) -> Result<Whole, GetError> {
     let Collected { whole, sound, needed, silent, is_damaged } = collected;
     match (whole, needed) {
-        (Some(whole), _) => {
-            Ok(VerifiedChunk::new(whole.header.compression, whole.stored, whole.plain))
-        }
+        (Some(whole), _) => Ok(whole),
         (None, needed) if silent > 0 => Err(GetError::Unanswered { silent, sound, needed }),
         (None, Some(needed)) => Err(GetError::Damaged { sound, needed }),
         (None, None) if is_damaged => Err(GetError::Damaged { sound, needed: 1 }),
@@ -269,7 +280,7 @@ impl Reading {
         }
     }
 
-    fn plain(self, key: &ChunkKey) -> Result<VerifiedChunk, GetError> {
+    fn plain(self, key: &ChunkKey, store: &Inner) -> Result<VerifiedChunk, GetError> {
         let Some((header, assembly)) = self.assembly else {
             return Err(self
                 .failed
@@ -278,6 +289,9 @@ impl Reading {
         if !assembly.is_enough() {
             let damaged = GetError::Damaged { sound: self.sound, needed: header.shape.needed() };
             return Err(self.failed.map_or(damaged, GetError::Io));
+        }
+        if header.is_encrypted {
+            return store.decrypt_cached(&ShardHeader { key: *key, ..header }, assembly);
         }
         let stored = assembly.finish().map_err(|_| GetError::Checksum)?;
         let is_checked = header.shape.needed() == 1
