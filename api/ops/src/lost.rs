@@ -83,7 +83,7 @@ async fn search(ops: &Ops, walk: &mut Walk) -> Result<(), OpError> {
         let is_small = (chunk.size as usize) < STRIPE_MIN;
         let needed = if is_small { 1 } else { usize::from(chunk.profile.data) };
         let may_be_lost = sound < needed;
-        if may_be_lost && ops.store.get_behind(key).await.is_err_and(|error| error.is_lost()) {
+        if may_be_lost && ops.store.probe(key).await.is_err_and(|error| error.is_lost()) {
             lost.push(*key);
         }
     }
@@ -104,7 +104,7 @@ async fn look_again(ops: &Ops, walk: &mut Walk) -> Result<(), OpError> {
     let Some(sound) = ops.store.sound_shards(&keys).await else { return Ok(()) };
     let mut found = Vec::new();
     for (key, _) in keys.into_iter().zip(sound).filter(|(_, sound)| *sound > 0) {
-        if ops.store.get_behind(&key).await.is_ok() {
+        if ops.store.probe(&key).await.is_ok() {
             found.push(key);
         }
     }

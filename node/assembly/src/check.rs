@@ -86,7 +86,7 @@ pub async fn check(
     let cluster = agreement.read(cluster_of).await.unwrap_or_default();
     let (mut drives, mut chunks) = (None, None);
     if let Some(cluster) = cluster {
-        match open_store(world, settings, node, cluster).await {
+        match open_store(world, settings, node, cluster.id, &cluster.cursor_key).await {
             Ok(store) => {
                 drives = Some(Ok(store.check(deep, progress).await));
                 chunks = look_up(&mut agreement, &store).await.unwrap_or_default();

@@ -215,7 +215,7 @@ impl Node {
         let lease = start_node(&world, &raft, node, settings, &addresses).await?;
         let state = ClusterCommand::StateRelease { release: release.clone() };
         insist(&world, &raft, node, Command::Cluster(state)).await?;
-        let store = open_store(&world, settings, node, cluster.id).await?;
+        let store = open_store(&world, settings, node, cluster.id, &cluster.cursor_key).await?;
         let ops = Ops::new(OpsParts {
             node,
             world: world.clone(),
@@ -451,11 +451,13 @@ async fn open_store(
     settings: &Settings,
     node: NodeId,
     cluster: u128,
+    cluster_secret: &[u8; 32],
 ) -> Result<Store, StartError> {
     let folders = settings.data_dirs.iter().map(|folder| folder.join("chunks")).collect();
     let chunks = &settings.chunks;
     let settings = chunkstore::Settings {
         cluster,
+        mask: chunkstore::MaskKey::new(cluster_secret),
         node,
         zone: settings.zone.clone(),
         pack_bytes: chunks.pack_bytes,

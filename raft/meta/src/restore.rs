@@ -218,9 +218,9 @@ fn count_chunks(tables: &mut dyn Writer) -> Result<(), TableError> {
 ///
 /// # Errors
 /// When they are of none.
-pub fn cluster_of(tables: &dyn Reader) -> Result<u128, TableError> {
+pub fn cluster_of(tables: &dyn Reader) -> Result<table::cluster::Cluster, TableError> {
     let cluster = table::get::<Clusters>(tables, &())?;
-    Ok(cluster.ok_or(TableError::Invariant("the cluster record is missing"))?.id)
+    cluster.ok_or(TableError::Invariant("the cluster record is missing"))
 }
 
 #[cfg(test)]
