@@ -16,6 +16,7 @@ pub mod content_rule;
 pub mod conversion;
 pub mod credential;
 pub mod dav;
+pub mod deletion;
 pub mod derived;
 pub mod directory_sync;
 pub mod editor;
@@ -109,6 +110,7 @@ pub enum Command {
     DirectorySync(directory_sync::DirectorySyncCommand),
     Key(keys::KeyCommand),
     Conversion(conversion::ConversionCommand),
+    Deletion(deletion::DeletionCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -148,6 +150,7 @@ impl Command {
             Self::SecondFactor(command) => command.spec(),
             Self::Dav(command) => command.spec(),
             Self::Editor(command) => command.spec(),
+            Self::Deletion(command) => command.spec(),
             Self::Derived(command) => command.spec(),
             Self::Access(command) => command.spec(),
             Self::Audit(command) => command.spec(),

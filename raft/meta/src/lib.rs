@@ -20,6 +20,7 @@ mod counted;
 #[cfg(test)]
 mod fixture;
 pub mod format;
+pub mod hidden;
 pub mod keys;
 pub mod outcome;
 mod overlay;

@@ -333,6 +333,8 @@ pub enum Refusal {
     PermissionsMirrored,
     #[error("a connector would restore the permissions that it had before the move")]
     MoveChangesMirroredPermissions,
+    #[error(transparent)]
+    Deletion(crate::table::deletion::DeletionRefusal),
 }
 
 /// How full a quota is, for who may know: what others use is not told.

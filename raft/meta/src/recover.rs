@@ -54,6 +54,7 @@ pub fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<(), Tab
     table::put::<Nodes>(tables, &(survivor.0,), &own)?;
     close_leases(tables)?;
     renew_feeds(tables, recovery.at)?;
+    crate::apply::deletion::restart_grace(tables, recovery.at)?;
     clear::<Authorities>(tables)?;
     if let Some(authority) = &recovery.authority {
         table::put::<Authorities>(tables, &(), authority)?;

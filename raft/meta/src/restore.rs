@@ -103,7 +103,9 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
     table::put::<LastBackup>(tables, &(), &founding.backup_at)?;
     table::put::<PausedIntegrations>(tables, &(), &Integration::ALL.to_vec())?;
-    reset_connectors(tables, cluster.log_time)?;
+    crate::apply::deletion::restart_grace(tables, cluster.log_time)?;
+    let hidden = crate::staging::hidden_tenants(tables)?;
+    crate::hidden::write(tables, &hidden, |tables| reset_connectors(tables, cluster.log_time))?;
     clear::<Maps>(tables)?;
     clear::<Nodes>(tables)?;
     clear::<Releases>(tables)?;
@@ -118,7 +120,7 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     clear::<Lost>(tables)?;
     close_leases(tables)?;
     renew_feeds(tables, founding.at)?;
-    drop_condemned(tables)?;
+    crate::hidden::write(tables, &hidden, drop_condemned)?;
     count_chunks(tables)
 }
 

@@ -12,8 +12,9 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::JobId;
+use node_base::{JobId, TenantId};
 
+use crate::hidden;
 use crate::overlay::scan_over;
 use crate::table::job::{LayerState, RawKey, StagedRows, StagingLayers};
 use crate::table::{self, Table};
@@ -24,7 +25,7 @@ use crate::tables::{Changes, Reader, TableError, Visitor, Writer};
 const PAGE_MIN: usize = 4;
 const PAGE_MAX: usize = 1_024;
 
-/// Runs a query on the tables with all committed layers applied.
+/// Runs a query on the tables with all committed layers applied, and without hidden tenants.
 ///
 /// # Errors
 /// Returns the query's error, or that of the tables.
@@ -33,22 +34,26 @@ pub fn read<T>(
     query: impl FnOnce(&dyn Reader) -> Result<T, TableError>,
 ) -> Result<T, TableError> {
     let layers = Layers::of(tables)?;
-    if layers.committed.is_empty() {
-        return query(tables);
-    }
-    query(&View { base: tables, jobs: &layers.committed })
+    let view = View { base: tables, jobs: &layers.committed };
+    hidden::read(if layers.committed.is_empty() { tables } else { &view }, &layers.hidden, query)
 }
 
 /// Runs a command on the tables with all committed layers applied.
 pub(crate) fn write<T>(
     tables: &mut dyn Writer,
+    sees_hidden: bool,
     command: impl FnOnce(&mut dyn Writer) -> Result<T, TableError>,
 ) -> Result<T, TableError> {
     let layers = Layers::of(tables)?;
+    let tenants = if sees_hidden { Vec::new() } else { layers.hidden.clone() };
     if layers.committed.is_empty() && layers.open.is_empty() {
-        return command(tables);
+        return hidden::write(tables, &tenants, command);
     }
-    command(&mut WriteThrough { base: tables, layers })
+    hidden::write(&mut WriteThrough { base: tables, layers }, &tenants, command)
+}
+
+pub(crate) fn hidden_tenants(tables: &dyn Reader) -> Result<Vec<TenantId>, TableError> {
+    Ok(Layers::of(tables)?.hidden)
 }
 
 /// Applies a change that a command makes to a real row to its staged replacements too, so that
@@ -71,24 +76,27 @@ pub(crate) fn amend<T: Table>(
     Ok(())
 }
 
+#[derive(Default)]
 struct Layers {
     /// In commit order: a later layer overrides an earlier one.
     committed: Vec<JobId>,
     open: Vec<JobId>,
+    hidden: Vec<TenantId>,
 }
 
 impl Layers {
     fn of(tables: &dyn Reader) -> Result<Self, TableError> {
-        let (mut committed, mut open) = (Vec::new(), Vec::new());
+        let (mut committed, mut open, mut hidden) = (Vec::new(), Vec::new(), Vec::new());
         for ((job,), state) in table::all::<StagingLayers>(tables, &())? {
             match state {
                 LayerState::Open => open.push(job),
                 LayerState::Stale => {}
+                LayerState::Hides(tenant) => hidden.push(tenant),
                 LayerState::Committed(index) => committed.push((index, job)),
             }
         }
         committed.sort_unstable();
-        Ok(Self { committed: committed.into_iter().map(|(_, job)| job).collect(), open })
+        Ok(Self { committed: committed.into_iter().map(|(_, job)| job).collect(), open, hidden })
     }
 }
 
@@ -263,7 +271,7 @@ impl<'a> WriteThrough<'a> {
         index: u64,
     ) -> Result<Self, TableError> {
         table::put::<StagingLayers>(base, &(job,), &LayerState::Committed(index))?;
-        Ok(Self { base, layers: Layers { committed: vec![job], open: Vec::new() } })
+        Ok(Self { base, layers: Layers { committed: vec![job], ..Layers::default() } })
     }
 
     fn view(&self) -> View<'_> {

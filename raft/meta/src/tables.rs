@@ -52,6 +52,10 @@ pub trait Reader {
     fn scan(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError>;
     /// Visits the rows of `from..to` in the reverse order.
     fn scan_back(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError>;
+    /// Returns the tables below, if this reader filters out [hidden](crate::hidden) tenants.
+    fn unfiltered(&self) -> Option<&dyn Reader> {
+        None
+    }
 }
 
 /// The one write transaction. It reads what it has written.

@@ -113,6 +113,9 @@ pub(crate) fn record_for(
     draft: Draft,
     origin: Option<Origin>,
 ) -> Result<(), Stop> {
+    if matches!(step.caller, crate::Caller::Node(_)) && super::deletion::is_gone(step, tenant)? {
+        return Ok(());
+    }
     let origin = origin.or_else(|| step.caller.actor().map(Origin::from)).unwrap_or(Origin {
         actor: EventActor::Node,
         user: None,

@@ -16,6 +16,7 @@ mod content_rule;
 pub(crate) mod conversion;
 pub(crate) mod credential;
 pub(crate) mod dav;
+pub(crate) mod deletion;
 pub(crate) mod derived;
 mod editor;
 pub(crate) mod feed;
@@ -181,7 +182,8 @@ pub fn apply(
     index: u64,
     proposal: &Proposal,
 ) -> Result<Outcome, TableError> {
-    crate::staging::write(tables, |tables| apply_to(tables, index, proposal))
+    let sees_hidden = crate::hidden::is_exempt(&proposal.command);
+    crate::staging::write(tables, sees_hidden, |tables| apply_to(tables, index, proposal))
 }
 
 fn apply_to(
@@ -206,6 +208,7 @@ fn apply_to(
     let outcome = step.attempt(|step| {
         admit(step, &proposal.command)?;
         levels::require(step, proposal.level())?;
+        deletion::require_tenant(step, &proposal.command)?;
         credential::delegation::check(step, &proposal.command)?;
         run(step, &proposal.command)
     })?;
@@ -251,6 +254,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Conversion(command) => conversion::run(step, command),
         Command::Save(command) => save::run(step, command),
         Command::SecondFactor(command) => second_factor::run(step, command),
+        Command::Deletion(command) => deletion::run(step, command),
         Command::Derived(command) => derived::run(step, command),
         Command::Access(command) => tool_call::run(step, command),
         Command::Audit(command) => audit_trail::run(step, command),

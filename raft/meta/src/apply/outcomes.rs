@@ -71,6 +71,9 @@ pub(crate) fn remember(
 ) -> Result<(), TableError> {
     let is_forgotten = outcome.is_ok() && plant::on(Bug::ForgetOutcome);
     let Some((key, remember)) = key(proposal).filter(|_| !is_forgotten) else { return Ok(()) };
+    if outcome.is_err() && super::deletion::is_gone(step, key.0)? {
+        return Ok(());
+    }
     let refused = Err(Refusal::Withdrawn { at: step.index });
     store(step, key, remember, if outcome.is_ok() { outcome } else { &refused })
 }

@@ -16,6 +16,7 @@ pub mod content_rule;
 pub mod conversion;
 pub mod credential;
 pub mod dav;
+pub mod deletion;
 mod denied;
 pub mod departure;
 pub mod derived;

@@ -23,6 +23,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::conversion::TABLES,
     super::credential::TABLES,
     super::dav::TABLES,
+    super::deletion::TABLES,
     derived::TABLES,
     device::TABLES,
     super::directory_sync::TABLES,
@@ -93,6 +94,7 @@ static BY_KIND: [TableInfo; TABLE_COUNT] = {
 pub struct TableInfo {
     pub kind: Kind,
     pub name: &'static str,
+    pub(super) starts_with_tenant: bool,
     pub(super) parents: &'static [Relation],
     pub(super) check_key: fn(&[u8]) -> Result<(), FormatError>,
     check_row: fn(&[u8]) -> Result<(), FormatError>,
@@ -101,7 +103,8 @@ pub struct TableInfo {
 impl TableInfo {
     pub(super) const fn of<T: Table>(parents: &'static [Relation]) -> Self {
         let (check_key, check_row) = (check_key::<T::Key>, check_row::<T::Format>);
-        Self { kind: T::KIND, name: T::NAME, parents, check_key, check_row }
+        let starts_with_tenant = T::Key::STARTS_WITH_TENANT;
+        Self { kind: T::KIND, name: T::NAME, starts_with_tenant, parents, check_key, check_row }
     }
 }
 
@@ -118,13 +121,18 @@ pub fn definitions() -> impl Iterator<Item = &'static TableInfo> {
     BY_KIND.iter()
 }
 
+/// Returns the table of this kind.
+pub fn definition(kind: Kind) -> Option<&'static TableInfo> {
+    BY_KIND.get(BY_KIND.binary_search_by_key(&kind, |table| table.kind).ok()?)
+}
+
 /// Decodes a row and returns the name of its table.
 ///
 /// # Errors
 /// If the row does not decode or belongs to no known table.
 pub fn check(key: &[u8], value: &[u8]) -> Result<&'static str, TableError> {
-    let at = kind_of(key).and_then(|kind| BY_KIND.binary_search_by_key(&kind, |of| of.kind).ok());
-    let table = &BY_KIND[at.ok_or(TableError::Invariant("a row belongs to no known table"))?];
+    let table = kind_of(key).and_then(definition);
+    let table = table.ok_or(TableError::Invariant("a row belongs to no known table"))?;
     let checked = (table.check_key)(key).and_then(|()| (table.check_row)(value));
     checked.map_err(|source| TableError::Row { table: table.name, source })?;
     Ok(table.name)

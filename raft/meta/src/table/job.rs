@@ -166,6 +166,8 @@ pub enum LayerState {
     Stale,
     /// Visible to all readers since this log index.
     Committed(u64),
+    /// Not a job's layer: it [hides](crate::hidden) this tenant. Needs feature level 3.
+    Hides(TenantId),
 }
 
 /// The encoded key of a row of another table. It is always the last part of a key.

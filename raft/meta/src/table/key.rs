@@ -42,12 +42,14 @@ impl<'a> KeyReader<'a> {
 
 /// One part of a key.
 pub trait Part: Sized {
+    const IS_TENANT: bool = false;
     fn write(&self, bytes: &mut Vec<u8>);
     fn read(reader: &mut KeyReader<'_>) -> Option<Self>;
 }
 
 /// A whole key, or the first parts of one.
 pub trait Key: Sized {
+    const STARTS_WITH_TENANT: bool = false;
     fn write(&self, bytes: &mut Vec<u8>);
     fn read(reader: &mut KeyReader<'_>) -> Option<Self>;
 }
@@ -89,12 +91,21 @@ ids_are_parts!(
     ProviderId,
     QuotaId,
     ShareId,
-    TenantId,
     UploadId,
     UserId,
     VectorPolicyId,
     VersionId
 );
+
+impl Part for TenantId {
+    const IS_TENANT: bool = true;
+    fn write(&self, bytes: &mut Vec<u8>) {
+        bytes.extend(self.to_bytes());
+    }
+    fn read(reader: &mut KeyReader<'_>) -> Option<Self> {
+        reader.array().map(Self::from_bytes)
+    }
+}
 
 macro_rules! numbers_are_parts {
     ($($number:ty),*) => {$(
@@ -170,6 +181,7 @@ impl Key for () {
 macro_rules! tuples_are_keys {
     ($($part:ident $at:tt),*) => {
         impl<$($part: Part),*> Key for ($($part,)*) {
+            const STARTS_WITH_TENANT: bool = A::IS_TENANT;
             fn write(&self, bytes: &mut Vec<u8>) {
                 $(self.$at.write(bytes);)*
             }

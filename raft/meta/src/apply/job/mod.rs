@@ -188,7 +188,7 @@ fn claim(step: &mut Step<'_>, id: JobId, stalled_at: Option<u64>) -> Result<u64,
 }
 
 /// Runs a holder's command if its lease is the current one, and renews the lease.
-fn with_lease(
+pub(crate) fn with_lease(
     step: &mut Step<'_>,
     lease: JobLease,
     work: impl FnOnce(&mut Step<'_>, &mut Job) -> Result<(), Stop>,
@@ -226,7 +226,7 @@ fn note(step: &mut Step<'_>, id: JobId, job: &mut Job, report: &JobReport) -> Re
     Ok(())
 }
 
-fn note_success(job: &mut Job) {
+pub(crate) fn note_success(job: &mut Job) {
     if !job.state.is_final() {
         (job.failed_attempts, job.failure) = (0, None);
     }

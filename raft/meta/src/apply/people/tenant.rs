@@ -10,6 +10,7 @@ use crate::caller::Caller;
 use crate::command::TenantSettingsChange;
 use crate::outcome::{Answer, Noun, Refusal};
 use crate::table::audit::Category;
+use crate::table::deletion::{DeletionRefusal, TenantDeletions};
 use crate::table::people::{Partner, Partners, Standing, Tenant, TenantSettings, Tenants, Users};
 use crate::table::{self};
 
@@ -38,7 +39,7 @@ pub(super) fn create_partner(
 }
 
 /// Refuses a suspension that covers the caller, or a user with a higher role.
-fn require_no_lockout(
+pub(crate) fn require_no_lockout(
     step: &Step<'_>,
     standing: Option<Standing>,
     covers: impl Fn(TenantId, &Tenant) -> bool,
@@ -173,6 +174,11 @@ pub(super) fn update_tenant(
     }
     require_no_lockout(step, standing, |id, _| id == tenant)?;
     access::require_row::<Tenants>(step, &row)?;
+    if standing == Some(Standing::Active)
+        && table::has::<TenantDeletions>(step.reader(), &(tenant,))?
+    {
+        return Err(DeletionRefusal::Scheduled.into());
+    }
     let old = row.clone();
     if let Some(display_name) = display_name {
         field::display_name("display_name", display_name)?;

@@ -174,8 +174,10 @@ pub(crate) fn count_stored(
     if bytes == 0 {
         return Ok(());
     }
-    let partner = partner_of(step.reader(), tenant)?;
-    for target in [QuotaTarget::Tenant(tenant), QuotaTarget::Partner(partner)] {
+    // A tenant that is being imported or purged has no row, and counts for no partner.
+    let partner = table::get_part::<Tenants, _>(step.reader(), &(tenant,), |row| row.partner)?;
+    for target in [QuotaTarget::Tenant(tenant)].into_iter().chain(partner.map(QuotaTarget::Partner))
+    {
         let mut usage = usage_of(step.reader(), target)?;
         usage.physical_bytes = usage.physical_bytes.saturating_add_signed(bytes);
         put_usage(step, target, &usage)?;
@@ -200,6 +202,25 @@ pub(crate) fn set_limit(
     let used = usage_of(step.reader(), target)?.used_bytes;
     quota.grace_started_at = quota.grace(used, step.now);
     table::put::<Quotas>(step.tables, &(target,), &quota)
+}
+
+/// Subtracts all of a tenant's usage from its partner's.
+pub(crate) fn leave_partner(step: &mut Step<'_>, tenant: TenantId) -> Result<(), TableError> {
+    let target = QuotaTarget::Partner(partner_of(step.reader(), tenant)?);
+    let all = usage_of(step.reader(), target)?;
+    let own = usage_of(step.reader(), QuotaTarget::Tenant(tenant))?;
+    let rest = Usage {
+        used_bytes: all.used_bytes.saturating_sub(own.used_bytes),
+        file_count: all.file_count.saturating_sub(own.file_count),
+        folder_count: all.folder_count.saturating_sub(own.folder_count),
+        version_bytes: all.version_bytes.saturating_sub(own.version_bytes),
+        physical_bytes: all.physical_bytes.saturating_sub(own.physical_bytes),
+    };
+    if let Some(mut quota) = table::get::<Quotas>(step.reader(), &(target,))? {
+        quota.grace_started_at = quota.grace(rest.used_bytes, step.now);
+        table::put::<Quotas>(step.tables, &(target,), &quota)?;
+    }
+    put_usage(step, target, &rest)
 }
 
 /// A limit and what counts against it go with what they were of.

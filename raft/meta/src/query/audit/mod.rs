@@ -22,7 +22,15 @@ use crate::tables::{Reader, TableError};
 
 /// What a full recount of a tenant finds to be other than it is kept.
 pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
+    if crate::hidden::is_hidden(tables, tenant)? {
+        return Ok(Vec::new());
+    }
     crate::staging::read(tables, |tables| compare(tables, tenant))
+}
+
+/// Recounts a [hidden](crate::hidden) tenant, which [`recount`] skips as incomplete.
+pub fn recount_hidden(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
+    compare(crate::hidden::unfiltered(tables), tenant)
 }
 
 fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
