@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod audit;
+pub mod backup;
 pub mod budget;
 pub mod cluster;
 pub mod compliance;
@@ -111,6 +112,7 @@ pub enum Command {
     Key(keys::KeyCommand),
     Conversion(conversion::ConversionCommand),
     Deletion(deletion::DeletionCommand),
+    Backup(backup::BackupCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -160,6 +162,7 @@ impl Command {
             Self::Cluster(command) => command.spec(),
             Self::Compliance(command) => command.spec(),
             Self::FeedConsumers(retired) => match *retired {},
+            Self::Backup(command) => command.spec(),
             Self::Job(command) => command.spec(),
             Self::Key(command) => command.spec(),
             Self::Link(command) => command.spec(),

@@ -106,6 +106,7 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     crate::apply::deletion::restart_grace(tables, cluster.log_time)?;
     let hidden = crate::staging::hidden_tenants(tables)?;
     crate::hidden::write(tables, &hidden, |tables| reset_connectors(tables, cluster.log_time))?;
+    crate::apply::backup::reset(tables, cluster.log_time)?;
     clear::<Maps>(tables)?;
     clear::<Nodes>(tables)?;
     clear::<Releases>(tables)?;

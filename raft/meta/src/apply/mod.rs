@@ -7,6 +7,7 @@
 
 pub(crate) mod audit;
 mod audit_trail;
+pub(crate) mod backup;
 pub(crate) mod budget;
 pub(crate) mod cluster;
 pub(crate) mod compliance;
@@ -265,6 +266,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Compliance(command) => compliance::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
         Command::FeedConsumers(retired) => match *retired {},
+        Command::Backup(command) => backup::run(step, command),
         Command::Job(command) => job::run(step, command),
         Command::Key(command) => keys::run(step, command),
         Command::Link(command) => link::run(step, command),

@@ -4,6 +4,7 @@ pub mod account_link;
 pub mod activity;
 pub mod audit;
 pub mod audit_log;
+pub mod backup;
 pub mod budget;
 mod cache;
 pub mod catalog;

@@ -13,6 +13,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::account_link::TABLES,
     acl::TABLES,
     audit::TABLES,
+    super::backup::TABLES,
     super::budget::TABLES,
     change::TABLES,
     chunk::TABLES,

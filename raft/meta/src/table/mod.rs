@@ -13,6 +13,7 @@
 pub mod account_link;
 pub mod acl;
 pub mod audit;
+pub mod backup;
 pub mod budget;
 pub mod change;
 mod check;

@@ -31,11 +31,19 @@ pub enum Integration {
     Mail,
     /// The sync of users and groups from LDAP.
     Directory,
+    /// Scheduled backups.
+    Backups,
 }
 
 impl Integration {
-    pub const ALL: [Self; 5] =
-        [Self::Connectors, Self::Webhooks, Self::Forwarding, Self::Mail, Self::Directory];
+    pub const ALL: [Self; 6] = [
+        Self::Connectors,
+        Self::Webhooks,
+        Self::Forwarding,
+        Self::Mail,
+        Self::Directory,
+        Self::Backups,
+    ];
 
     /// The name in the API, on the command line and in metrics.
     pub const fn name(self) -> &'static str {
@@ -45,6 +53,7 @@ impl Integration {
             Self::Forwarding => "forwarding",
             Self::Mail => "mail",
             Self::Directory => "directory",
+            Self::Backups => "backups",
         }
     }
 

@@ -24,6 +24,7 @@ use super::audit::{self, Draft};
 use super::item::index;
 use super::{Step, Stop};
 use crate::caller::{Caller, Scope};
+use crate::command::backup::BACKUP_JOB;
 use crate::command::compliance::{RESTORE_JOB, RETENTION_JOB};
 use crate::command::job::{LISTING_INDEX, OFFBOARDING_JOB};
 use crate::command::{JobCommand, JobLease, JobReport, LeaseStatus};
@@ -111,6 +112,7 @@ fn start(
     let is_same = |job: &Job| job.kind == kind && job.tenant == tenant && job.owner.is_none();
     match active.iter().find(|(_, job)| is_same(job)) {
         Some((id, _)) => Ok(*id),
+        None if kind == BACKUP_JOB => super::backup::start_due(step),
         None => Ok(create(step, kind, tenant, None, checkpoint.to_vec())?),
     }
 }
@@ -255,7 +257,7 @@ fn fail(
 }
 
 /// Gives the job its final state, unless it has one.
-fn finish(
+pub(crate) fn finish(
     step: &mut Step<'_>,
     id: JobId,
     job: &mut Job,
@@ -270,11 +272,14 @@ fn finish(
         job.progress.total = Some(job.progress.done);
     }
     (job.state, job.finished_at) = (state, Some(step.now));
+    if job.kind == BACKUP_JOB {
+        super::backup::end(step, id, job)?;
+    }
     subtree::end(step, id, state)
 }
 
 /// Writes the row. A finished job with nothing left to clean up stops being active.
-fn save(step: &mut Step<'_>, id: JobId, job: &mut Job) -> Result<(), TableError> {
+pub(crate) fn save(step: &mut Step<'_>, id: JobId, job: &mut Job) -> Result<(), TableError> {
     (job.updated_at, job.revision) = (step.now, step.index);
     store(step.tables, id, job)
 }

@@ -1,0 +1,322 @@
+//! The backup schedule and its runs. Each run is one job, and ends in the same command as that job.
+
+#[cfg(test)]
+mod tests;
+
+use node_base::plant::{self, Bug};
+use node_base::{Duration, JobId, Timestamp};
+
+use super::audit::{self, Draft, PayloadText};
+use super::{Step, Stop, job};
+use crate::backup_target::StoredTarget;
+use crate::caller::Caller;
+use crate::command::backup::{BACKUP_JOB, BackupCommand};
+use crate::outcome::{Answer, Invalid, Refusal};
+use crate::query::backup::{current_run, error_of, next_run_at};
+use crate::table::audit::{Category, Severity};
+use crate::table::backup::{
+    BackupPolicy, BackupRun, BackupRuns, BackupSchedule, BackupSchedules, DAY_MINUTES, RunKind,
+    RunProgress, VerificationMode,
+};
+use crate::table::chunk::Holds;
+use crate::table::cluster::Clusters;
+use crate::table::job::{Job, JobState, Progress};
+use crate::table::restore::{Integration, LastBackup};
+use crate::tables::{TableError, Writer};
+use crate::{access, query, table};
+
+const RUNS_KEPT: usize = 100;
+/// A failed backup is repeated after this time, unless the next one is due earlier.
+const RETRY_AFTER: Duration = Duration::from_secs(3_600);
+/// How long a run that reports no progress holds garbage collection.
+const HOLD: Duration = Duration::from_secs(24 * 3_600);
+const INTERVAL_MINUTES_MIN: u64 = 5;
+const INTERVAL_MINUTES_MAX: u64 = 30 * DAY_MINUTES as u64;
+const KEEP_MAX: u64 = 500;
+const RATE_MIN: u64 = 1_000;
+const RATE_MAX: u64 = 1 << 40;
+
+impl BackupPolicy {
+    /// # Errors
+    /// Names the first invalid field.
+    pub fn check(&self) -> Result<(), Refusal> {
+        let (interval, rate) = (self.interval_minutes, self.bytes_per_second_max);
+        for (field, value, min, max) in [
+            ("interval_minutes", interval.into(), INTERVAL_MINUTES_MIN, INTERVAL_MINUTES_MAX),
+            ("time_of_day", self.minute_of_day.into(), 0, u64::from(DAY_MINUTES) - 1),
+            ("keep_last", self.keep_last.into(), 1, KEEP_MAX),
+            ("keep_daily", self.keep_daily.into(), 0, KEEP_MAX),
+            ("keep_weekly", self.keep_weekly.into(), 0, KEEP_MAX),
+            ("keep_monthly", self.keep_monthly.into(), 0, KEEP_MAX),
+            ("bytes_per_second_max", rate.unwrap_or(RATE_MAX), RATE_MIN, RATE_MAX),
+        ] {
+            if !(min..=max).contains(&value) {
+                return Err(Refusal::invalid(field, Invalid::OutOfRange { min, max }));
+            }
+        }
+        if !DAY_MINUTES.is_multiple_of(interval) && !interval.is_multiple_of(DAY_MINUTES) {
+            let text = "must divide a day evenly, such as 6 hours, or be a number of days";
+            return Err(rule("interval_minutes", text));
+        }
+        Ok(())
+    }
+}
+
+fn rule(field: &str, text: &str) -> Refusal {
+    Refusal::invalid(field, Invalid::Rule(text.to_owned()))
+}
+
+pub(crate) fn run(step: &mut Step<'_>, command: &BackupCommand) -> Result<Answer, Stop> {
+    require_operator(step)?;
+    match command {
+        BackupCommand::SetSchedule { target, policy } => set_schedule(step, target, *policy)?,
+        BackupCommand::SetPaused { is_paused } => {
+            let schedule = BackupSchedule { is_paused: *is_paused, ..load(step)? };
+            table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
+            let action = if *is_paused { "backup.paused" } else { "backup.resumed" };
+            record_event(step, event(action, Vec::new()))?;
+        }
+        BackupCommand::RemoveSchedule {} => {
+            let payload = vec![("location", load(step)?.target.location)];
+            cancel(step)?;
+            table::delete::<BackupSchedules>(step.tables, &())?;
+            record_event(step, event("backup.schedule_removed", payload))?;
+        }
+        BackupCommand::StartRun { kind } => return start(step, *kind).map(Answer::Job),
+        BackupCommand::CancelRun {} => cancel(step)?,
+        BackupCommand::ReportProgress { lease, progress } => {
+            let report =
+                |step: &mut Step<'_>, job: &mut Job| report(step, lease.job, job, progress);
+            return job::with_lease(step, *lease, report);
+        }
+    }
+    Ok(Answer::Done)
+}
+
+/// Requires a node, which acts for its command line, or a super administrator.
+pub(crate) fn require_operator(step: &mut Step<'_>) -> Result<(), Stop> {
+    if !matches!(step.caller, Caller::Node(_)) {
+        access::require_partner_admin(step, None)?;
+    }
+    Ok(())
+}
+
+/// Records an event of the cluster in the caller's tenant, or for a node in the first tenant.
+pub(crate) fn record_event(step: &mut Step<'_>, draft: Draft) -> Result<(), Stop> {
+    let tenant = match step.caller {
+        Caller::User(caller) => Some(caller.tenant),
+        _ => table::get::<Clusters>(step.reader(), &())?.and_then(|cluster| cluster.first_tenant),
+    };
+    tenant.map_or(Ok(()), |tenant| audit::record(step, tenant, draft))
+}
+
+fn event(action: &'static str, payload: Vec<(&'static str, String)>) -> Draft {
+    Draft { category: Category::Admin, severity: Severity::Info, action, resource: None, payload }
+}
+
+fn run_event(action: &'static str, run: &BackupRun) -> Draft {
+    let kind = if run.kind == RunKind::Backup { "backup" } else { "verify" };
+    let mut payload = vec![("kind", kind.to_owned())];
+    payload.extend(run.progress.snapshot.map(|(number, _)| ("backup", number.to_string())));
+    payload.extend(run.error.clone().map(|error| ("error", error)));
+    let severity = if run.state == JobState::Failed { Severity::Warning } else { Severity::Info };
+    Draft { severity, ..Draft::info(Category::Admin, action, run.job, payload) }
+}
+
+fn load(step: &Step<'_>) -> Result<BackupSchedule, Stop> {
+    let schedule = query::backup::schedule(step.reader())?;
+    Ok(schedule.ok_or_else(|| rule("schedule", "no backups are scheduled"))?)
+}
+
+fn set_schedule(
+    step: &mut Step<'_>,
+    target: &StoredTarget,
+    policy: BackupPolicy,
+) -> Result<(), Stop> {
+    policy.check()?;
+    if query::keys::root(step.reader())?.is_none() {
+        return Err(rule("recovery_key", "save a recovery key first").into());
+    }
+    let verification = match policy.verification {
+        VerificationMode::None => "none",
+        VerificationMode::Rolling => "rolling",
+        VerificationMode::Full => "full",
+    };
+    let mut payload = vec![
+        ("location", target.location.clone()),
+        ("interval_minutes", policy.interval_minutes.to_string()),
+        ("time_of_day", policy.time_of_day()),
+        ("keep_last", policy.keep_last.to_string()),
+        ("keep_daily", policy.keep_daily.to_string()),
+        ("keep_weekly", policy.keep_weekly.to_string()),
+        ("keep_monthly", policy.keep_monthly.to_string()),
+        ("bytes_per_second_max", policy.bytes_per_second_max.text()),
+        ("verification", verification.to_owned()),
+    ];
+    payload.extend(target.s3.as_ref().map(|s3| ("endpoint", s3.endpoint.clone())));
+    record_event(step, event("backup.schedule_set", payload))?;
+
+    let old = query::backup::schedule(step.reader())?;
+    let is_paused = old.as_ref().is_some_and(|old| old.is_paused);
+    if let Some(mut schedule) = old.filter(|old| old.is_at(target)) {
+        // An edit must not postpone a backup that is overdue or waits to be repeated.
+        let is_regular = schedule.next_run_at == schedule.policy.next_after(step.now);
+        let next = policy.next_after(step.now);
+        schedule.next_run_at = if is_regular { next } else { next.min(schedule.next_run_at) };
+        (schedule.target, schedule.policy) = (target.clone(), policy);
+        return Ok(table::put::<BackupSchedules>(step.tables, &(), &schedule)?);
+    }
+    cancel(step)?;
+    let schedule = BackupSchedule {
+        target: target.clone(),
+        policy,
+        is_paused,
+        next_run_at: step.now,
+        failure: None,
+        needs_repair: false,
+    };
+    table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
+    if next_run_at(step.reader())?.is_some() {
+        start(step, RunKind::Backup)?;
+    }
+    Ok(())
+}
+
+/// Starts the backup that the job runner found due, unless the schedule has changed since.
+pub(crate) fn start_due(step: &mut Step<'_>) -> Result<JobId, Stop> {
+    if next_run_at(step.reader())?.is_none_or(|at| at > step.now) {
+        return Err(Refusal::PreconditionFailed.into());
+    }
+    start(step, RunKind::Backup)
+}
+
+fn start(step: &mut Step<'_>, kind: RunKind) -> Result<JobId, Stop> {
+    let mut schedule = load(step)?;
+    if current_run(step.reader())?.is_some() {
+        return Err(Refusal::AlreadyExists.into());
+    }
+    if kind == RunKind::Backup {
+        if query::restore::is_paused(step.reader(), Integration::Backups)? {
+            return Err(rule("kind", &Integration::Backups.paused_message()).into());
+        }
+        schedule.next_run_at = schedule.policy.next_after(step.now);
+        table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
+    }
+    let run = BackupRun {
+        job: job::create(step, BACKUP_JOB, None, None, Vec::new())?,
+        kind,
+        state: JobState::Queued,
+        error: None,
+        node: None,
+        started_at: step.now,
+        finished_at: None,
+        progress: RunProgress::default(),
+    };
+    table::put::<BackupRuns>(step.tables, &(step.index,), &run)?;
+    for (key, _) in table::all::<BackupRuns>(step.reader(), &())?.iter().rev().skip(RUNS_KEPT) {
+        table::delete::<BackupRuns>(step.tables, key)?;
+    }
+    record_event(step, run_event("backup.started", &run))?;
+    Ok(run.job)
+}
+
+fn report(
+    step: &mut Step<'_>,
+    id: JobId,
+    job: &mut Job,
+    progress: &RunProgress,
+) -> Result<(), Stop> {
+    let current = current_run(step.reader())?.filter(|(_, run)| run.job == id);
+    let (index, mut run) = current.ok_or(Refusal::LeaseLost)?;
+    // A report that timed out can be committed after later ones.
+    if run.progress.snapshot.is_some() && progress.snapshot.is_none() {
+        return Ok(());
+    }
+    (run.node, run.progress) = (job.holder, *progress);
+    job.progress = Progress { done: progress.done_bytes, total: Some(progress.bytes) };
+    match (run.kind, progress.snapshot) {
+        (RunKind::Verify(_), _) => {}
+        (RunKind::Backup, None) => {
+            table::put::<Holds>(step.tables, &(index,), &step.now.after(HOLD))?;
+        }
+        (RunKind::Backup, Some((_, at))) => {
+            table::delete::<Holds>(step.tables, &(index,))?;
+            if progress.lost_chunks == 0 {
+                table::put::<LastBackup>(step.tables, &(), &at)?;
+            }
+        }
+    }
+    Ok(table::put::<BackupRuns>(step.tables, &(index,), &run)?)
+}
+
+fn cancel(step: &mut Step<'_>) -> Result<(), TableError> {
+    if let Some((_, run)) = current_run(step.reader())?
+        && let Some(mut row) = query::job::row(step.reader(), run.job)?
+    {
+        job::finish(step, run.job, &mut row, JobState::Cancelled)?;
+        job::save(step, run.job, &mut row)?;
+    }
+    Ok(())
+}
+
+/// Ends the run of a job that has reached its final state.
+pub(crate) fn end(step: &mut Step<'_>, id: JobId, job: &Job) -> Result<(), TableError> {
+    let current = current_run(step.reader())?.filter(|(_, run)| run.job == id);
+    let Some(((index, mut run), mut schedule)) =
+        current.zip(query::backup::schedule(step.reader())?)
+    else {
+        return Ok(());
+    };
+    (run.state, run.error, run.finished_at) = (job.state, error_of(job), job.finished_at);
+    if run.state == JobState::Failed && plant::on(Bug::CompleteFailedBackup) {
+        run.state = JobState::Succeeded;
+    }
+    let action = match (run.state, run.kind) {
+        (JobState::Succeeded, RunKind::Backup) => {
+            (schedule.failure, schedule.needs_repair) = (None, false);
+            "backup.completed"
+        }
+        (JobState::Succeeded, RunKind::Verify(_)) => {
+            schedule.failure.take_if(|(kind, _)| *kind == run.kind);
+            "backup.verified"
+        }
+        (JobState::Failed, RunKind::Backup) => {
+            schedule.failure = run.error.clone().map(|error| (run.kind, error));
+            if run.progress.snapshot.is_none() {
+                schedule.next_run_at = schedule.next_run_at.min(step.now.after(RETRY_AFTER));
+            }
+            "backup.failed"
+        }
+        (JobState::Failed, RunKind::Verify(_)) => {
+            if !matches!(schedule.failure, Some((RunKind::Backup, _))) {
+                schedule.failure = run.error.clone().map(|error| (run.kind, error));
+            }
+            schedule.needs_repair |= run.progress.damaged_chunks > 0;
+            "backup.failed"
+        }
+        (_, RunKind::Backup) => {
+            // A long run has passed its successor's time, which would otherwise start at once.
+            schedule.next_run_at = schedule.policy.next_after(step.now);
+            "backup.cancelled"
+        }
+        (_, RunKind::Verify(_)) => "backup.cancelled",
+    };
+    table::delete::<Holds>(step.tables, &(index,))?;
+    table::put::<BackupRuns>(step.tables, &(index,), &run)?;
+    table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
+    match record_event(step, run_event(action, &run)) {
+        Err(Stop::Failed(error)) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Removes the old cluster's runs from restored tables, including the one that made the backup.
+pub(crate) fn reset(tables: &mut dyn Writer, at: Timestamp) -> Result<(), TableError> {
+    if let Some((_, run)) = current_run(tables)?
+        && let Some(mut row) = query::job::row(tables, run.job)?
+    {
+        (row.state, row.updated_at, row.finished_at) = (JobState::Cancelled, at, Some(at));
+        job::store(tables, run.job, &mut row)?;
+    }
+    crate::restore::clear::<BackupRuns>(tables)
+}
