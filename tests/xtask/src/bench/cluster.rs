@@ -2,6 +2,7 @@
 //! servers.
 
 mod commits;
+mod encryption;
 mod etcd;
 mod failover;
 mod garage;
@@ -55,10 +56,11 @@ impl Place<'_> {
 
 type Scenario = fn(&Place<'_>) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 11] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 12] = [
     ("commits", |place| place.medians(commits::measure)),
     ("cluster-large", large::measure),
     ("cluster-small", small::measure),
+    ("encryption", encryption::measure),
     ("users", users::measure),
     ("loss", loss::measure),
     ("quic", quic::measure),

@@ -20,7 +20,7 @@ A variable in front of a command replaces the size that the section describes.
 ";
 
 /// What each scenario measures at full size.
-const SUBJECTS: [(&str, &str); 29] = [
+const SUBJECTS: [(&str, &str); 30] = [
     ("large", "Uploading 1 GiB to one node, and downloading it to the same disk."),
     ("memory", "A node's peak memory after its start, and during ten uploads of 1 GiB."),
     ("delta", "Bytes transferred for a 500 MB file after 2 MB edits, a copy and a one-byte edit."),
@@ -36,6 +36,7 @@ const SUBJECTS: [(&str, &str); 29] = [
     ("commits", "Creating folders on three nodes, over one connection and over 64."),
     ("cluster-large", "Uploading and downloading 1 GiB on three nodes: time, memory and space."),
     ("cluster-small", "10,000 files of 4 KiB on three nodes, by sync and by single requests."),
+    ("encryption", "1 GiB and 10,000 small files, up and down, on three encrypted nodes."),
     ("users", "2,000 users who poll, list, save and search on three nodes for five minutes."),
     ("loss", "The slowdown of a 20 MiB upload at 1% packet loss between nodes."),
     ("quic", "Shard writes and reads between two nodes."),

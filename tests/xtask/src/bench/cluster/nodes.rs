@@ -47,10 +47,31 @@ impl Cluster {
 
     /// Like [`Self::form`], with the traffic between nodes on the loopback address `host`.
     pub(super) fn form_on(binaries: &Path, scratch: &Path, host: &str) -> Result<Self, Failure> {
+        Self::form_with(binaries, scratch, host, None)
+    }
+
+    /// Like [`Self::form`], with encryption at rest under a key file.
+    pub(super) fn form_encrypted(place: &Place<'_>) -> Result<Self, Failure> {
+        let key_file = place.scratch.join("provider.key");
+        let mut command = Command::new(place.binaries.join("scaidrived"));
+        output(command.args(["encryption", "new-key"]).arg(&key_file))?;
+        Self::form_with(place.binaries, place.scratch, "127.0.0.1", Some(&key_file))
+    }
+
+    fn form_with(
+        binaries: &Path,
+        scratch: &Path,
+        host: &str,
+        key_file: Option<&Path>,
+    ) -> Result<Self, Failure> {
         let (binaries, home) = (binaries.to_owned(), scratch.join("cluster"));
         let data = |number: usize| home.join(format!("node{number}"));
         let all = (0..NODES).map(|_| addresses(host)).collect::<Result<Vec<_>, _>>()?;
-        let serve = |number: usize| order(&binaries, "serve", &data(number), &all[number - 1]);
+        let serve = |number: usize| {
+            let mut command = order(&binaries, "serve", &data(number), &all[number - 1]);
+            command.envs(key_file.map(|path| ("SCAIDRIVE_ENCRYPTION_KEY_FILE", path)));
+            command
+        };
         // By default, the layouts from before the last join stay in use for over a minute.
         let start_eagerly = |number| {
             let mut command = serve(number);
@@ -69,6 +90,10 @@ impl Cluster {
         let token = token(&binaries, &data(1))?;
         let mut cluster = Self { nodes, binaries: binaries.clone(), home: home.clone(), token };
         cluster.wait_for(is_settled)?;
+        if key_file.is_some() {
+            let recovery = format!("--recovery-key-file={}/recovery.key", scratch.display());
+            ask(&binaries, &data(1), &["encryption", "enable", "--wait", &recovery])?;
+        }
 
         // Restart with the defaults, all at once because a node may wait for a quorum.
         cluster.nodes.clear();
