@@ -210,10 +210,10 @@ mod tests {
                     prop_assert!(bad.iter().all(|(kind, _)| *kind == 0), "{:?}", bad);
                     if sound.len() >= shards[0].0.shape.needed() {
                         prop_assert!(!bad.is_empty());
-                        prop_assert_eq!(gather.finish().expect("enough").plain, plain.clone());
+                        prop_assert_eq!(gather.finish().expect("enough").plain, Some(plain.clone()));
                     }
                 } else {
-                    prop_assert_eq!(result.expect("it is").plain, plain.clone());
+                    prop_assert_eq!(result.expect("it is").plain, Some(plain.clone()));
                 }
             }
         }
@@ -243,6 +243,6 @@ mod tests {
         assert!(gather.add('a', shards[0].0, shards[0].1.clone()));
         assert_eq!(gather.finish(), Err(vec![('a', 0)]));
         assert!(gather.add('b', shards[1].0, shards[1].1.clone()));
-        assert_eq!(gather.finish().expect("right").plain, plain);
+        assert_eq!(gather.finish().expect("right").plain, Some(plain));
     }
 }

@@ -119,7 +119,7 @@ fn an_index_made_from_hints_or_from_the_packs_alone_is_the_one_that_was() {
                 let old = std::sync::Arc::clone(&store.0.drives[0]);
                 drop(store);
                 let reopen = |folder: &str| {
-                    let drive = Drive::open(&here, Path::new(folder), settings);
+                    let drive = Drive::open(&here, Path::new(folder), settings.clone());
                     drive.expect("the drive is ours")
                 };
                 copy_drive(&here, "/drive-0", "/with-hints", true);

@@ -217,7 +217,7 @@ fn count_chunks(tables: &mut dyn Writer) -> Result<(), TableError> {
     Ok(())
 }
 
-/// The identity of the cluster whose tables these are.
+/// The record of the cluster whose tables these are.
 ///
 /// # Errors
 /// When they are of none.

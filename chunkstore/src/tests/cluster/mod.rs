@@ -1,6 +1,7 @@
 //! Stories of several nodes: each title tells cluster, fault and outcome.
 
 mod batching;
+mod encryption;
 mod lasting;
 mod mending;
 mod reading;
