@@ -11,11 +11,13 @@ use chunkstore::{ChunkKey, ListCursor, Told as NodeDrives};
 use node_base::{Duration, Epoch, Timestamp, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, Departing, Standing};
+use raft_meta::query::conversion;
 use raft_meta::query::upkeep::is_membership_due;
 use raft_meta::table::cluster::{Maps, Nodes, RepairRates};
 use raft_meta::{Reader, TypedCommand, command, table};
 
 use crate::call::Ops;
+use crate::conversion::{ConversionWorker, purge};
 use crate::error::OpError;
 use crate::jobs::{self, JobRunner};
 use crate::lease::Retired;
@@ -57,6 +59,7 @@ impl Background {
         mut workers: Vec<Arc<dyn jobs::Worker>>,
     ) -> Self {
         workers.push(Arc::new(MailWorker(ops.clone())));
+        workers.push(Arc::new(ConversionWorker));
         let jobs = JobRunner::start(ops, &settings, workers);
         let loops = Upkeeper::new(ops.clone(), settings);
         let every = Duration::from_millis(loops.settings.round_ms);
@@ -90,6 +93,14 @@ struct Upkeeper {
     search: Option<ListCursor>,
     deleted_up_to: u64,
     settled: Epoch,
+    /// Started once encryption is on.
+    purging: Option<Task<()>>,
+}
+
+impl Drop for Upkeeper {
+    fn drop(&mut self) {
+        self.purging.iter_mut().for_each(Task::abort);
+    }
 }
 
 impl Upkeeper {
@@ -106,6 +117,7 @@ impl Upkeeper {
             search: None,
             deleted_up_to: 0,
             settled: Epoch::default(),
+            purging: None,
         }
     }
 
@@ -119,7 +131,15 @@ impl Upkeeper {
 
     async fn round(&mut self) -> Result<(), OpError> {
         self.renew_lease().await?;
-        let rate = self.ops.read_local(|tables| table::get::<RepairRates>(tables, &())).await?;
+        let read = |tables: &dyn Reader| {
+            Ok((table::get::<RepairRates>(tables, &())?, conversion::current(tables)?))
+        };
+        let (rate, conversion) = self.ops.read_local(read).await?;
+        if let Some(conversion) = conversion {
+            let (ops, every) = (&self.ops, Duration::from_millis(self.settings.round_ms));
+            self.purging.get_or_insert_with(|| ops.world.spawn(purge::run(ops.clone(), every)));
+            self.close_leases_before(conversion.started).await?;
+        }
         self.ops.store.set_repair_rate(rate.map(|rate| rate.bytes_per_second));
         if self.ops.raft.status().leads {
             self.keep_tables().await?;
@@ -312,13 +332,31 @@ impl Upkeeper {
         if !self.due(self.leased_at, self.settings.lease_seconds) {
             return Ok(());
         }
-        let idle = self.retired.iter().position(Retired::idle);
-        let close = idle.map(|at| self.retired[at].writer());
+        let close = self.retired.iter().find(|lease| lease.idle()).map(Retired::writer);
+        self.rotate_lease(close).await
+    }
+
+    /// Stops writing under leases from before a key change, and closes those that are idle. The
+    /// metadata also lists leases whose opening this node never saw confirmed.
+    async fn close_leases_before(&mut self, index: u64) -> Result<(), OpError> {
+        if self.ops.lease.writer() < index {
+            self.rotate_lease(None).await?;
+        }
+        let old = self.ops.read_local(move |tables| conversion::old_writers(tables, index)).await?;
+        for (node, writer) in old.leases {
+            let is_used = self.retired.iter().any(|it| it.writer() == writer && !it.idle());
+            if node == self.ops.node && !is_used {
+                self.ops.propose_as_node(command::conversion::CloseLease { lease: writer }).await?;
+                self.retired.retain(|lease| lease.writer() != writer);
+            }
+        }
+        Ok(())
+    }
+
+    async fn rotate_lease(&mut self, close: Option<u64>) -> Result<(), OpError> {
         let renew = command::upkeep::RotateLease { node: self.ops.node, close };
         let writer: u64 = self.ops.propose_as_node(renew).await?;
-        if let Some(at) = idle {
-            self.retired.swap_remove(at);
-        }
+        self.retired.retain(|lease| Some(lease.writer()) != close);
         self.retired.push(self.ops.lease.replace(writer));
         self.leased_at = self.ops.world.now();
         Ok(())

@@ -120,6 +120,10 @@ impl BackupOps<'_> {
             tries -= 1;
             let read = self.ops.store.get_behind(&key).await;
             self.ops.store.transfers().rest_since(&self.ops.world, began).await;
+            if read.is_err() && Box::pin(self.ops.replacement(key)).await?.is_some() {
+                tries += 1;
+                continue;
+            }
             match read {
                 Ok(plain) => return Ok(Copied::Whole(plain)),
                 // Not where it was coded anew meanwhile.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chunkstore::{ChunkKey, VerifiedChunk};
+use chunkstore::{ChunkKey, GetError, VerifiedChunk};
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use node_base::{FileId, Sha256, Sha256Hasher, TenantId};
 use node_world::Task;
@@ -307,8 +307,38 @@ fn together(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
 }
 
 impl Ops {
+    /// Reads chunks in the order given, also those that were replaced since they were looked up.
+    pub(crate) async fn get_chunks(
+        &self,
+        keys: Vec<ChunkKey>,
+    ) -> Vec<Result<VerifiedChunk, GetError>> {
+        let mut results = self.store.get_verified(keys.clone()).await;
+        for (mut key, result) in keys.into_iter().zip(&mut results) {
+            while result.as_ref().is_err_and(|error| !matches!(error, GetError::Key(_))) {
+                match Box::pin(self.replacement(key)).await {
+                    Ok(Some(newer)) => key = newer,
+                    Ok(None) => break,
+                    Err(_) => return results,
+                }
+                *result = Box::pin(self.store.get_verified(vec![key])).await.remove(0);
+            }
+        }
+        results
+    }
+
+    /// Returns the copy that has replaced this one. Encryption purges replaced shards without the
+    /// usual day in the trash, so a slow reader can outlast them.
+    pub(crate) async fn replacement(&self, key: ChunkKey) -> Result<Option<ChunkKey>, OpError> {
+        if self.read_local(query::keys::encryption).await?.is_none() {
+            return Ok(None);
+        }
+        let find = move |tables: &dyn Reader| query::chunk::present(tables, key.tenant, key.hash);
+        let row = self.read_linearizable(find).await?;
+        Ok(row.map(|row| ChunkKey { generation: row.generation, ..key }).filter(|now| *now != key))
+    }
+
     async fn read_pieces(&self, pieces: Vec<Piece>) -> ReadPieces {
-        let chunks = self.store.get_verified(pieces.iter().map(|piece| piece.key).collect()).await;
+        let chunks = self.get_chunks(pieces.iter().map(|piece| piece.key).collect()).await;
         let each = pieces.iter().zip(chunks);
         each.map(|(piece, chunk)| Ok(piece.cut(chunk?))).collect()
     }

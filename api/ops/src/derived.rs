@@ -257,10 +257,10 @@ impl Derived<'_> {
             hashes.into_iter().map(key).collect()
         };
         let keys = self.ops.read_local(locate).await?;
-        let mut read = self.ops.store.get_many(keys.iter().flatten().copied().collect()).await;
+        let mut read = self.ops.get_chunks(keys.iter().flatten().copied().collect()).await;
         read.reverse();
         let each = keys.iter().map(|key| match key.and_then(|_| read.pop()) {
-            Some(chunk) => Ok(chunk?),
+            Some(chunk) => Ok(chunk?.plain),
             None => Err(OpError::Unreadable(Box::new(ContentDeleted))),
         });
         Ok(each.collect())

@@ -17,6 +17,7 @@ pub mod compliance;
 pub mod connector;
 mod content;
 pub mod content_rules;
+pub mod conversion;
 pub mod credentials;
 mod derived;
 pub mod editor;

@@ -15,9 +15,9 @@
 
 use std::sync::OnceLock;
 
-use chunkstore::{ChunkKey, Told};
+use chunkstore::{ChunkKey, RecodeError, Told};
 use futures_util::StreamExt;
-use node_base::{Duration, Profile, Sha256, TenantId};
+use node_base::{Duration, Generation, Profile, Sha256, TenantId};
 use raft_meta::command::{self, Recoded, Written};
 use raft_meta::query::chunk::{self, Coding};
 use raft_meta::table::chunk::Chunk;
@@ -206,15 +206,19 @@ async fn recode_one(
 ) -> Option<Recoded> {
     let generation = ticket.next()?;
     let key = ChunkKey { tenant, hash, generation: chunk.generation };
-    match ops.store.recode(&key, chunk.size, generation).await {
-        Ok(stored) => {
-            let stored_size = u32::try_from(stored.stored_size).unwrap_or(u32::MAX);
-            let written = Written { generation, stored_size, profile: stored.profile };
-            Some(Recoded { hash, from: chunk.generation, written })
-        }
-        Err(error) => {
-            tracing::info!(%hash, %error, "cannot re-encode a chunk yet");
-            None
-        }
-    }
+    let copied = copy(&ops, key, chunk.size, generation).await;
+    copied.inspect_err(|error| tracing::info!(%hash, %error, "cannot re-encode a chunk yet")).ok()
+}
+
+/// Writes a chunk again under `generation`, with the current profile and key.
+pub(crate) async fn copy(
+    ops: &Ops,
+    key: ChunkKey,
+    size: u32,
+    generation: Generation,
+) -> Result<Recoded, RecodeError> {
+    let stored = ops.store.recode(&key, size, generation).await?;
+    let stored_size = u32::try_from(stored.stored_size).unwrap_or(u32::MAX);
+    let written = Written { generation, stored_size, profile: stored.profile };
+    Ok(Recoded { hash: key.hash, from: key.generation, written })
 }

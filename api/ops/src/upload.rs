@@ -75,7 +75,8 @@ pub enum ChunkOutcome {
 /// What a session says of one index before its bytes are looked at.
 #[derive(Debug, Clone, Copy)]
 struct Expected {
-    writer: u64,
+    /// The session's write id. `None` with encryption, which writes under leases only.
+    writer: Option<u64>,
     share: ShareId,
     hash: Option<Sha256>,
     size: u32,
@@ -113,9 +114,9 @@ impl Expected {
         payload: Payload,
         expected: Option<Sha256>,
     ) -> Result<chunkstore::NewChunk, OpError> {
-        let generation = match payload.is_compressed() {
-            true => ticket.next(),
-            false => Generation::new(self.writer, world.random() as u64 % Generation::PER_WRITER),
+        let generation = match self.writer.filter(|_| !payload.is_compressed()) {
+            None => ticket.next(),
+            Some(writer) => Generation::new(writer, world.random() as u64 % Generation::PER_WRITER),
         };
         let generation = generation.ok_or(OpError::unavailable())?;
         Ok(chunkstore::NewChunk { tenant, generation, payload, expected })
@@ -150,13 +151,14 @@ fn expected(
         let max = chunks.saturating_sub(1);
         Refusal::invalid("index", Invalid::OutOfRange { min: 0, max })
     };
+    let writer = query::keys::encryption(tables)?.is_none().then_some(row.writer);
     match row.cutting {
         Cutting::Fixed(chunk_size) => {
             let chunk = u64::from(chunk_size);
             let start = index.checked_mul(chunk).filter(|start| *start < row.size);
             let start = start.ok_or_else(|| out_of_range(row.size.div_ceil(chunk)))?;
             let size = u32::try_from(chunk.min(row.size - start)).unwrap_or(chunk_size);
-            Ok(Expected { writer: row.writer, share: row.share, hash: None, size })
+            Ok(Expected { writer, share: row.share, hash: None, size })
         }
         Cutting::Content => {
             let page_len = limits::MANIFEST_PAGE as u64;
@@ -166,7 +168,7 @@ fn expected(
             let chunk = page.and_then(|page| page.chunks.get(slot).copied().flatten());
             let chunk = chunk.ok_or_else(|| out_of_range(row.chunks))?;
             let (hash, size) = (Some(chunk.hash), chunk.size);
-            Ok(Expected { writer: row.writer, share: row.share, hash, size })
+            Ok(Expected { writer, share: row.share, hash, size })
         }
     }
 }

@@ -128,10 +128,10 @@ impl BatchReader {
         self.ops.audit().wait_for_audit_backlog().await;
         let (group, keys) = self.charge_group().await;
         // A task of its own releases the store's read capacity even if the caller stops polling.
-        let store = self.ops.store.clone();
+        let ops = self.ops.clone();
         let read = self.ops.world.spawn(async move {
-            let _transfer = store.transfers().begin();
-            store.get_many(keys).await
+            let _transfer = ops.store.transfers().begin();
+            ops.get_chunks(keys).await
         });
         let mut read = read.await.map_err(|_| OpError::unavailable())?.into_iter();
         let mut results = Vec::with_capacity(group.len());
@@ -139,7 +139,7 @@ impl BatchReader {
             let result = match charged {
                 Ok((located, egress)) => {
                     let chunks = read.by_ref().take(located.chunks.len());
-                    let chunks = chunks.map(|chunk| chunk.map_err(OpError::from)).collect();
+                    let chunks = chunks.map(|chunk| Ok(chunk?.plain)).collect();
                     self.deliver(file, located, egress, chunks)
                 }
                 Err(result) => result,

@@ -132,7 +132,7 @@ pub(super) fn close_leases(step: &mut Step<'_>, id: NodeId) -> Result<(), Stop> 
 }
 
 /// Closes a lease of this node; one that is closed already, or another's, stays as it is.
-fn close_lease(step: &mut Step<'_>, id: NodeId, lease: u64) -> Result<(), Stop> {
+pub(super) fn close_lease(step: &mut Step<'_>, id: NodeId, lease: u64) -> Result<(), Stop> {
     let writer = table::get::<Writers>(step.reader(), &(lease,))?;
     if matches!(writer, Some(Writer::Lease { node, .. }) if node == id) {
         table::delete::<Writers>(step.tables, &(lease,))?;

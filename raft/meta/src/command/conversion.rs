@@ -11,6 +11,8 @@ pub const ENCRYPTION_JOB: &str = "encryption";
 commands! {
     /// A command for another conversion or stage than the current one has no effect.
     pub enum ConversionCommand in Command::Conversion {
+        /// Closes a lease of the calling node, without opening another.
+        CloseLease { lease: u64 } -> (), level 3, by Node;
         /// Closes the write ids of some older upload sessions, once the older leases are closed.
         /// The sessions stay open: encrypted chunks are written under leases.
         CloseSessionWriters { started: u64 } -> (), level 3, by Node;

@@ -7,7 +7,7 @@ use node_base::{Generation, NodeId, Sha256, TenantId};
 use super::chunk::Page;
 use crate::table::chunk::{Chunks, Lost};
 use crate::table::cluster::{Nodes, Seat};
-use crate::table::conversion::{Conversion, Conversions, TenantRotations};
+use crate::table::conversion::{Conversion, Conversions};
 use crate::table::upload::{Writer, Writers};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
@@ -19,9 +19,7 @@ pub fn current(tables: &dyn Reader) -> Result<Option<Conversion>, TableError> {
 
 /// Returns the log index of the tenant's last key change, or 0.
 fn rotated(tables: &dyn Reader, tenant: TenantId) -> Result<u64, TableError> {
-    let Some(conversion) = current(tables)? else { return Ok(0) };
-    let own = table::get::<TenantRotations>(tables, &(tenant,))?;
-    Ok(conversion.all_rotated.max(own.unwrap_or_default()))
+    Ok(super::keys::required_index(tables, tenant)?.unwrap_or_default())
 }
 
 /// Whether encryption is on, and this copy of a chunk may be plain or under an old key.

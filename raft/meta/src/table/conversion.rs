@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{NodeId, TenantId};
+use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::tables;
@@ -13,16 +13,12 @@ use super::tables;
 tables! {
     /// Absent until encryption is turned on.
     Conversions(530, "conversion"): () => Conversion;
-    /// The log index of the last rotation of a single tenant's key.
-    TenantRotations(531, "tenant_rotations"): (TenantId,) => u64;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Conversion {
     /// The log index at which this conversion started. It identifies the conversion.
     pub started: u64,
-    /// The log index at which the keys of all tenants last changed.
-    pub all_rotated: u64,
     pub stage: Stage,
     /// The nodes that have finished this stage on their drives.
     pub reported: BTreeSet<NodeId>,

@@ -5,43 +5,34 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use node_base::TenantId;
-
-use super::{Step, Stop};
+use super::{Step, Stop, cluster};
 use crate::caller::Caller;
 use crate::command::conversion::ConversionCommand::{
-    self, CloseSessionWriters, EndStage, ReportStage, Restart,
+    self, CloseLease, CloseSessionWriters, EndStage, ReportStage, Restart,
 };
 use crate::outcome::{Answer, Refusal};
 use crate::query::conversion::{current, old_writers, pending_nodes};
 use crate::table;
-use crate::table::conversion::{Conversion, Conversions, Stage, TenantRotations};
+use crate::table::conversion::{Conversion, Conversions, Stage};
 use crate::table::upload::Writers;
 use crate::tables::TableError;
 
 /// Write ids that one command closes.
 const CLOSED_MAX: usize = 1_000;
 
-/// Marks the existing chunks of a tenant, or of all tenants, as outdated.
-pub(crate) fn require(step: &mut Step<'_>, tenant: Option<TenantId>) -> Result<(), TableError> {
-    match (tenant, current(step.reader())?) {
-        (Some(tenant), Some(last)) => {
-            table::put::<TenantRotations>(step.tables, &(tenant,), &step.index)?;
-            start(step, last.all_rotated)
-        }
-        _ => start(step, step.index),
-    }
-}
-
-fn start(step: &mut Step<'_>, all_rotated: u64) -> Result<(), TableError> {
+/// Starts a conversion after a key change. It replaces one that is still running.
+pub(crate) fn start(step: &mut Step<'_>) -> Result<(), TableError> {
     let (started, stage, reported) = (step.index, Stage::Converting, BTreeSet::new());
-    let conversion = Conversion { started, all_rotated, stage, reported, lost: 0 };
+    let conversion = Conversion { started, stage, reported, lost: 0 };
     table::put::<Conversions>(step.tables, &(), &conversion)
 }
 
 pub(super) fn run(step: &mut Step<'_>, command: &ConversionCommand) -> Result<Answer, Stop> {
     let Caller::Node(node) = *step.caller else { return Err(Refusal::WrongCaller.into()) };
     let expected = match *command {
+        CloseLease { lease } => {
+            return cluster::close_lease(step, node, lease).map(|()| Answer::Done);
+        }
         CloseSessionWriters { started } => (started, Stage::Converting),
         ReportStage { started, stage } | EndStage { started, stage, .. } => (started, stage),
         Restart { started } => (started, Stage::Finished),
@@ -63,7 +54,8 @@ pub(super) fn run(step: &mut Step<'_>, command: &ConversionCommand) -> Result<An
             table::put::<Conversions>(step.tables, &(), &conversion)?;
         }
         EndStage { lost, .. } => end_stage(step, &conversion, lost)?,
-        Restart { .. } => start(step, conversion.all_rotated)?,
+        CloseLease { .. } => {}
+        Restart { .. } => start(step)?,
     }
     Ok(Answer::Done)
 }

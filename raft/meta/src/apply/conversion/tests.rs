@@ -8,6 +8,7 @@ use crate::query::conversion::{count_lost, current, old_writers, outdated};
 use crate::table;
 use crate::table::chunk::{Chunk, Chunks, Lost};
 use crate::table::conversion::{Conversion, Conversions, Stage};
+use crate::table::keys::{Encryption, Encryptions};
 use crate::table::upload::{Writer, Writers};
 
 const NODE: NodeId = NodeId(1);
@@ -23,8 +24,10 @@ fn converting() -> (Fixture, u64, u64) {
     let lease = run(&mut fixture, start);
     fixture.index += 1;
     let (started, stage) = (fixture.index, Stage::Converting);
-    let row = Conversion { started, all_rotated: started, stage, reported: [].into(), lost: 0 };
+    let row = Conversion { started, stage, reported: [].into(), lost: 0 };
     table::put::<Conversions>(&mut fixture.tables, &(), &row).unwrap();
+    let on = Encryption { enabled_at: fixture.now, enabled_index: started, rotated_index: started };
+    table::put::<Encryptions>(&mut fixture.tables, &(), &on).unwrap();
     (fixture, lease, started)
 }
 

@@ -112,7 +112,7 @@ fn set_root(
     };
     table::put::<Encryptions>(step.tables, &(), &encryption)?;
     put_root(step, version, new, action)?;
-    start_conversion(step)
+    Ok(super::conversion::start(step)?)
 }
 
 fn put_root(
@@ -145,12 +145,7 @@ fn rotate(step: &mut Step<'_>, tenant: Option<TenantId>) -> Result<(), Stop> {
     }
     let scope = tenant.map_or_else(|| "all".to_owned(), |tenant| tenant.to_string());
     record(step, "encryption.keys_rotated", vec![("tenant", scope)])?;
-    start_conversion(step)
-}
-
-fn start_conversion(step: &mut Step<'_>) -> Result<(), Stop> {
-    step.level()?;
-    Ok(())
+    Ok(super::conversion::start(step)?)
 }
 
 /// Records in the caller's tenant or, for the command line, in the cluster's first tenant.

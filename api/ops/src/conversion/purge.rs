@@ -1,0 +1,91 @@
+//! Each node's part of a conversion: removing the replaced shards from its own drives.
+
+use chunkstore::Selection;
+use node_base::Duration;
+use raft_meta::Reader;
+use raft_meta::command::conversion::{ReportStage, Restart};
+use raft_meta::query::chunk::{Standing, standing};
+use raft_meta::query::conversion::{count_lost, current, is_outdated};
+use raft_meta::table::conversion::{Conversion, Stage};
+
+use crate::call::Ops;
+use crate::error::OpError;
+use crate::loops::LoopMonitor;
+use crate::recode;
+
+/// Shards that are listed together.
+const PAGE: usize = 1_000;
+/// The pause after a scan that may have been long.
+const REST: Duration = Duration::from_secs(5);
+
+#[derive(Debug, thiserror::Error)]
+enum PurgeError {
+    #[error(transparent)]
+    Op(#[from] OpError),
+    #[error(transparent)]
+    Wipe(#[from] chunkstore::WipeError),
+}
+
+/// Runs from the moment at which encryption is on.
+pub(crate) async fn run(ops: Ops, every: Duration) {
+    let monitor = LoopMonitor::new(&ops, "encryption-purge");
+    loop {
+        let pause = monitor.report(Box::pin(round(&ops)).await).unwrap_or(REST);
+        ops.world.sleep(pause.max(every)).await;
+    }
+}
+
+/// Returns the shortest pause before the next round.
+async fn round(ops: &Ops) -> Result<Duration, PurgeError> {
+    let conversion = ops.read_local(current).await?.filter(|it| !it.reported.contains(&ops.node));
+    let Some(Conversion { started, stage, lost, .. }) = conversion else {
+        return Ok(Duration::ZERO);
+    };
+    let old = Selection::WrittenBefore(started);
+    match stage {
+        // Replaced shards stay in the trash for as long as there is room for them.
+        Stage::Converting if recode::is_too_full(ops, &ops.store.stats().into()) => {
+            delete_replaced(ops).await?;
+            ops.store.wipe(old).await?;
+            return Ok(REST);
+        }
+        Stage::Finished if lost > 0 && ops.raft.status().leads => {
+            if ops.read_local(count_lost).await? != lost {
+                ops.propose_as_node(Restart { started }).await?;
+            }
+            return Ok(REST);
+        }
+        Stage::Converting | Stage::Finished => return Ok(Duration::ZERO),
+        Stage::Deleting => drop(delete_replaced(ops).await?),
+        // Repair may have brought shards back before their last holder deleted them.
+        Stage::Wiping => while ops.store.wipe(old).await? > 0 && delete_replaced(ops).await? > 0 {},
+    }
+    ops.propose_as_node(ReportStage { started, stage }).await?;
+    Ok(Duration::ZERO)
+}
+
+/// Deletes the outdated shards that no record names, also from the trash. Returns their number.
+async fn delete_replaced(ops: &Ops) -> Result<usize, OpError> {
+    let (mut cursor, mut deleted) = (None, 0);
+    loop {
+        let page = ops.store.list(cursor, PAGE).await?;
+        let select = move |tables: &dyn Reader| {
+            let mut keys = Vec::new();
+            for key in page.items.into_iter().map(|shard| shard.key) {
+                if is_outdated(tables, key.tenant, key.generation)?
+                    && standing(tables, key.tenant, key.hash, key.generation)? == Standing::Orphaned
+                {
+                    keys.push(key);
+                }
+            }
+            Ok(keys)
+        };
+        let keys = ops.read_linearizable(select).await?;
+        deleted += keys.len();
+        ops.store.purge(keys).await?;
+        cursor = page.next;
+        if cursor.is_none() {
+            return Ok(deleted);
+        }
+    }
+}
