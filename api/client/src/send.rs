@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use api_types::v1::error::{ErrorBody, ErrorCode, LOCKED};
+use api_types::v1::error::{ErrorBody, ErrorCode, KEY_UNAVAILABLE, LOCKED};
 use bytes::Bytes;
 use futures_util::stream;
 use node_base::Duration;
@@ -270,7 +270,7 @@ impl Client {
             _ => self.body_up_to(answer, REFUSAL_MAX).await,
         };
         let bytes = body.unwrap_or_default();
-        let body = serde_json::from_slice(&bytes).ok().or_else(|| locked_body(&bytes));
+        let body = serde_json::from_slice(&bytes).ok().or_else(|| extended_body(&bytes));
         let oauth = serde_json::from_slice(&bytes).ok();
         Refusal { status, body, oauth, retry_after }
     }
@@ -312,11 +312,15 @@ fn streamed(parts: Vec<Bytes>, counters: Arc<Counters>) -> reqwest::Body {
     })))
 }
 
-/// Reads the error of a locked item, whose code is not an [`ErrorCode`], with the code that it
-/// has in a batch.
-fn locked_body(bytes: &[u8]) -> Option<ErrorBody> {
+/// Reads an error whose code is not an [`ErrorCode`], with the code that it has in a batch.
+fn extended_body(bytes: &[u8]) -> Option<ErrorBody> {
     let mut body: serde_json::Value = serde_json::from_slice(bytes).ok()?;
-    let code = body.pointer_mut("/error/code").filter(|code| code.as_str() == Some(LOCKED))?;
-    *code = serde_json::to_value(ErrorCode::AlreadyRunning).ok()?;
+    let code = body.pointer_mut("/error/code")?;
+    let known = match code.as_str()? {
+        LOCKED => ErrorCode::AlreadyRunning,
+        KEY_UNAVAILABLE => ErrorCode::Unavailable,
+        _ => return None,
+    };
+    *code = serde_json::to_value(known).ok()?;
     serde_json::from_value(body).ok()
 }

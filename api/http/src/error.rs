@@ -16,7 +16,7 @@ use api_ops::meta::outcome::{Expired, Filled, Noun, QuotaLevel};
 use api_ops::meta::table::compliance::ComplianceRefusal;
 use api_ops::meta::table::conflict::Conflict;
 use api_types::v1::error::{
-    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, LOCKED, Level, Loc,
+    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, KEY_UNAVAILABLE, LOCKED, Level, Loc,
 };
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
@@ -39,6 +39,8 @@ pub struct ApiError {
     pub rate: Option<Box<api_ops::limits::RateStatus>>,
     /// A file lock refused the request: the response is 423 with the code [`LOCKED`].
     pub is_locked: bool,
+    /// The response has the code [`KEY_UNAVAILABLE`]. An entry of a batch keeps `UNAVAILABLE`.
+    pub lacks_key: bool,
 }
 
 impl ApiError {
@@ -53,6 +55,7 @@ impl ApiError {
             size: None,
             rate: None,
             is_locked: false,
+            lacks_key: false,
         }
     }
 
@@ -89,6 +92,10 @@ impl ApiError {
         let json = if self.is_locked {
             let error = serde_json::json!({"code": LOCKED, "request_id": request_id});
             serde_json::to_vec(&serde_json::json!({"detail": body.detail, "error": error}))
+        } else if self.lacks_key {
+            let mut body = serde_json::json!(body);
+            body["error"]["code"] = KEY_UNAVAILABLE.into();
+            serde_json::to_vec(&body)
         } else {
             serde_json::to_vec(&body)
         };
@@ -262,6 +269,12 @@ impl From<OpError> for ApiError {
                      Retry shortly.",
                     1,
                 )
+            }
+            OpError::KeyUnavailable(reason) => {
+                tracing::debug!(reason, "the encryption key is unavailable");
+                let sentence = "The server cannot get its encryption key, so it cannot read or \
+                                store file content. Retry later, or ask your administrator.";
+                Self { lacks_key: true, ..Self::unavailable(sentence, 5) }
             }
             OpError::TooLarge { max } => {
                 let sentence = format!(

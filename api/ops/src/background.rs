@@ -73,6 +73,7 @@ impl Background {
         tasks.push(ops.world.spawn(crate::limits::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::mail::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::audit::run(ops.clone())));
+        tasks.push(ops.world.spawn(crate::keys::run(ops.clone(), every)));
         Self { tasks, _jobs: jobs }
     }
 

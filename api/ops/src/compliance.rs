@@ -175,6 +175,7 @@ impl ComplianceOps<'_> {
         let call = Call::new(call.actor.clone());
         let row =
             self.ops.query(&call, move |tables, viewer| export::get(tables, viewer, id)).await?;
+        self.ops.keys().check_available().await?;
         let ends = &row.contents.part_ends;
         let part = part.unwrap_or(u32::from(ends.is_empty()));
         let Some(index) = (part as usize).checked_sub(1).filter(|index| *index <= ends.len())

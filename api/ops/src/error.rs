@@ -25,6 +25,9 @@ pub enum OpError {
     /// Too few drives accepted new content.
     #[error("cannot write file content to enough drives")]
     Unstored(#[source] Box<dyn std::error::Error + Send + Sync>),
+    /// This node cannot unwrap a key. The reason is for operators, and a retry can succeed.
+    #[error("the encryption key is unavailable: {0}")]
+    KeyUnavailable(String),
     /// The command does not fit into one log entry.
     #[error("the change exceeds the limit of {max} bytes of metadata")]
     TooLarge { max: usize },
@@ -49,7 +52,12 @@ impl OpError {
 
 impl From<chunkstore::GetError> for OpError {
     fn from(error: chunkstore::GetError) -> Self {
-        Self::Unreadable(Box::new(error))
+        match error {
+            chunkstore::GetError::Key(chunkstore::KeyError::Unavailable(reason)) => {
+                Self::KeyUnavailable(reason)
+            }
+            error => Self::Unreadable(Box::new(error)),
+        }
     }
 }
 
@@ -79,6 +87,9 @@ impl From<chunkstore::PutError> for OpError {
         match error {
             chunkstore::PutError::Full => Self::DrivesFull,
             chunkstore::PutError::Checksum { .. } => Refusal::ChecksumMismatch.into(),
+            chunkstore::PutError::Key(chunkstore::KeyError::Unavailable(reason)) => {
+                Self::KeyUnavailable(reason)
+            }
             chunkstore::PutError::Frame(error) => error.into(),
             error => Self::Unstored(Box::new(error)),
         }

@@ -25,6 +25,7 @@ mod error;
 pub mod files;
 mod follow;
 pub mod jobs;
+pub mod keys;
 mod lease;
 pub mod limits;
 pub mod links;

@@ -65,6 +65,11 @@ impl Operation {
         )
     }
 
+    /// Returns whether the operation starts to read or write content.
+    pub(crate) const fn needs_keys(self) -> bool {
+        matches!(self, Self::Open | Self::Write | Self::WriteBatch | Self::PutChunks)
+    }
+
     /// Returns the cost against rate limits and the `api_units` budget.
     pub(crate) const fn units(self) -> u64 {
         match self {

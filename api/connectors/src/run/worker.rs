@@ -47,10 +47,13 @@ impl Worker for RunWorker {
 
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
         Box::pin(async move {
+            job.ops.keys().check_available().await?;
             match Box::pin(self.execute(job)).await {
                 // A new claim raises the fence, so a command with an unknown outcome cannot be
                 // applied after the next attempt has read the share.
-                Err(OpError::Unavailable { .. } | OpError::Unknown) => {
+                Err(
+                    OpError::Unavailable { .. } | OpError::Unknown | OpError::KeyUnavailable(_),
+                ) => {
                     job.ops.world.sleep(UNAVAILABLE_PAUSE).await;
                 }
                 result => result?,

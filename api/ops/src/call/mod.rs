@@ -3,8 +3,8 @@
 mod passes;
 
 use std::any::Any;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::{Arc, Weak};
 
 use chunkstore::Store;
 use futures_util::future::BoxFuture;
@@ -155,6 +155,23 @@ pub struct Ops {
     shared: Arc<Shared>,
 }
 
+/// A handle that a feature's state can hold without keeping the node alive.
+pub(crate) struct WeakOps(NodeId, World, Arc<Raft>, Store, Arc<Lease>, Weak<Shared>);
+
+impl WeakOps {
+    pub(crate) fn upgrade(&self) -> Result<Ops, OpError> {
+        let Self(node, world, raft, store, lease, shared) = self;
+        Ok(Ops {
+            node: *node,
+            world: world.clone(),
+            raft: Arc::clone(raft),
+            store: store.clone(),
+            lease: Arc::clone(lease),
+            shared: shared.upgrade().ok_or(OpError::unavailable())?,
+        })
+    }
+}
+
 impl Ops {
     pub fn new(parts: OpsParts) -> Self {
         let OpsParts { node, world, raft, store, lease } = parts;
@@ -164,6 +181,11 @@ impl Ops {
             features: FeatureStates::default(),
         };
         Self { node, world, raft, store, lease: Arc::new(lease), shared: Arc::new(shared) }
+    }
+
+    pub(crate) fn downgrade(&self) -> WeakOps {
+        let Self { node, world, raft, store, lease, shared } = self.clone();
+        WeakOps(node, world, raft, store, lease, Arc::downgrade(&shared))
     }
 
     /// Has this node say that it is not ready, while it still answers: it stops soon.
@@ -383,7 +405,7 @@ impl Ops {
         self.shared.features.get()
     }
 
-    /// Returns a counter that changes whenever a user, tenant, partner or signing key changes.
+    /// Returns a counter that changes whenever a user, tenant, partner or key changes.
     pub fn admission(&self) -> u64 {
         self.raft.admission()
     }

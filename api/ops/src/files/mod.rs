@@ -90,6 +90,10 @@ impl Files<'_> {
             {
                 return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
             }
+            // Once a response has started, a missing key could only abort it.
+            if operation.needs_keys() {
+                Box::pin(self.ops.keys().check_available()).await?;
+            }
             work.await.inspect_err(|error| {
                 let (operation, user) = (operation.name(), self.call.user());
                 tracing::debug!(operation, %user, %error, "file operation failed");

@@ -162,6 +162,9 @@ impl Scheduler {
     }
 }
 
+/// The pause after a step that lacked the encryption key. It does not count as a failure.
+const KEY_PAUSE: Duration = Duration::from_secs(2);
+
 /// Runs a job's steps until its lease is released or lost.
 async fn hold(worker: &dyn Worker, job: &HeldJob) {
     loop {
@@ -175,6 +178,14 @@ async fn hold(worker: &dyn Worker, job: &HeldJob) {
             Ok(LeaseStatus::Released) | Err(OpError::Refused(Refusal::LeaseLost)) => return,
             Err(OpError::Unavailable { .. } | OpError::Unknown) => {
                 job.ops.world.sleep(UNAVAILABLE_PAUSE).await;
+            }
+            Err(OpError::KeyUnavailable(_)) => {
+                job.ops.world.sleep(KEY_PAUSE).await;
+                if let Err(OpError::Refused(_)) | Ok(LeaseStatus::Released) =
+                    job.report(JobReport::Alive).await
+                {
+                    return;
+                }
             }
             Err(error) => {
                 let (id, kind) = (job.lease.job, worker.kind());

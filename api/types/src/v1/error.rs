@@ -30,6 +30,10 @@ pub enum Happened {
 /// because programs match on that enum exhaustively.
 pub const LOCKED: &str = "LOCKED";
 
+/// The code of a 503 response: the node cannot get its encryption key. Like [`LOCKED`], it is not
+/// an [`ErrorCode`]; handle it as [`ErrorCode::Unavailable`].
+pub const KEY_UNAVAILABLE: &str = "KEY_UNAVAILABLE";
+
 /// A machine-readable error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]

@@ -92,7 +92,10 @@ pub fn is_of_admission(key: &[u8]) -> bool {
     let credentials =
         [Credentials::KIND, ServiceAccounts::KIND, PasswordEpochs::KIND, AccountLinks::KIND];
     table::kind_of(key).is_some_and(|kind| {
-        kinds.contains(&kind) || limits.contains(&kind) || credentials.contains(&kind)
+        kinds.contains(&kind)
+            || limits.contains(&kind)
+            || credentials.contains(&kind)
+            || table::keys::is_cached(kind)
     })
 }
 

@@ -12,7 +12,7 @@ use node_base::crypto::KeyFingerprint;
 use node_base::{TenantId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use super::tables;
+use super::{Kind, Table, tables};
 use crate::secret::SealedSecret;
 
 tables! {
@@ -30,6 +30,12 @@ tables! {
     KeyProbes(525, "key_probe"): () => RootKey;
 }
 
+/// Whether nodes cache rows of this kind.
+pub(crate) fn is_cached(kind: Kind) -> bool {
+    [RootKeys::KIND, Encryptions::KIND, TenantKeys::KIND, TenantRotations::KIND, KeyProbes::KIND]
+        .contains(&kind)
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RootKey {
     pub fingerprint: KeyFingerprint,
@@ -43,8 +49,8 @@ pub enum WrappedRoot {
     Cluster(SealedSecret),
     /// By the key in the operator's key file.
     KeyFile { key: KeyFingerprint, sealed: Vec<u8> },
-    /// By a Vault-compatible transit service.
-    Transit { mount: String, key: String, ciphertext: String },
+    /// By a data key that a Vault-compatible transit service decrypts from `ciphertext`.
+    Transit { mount: String, key: String, ciphertext: String, sealed: Vec<u8> },
     /// By the next version of the root key.
     Successor(Vec<u8>),
 }

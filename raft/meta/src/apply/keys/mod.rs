@@ -43,6 +43,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &KeyCommand) -> Result<Answer, S
         }
         KeyCommand::RotateTenantKeys { tenant } => rotate(step, tenant)?,
         KeyCommand::AddTenantKey { tenant, version, root, sealed } => {
+            if !crate::hidden::exists(step.reader(), tenant)? {
+                return Err(Refusal::NotFound(Noun::Tenant).into());
+            }
             if keys::write_key(step.reader(), tenant)? == (version, None)
                 && keys::root(step.reader())?.is_some_and(|(newest, _)| newest == root)
             {

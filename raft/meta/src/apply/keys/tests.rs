@@ -75,7 +75,7 @@ fn tenant_keys_survive_races_rotations_and_a_restore() {
     for (version, new) in [(1, 11), (1, 12), (2, 13)] {
         fixture.run_node(add_key(&fixture, 1, version, new).into_command()).unwrap();
     }
-    let admin = fixture.user("admin", Some(AdminRole::Tenant));
+    let admin = fixture.user("admin", Some(AdminRole::TenantAdmin));
     assert_eq!(fixture.run(admin, rotate.clone()), Err(Refusal::RoleMissing));
     fixture.run_node(rotate).unwrap();
     fixture.run_node(add_key(&fixture, 1, 2, 14).into_command()).unwrap();

@@ -1,0 +1,243 @@
+//! The keys of encryption at rest: using, adding, rotating and rewrapping them.
+
+mod cache;
+mod provider;
+
+use node_base::crypto::{KeyFingerprint, Salt, SecretKey};
+use node_base::{Duration, TenantId};
+use raft_meta::command::keys::{Probe, Rewrap, RotateTenantKeys, SetRoot};
+use raft_meta::keys::{open_roots, wrap_previous};
+use raft_meta::outcome::Invalid;
+use raft_meta::table::keys::WrappedRoot;
+use raft_meta::{Refusal, TypedCommand, query};
+
+pub(crate) use self::cache::run;
+pub use self::provider::{EncryptionSettings, KeyError, KeyProviders, Transit, read_file};
+pub use raft_meta::query::keys::KeyStatus;
+
+use self::cache::KeyState;
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+use crate::secrets::{Secrets, SecretsSettings};
+
+const SECRET_PURPOSE: &str = "root key";
+const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
+const PROBE_POLL: Duration = Duration::from_millis(50);
+
+/// A method that needs the provider fails with [`OpError::KeyUnavailable`] if it cannot be used.
+#[derive(Clone, Copy)]
+pub struct KeyOps<'a> {
+    ops: &'a Ops,
+}
+
+impl Ops {
+    pub fn keys(&self) -> KeyOps<'_> {
+        KeyOps { ops: self }
+    }
+}
+
+fn invalid(field: &str, rule: impl ToString) -> OpError {
+    Refusal::invalid(field, Invalid::Rule(rule.to_string())).into()
+}
+
+impl<'a> KeyOps<'a> {
+    /// Sets the providers. A node calls this once, before it reads or writes content.
+    pub fn configure(self, providers: KeyProviders, secrets: SecretsSettings) {
+        self.state().providers.get_or_init(|| (providers, secrets));
+        self.connect_store();
+    }
+
+    fn state(self) -> &'a KeyState {
+        self.ops.state()
+    }
+
+    fn providers(self) -> Result<&'a KeyProviders, KeyError> {
+        Ok(&self.state().providers.get().ok_or_else(provider::no_provider)?.0)
+    }
+
+    /// Whether `secrets.key_file` is set. The root key does not protect stored credentials, because
+    /// signing in must work while the provider is down.
+    pub fn are_credentials_protected(self) -> bool {
+        self.state().providers.get().is_some_and(|(_, secrets)| secrets.key_file.is_some())
+    }
+
+    /// Reads this node's replica.
+    pub async fn status(self) -> Result<KeyStatus, OpError> {
+        self.ops.read_local(query::keys::status).await
+    }
+
+    pub async fn is_encrypting(self) -> Result<bool, OpError> {
+        Ok(self.rows().await?.is_encrypting)
+    }
+
+    /// Fails if content is encrypted and this node has no keys for it.
+    pub async fn check_available(self) -> Result<(), OpError> {
+        let rows = self.rows().await?;
+        if rows.is_encrypting {
+            self.roots(&rows).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the newest root key, if the cluster has one.
+    pub async fn root(self) -> Result<Option<SecretKey>, OpError> {
+        Ok(self.roots(&*self.rows().await?).await?.map(|roots| roots.newest.clone()))
+    }
+
+    /// Returns a current or former root key.
+    pub async fn root_by_fingerprint(
+        self,
+        fingerprint: KeyFingerprint,
+    ) -> Result<Option<SecretKey>, OpError> {
+        let roots = self.roots(&*self.rows().await?).await?;
+        Ok(roots.and_then(|roots| roots.find(fingerprint).cloned()))
+    }
+
+    /// Adds a root key for backups alone. Refused if the cluster has a different one.
+    pub async fn create_backup_root(
+        self,
+        call: Option<&Call>,
+        root: SecretKey,
+    ) -> Result<(), OpError> {
+        let wrapped = self.wrap_as_secret(&root).await?;
+        self.commit(call, SetRoot { fingerprint: root.fingerprint(), wrapped, previous: None })
+            .await
+    }
+
+    /// Enables encryption with a root key that the operator has saved. It can be repeated.
+    pub async fn enable(self, root: &SecretKey) -> Result<(), OpError> {
+        self.set_root(root, false).await
+    }
+
+    /// Replaces the root key with one that the operator has saved, and rotates all tenant keys.
+    pub async fn rotate_root(self, root: &SecretKey) -> Result<(), OpError> {
+        self.set_root(root, true).await
+    }
+
+    async fn set_root(self, root: &SecretKey, is_rotation: bool) -> Result<(), OpError> {
+        let fingerprint = root.fingerprint();
+        let status = self.ops.read_linearizable(query::keys::status).await?;
+        let current = status.root.map(|(_, row)| row.fingerprint);
+        match (status.encryption.is_some(), is_rotation) {
+            (true, _) if current == Some(fingerprint) => return Ok(()),
+            (true, false) => return Err(invalid("encryption", "it is already enabled")),
+            (false, true) => return Err(invalid("encryption", "it is not enabled")),
+            _ => {}
+        }
+        let wrapped = Box::pin(self.providers()?.wrap(root)).await?;
+        if matches!(wrapped, WrappedRoot::KeyFile { key, .. } if key == fingerprint) {
+            return Err(invalid("recovery_key", "it must differ from encryption.key_file"));
+        }
+        // The command is refused if another root key has been added meanwhile.
+        let previous = match current {
+            Some(current) => self.required_roots().await?.find(current).cloned(),
+            None => None,
+        };
+        let previous = previous.map(|old| wrap_previous(self.salt(), &old, root));
+        self.commit(None, SetRoot { fingerprint, wrapped, previous }).await
+    }
+
+    /// Rotates the key of one tenant or of all, as a super administrator or as this node.
+    pub async fn rotate(
+        self,
+        call: Option<&Call>,
+        tenant: Option<TenantId>,
+    ) -> Result<(), OpError> {
+        self.commit(call, RotateTenantKeys { tenant }).await
+    }
+
+    /// Wraps the root key with the provider that is configured now. With the recovery key, the
+    /// former provider is not needed.
+    pub async fn rewrap(self, recovery_key: Option<SecretKey>) -> Result<(), OpError> {
+        self.catch_up().await?;
+        let root = match recovery_key {
+            Some(key) => {
+                let roots = self.ops.read_local(move |tables| Ok(open_roots(tables, &key)));
+                roots.await?.map_err(|error| invalid("recovery_key", error))?.newest
+            }
+            None => self.required_roots().await?.newest.clone(),
+        };
+        let wrapped = match self.is_encrypting().await? {
+            true => Box::pin(self.providers()?.wrap(&root)).await?,
+            false => self.wrap_as_secret(&root).await?,
+        };
+        self.commit(None, Rewrap { fingerprint: root.fingerprint(), wrapped }).await
+    }
+
+    /// Fails unless every node can unwrap what this node's provider wraps.
+    pub async fn check_nodes(self) -> Result<(), OpError> {
+        let (key, world) = (self.random_key(), &self.ops.world);
+        let wrapped = Box::pin(self.providers()?.wrap(&key)).await?;
+        let fingerprint = key.fingerprint();
+        self.ops.propose_as_node(Probe { fingerprint, wrapped }).await?;
+        let started = world.now();
+        loop {
+            let (mut problems, mut is_complete) = (Vec::new(), true);
+            for (node, report) in self.ops.read_local(query::keys::reports).await? {
+                match report.probe.filter(|(tried, _)| *tried == fingerprint) {
+                    Some((_, Ok(()))) => {}
+                    Some((_, Err(problem))) => problems.push(format!("node {node}: {problem}")),
+                    None => {
+                        is_complete = false;
+                        problems.push(format!("node {node} does not respond"));
+                    }
+                }
+            }
+            if problems.is_empty() {
+                return Ok(());
+            }
+            if is_complete || world.now().since(started) >= PROBE_TIMEOUT {
+                let problems = problems.join("\n  ");
+                let message = format!("not every node can use the key provider:\n  {problems}");
+                return Err(OpError::KeyUnavailable(message));
+            }
+            world.sleep(PROBE_POLL).await;
+        }
+    }
+
+    async fn commit(
+        self,
+        call: Option<&Call>,
+        command: impl TypedCommand<Output = ()>,
+    ) -> Result<(), OpError> {
+        match call {
+            Some(call) => self.ops.propose(call, command).await?,
+            None => self.ops.propose_as_node(command).await?,
+        }
+        self.catch_up().await.map_err(|_| OpError::Unknown)
+    }
+
+    async fn catch_up(self) -> Result<(), OpError> {
+        self.ops.read_linearizable(|_| Ok(())).await
+    }
+
+    async fn secrets(self) -> Result<Secrets, KeyError> {
+        let settings = self.state().providers.get().map(|(_, secrets)| secrets.clone());
+        let opened = Secrets::open(self.ops.clone(), &settings.unwrap_or_default()).await;
+        opened.map_err(|error| KeyError(error.to_string()))
+    }
+
+    async fn wrap_as_secret(self, root: &SecretKey) -> Result<WrappedRoot, OpError> {
+        let sealed = self.secrets().await?.seal(0.into(), SECRET_PURPOSE, &root.to_text()).await?;
+        Ok(WrappedRoot::Cluster(sealed))
+    }
+
+    async fn open_root(self, wrapped: &WrappedRoot) -> Result<SecretKey, KeyError> {
+        let WrappedRoot::Cluster(sealed) = wrapped else {
+            return self.providers()?.open(wrapped).await;
+        };
+        let text = self.secrets().await?.unseal(0.into(), SECRET_PURPOSE, sealed).await;
+        let key = text.ok().and_then(|text| SecretKey::from_text(text.as_bytes()).ok());
+        key.ok_or_else(|| KeyError("the backup key needs a different secrets.key_file".to_owned()))
+    }
+
+    fn salt(self) -> Salt {
+        self.ops.world.random().to_le_bytes()
+    }
+
+    fn random_key(self) -> SecretKey {
+        let mut bytes = [0; 32];
+        self.ops.world.fill_random(&mut bytes);
+        SecretKey::from_bytes(bytes)
+    }
+}
