@@ -26,6 +26,7 @@ use api_directory::DirectorySync;
 use api_http::metrics::Metrics;
 use api_identity::auth::{Authenticator, IssuerSettingsError};
 use api_identity::issuer::OwnIssuer;
+use api_ops::keys::KeyProviders;
 use api_ops::secrets::{KeyFileError, Secrets};
 use api_ops::{Background, Lease, OpsParts};
 use api_search::{EmbedSettings, Providers, Search, SearchParts, SearchSlot};
@@ -46,6 +47,7 @@ pub use api_identity::auth::{ClientSecret, Finding, FindingStatus, TrialSignIn, 
 pub use api_identity::token::Unverified;
 pub use api_ops::mail::{DeliveryError, MailTransport, Mailer, OutgoingMail};
 pub use api_ops::{Call, OpError, Ops};
+pub use api_transit::parse_url as parse_vault_url;
 pub use axum::{Router, body::Body};
 pub use first::{EMAIL as FIRST_EMAIL, FirstSignIn};
 pub use mail::{MailSecurity, MailSettings};
@@ -223,6 +225,7 @@ impl Node {
             store,
             lease: Lease::new(lease),
         });
+        ops.keys().configure(key_providers(&world, settings), settings.secrets.clone());
         let providers = open_providers(&ops, settings, home).await?;
         let webhooks = open_webhooks(&ops, settings, &addresses.public_url).await?;
         let secrets = Secrets::open(ops.clone(), &settings.secrets).await?;
@@ -418,6 +421,13 @@ fn make_folder(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns the key providers that the settings name, without using them yet.
+pub fn key_providers(world: &World, settings: &Settings) -> KeyProviders {
+    let (world, settings) = (world.clone(), settings.encryption.clone());
+    let transit = Arc::new(api_transit::VaultClient::new(world.clone(), settings.clone()));
+    KeyProviders { world, settings, transit }
 }
 
 async fn open_providers(

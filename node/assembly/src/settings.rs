@@ -7,6 +7,7 @@ use api_http::proxy::TrustedProxies;
 use api_http::serve::ServeSettings;
 use api_identity::auth::IdentitySettings;
 use api_ops::BackgroundSettings;
+use api_ops::keys::EncryptionSettings;
 use api_ops::secrets::SecretsSettings;
 use api_search::{EgressPolicy, SearchSettings};
 use node_base::{NodeId, Release};
@@ -60,6 +61,8 @@ pub struct Settings {
     pub egress: EgressPolicy,
     /// The encryption of stored credentials.
     pub secrets: SecretsSettings,
+    /// The provider of the key for encryption at rest.
+    pub encryption: EncryptionSettings,
     pub search: SearchSettings,
 }
 
@@ -88,6 +91,7 @@ impl Default for Settings {
             upkeep: BackgroundSettings::default(),
             egress: EgressPolicy::default(),
             secrets: SecretsSettings::default(),
+            encryption: EncryptionSettings::default(),
             search: SearchSettings::default(),
         }
     }
