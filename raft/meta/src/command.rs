@@ -29,6 +29,7 @@ pub mod link;
 pub mod lock;
 pub mod mail;
 pub mod output;
+pub mod partial_restore;
 pub mod people;
 pub mod permission;
 pub mod provisioning;
@@ -113,6 +114,7 @@ pub enum Command {
     Conversion(conversion::ConversionCommand),
     Deletion(deletion::DeletionCommand),
     Backup(backup::BackupCommand),
+    PartialRestore(partial_restore::PartialRestoreCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -163,6 +165,7 @@ impl Command {
             Self::Compliance(command) => command.spec(),
             Self::FeedConsumers(retired) => match *retired {},
             Self::Backup(command) => command.spec(),
+            Self::PartialRestore(command) => command.spec(),
             Self::Job(command) => command.spec(),
             Self::Key(command) => command.spec(),
             Self::Link(command) => command.spec(),

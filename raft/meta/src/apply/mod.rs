@@ -33,6 +33,7 @@ pub mod media_type;
 pub(crate) mod nodes;
 mod offboarding;
 pub(crate) mod outcomes;
+mod partial_restore;
 pub(crate) mod people;
 pub(crate) mod permission;
 pub(crate) mod quota;
@@ -267,6 +268,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Cluster(command) => nodes::run(step, command),
         Command::FeedConsumers(retired) => match *retired {},
         Command::Backup(command) => backup::run(step, command),
+        Command::PartialRestore(command) => partial_restore::run(step, command),
         Command::Job(command) => job::run(step, command),
         Command::Key(command) => keys::run(step, command),
         Command::Link(command) => link::run(step, command),

@@ -37,6 +37,7 @@ pub mod names;
 pub mod offboarding;
 pub mod outcome;
 pub mod page;
+pub mod partial_restore;
 pub mod path;
 pub mod people;
 pub mod provisioning;

@@ -37,6 +37,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::keys::TABLES,
     super::mail::TABLES,
     super::offboarding::TABLES,
+    super::partial_restore::TABLES,
     people::TABLES,
     super::provisioning::TABLES,
     quota::TABLES,

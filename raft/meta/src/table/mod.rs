@@ -40,6 +40,7 @@ pub mod lock;
 pub mod mail;
 pub mod offboarding;
 pub mod owner;
+pub mod partial_restore;
 pub mod people;
 pub mod provisioning;
 pub mod quota;

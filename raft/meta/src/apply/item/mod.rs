@@ -10,6 +10,7 @@ pub(crate) mod index;
 pub(crate) mod place;
 pub(crate) mod purge;
 pub(crate) mod relocate;
+pub(crate) mod restored;
 pub(crate) mod subtree;
 mod sweep;
 #[cfg(test)]

@@ -24,7 +24,7 @@ use super::audit::{self, Draft};
 use super::item::index;
 use super::{Step, Stop};
 use crate::caller::{Caller, Scope};
-use crate::command::backup::BACKUP_JOB;
+use crate::command::backup::{BACKUP_JOB, PARTIAL_RESTORE_JOB};
 use crate::command::compliance::{RESTORE_JOB, RETENTION_JOB};
 use crate::command::job::{LISTING_INDEX, OFFBOARDING_JOB};
 use crate::command::{JobCommand, JobLease, JobReport, LeaseStatus};
@@ -275,6 +275,9 @@ pub(crate) fn finish(
     if job.kind == BACKUP_JOB {
         super::backup::end(step, id, job)?;
     }
+    if job.kind == PARTIAL_RESTORE_JOB {
+        super::partial_restore::end(step, id)?;
+    }
     subtree::end(step, id, state)
 }
 
@@ -324,7 +327,11 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError>
         ControlFlow::Continue(())
     })?;
     for (at, id) in &due {
-        if let Some(tenant) = query::job::row(step.reader(), *id)?.and_then(|job| job.tenant) {
+        let job = query::job::row(step.reader(), *id)?;
+        if job.as_ref().is_some_and(|job| job.kind == PARTIAL_RESTORE_JOB) {
+            super::partial_restore::forget(step, *id)?;
+        }
+        if let Some(tenant) = job.and_then(|job| job.tenant) {
             table::delete::<TenantJobs>(step.tables, &(tenant, *id))?;
         }
         table::delete::<Jobs>(step.tables, &(*id,))?;

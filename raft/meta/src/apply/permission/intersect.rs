@@ -216,7 +216,7 @@ fn entry_for(user: UserId, effect: Effect, permissions: PermissionSet) -> Entry 
 }
 
 /// Expresses the order of the entries in layers, and drops what can never decide anything.
-fn to_rights(ordered: Vec<Entry>, inherits: bool) -> Rights {
+pub(super) fn to_rights(ordered: Vec<Entry>, inherits: bool) -> Rights {
     let mut entries: Vec<Entry> = Vec::new();
     for mut entry in ordered {
         if entry.membership.is_some() {

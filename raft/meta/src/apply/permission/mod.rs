@@ -10,6 +10,7 @@ mod intersect;
 mod list;
 pub(crate) mod mirrored;
 pub(crate) mod owner;
+pub(crate) mod restored;
 pub(crate) mod restrict;
 pub(crate) mod succession;
 #[cfg(test)]

@@ -12,6 +12,7 @@ use crate::table::item::{
     Body, Children, Content, Item, ItemId, ItemState, Items, Trash, Version, Versions,
 };
 use crate::table::job::{StagedReferences, SubtreeJobs};
+use crate::table::partial_restore::PartialRestores;
 use crate::table::people::Principal;
 use crate::table::quota::{QuotaTarget, Usage, Usages};
 use crate::table::share::{Members, PrincipalShares, Shares};
@@ -98,7 +99,7 @@ fn bytes(version: &Version, is_old: bool) -> Usage {
     Usage { used_bytes: version.size, version_bytes, ..Usage::default() }
 }
 
-/// Counts the references that copy and move jobs hold.
+/// Counts the references that copy, move and restore jobs hold.
 pub(super) fn job_references(
     tables: &dyn Reader,
     tenant: TenantId,
@@ -112,7 +113,10 @@ pub(super) fn job_references(
             })?;
         }
     }
-    Ok(())
+    table::scan::<PartialRestores>(tables, &(tenant,), &mut |_, restore| {
+        restore.manifest.into_iter().for_each(|id| books.counted(Subject::Holders(id), 1));
+        ControlFlow::Continue(())
+    })
 }
 
 fn content(books: &mut Books, share: ShareId, content: &Content) {

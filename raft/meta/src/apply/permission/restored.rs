@@ -1,0 +1,169 @@
+//! The ACL of something restored from a backup, which must allow no more than it did then.
+//!
+//! Three things may have changed: what the parent passes down, the roles behind copied memberships,
+//! and which users and groups exist.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use node_base::{PermissionSet, TenantId, Timestamp, limits};
+
+use super::copy;
+use super::intersect::{no_id, to_rights};
+use super::list::{Rights, gives, save};
+use crate::apply::{Step, Stop};
+use crate::chain::Chain;
+use crate::outcome::Refusal;
+use crate::query::partial_restore::{exists, principal_of};
+use crate::table::acl::{AppliesTo, Effect, Entry, Trustee};
+use crate::table::partial_restore::IssueKind;
+use crate::tables::{Reader, TableError};
+
+/// Returns the entries that the bottom of the chain inherits, in the order of evaluation.
+pub(crate) fn inherited(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    chain: &Chain,
+) -> Result<Vec<Entry>, TableError> {
+    Ok(copy::reaching(tables, now, chain, tenant)?.into_iter().map(|it| it.entry).collect())
+}
+
+/// Stores the ACL of the new share or item at the bottom of the chain. Returns how it differs from
+/// the saved one.
+pub(crate) fn store(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    own: &[Entry],
+    saved_inherited: Option<&[Entry]>,
+) -> Result<Option<IssueKind>, Stop> {
+    let mut inherits = chain.item().is_none_or(|item| item.inherits);
+    let (mut entries, mut issue) = (existing(step, tenant, own)?, None);
+    if let Some(saved) = saved_inherited {
+        let saved = existing(step, tenant, saved)?;
+        if let Some(narrowed) = narrow(saved, live_inherited(step, tenant, chain)?) {
+            entries.extend(narrowed);
+            (inherits, issue) = (false, Some(IssueKind::Restricted));
+        }
+    }
+    if cap_memberships(step, tenant, chain, &mut entries)? {
+        issue = Some(IssueKind::Restricted);
+    }
+    // A saved ACL above the limit may have been truncated.
+    if entries.len().max(own.len()) > limits::ACL_ENTRIES_MAX {
+        (entries, issue) = (vec![deny_everything()], Some(IssueKind::Closed));
+    }
+    let mut rights =
+        if issue.is_some() { to_rights(entries, inherits) } else { Rights { entries, inherits } };
+    for entry in &mut rights.entries {
+        entry.id = step.new_id();
+    }
+    if !rights.entries.is_empty() || !inherits {
+        save(step, tenant, chain, rights)?;
+    }
+    Ok(issue)
+}
+
+/// Drops the entries that have no effect. A group that was deleted after the batch was prepared
+/// refuses it, because the group's deny entries must pass to its former members.
+fn existing(step: &Step<'_>, tenant: TenantId, saved: &[Entry]) -> Result<Vec<Entry>, Stop> {
+    let mut entries = Vec::new();
+    for entry in saved {
+        if has_effect(step, tenant, entry)? {
+            entries.push(entry.clone());
+        } else if matches!((entry.effect, entry.trustee), (Effect::Deny, Trustee::Group(_)))
+            && !entry.permissions.is_empty()
+        {
+            return Err(Refusal::PreconditionFailed.into());
+        }
+    }
+    Ok(entries)
+}
+
+fn has_effect(step: &Step<'_>, tenant: TenantId, entry: &Entry) -> Result<bool, TableError> {
+    let is_known = principal_of(entry).map_or(Ok(true), |it| exists(step.reader(), tenant, it))?;
+    Ok(is_known && !entry.permissions.is_empty())
+}
+
+fn live_inherited(
+    step: &Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+) -> Result<Vec<Entry>, TableError> {
+    let mut entries = Vec::new();
+    for mut entry in inherited(step.reader(), step.now, tenant, chain)? {
+        if let Some(membership) = entry.membership {
+            entry.permissions = gives(step, tenant, chain.share_id, membership)?;
+        }
+        if has_effect(step, tenant, &entry)? {
+            entries.push(entry);
+        }
+    }
+    Ok(entries)
+}
+
+/// Returns the entries that replace inheritance, or `None` if the live ones allow no more than the
+/// saved ones did. The result also keeps out users who have lost access since the backup.
+fn narrow(mut saved: Vec<Entry>, live: Vec<Entry>) -> Option<Vec<Entry>> {
+    let term = |it: &Entry| (it.trustee, it.effect, it.applies_to, it.permissions.bits());
+    let known: BTreeSet<_> = saved.iter().map(term).collect();
+    let (new_denials, live): (Vec<_>, Vec<_>) =
+        live.into_iter().partition(|it| it.effect == Effect::Deny && !known.contains(&term(it)));
+    let mut allowed = BTreeMap::<_, PermissionSet>::new();
+    for entry in live.iter().filter(|it| it.effect == Effect::Allow) {
+        let mask = allowed.entry((entry.trustee, entry.applies_to)).or_default();
+        *mask = *mask | entry.permissions;
+    }
+    for entry in saved.iter_mut().filter(|it| it.effect == Effect::Allow) {
+        let all = AppliesTo::ThisAndChildren;
+        let keys =
+            [(entry.trustee, entry.applies_to), (entry.trustee, all), (Trustee::Everyone, all)];
+        let masks = keys.iter().filter_map(|key| allowed.get(key));
+        entry.permissions = entry.permissions & masks.fold(PermissionSet::NONE, |a, b| a | *b);
+    }
+    saved.retain(|entry| !entry.permissions.is_empty());
+    saved.iter().map(term).ne(live.iter().map(term)).then(|| [new_denials, saved].concat())
+}
+
+/// Turns stated memberships into references to the live share, so that they end with the
+/// membership. Returns whether a role has been raised, which a deny entry then offsets.
+fn cap_memberships(
+    step: &Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    entries: &mut Vec<Entry>,
+) -> Result<bool, TableError> {
+    let mut raised = Vec::new();
+    for mut entry in std::mem::take(entries) {
+        if let Some(membership) = &mut entry.membership {
+            membership.share = chain.share_id;
+            let stated = std::mem::take(&mut entry.permissions);
+            let excess = gives(step, tenant, chain.share_id, *membership)? & !stated;
+            if !excess.is_empty() {
+                raised.push((stated.bits().count_ones(), excess, entry));
+                continue;
+            }
+        }
+        entries.push(entry);
+    }
+    // Last, and the highest saved role first, so that a denial hides no other grant.
+    raised.sort_by_key(|(rank, ..)| std::cmp::Reverse(*rank));
+    for (_, excess, entry) in &raised {
+        let denial =
+            Entry { effect: Effect::Deny, permissions: *excess, membership: None, ..*entry };
+        entries.extend([denial, entry.clone()]);
+    }
+    Ok(!raised.is_empty())
+}
+
+fn deny_everything() -> Entry {
+    Entry {
+        id: no_id(),
+        trustee: Trustee::Everyone,
+        effect: Effect::Deny,
+        permissions: PermissionSet::ALL,
+        applies_to: AppliesTo::ThisAndChildren,
+        layer: 0,
+        membership: None,
+    }
+}

@@ -1,0 +1,102 @@
+//! Commands that restore one share, folder or file from a backup.
+
+use node_base::{JobId, TenantId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::{JobLease, LeaseStatus, NewChunk, ParentRef, commands};
+use crate::table::acl::Entry;
+use crate::table::dav::Properties;
+use crate::table::item::{Item, Version};
+use crate::table::partial_restore::{Cursor, Selection};
+use crate::table::people::Principal;
+use crate::table::quota::Quota;
+use crate::table::share::{Member, Share};
+
+/// The most actions in one batch.
+pub const ACTIONS_MAX: usize = 100;
+
+commands! {
+    pub enum PartialRestoreCommand in Command::PartialRestore {
+        /// Starts a restore, or returns the unfinished one of the same selection.
+        StartRestore { snapshot: u32, backup_at: Timestamp, selection: Selection }
+            -> JobId, level 3, by User | Node;
+        ApplyBatch { lease: JobLease, tenant: TenantId, batch: Box<Batch> }
+            -> LeaseStatus, level 3, by Node;
+    }
+}
+
+/// Consecutive actions of a restore.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct Batch {
+    /// How many batches came before it.
+    pub number: u64,
+    /// The number of items to restore, in the first batch.
+    pub total: Option<u64>,
+    pub actions: Vec<Action>,
+    /// The names of the users and groups in these actions that no longer exist.
+    pub missing_principals: Vec<String>,
+    /// `None` ends the job.
+    pub next: Option<Cursor>,
+}
+
+/// Items come in depth-first order. A version follows the pages of its manifest, and is not
+/// restored if chunks were left out because they are unreadable.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Action {
+    /// Creates the share that is the destination.
+    Share(Box<SavedShare>),
+    Destination(ParentRef),
+    Page(Vec<NewChunk>),
+    Item(Box<SavedItem>),
+    /// An older version of the last file.
+    Version {
+        path: String,
+        version: Box<SavedVersion>,
+    },
+}
+
+impl Action {
+    /// Returns the chunks that must be stored before the action is applied.
+    pub fn chunks_mut(&mut self) -> Option<&mut Vec<NewChunk>> {
+        match self {
+            Self::Share(_) | Self::Destination(_) => None,
+            Self::Page(chunks) => Some(chunks),
+            Self::Item(item) => item.version.as_mut().map(|version| &mut version.chunks),
+            Self::Version { version, .. } => Some(&mut version.chunks),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SavedShare {
+    pub row: Share,
+    /// The name to use instead, if a live share has the same.
+    pub new_name: Option<String>,
+    pub members: Vec<(Principal, Member)>,
+    pub entries: Vec<Entry>,
+    pub quota: Option<Quota>,
+}
+
+/// An item of the backup. Entries that stand for a membership state what it gave at the time.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SavedItem {
+    pub path: String,
+    /// The number of restored folders between the destination and the item.
+    pub depth: u32,
+    pub row: Item,
+    pub entries: Vec<Entry>,
+    /// What the item inherited, nearest first, if this job does not restore its parent.
+    pub inherited: Option<Vec<Entry>>,
+    pub properties: Option<Properties>,
+    /// A file's current version.
+    pub version: Option<SavedVersion>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SavedVersion {
+    pub number: u32,
+    /// Its `content` is ignored.
+    pub row: Version,
+    /// Empty if the content came in pages.
+    pub chunks: Vec<NewChunk>,
+}
