@@ -1,0 +1,250 @@
+//! Encrypted snapshots on a target. The package's README explains the format, and why writers and
+//! pruning need no lock.
+
+mod format;
+mod pack;
+mod prune;
+mod reuse;
+mod snapshot;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use node_base::crypto::{KeyFingerprint, SecretKey};
+use serde::de::DeserializeOwned;
+
+use crate::error::{RepositoryError, Result, isolate};
+use crate::target::{READ_BYTES_MAX, Target};
+use format::{FOLDERS, KEYS, MANIFESTS, Manifest, Name, OWNER, SNAPSHOTS, VERSION, encode};
+pub use format::{Owner, RepositoryKey, Row, SnapshotInfo};
+pub use prune::{PruneReport, Retention};
+pub use reuse::Verification;
+pub use snapshot::{RowPage, Snapshot, VerifyProgress};
+pub use writer::SnapshotWriter;
+
+/// Concurrent reads from a target.
+const READS_MAX: usize = 8;
+const ALTERED: &str = "it was altered or truncated";
+const MALFORMED: &str = "its content is malformed";
+const OWNER_TEXT: &[u8] = b"Encrypted ScaiDrive backups. Read them with `scaidrived restore`.\n";
+
+/// The objects of one folder, with their lengths.
+type Listing = BTreeMap<Name, u64>;
+
+/// A snapshot in a listing.
+#[derive(Debug)]
+pub struct SnapshotEntry {
+    pub number: u32,
+    pub key: KeyFingerprint,
+    /// An error if the summary is corrupt or needs another key.
+    pub info: Result<SnapshotInfo>,
+}
+
+/// A target and the keys for its snapshots. Cheap to clone.
+#[derive(Clone)]
+pub struct Repository {
+    target: Target,
+    keys: Arc<Vec<RepositoryKey>>,
+}
+
+async fn list_names(target: &Target, folder: &str) -> Result<Listing> {
+    let objects = target.list(folder).await?.into_iter();
+    Ok(objects.filter_map(|object| Some((Name::parse(&object.name)?, object.len))).collect())
+}
+
+fn newest_number(listing: &Listing) -> u32 {
+    listing.keys().next_back().map_or(0, |name| name.number)
+}
+
+/// Returns the names of the owner objects, which also carry the format version.
+async fn list_owners(target: &Target) -> Result<Vec<String>> {
+    let mut owners = Vec::new();
+    for object in target.list(OWNER).await? {
+        match object.name.split_once('-').and_then(|(version, _)| version.parse().ok()) {
+            Some(VERSION) if !object.name.contains('.') => owners.push(object.name),
+            Some(version) if version > VERSION => {
+                return Err(RepositoryError::Newer { target: target.location() });
+            }
+            _ => {}
+        }
+    }
+    Ok(owners)
+}
+
+/// Makes `owner` the only writer of a target.
+async fn claim(target: &Target, owner: Owner) -> Result<()> {
+    if Repository::is_claimed(target, owner).await? {
+        return target.create_folders(&FOLDERS).await;
+    }
+    // Unencrypted backups may precede encrypted ones, and file systems add entries of their own.
+    let is_expected = |name: &str| {
+        Repository::is_own_folder(name)
+            || ["lock", "tables", "packs", "new", "lost+found"].contains(&name)
+            || name.ends_with(".backup")
+            || name.starts_with(['.', '@', '#'])
+    };
+    if !target.list("").await?.iter().all(|object| is_expected(&object.name)) {
+        return Err(RepositoryError::NotEmpty { target: target.location() });
+    }
+    target.create_folders(&FOLDERS).await?;
+    let path = format!("{OWNER}/{}", owner.object_name());
+    target.put(&path, OWNER_TEXT.to_vec()).await?;
+    let result = Repository::is_claimed(target, owner).await;
+    if matches!(result, Err(RepositoryError::OtherOwner { .. })) {
+        target.delete(&path).await?;
+    }
+    result.map(drop)
+}
+
+impl Repository {
+    /// Opens a repository without writing to it. New snapshots use the first key. A key also opens
+    /// the snapshots of the keys that it replaced.
+    ///
+    /// # Errors
+    /// If the target cannot be read or has a newer format.
+    pub async fn open(target: Target, keys: Vec<RepositoryKey>) -> Result<Self> {
+        list_owners(&target).await?;
+        let mut repository = Self { target, keys: Arc::new(keys) };
+        for (name, len) in list_names(&repository.target, KEYS).await? {
+            if let Ok((fingerprint, bytes)) = isolate(repository.read(KEYS, name, len).await)?
+                && !repository.keys.iter().any(|key| key.fingerprint == fingerprint)
+            {
+                let key = RepositoryKey { fingerprint, secret: SecretKey::from_bytes(bytes) };
+                Arc::make_mut(&mut repository.keys).push(key);
+            }
+        }
+        Ok(repository)
+    }
+
+    /// Whether a repository uses this name at the top of its target.
+    pub fn is_own_folder(name: &str) -> bool {
+        FOLDERS.contains(&name)
+    }
+
+    /// Returns the fingerprints of the keys that have written to a target.
+    ///
+    /// # Errors
+    /// If the target cannot be read.
+    pub async fn fingerprints(target: &Target) -> Result<Vec<KeyFingerprint>> {
+        let mut names = list_names(target, SNAPSHOTS).await?;
+        names.extend(list_names(target, KEYS).await?);
+        Ok(names.keys().map(|name| name.key).collect::<BTreeSet<_>>().into_iter().collect())
+    }
+
+    /// Whether `owner` has claimed the target. It has not if a directory is not mounted.
+    ///
+    /// # Errors
+    /// If the target cannot be read or has another owner.
+    pub async fn is_claimed(target: &Target, owner: Owner) -> Result<bool> {
+        let owners = list_owners(target).await?;
+        if owners.iter().any(|name| *name != owner.object_name()) {
+            return Err(RepositoryError::OtherOwner { target: target.location() });
+        }
+        Ok(!owners.is_empty())
+    }
+
+    /// Claims a target, and tests that objects can be written, read and deleted.
+    ///
+    /// # Errors
+    /// If they cannot, or the target holds anything else.
+    pub async fn probe(target: &Target, owner: Owner) -> Result<()> {
+        claim(target, owner).await?;
+        let path = format!("{OWNER}/probe-{:032x}", target.world.random());
+        target.put(&path, OWNER_TEXT.to_vec()).await?;
+        let read = target.get(&path, 0..OWNER_TEXT.len() as u64).await;
+        target.delete(&path).await?;
+        if read? == OWNER_TEXT { Ok(()) } else { Err(target.damaged(&path, ALTERED)) }
+    }
+
+    /// Returns the snapshots, oldest first.
+    ///
+    /// # Errors
+    /// If the target cannot be read.
+    pub async fn list(&self) -> Result<Vec<SnapshotEntry>> {
+        self.read_entries(list_names(&self.target, SNAPSHOTS).await?).await
+    }
+
+    async fn read_entries(&self, snapshots: Listing) -> Result<Vec<SnapshotEntry>> {
+        let reads = stream::iter(snapshots).map(|(name, len)| async move {
+            let info = isolate(self.read(SNAPSHOTS, name, len).await)?;
+            Ok(SnapshotEntry { number: name.number, key: name.key, info })
+        });
+        reads.buffered(READS_MAX).boxed().try_collect().await
+    }
+
+    /// Opens a snapshot, by default the newest.
+    ///
+    /// # Errors
+    /// If it does not exist, is corrupt or needs another key.
+    pub async fn snapshot(&self, number: Option<u32>) -> Result<Snapshot> {
+        let mut names = list_names(&self.target, SNAPSHOTS).await?.into_iter();
+        let found = names.rfind(|(name, _)| number.is_none_or(|number| number == name.number));
+        let target = self.target.location();
+        let (name, len) = found.ok_or(match number {
+            Some(number) => RepositoryError::Unknown { target, number },
+            None => RepositoryError::Empty { target },
+        })?;
+        let info = self.read(SNAPSHOTS, name, len).await?;
+        let manifest =
+            self.read_manifest(name, &list_names(&self.target, MANIFESTS).await?).await?;
+        Ok(Snapshot::new(self.clone(), name, info, manifest))
+    }
+
+    /// Claims the target and begins a snapshot.
+    ///
+    /// # Errors
+    /// If the target cannot be written or has another owner, or there is no key.
+    pub async fn begin(&self, owner: Owner, verification: Verification) -> Result<SnapshotWriter> {
+        let key = self.newest_key()?;
+        claim(&self.target, owner).await?;
+        let stored = list_names(&self.target, KEYS).await?;
+        // The newest key is stored too. That records its use, even if no snapshot is completed.
+        for other in self.keys.iter() {
+            let id = u64::from_be_bytes(other.fingerprint.0).into();
+            let name = Name { number: 0, key: key.fingerprint, id };
+            if !stored.contains_key(&name) {
+                self.write(KEYS, name, encode(&(other.fingerprint, other.secret.expose()))).await?;
+            }
+        }
+        Box::pin(SnapshotWriter::begin(self.clone(), owner, verification)).await
+    }
+
+    fn newest_key(&self) -> Result<&RepositoryKey> {
+        self.keys.first().ok_or_else(|| RepositoryError::NoKey { target: self.target.location() })
+    }
+
+    fn key(&self, name: Name) -> Result<RepositoryKey> {
+        let given = self.newest_key()?.fingerprint;
+        let key = self.keys.iter().find(|key| key.fingerprint == name.key).cloned();
+        key.ok_or(RepositoryError::WrongKey { number: name.number, needed: name.key, given })
+    }
+
+    async fn read_manifest(&self, name: Name, manifests: &Listing) -> Result<Manifest> {
+        let damaged = |reason| self.target.damaged(&name.path(MANIFESTS), reason);
+        let len = *manifests.get(&name).ok_or_else(|| damaged("it is missing"))?;
+        let manifest: Manifest = self.read(MANIFESTS, name, len).await?;
+        // An archive can come from anybody, and unsorted blocks would make a scan loop.
+        let is_sorted = manifest.tables.is_sorted_by(|a, b| a.first_key < b.first_key);
+        if is_sorted { Ok(manifest) } else { Err(damaged(MALFORMED)) }
+    }
+
+    /// Reads an object that is a single blob.
+    async fn read<T: DeserializeOwned>(&self, folder: &str, name: Name, len: u64) -> Result<T> {
+        let (key, path) = (self.key(name)?, name.path(folder));
+        let (sealed, context) = (self.target.get(&path, 0..len).await?, path.clone());
+        let open = move || key.open(&context, 0, &sealed, READ_BYTES_MAX);
+        let plain = self.target.world.blocking(open).await;
+        let plain = plain.ok_or_else(|| self.target.damaged(&path, ALTERED))?;
+        postcard::from_bytes(&plain).map_err(|_| self.target.damaged(&path, MALFORMED))
+    }
+
+    async fn write(&self, folder: &str, name: Name, plain: Vec<u8>) -> Result<()> {
+        let (key, path, world) = (self.key(name)?, name.path(folder), self.target.world.clone());
+        let sealed = self.target.world.blocking(move || key.seal(&world, &path, 0, &plain)).await;
+        self.target.put(&name.path(folder), sealed).await
+    }
+}

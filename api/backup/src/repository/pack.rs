@@ -1,0 +1,152 @@
+//! Packs: objects that hold many blobs.
+//!
+//! ```text
+//! blob │ blob │ … │ index blob │ length of the index blob u32
+//! ```
+//!
+//! The index lists the pack's chunks. Only a writer that continues an interrupted backup reads it.
+
+use std::mem::take;
+
+use bytes::{Buf, BufMut, Bytes};
+use futures_util::{StreamExt, stream};
+
+use super::format::{
+    Block, DATA, Location, Name, RepositoryKey, Row, encode, parse_rows, push_row,
+};
+use super::{ALTERED, MALFORMED, READS_MAX, Repository};
+use crate::error::{Result, isolate};
+use crate::target::Target;
+
+/// A writer's packs double in size, so that even a short attempt leaves something to continue from.
+const PACK_BYTES_MIN: usize = 1 << 20;
+/// Also the limit of a decompressed blob.
+pub(super) const PACK_BYTES_MAX: usize = 16 << 20;
+/// Blobs at most this far apart are read with one request.
+const GAP_BYTES_MAX: u64 = 64 << 10;
+
+/// Fills packs in memory and uploads them.
+pub(super) struct PackWriter {
+    target: Target,
+    key: RepositoryKey,
+    name: Name,
+    bytes: Vec<u8>,
+    index: Vec<u8>,
+    limit: usize,
+    pub(super) uploaded: Vec<Name>,
+    pub(super) uploaded_bytes: u64,
+}
+
+impl PackWriter {
+    pub(super) fn new(target: &Target, key: &RepositoryKey, base: u32) -> Self {
+        Self {
+            target: target.clone(),
+            key: key.clone(),
+            name: Name { number: base, key: key.fingerprint, id: target.world.random() },
+            bytes: Vec::new(),
+            index: Vec::new(),
+            limit: PACK_BYTES_MIN,
+            uploaded: Vec::new(),
+            uploaded_bytes: 0,
+        }
+    }
+
+    async fn append(&mut self, plain: Bytes) -> Location {
+        let (key, world) = (self.key.clone(), self.target.world.clone());
+        let (pack, offset) = (self.name, self.bytes.len() as u32);
+        let seal = move || key.seal(&world, &pack.path(DATA), offset, &plain);
+        let sealed = self.target.world.blocking(seal).await;
+        self.bytes.extend_from_slice(&sealed);
+        Location { pack, offset, len: sealed.len() as u32 }
+    }
+
+    /// Adds a blob, which is durable after the next flush. Chunk keys must ascend.
+    pub(super) async fn add(&mut self, chunk_key: Option<&[u8]>, plain: Bytes) -> Result<Location> {
+        let location = self.append(plain).await;
+        if let Some(key) = chunk_key {
+            push_row(&mut self.index, key, &encode(&location));
+        }
+        if self.bytes.len() + self.index.len() >= self.limit {
+            self.flush().await?;
+        }
+        Ok(location)
+    }
+
+    pub(super) async fn flush(&mut self) -> Result<()> {
+        if self.bytes.is_empty() {
+            return Ok(());
+        }
+        let index = take(&mut self.index);
+        let index = self.append(index.into()).await;
+        self.bytes.put_u32_le(index.len);
+        // Before the upload, so that a failed one cannot lead to two contents under one name.
+        self.name.id = self.target.world.random();
+        self.limit = PACK_BYTES_MAX.min(2 * self.limit);
+        self.uploaded.push(index.pack);
+        self.uploaded_bytes += self.bytes.len() as u64;
+        self.target.put(&index.pack.path(DATA), take(&mut self.bytes)).await
+    }
+}
+
+impl Repository {
+    /// Returns the index of a pack, unless it holds no chunks.
+    pub(super) async fn read_pack_index(&self, pack: Name, len: u64) -> Result<Option<Block>> {
+        let (path, end) = (pack.path(DATA), len.saturating_sub(4));
+        let len = self.target.get(&path, end..end + 4).await?.get_u32_le();
+        let offset = end.checked_sub(len.into()).and_then(|offset| offset.try_into().ok());
+        let offset = offset.ok_or_else(|| self.target.damaged(&path, ALTERED))?;
+        let location = Location { pack, offset, len };
+        let first = self.read_block(location).await?.into_iter().next();
+        Ok(first.map(|(first_key, _)| Block { first_key, location }))
+    }
+
+    pub(super) async fn read_block(&self, location: Location) -> Result<Vec<Row>> {
+        let rows = parse_rows(&self.read_blob(location).await?);
+        rows.ok_or_else(|| self.target.damaged(&location.pack.path(DATA), MALFORMED))
+    }
+
+    pub(super) async fn read_blob(&self, location: Location) -> Result<Bytes> {
+        self.read_adjacent(vec![location]).await?.remove(0)
+    }
+
+    /// Reads blobs with few requests. The results have the order of `locations`.
+    pub(super) async fn read_blobs(&self, locations: &[Location]) -> Result<Vec<Result<Bytes>>> {
+        let mut order: Vec<usize> = (0..locations.len()).collect();
+        order.sort_by_key(|at| locations[*at]);
+        let sorted: Vec<Location> = order.iter().map(|at| locations[*at]).collect();
+        let groups: Vec<Vec<Location>> = sorted
+            .chunk_by(|a, b| a.pack == b.pack && u64::from(b.offset) <= a.end() + GAP_BYTES_MAX)
+            .map(<[Location]>::to_vec)
+            .collect();
+        let reads = stream::iter(groups)
+            .map(|group| async move { (isolate(self.read_adjacent(group.clone()).await), group) });
+        let (mut reads, mut blobs) = (reads.buffered(READS_MAX).boxed(), Vec::new());
+        while let Some((read, group)) = reads.next().await {
+            if let Ok(read) = read? {
+                blobs.extend(read);
+                continue;
+            }
+            // A truncated pack still has its first blobs.
+            for location in group {
+                blobs.push(isolate(self.read_blob(location).await)?);
+            }
+        }
+        let mut blobs: Vec<_> = order.into_iter().zip(blobs).collect();
+        blobs.sort_by_key(|(at, _)| *at);
+        Ok(blobs.into_iter().map(|(_, blob)| blob).collect())
+    }
+
+    /// Reads one or more sorted blobs of one pack with one request.
+    async fn read_adjacent(&self, group: Vec<Location>) -> Result<Vec<Result<Bytes>>> {
+        let Location { pack, offset: start, .. } = group[0];
+        let (key, path, target) = (self.key(pack)?, pack.path(DATA), self.target.clone());
+        let end = group.iter().map(|location| location.end()).max().unwrap_or_default();
+        let bytes = target.get(&path, start.into()..end).await?;
+        let open = move |location: Location| {
+            let sealed = &bytes[(location.offset - start) as usize..][..location.len as usize];
+            let plain = key.open(&path, location.offset, sealed, PACK_BYTES_MAX);
+            plain.map(Bytes::from).ok_or_else(|| target.damaged(&path, ALTERED))
+        };
+        Ok(self.target.world.blocking(move || group.into_iter().map(open).collect()).await)
+    }
+}

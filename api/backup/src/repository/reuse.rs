@@ -1,0 +1,104 @@
+//! Finds the chunks that a new snapshot need not copy.
+//!
+//! A writer visits chunks in key order, and every index is sorted. It therefore merges them, and
+//! holds only the index blocks around its position.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::{StreamExt, stream};
+
+use super::format::{Block, DATA, Location, MANIFESTS, Manifest, Name, SNAPSHOTS};
+use super::{Listing, READS_MAX, Repository, list_names, newest_number};
+use crate::error::{Result, isolate};
+
+/// This many consecutive backups with [`Verification::Rolling`] read every pack once.
+const ROLLING_PERIOD: u32 = 14;
+
+/// How much of the content that a backup reuses is read back. Corrupt chunks are copied again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verification {
+    /// Detects only missing and truncated packs.
+    None,
+    Rolling,
+    Full,
+}
+
+/// The chunks of the newest snapshot, and of the interrupted attempts since.
+pub(super) struct StoredChunks {
+    /// The number of the newest snapshot, or 0.
+    pub(super) base: u32,
+    verification: Verification,
+    packs: Listing,
+    /// Mostly unused packs. Their chunks are copied again so that the packs can expire.
+    sparse: BTreeSet<Name>,
+    /// The blocks that have not been reached, in descending order.
+    ahead: Vec<Block>,
+    window: BTreeMap<Vec<u8>, Location>,
+}
+
+impl StoredChunks {
+    pub(super) async fn load(repository: &Repository, verification: Verification) -> Result<Self> {
+        let (target, key) = (&repository.target, repository.newest_key()?.fingerprint);
+        let snapshots = list_names(target, SNAPSHOTS).await?;
+        let (base, packs) = (newest_number(&snapshots), list_names(target, DATA).await?);
+        let mut manifest = Manifest::default();
+        if let Some(name) = snapshots.keys().next_back().copied().filter(|name| name.key == key) {
+            let manifests = list_names(target, MANIFESTS).await?;
+            match isolate(repository.read_manifest(name, &manifests).await)? {
+                Ok(read) => manifest = read,
+                Err(error) => tracing::warn!(%error, "the backup copies all content again"),
+            }
+        }
+        // The index can be half of a pack of tiny chunks, and is not counted as used.
+        manifest.packs.retain(|name, used| packs.get(name).is_some_and(|len| *used < len / 3));
+        let (sparse, mut ahead) = (manifest.packs.into_keys().collect(), manifest.chunk_index);
+        let mut interrupted = packs.clone();
+        interrupted.retain(|name, _| name.number == base && name.key == key);
+        let reads =
+            stream::iter(interrupted).map(|(name, len)| repository.read_pack_index(name, len));
+        let mut reads = reads.buffered(READS_MAX).boxed();
+        while let Some(index) = reads.next().await {
+            ahead.extend(isolate(index)?.unwrap_or_default());
+        }
+        ahead.sort_by(|a, b| b.first_key.cmp(&a.first_key));
+        Ok(Self { base, verification, packs, sparse, ahead, window: BTreeMap::new() })
+    }
+
+    /// Returns the newest copy of a chunk. Keys must ascend from call to call.
+    pub(super) async fn find(
+        &mut self,
+        repository: &Repository,
+        key: &[u8],
+    ) -> Result<Option<Location>> {
+        while let Some(block) = self.ahead.pop_if(|block| block.first_key.as_slice() <= key) {
+            let rows = isolate(repository.read_block(block.location).await)?;
+            let rows = rows.inspect_err(|error| tracing::warn!(%error, "skipped a backup index"));
+            for (key, value) in rows.unwrap_or_default() {
+                if let Ok(location) = postcard::from_bytes::<Location>(&value) {
+                    let known = self.window.entry(key).or_insert(location);
+                    *known = location.max(*known);
+                }
+            }
+            self.window = self.window.split_off(key);
+        }
+        Ok(self.window.remove(key))
+    }
+
+    pub(super) fn is_present(&self, location: Location) -> bool {
+        self.packs.get(&location.pack).is_some_and(|len| location.end() <= *len)
+    }
+
+    pub(super) fn is_sparse(&self, location: Location) -> bool {
+        self.sparse.contains(&location.pack)
+    }
+
+    pub(super) fn is_due(&self, location: Location) -> bool {
+        match self.verification {
+            Verification::None => false,
+            Verification::Rolling => {
+                location.pack.id as u32 % ROLLING_PERIOD == self.base % ROLLING_PERIOD
+            }
+            Verification::Full => true,
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Objects as files. A file is written under a temporary name, synced and renamed.
+
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use node_world::{Disk, OpenMode, World};
+
+use super::{Fault, Object};
+
+pub(super) struct Directory {
+    pub(super) world: World,
+    pub(super) root: PathBuf,
+}
+
+impl From<io::Error> for Fault {
+    fn from(error: io::Error) -> Self {
+        let reason = error.to_string();
+        match error.kind() {
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Self::Full(reason),
+            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => Self::Denied(reason),
+            _ => Self::Other(reason),
+        }
+    }
+}
+
+fn missing_or_other(error: io::Error) -> Fault {
+    if error.kind() == ErrorKind::NotFound { Fault::Missing } else { error.into() }
+}
+
+fn sync_parent(disk: &dyn Disk, path: &Path) -> io::Result<()> {
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    disk.sync_folder(parent.unwrap_or(Path::new(".")))
+}
+
+impl Directory {
+    async fn run<T: Send + 'static>(
+        &self,
+        path: &str,
+        work: impl FnOnce(&dyn Disk, &Path) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<T, Fault> {
+        let path = if path.is_empty() { self.root.clone() } else { self.root.join(path) };
+        let world = self.world.clone();
+        self.world.blocking(move || work(world.disk(), &path)).await
+    }
+
+    pub(super) async fn create_folders(&self, folders: &'static [&str]) -> Result<(), Fault> {
+        self.run("", move |disk, root| {
+            folders.iter().try_for_each(|folder| disk.create_folder(&root.join(folder)))?;
+            disk.sync_folder(root)?;
+            // Nothing was created in an ancestor that is closed to this user or read-only.
+            let harmless = [ErrorKind::PermissionDenied, ErrorKind::InvalidInput];
+            let folders = root.ancestors().filter(|folder| folder.parent().is_some());
+            let mut errors = folders.filter_map(|folder| sync_parent(disk, folder).err());
+            errors
+                .find(|error| !harmless.contains(&error.kind()))
+                .map_or(Ok(()), |it| Err(it.into()))
+        })
+        .await
+    }
+
+    pub(super) async fn list(&self, folder: &str) -> Result<Vec<Object>, Fault> {
+        let list = self.run(folder, |disk, folder| match disk.list(folder) {
+            // The error also occurs if a file is renamed during the listing. Pruning must not take
+            // such a folder for empty.
+            Err(error) if error.kind() == ErrorKind::NotFound => match disk.sync_folder(folder) {
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+                _ => Ok(disk.list(folder)?),
+            },
+            entries => Ok(entries?),
+        });
+        Ok(list.await?.into_iter().map(|it| Object { name: it.name, len: it.len }).collect())
+    }
+
+    pub(super) async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<(), Fault> {
+        let extension = format!("{:016x}.tmp", self.world.random() as u64);
+        self.run(path, move |disk, path| {
+            let temporary = path.with_added_extension(extension);
+            let written = disk.open(&temporary, OpenMode::CreateNew).and_then(|file| {
+                file.write_uncached_at(&[&bytes], 0)?;
+                file.sync_data()
+            });
+            if let Err(error) = written.and_then(|()| disk.rename(&temporary, path)) {
+                // Pruning removes the file if this fails too.
+                let _ = disk.remove(&temporary);
+                return Err(error.into());
+            }
+            Ok(sync_parent(disk, path)?)
+        })
+        .await
+    }
+
+    pub(super) async fn get(&self, path: &str, range: Range<u64>) -> Result<Bytes, Fault> {
+        self.run(path, move |disk, path| {
+            let file = disk.open(path, OpenMode::Read).map_err(missing_or_other)?;
+            let mut bytes = vec![0; (range.end - range.start) as usize];
+            match file.read_uncached_at(&mut bytes, range.start) {
+                Ok(()) => Ok(bytes.into()),
+                Err(error) if error.kind() == ErrorKind::UnexpectedEof => Err(Fault::Truncated),
+                Err(error) => Err(Fault::Unreadable(format!("it cannot be read: {error}"))),
+            }
+        })
+        .await
+    }
+
+    pub(super) async fn delete(&self, path: &str) -> Result<(), Fault> {
+        self.run(path, |disk, path| {
+            disk.remove(path).map_err(missing_or_other)?;
+            Ok(sync_parent(disk, path)?)
+        })
+        .await
+    }
+}
