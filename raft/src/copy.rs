@@ -66,6 +66,21 @@ impl Raft {
 }
 
 impl Moment {
+    /// Runs a query on this snapshot, on a thread that may block.
+    ///
+    /// # Errors
+    /// If the query fails, or the copy has ended.
+    pub async fn read<T: Send + 'static>(
+        &mut self,
+        query: impl FnOnce(&dyn Reader) -> Result<T, TableError> + Send + 'static,
+    ) -> Result<T, TableError> {
+        let tables = self.tables.take().ok_or(TableError::Invariant("the snapshot is closed"))?;
+        let read = move || (raft_meta::staging::read(&*tables, query), tables);
+        let (result, tables) = self.world.blocking(read).await;
+        self.tables = Some(tables);
+        result
+    }
+
     /// The next bytes of the copy; nothing behind its end.
     ///
     /// # Errors

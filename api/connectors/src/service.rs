@@ -28,7 +28,7 @@ use crate::settings::{self, invalid};
 use crate::{Drive, Site, lock, scheduler, sign_in_pause};
 
 /// Distinguishes these credentials from others of the same tenant.
-const SECRET_PURPOSE: &str = "connector";
+const SECRET_PURPOSE: &str = api_ops::meta::secret::CONNECTOR;
 /// How long a request waits for a source.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
 /// An administrator's run waits this many times [`START_PAUSE`] for one that a change started.

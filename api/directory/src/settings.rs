@@ -12,7 +12,7 @@ use node_base::Duration;
 use crate::DirectorySync;
 use crate::ldap::Endpoint;
 
-pub(crate) const SECRET_PURPOSE: &str = "directory bind password";
+pub(crate) const SECRET_PURPOSE: &str = api_ops::meta::secret::DIRECTORY;
 const PASSWORD_BYTES_MAX: usize = 1_024;
 /// The filter parser is recursive, so this limits the depth of its stack.
 const FILTER_PARTS_MAX: usize = 50;

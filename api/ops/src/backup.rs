@@ -105,6 +105,26 @@ impl BackupOps<'_> {
         Ok(self.ops.raft.moment().await?)
     }
 
+    /// Stores chunks of a tenant that is being imported.
+    ///
+    /// # Errors
+    /// If a chunk cannot be stored or the lease is lost. The search for orphans deletes the copies.
+    pub async fn import_chunks(
+        self,
+        lease: command::JobLease,
+        tenant: TenantId,
+        contents: Vec<Bytes>,
+    ) -> Result<(), OpError> {
+        let (ticket, mut new) = (self.ops.lease().ticket(), Vec::new());
+        for plain in contents {
+            let (generation, payload) =
+                (ticket.next().ok_or(OpError::unavailable())?, plain.into());
+            new.push(chunkstore::NewChunk { tenant, generation, payload, expected: None });
+        }
+        let chunks = self.ops.write_chunks(new).await.into_iter().collect::<Result<_, _>>()?;
+        self.ops.propose_as_node(command::transfer::ImportChunks { lease, chunks }).await.map(drop)
+    }
+
     /// The plain bytes of a tenant's chunk.
     ///
     /// # Errors

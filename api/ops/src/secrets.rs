@@ -98,6 +98,36 @@ impl Secrets {
         self.keys().await?.unseal(&context(tenant, purpose), sealed).ok_or(UnsealError::WrongKey)
     }
 
+    /// Encrypts the credentials in a tenant's rows with another cluster key. `None` stands for
+    /// this cluster's. Returns how many could not be decrypted, and are unchanged.
+    ///
+    /// # Errors
+    /// If the metadata store cannot be read.
+    pub async fn reseal(
+        &self,
+        tenant: TenantId,
+        rows: &mut [raft_meta::archive::RawRow],
+        from: Option<[u8; 32]>,
+        to: Option<[u8; 32]>,
+    ) -> Result<u64, OpError> {
+        let own = self.keys().await?;
+        let from = Keys { cluster: from.unwrap_or(own.cluster), file: own.file };
+        let to = to.map_or(own, |cluster| Keys { cluster, file: None });
+        let mut unreadable = 0;
+        for row in rows {
+            let replaced = raft_meta::archive::replace_secret(row, &mut |purpose, sealed| {
+                let (context, mut nonce) = (context(tenant, purpose), [0; 12]);
+                self.ops.world.fill_random(&mut nonce);
+                match from.unseal(&context, sealed) {
+                    Some(secret) => *sealed = to.seal(nonce, &context, &secret),
+                    None => unreadable += 1,
+                }
+            });
+            unreadable += u64::from(replaced.is_err());
+        }
+        Ok(unreadable)
+    }
+
     async fn keys(&self) -> Result<Keys<'_>, OpError> {
         // The cluster's key never changes, so a stale read is correct.
         let row = self.ops.read_local(|tables| table::get::<Clusters>(tables, &())).await?;

@@ -17,7 +17,7 @@ pub use api_egress::EgressPolicy;
 pub use api_search_types::{EmbedSettings, Health as ProviderHealth, HealthState};
 
 /// Distinguishes these credentials from others of the same tenant.
-const KEY_PURPOSE: &str = "embedding provider";
+const KEY_PURPOSE: &str = api_ops::meta::secret::EMBEDDING_PROVIDER;
 
 /// Changes to a provider. The outer `None` leaves a field as it is.
 #[derive(Clone, Default)]

@@ -12,7 +12,7 @@ use node_base::Duration;
 use crate::Webhooks;
 use crate::format::{self, Message, OutgoingEvent};
 
-pub(crate) const SECRET_PURPOSE: &str = "webhook secret";
+pub(crate) const SECRET_PURPOSE: &str = api_ops::meta::secret::WEBHOOK;
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
 const SINK_TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 1 << 20;

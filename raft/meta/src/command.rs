@@ -40,6 +40,7 @@ mod settings;
 pub mod share;
 pub mod sign_in;
 pub mod sync;
+pub mod transfer;
 mod typed;
 pub mod upkeep;
 pub mod upload;
@@ -115,6 +116,7 @@ pub enum Command {
     Deletion(deletion::DeletionCommand),
     Backup(backup::BackupCommand),
     PartialRestore(partial_restore::PartialRestoreCommand),
+    Transfer(transfer::TransferCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -171,6 +173,7 @@ impl Command {
             Self::Link(command) => command.spec(),
             Self::Lock(command) => command.spec(),
             Self::Vectorization(command) => command.spec(),
+            Self::Transfer(command) => command.spec(),
             Self::Withdraw => CommandSpec {
                 level: FIRST_LEVEL,
                 callers: &[CallerKind::User],

@@ -77,7 +77,7 @@ impl Fixture {
         fixture
     }
 
-    fn found(&mut self) {
+    pub(crate) fn found(&mut self) {
         let found = Upkeep::Found {
             cluster: 7,
             tenant_name: "main".to_owned(),

@@ -20,7 +20,7 @@ use crate::tables::{Changes, Reader, TableError, Visitor, Writer};
 
 /// Whether a command reads and writes the rows of hidden tenants.
 pub(crate) const fn is_exempt(command: &Command) -> bool {
-    matches!(command, Command::Deletion(DeletionCommand::Advance { .. }))
+    matches!(command, Command::Transfer(_) | Command::Deletion(DeletionCommand::Advance { .. }))
 }
 
 fn marker(tenant: TenantId) -> (JobId,) {

@@ -10,6 +10,7 @@
 pub mod access;
 pub mod actor;
 pub mod apply;
+pub mod archive;
 pub mod backup_target;
 mod buffer;
 pub mod caller;

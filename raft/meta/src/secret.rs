@@ -3,6 +3,17 @@
 
 use serde::{Deserialize, Serialize};
 
+// The purposes for which tenants seal secrets. `archive::replace_secret` must know each of them.
+pub const CONNECTOR: &str = "connector";
+pub const DIRECTORY: &str = "directory bind password";
+pub const EMBEDDING_PROVIDER: &str = "embedding provider";
+pub const IDENTITY_PROVIDER: &str = "identity provider";
+pub const WEBHOOK: &str = "webhook secret";
+
+pub fn second_factor(user: node_base::UserId) -> String {
+    format!("one-time codes of {user}")
+}
+
 /// What the encryption key is derived from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeySource {

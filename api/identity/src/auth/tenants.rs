@@ -25,7 +25,7 @@ use super::settings::{ClientSecret, IssuerSettings};
 use crate::sealed_text;
 
 pub(super) const ENVELOPE_PREFIX: &str = "sdt.";
-pub(super) const SECRET_PURPOSE: &str = "identity provider";
+pub(super) const SECRET_PURPOSE: &str = api_ops::meta::secret::IDENTITY_PROVIDER;
 /// The most that a token of a tenant's provider allows.
 pub(super) const SCOPES: &str = "files:read files:write tenant:admin";
 /// The start of the path of a tenant's redirect URI for the command-line client.

@@ -44,9 +44,10 @@ mod row_budget;
 pub(crate) mod save;
 mod second_factor;
 pub(crate) mod share;
-mod sign_in;
+pub(crate) mod sign_in;
 pub(crate) mod sync;
 mod tool_call;
+mod transfer;
 pub(crate) mod upkeep;
 pub(crate) mod upload;
 mod vectorization;
@@ -274,6 +275,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Link(command) => link::run(step, command),
         Command::Lock(command) => lock::run(step, command),
         Command::Vectorization(command) => vectorization::run(step, command),
+        Command::Transfer(command) => transfer::run(step, command),
         Command::Withdraw => Err(Refusal::Withdrawn { at: step.index }.into()),
     }
 }

@@ -62,6 +62,8 @@ fn released_logs_give_the_released_outcomes_and_rows() {
         }
         for ((tenant,), _) in table::all::<Tenants>(&tables, &()).unwrap() {
             assert_eq!(table::orphans(&tables, tenant).unwrap(), [], "{name}");
+            let refusal = crate::archive::tests::prepare(&tables, tenant).err();
+            assert!(refusal.is_none(), "{name} cannot be imported: {refusal:?}");
         }
         covered.extend(released.into_keys());
     }

@@ -59,7 +59,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SignInCommand) -> Result<Answer
     Ok(Answer::Done)
 }
 
-fn check_provider(provider: &TenantProvider) -> Result<(), Refusal> {
+pub(crate) fn check_provider(provider: &TenantProvider) -> Result<(), Refusal> {
     let check = |name: &str, text: &String| field::line(name, text, TEXT_BYTES_MAX);
     check("issuer", &provider.issuer)?;
     check("client_id", &provider.client_id)?;
@@ -87,7 +87,7 @@ fn is_domain(text: &str) -> bool {
 }
 
 /// Normalizes domains, and refuses those of another tenant.
-fn free_domains(
+pub(super) fn free_domains(
     step: &Step<'_>,
     tenant: TenantId,
     domains: &[String],

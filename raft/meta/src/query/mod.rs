@@ -51,6 +51,7 @@ pub mod snapshot;
 pub mod sync;
 pub mod system_feed;
 pub mod topic;
+pub mod transfer;
 pub mod trash;
 pub mod upkeep;
 pub mod upload;

@@ -46,6 +46,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::second_factor::TABLES,
     share::TABLES,
     super::sign_in::TABLES,
+    super::transfer::TABLES,
     upload::TABLES,
     vectorization::TABLES,
     super::webhook::TABLES,

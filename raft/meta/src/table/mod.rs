@@ -50,6 +50,7 @@ pub mod save;
 pub mod second_factor;
 pub mod share;
 pub mod sign_in;
+pub mod transfer;
 pub mod upload;
 pub mod vectorization;
 pub mod webhook;
@@ -67,6 +68,7 @@ pub use key::{Key, KeyReader, Part};
 pub use kind::{Kind, kind_of, split_kind};
 pub(crate) use parent::{delete_children, orphans};
 use raw::Range;
+pub(crate) use raw::successor;
 
 use crate::format::{Format, FormatError};
 use crate::tables::{Reader, TableError, Writer};

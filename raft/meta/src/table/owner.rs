@@ -61,6 +61,7 @@ const CLUSTER_TABLES: &[Kind] = &[
     restore::LastBackup::KIND,
     restore::PausedIntegrations::KIND,
     restore::Restores::KIND,
+    super::transfer::Transfers::KIND,
     // Cursors of backfills. They move past a deleted tenant.
     listing::ListingBackfill::KIND,
     save::TrashBackfills::KIND,

@@ -29,7 +29,7 @@ impl Range {
 }
 
 /// The first key after all that start with `prefix`.
-pub(super) fn successor(prefix: &[u8]) -> Vec<u8> {
+pub(crate) fn successor(prefix: &[u8]) -> Vec<u8> {
     let mut end = buffer::take();
     end.extend_from_slice(prefix);
     while let Some(last) = end.pop() {

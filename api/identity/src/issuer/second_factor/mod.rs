@@ -76,7 +76,7 @@ pub(crate) enum Challenge {
 }
 
 fn key_purpose(user: UserId) -> String {
-    format!("one-time codes of {user}")
+    api_ops::meta::secret::second_factor(user)
 }
 
 impl SecondFactors<'_> {

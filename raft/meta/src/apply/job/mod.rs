@@ -278,6 +278,7 @@ pub(crate) fn finish(
     if job.kind == PARTIAL_RESTORE_JOB {
         super::partial_restore::end(step, id)?;
     }
+    super::transfer::end(step, id, job)?;
     subtree::end(step, id, state)
 }
 
@@ -334,6 +335,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError>
         if let Some(tenant) = job.and_then(|job| job.tenant) {
             table::delete::<TenantJobs>(step.tables, &(tenant, *id))?;
         }
+        table::delete::<table::transfer::Transfers>(step.tables, &(*id,))?;
         table::delete::<Jobs>(step.tables, &(*id,))?;
         table::delete::<JobsByExpiry>(step.tables, &(*at, *id))?;
     }

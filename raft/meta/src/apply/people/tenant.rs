@@ -195,7 +195,7 @@ pub(super) fn update_tenant(
     Ok(Answer::Tenant(tenant))
 }
 
-fn check_settings(settings: &TenantSettings) -> Result<(), Refusal> {
+pub(crate) fn check_settings(settings: &TenantSettings) -> Result<(), Refusal> {
     field::within("max_file_size_bytes", settings.max_file_size_bytes, 1, BYTES_MAX)?;
     if let Some(bytes) = settings.default_share_quota_bytes {
         field::within("default_share_quota_bytes", bytes, 0, BYTES_MAX)?;

@@ -1,0 +1,204 @@
+//! Replaces what was only true in the source cluster, and checks values that apply relies on.
+
+use std::collections::BTreeMap;
+use std::mem::{replace, take};
+use std::ops::ControlFlow;
+
+use node_base::{JobId, limits};
+
+use super::tree::is_name;
+use super::{ArchiveError, Destination, ensure};
+use crate::apply::people::{field, tenant};
+use crate::table::change::{Changes, Feed, ShareFeeds, TenantFeeds};
+use crate::table::connector::{ConnectorStates, SyncRecords};
+use crate::table::credential::{Credentials, CredentialsByDigest};
+use crate::table::link::{LinkKeys, Links};
+use crate::table::lock::{Locks, LocksDue};
+use crate::table::offboarding::{Offboardings, Phase};
+use crate::table::people::{AdminRole, Groups, Tenant, Users};
+use crate::table::save::{Departures, NameHistories, NameHistoriesDue};
+use crate::table::share::{Invitations, MemberExpiries, Members, Shares};
+use crate::table::sign_in::TenantSignIns;
+use crate::table::{self, Table, account_link, compliance, directory_sync, provisioning};
+use crate::tables::{MemoryTables, TableError};
+
+/// Leaves room to count on.
+const COUNTER_MAX: u64 = 1 << 60;
+/// The most that verifying a password may cost: KiB of memory, passes and lanes.
+const ARGON2_MAX: [(&str, u64); 3] = [("m=", 256 << 10), ("t=", 16), ("p=", 16)];
+
+fn require<T: Table>(
+    tables: &MemoryTables,
+    is_valid: &dyn Fn(T::Key, T::Row) -> bool,
+) -> Result<(), ArchiveError> {
+    let mut are_valid = true;
+    table::scan::<T>(tables, &(), &mut |key, row| {
+        are_valid &= is_valid(key, row);
+        ControlFlow::Continue(())
+    })?;
+    ensure(are_valid, &format!("a row of table {} has an invalid value", T::NAME))
+}
+
+/// Returns whether these texts can become parts of keys.
+fn are_keys<'a>(texts: impl IntoIterator<Item = &'a String>) -> bool {
+    texts.into_iter().all(|text| text.len() <= limits::PATH_MAX && !text.contains('\0'))
+}
+
+fn is_affordable(phc: &str) -> bool {
+    phc.split(['$', ',']).all(|part| {
+        ARGON2_MAX.iter().all(|(name, max)| {
+            part.strip_prefix(name).is_none_or(|cost| cost.parse().is_ok_and(|it: u64| it <= *max))
+        })
+    })
+}
+
+pub(super) fn check_values(tables: &MemoryTables, row: &Tenant) -> Result<(), ArchiveError> {
+    field::display_name("display_name", &row.display_name)?;
+    tenant::check_settings(&row.settings)?;
+    // Maintenance trims a feed entry by entry, whether or not the entries exist.
+    let longest = tables.rows().count() as u64 + 100 * limits::CHANGES_KEPT_MIN;
+    let is_feed = |feed: Feed| {
+        feed.last.max(feed.incarnation) < COUNTER_MAX
+            && feed.last.checked_sub(feed.forgotten).is_some_and(|length| length <= longest)
+    };
+    require::<ShareFeeds>(tables, &|_, feed| is_feed(feed))?;
+    require::<TenantFeeds>(tables, &|_, feed| is_feed(feed))?;
+    require::<table::audit::Chains>(tables, &|_, chain| chain.count < COUNTER_MAX)?;
+    require::<table::audit::ChainStarts>(tables, &|_, chain| chain.count < COUNTER_MAX)?;
+    require::<Shares>(tables, &|_, row| row.incarnation < COUNTER_MAX && are_keys([&row.name]))?;
+    require::<Changes>(tables, &|_, row| {
+        row.name.iter().chain(row.old.as_ref().map(|old| &old.1)).all(is_name)
+    })?;
+    require::<table::conflict::Conflicts>(tables, &|_, row| {
+        row.name.iter().chain([&row.item_name]).all(is_name)
+    })?;
+    require::<Locks>(tables, &|key, row| (key.1, key.2, key.3) == (row.share, row.target, row.id))?;
+    require::<table::identity::Passwords>(tables, &|_, row| is_affordable(&row.phc))?;
+    require::<Links>(tables, &|_, row| row.settings.password.as_deref().is_none_or(is_affordable))?;
+    require::<TenantSignIns>(tables, &|_, row| {
+        row.provider.iter().all(|provider| crate::apply::sign_in::check_provider(provider).is_ok())
+    })?;
+    require::<Users>(tables, &|_, row| are_keys([&row.email, &row.name, &row.display_name]))?;
+    require::<Groups>(tables, &|_, row| are_keys([&row.name]))?;
+    require::<Invitations>(tables, &|_, row| are_keys([&row.email]))?;
+    require::<account_link::SignInNames>(tables, &|_, name| are_keys([&name]))?;
+    require::<account_link::AccountLinks>(tables, &|_, row| {
+        are_keys([&row.identity.issuer, &row.identity.subject, &row.email])
+    })?;
+    require::<directory_sync::DirectoryUsers>(tables, &|_, row| are_keys(&row.ids.sign_in_name))?;
+    require::<provisioning::GroupProfiles>(tables, &|_, row| are_keys(&row.external_id))?;
+    require::<provisioning::GroupAliases>(tables, &|_, row| {
+        are_keys([&row.provider_name, &row.local_name])
+    })?;
+    require::<provisioning::UserProfiles>(tables, &|_, row| {
+        are_keys(row.external_id.iter().chain([&row.user_name]))
+    })
+}
+
+fn edit<T: Table>(
+    tables: &mut MemoryTables,
+    change: &mut dyn FnMut(&mut T::Row),
+) -> Result<(), TableError> {
+    table::all::<T>(tables, &())?.into_iter().try_for_each(|(key, mut row)| {
+        change(&mut row);
+        table::put::<T>(tables, &key, &row)
+    })
+}
+
+/// Returns notes for the operator.
+pub(super) fn to_destination(
+    tables: &mut MemoryTables,
+    to: Destination,
+) -> Result<Vec<String>, ArchiveError> {
+    replace_log_indexes(tables, to.index)?;
+    crate::restore::renew_feeds(tables, to.at)?;
+    rebuild_global_rows(tables, to)?;
+    let [mut roles, mut connectors, mut webhooks, mut directories, mut leavers] = [0_u64; 5];
+    edit::<Users>(tables, &mut |row| {
+        let role = row.admin_role.min(Some(AdminRole::TenantAdmin));
+        roles += u64::from(replace(&mut row.admin_role, role) != role);
+    })?;
+    // The source cluster may still run whatever acts on other systems.
+    edit::<ConnectorStates>(tables, &mut |row| {
+        connectors += u64::from(!replace(&mut row.is_paused, true));
+        (row.job, row.held_deletions) = (None, 0);
+    })?;
+    for (key, _) in table::all::<ConnectorStates>(tables, &())? {
+        table::put::<table::restore::MergingConnectors>(tables, &key, &())?;
+    }
+    edit::<table::webhook::Webhooks>(tables, &mut |row| {
+        webhooks += u64::from(take(&mut row.is_enabled));
+    })?;
+    edit::<directory_sync::DirectoryStates>(tables, &mut |row| {
+        directories += u64::from(row.next_at.take().is_some());
+        (row.requested, row.running) = (None, None);
+    })?;
+    let no_job = JobId::from(0);
+    edit::<compliance::RetentionRuns>(tables, &mut |row| (row.job, row.after) = (no_job, None))?;
+    edit::<Offboardings>(tables, &mut |row| {
+        leavers += u64::from(row.phase != Phase::Done);
+        row.job = no_job;
+    })?;
+    let counts = [
+        (roles, "Super and partner administrators who became tenant administrators"),
+        (connectors, "Connectors to resume"),
+        (webhooks, "Webhooks and SIEM sinks to enable"),
+        (directories, "Directories that sync again once their settings are saved"),
+        (leavers, "Unfinished off-boardings to start again"),
+    ];
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
+    let mut notes: Vec<_> = counts.map(|(count, text)| format!("{text}: {count}")).collect();
+    for (_, row) in table::all::<TenantSignIns>(tables, &())? {
+        let domains = Vec::from_iter(row.domains).join(", ");
+        notes.extend((!domains.is_empty()).then(|| format!("Sign-in domains: {domains:.1000}")));
+    }
+    Ok(notes)
+}
+
+/// The destination's log may be shorter than the source's, and must not reach these numbers again.
+fn replace_log_indexes(tables: &mut MemoryTables, index: u64) -> Result<(), TableError> {
+    edit::<table::item::Items>(tables, &mut |row| row.revision = index)?;
+    edit::<Shares>(tables, &mut |row| row.revision = index)?;
+    edit::<Users>(tables, &mut |row| row.revision = index)?;
+    edit::<TenantSignIns>(tables, &mut |row| row.revision = index)?;
+    edit::<table::second_factor::SecondFactors>(tables, &mut |row| row.revision = index)?;
+    edit::<table::dav::FolderStamps>(tables, &mut |row| row.index = index)?;
+    edit::<compliance::RuleRevisions>(tables, &mut |row| *row = index)?;
+    edit::<NameHistories>(tables, &mut |row| row.vacancy = None)?;
+    edit::<Departures>(tables, &mut |row| row.record.revision = 0)?;
+    // Of a connector's records with one path, the newest must stay the newest.
+    let (mut records, mut ranks) = (table::all::<SyncRecords>(tables, &())?, BTreeMap::new());
+    records.sort_by_key(|(_, row)| std::cmp::Reverse(row.revision));
+    for (key, mut row) in records {
+        let rank = ranks.entry((key.1, key.2, row.parent, row.name.clone())).or_insert(index);
+        row.revision = replace(rank, 0);
+        table::put::<SyncRecords>(tables, &key, &row)?;
+    }
+    Ok(())
+}
+
+/// Adds the tenant to the lookups and queues that all tenants share.
+fn rebuild_global_rows(tables: &mut MemoryTables, to: Destination) -> Result<(), TableError> {
+    for (key, link) in table::all::<Links>(tables, &())? {
+        for digest in link.secrets.digests() {
+            table::put::<LinkKeys>(tables, &(digest,), &key)?;
+        }
+    }
+    for (key, row) in table::all::<Credentials>(tables, &())? {
+        table::put::<CredentialsByDigest>(tables, &(row.digest,), &key)?;
+    }
+    for ((tenant, share, target, id), lock) in table::all::<Locks>(tables, &())? {
+        table::put::<LocksDue>(tables, &(lock.expires_at, tenant, share, target, id), &())?;
+    }
+    for ((tenant, share, principal), row) in table::all::<Members>(tables, &())? {
+        if let Some(end) = row.expires_at.filter(|end| *end > to.at) {
+            table::put::<MemberExpiries>(tables, &(end, tenant, share, principal), &row.role)?;
+        }
+    }
+    for ((tenant, folder, name), row) in table::all::<NameHistories>(tables, &())? {
+        if let Some(due) = row.due {
+            table::put::<NameHistoriesDue>(tables, &(due, tenant, folder, name), &())?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,187 @@
+//! The tables that an archive carries, and the rules for single rows.
+
+use std::ops::ControlFlow;
+
+use node_base::TenantId;
+
+use crate::apply::people::field;
+use crate::format::Format;
+use crate::outcome::Refusal;
+use crate::secret::{self, SealedSecret};
+use crate::table::cluster::AgreedLevels;
+use crate::table::owner::owner_of;
+use crate::table::people::{AdminRole, Tenants, Users};
+use crate::table::{self, Key, Kind, Table};
+use crate::tables::{Reader, TableError};
+
+/// A stored key and value.
+pub type RawRow = (Vec<u8>, Vec<u8>);
+/// The first key, and the key after the last.
+pub type KeyRange = (Vec<u8>, Vec<u8>);
+
+const KEY_BYTES_MAX: usize = 8 << 10;
+const VALUE_BYTES_MAX: usize = 8 << 20;
+/// A page becomes one command, for which other writes wait.
+const PAGE_ROWS_MAX: usize = 1_000;
+const PAGE_BYTES_MAX: usize = 512 << 10;
+
+macro_rules! kinds {
+    ($($module:ident: $($table:ident)+;)*) => { &[$($(table::$module::$table::KIND,)+)*] };
+}
+
+/// The tables that an export copies. Their keys start with the tenant.
+pub(super) const CARRIED: &[Kind] = kinds! {
+    account_link: AccountLinks PendingLinks SignInNames UsersBySignInName;
+    acl: Lists Listed Named;
+    audit: Events Chains ChainStarts AuditPolicies;
+    budget: Budgets BudgetUsages TenantRateLimits;
+    change: Changes TenantChanges ShareFeeds TenantFeeds Turns Arrivals;
+    chunk: Chunks;
+    compliance: LegalHolds HoldItems RetentionPolicies Bindings RuleSubjects RetiredRules
+        RuleRevisions RetentionRuns Exports;
+    conflict: Conflicts ShareConflicts ItemConflicts;
+    connector: Connectors ConnectorStates ConnectorRuns SyncRecords StaleRecords IdentityMappings
+        SourcePrincipals RunPaths;
+    content_rule: ContentRules;
+    credential: ServiceAccounts Credentials CredentialUses GroupClaims;
+    dav: FolderStamps ItemProperties MountNames;
+    derived: DerivedResults DerivedSources;
+    device: Devices DeviceCursors Preferences ShareDevices;
+    directory_sync: Directories DirectoryStates DirectoryUsers DirectoryGroups;
+    identity: Passwords PasswordEpochs;
+    item: Items Children Versions Manifests ManifestPages Extents Unverified;
+    link: Links LinkUsages LinkAccesses LinkGrants LinkAttempts LinkPolicies LinksByTarget
+        LinksByCreator LinkCounts;
+    lock: Locks;
+    offboarding: Offboardings FormerOwners;
+    people: Tenants Users UsersByEmail UsersBySubject Groups GroupsByName GroupMembers UserGroups
+        Favorites FavoredBy LeftUsers UserLanguages;
+    provisioning: UserProfiles UsersByUserName GroupProfiles ExternalIds EventClocks GroupAliases;
+    quota: Quotas;
+    save: NameHistories RestrictionOrigins Departures;
+    second_factor: SecondFactors SecondFactorTenants;
+    share: Shares Members PrincipalShares Invitations InvitationsByEmail;
+    sign_in: TenantSignIns;
+    vectorization: Providers Policies;
+    webhook: Webhooks WebhookCursors WebhookRetries WebhookDeliveries;
+};
+
+/// The tables that an import derives from the carried ones.
+pub(super) const REBUILT: &[Kind] = kinds! {
+    chunk: ShareChunks;
+    credential: CredentialsByDigest;
+    derived: DerivedByChunk;
+    item: Trash TrashByAge TrashedChildren Purges VersionsByAge;
+    link: LinkKeys;
+    listing: SortedChildren ChildGroups OwnedChildren ItemGroups;
+    lock: LocksDue;
+    quota: Usages;
+    restore: MergingConnectors;
+    save: NameHistoriesDue;
+    share: PurgedShares MemberExpiries;
+};
+
+/// Returns whether another tenant could have a row with this key.
+pub(super) fn is_lookup(key: &[u8]) -> bool {
+    let lookups = kinds! { credential: CredentialsByDigest; link: LinkKeys; };
+    table::kind_of(key).is_some_and(|kind| lookups.contains(&kind))
+}
+
+/// Returns the range of a table's keys that start with `prefix`.
+pub fn range_of<T: Table>(prefix: &impl Key) -> KeyRange {
+    let from = table::key_bytes::<T>(prefix);
+    let to = table::successor(&from);
+    (from, to)
+}
+
+/// Returns the ranges that an archive of this tenant holds, in the order of their keys.
+pub fn ranges(tenant: TenantId) -> Vec<KeyRange> {
+    let own = CARRIED.iter().filter_map(|kind| table::owner::range(*kind, tenant));
+    let mut ranges: Vec<_> = own.chain([range_of::<AgreedLevels>(&())]).collect();
+    ranges.sort();
+    ranges
+}
+
+pub(super) fn is_carried(tenant: TenantId, key: &[u8]) -> bool {
+    table::split_kind(key).is_some_and(|(kind, parts)| match kind {
+        AgreedLevels::KIND => parts.is_empty(),
+        _ => CARRIED.contains(&kind) && parts.starts_with(&tenant.to_bytes()),
+    })
+}
+
+/// Returns the first rows of the range, and moves its start past them.
+pub fn page(tables: &dyn Reader, range: &mut KeyRange) -> Result<Vec<RawRow>, TableError> {
+    let (mut rows, mut bytes) = (Vec::new(), 0);
+    tables.scan(&range.0, &range.1, &mut |key, value| {
+        bytes += key.len() + value.len();
+        rows.push((key.to_vec(), value.to_vec()));
+        let is_full = rows.len() >= PAGE_ROWS_MAX || bytes >= PAGE_BYTES_MAX;
+        if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    })?;
+    if let Some((last, _)) = rows.last() {
+        range.0 = [last.as_slice(), &[0]].concat();
+    }
+    Ok(rows)
+}
+
+pub(super) fn refusal(problem: &str) -> Refusal {
+    field::rule("archive", problem)
+}
+
+/// Checks that storing a row in `cluster` gives access to nothing outside the tenant.
+pub(crate) fn check_importable(
+    cluster: &dyn Reader,
+    tenant: TenantId,
+    key: &[u8],
+    value: &[u8],
+) -> Result<Result<(), Refusal>, TableError> {
+    let is_listed = |kind| CARRIED.contains(&kind) || REBUILT.contains(&kind);
+    let is_operator =
+        |(_, user): table::KeyedRow<Users>| user.admin_role > Some(AdminRole::TenantAdmin);
+    let problem = if key.len() > KEY_BYTES_MAX || value.len() > VALUE_BYTES_MAX {
+        "a row is too large"
+    } else if table::check(key, value).is_err() {
+        "a row cannot be decoded"
+    } else if !table::kind_of(key).is_some_and(|kind| kind != Tenants::KIND && is_listed(kind))
+        || owner_of(cluster, key, value)? != Some(tenant)
+    {
+        "a row does not belong to the tenant"
+    } else if table::decode::<Users>(key, value)?.is_some_and(is_operator) {
+        "a user has a role above tenant administrator"
+    } else if is_lookup(key) && cluster.get(key)?.is_some_and(|stored| stored != value) {
+        "another tenant has a link or credential with the same secret"
+    } else {
+        return Ok(Ok(()));
+    };
+    Ok(Err(refusal(problem)))
+}
+
+/// Receives the purpose of a secret, and may replace the secret.
+type SecretVisitor<'a> = &'a mut dyn FnMut(&str, &mut SealedSecret);
+
+/// Visits the sealed secret of a row that has one, and encodes the row again.
+pub fn replace_secret(raw: &mut RawRow, visit: SecretVisitor<'_>) -> Result<(), TableError> {
+    macro_rules! secrets {
+        ($($table:ty, |$key:pat_param, $row:ident| $purpose:expr, $secret:expr;)*) => {$(
+            if let Some(($key, mut $row)) = table::decode::<$table>(&raw.0, &raw.1)?
+                && let Some(sealed) = $secret
+            {
+                visit($purpose, sealed);
+                let encoded = <$table as Table>::Format::encode(&$row);
+                let table = <$table>::NAME;
+                raw.1 = encoded.map_err(|source| TableError::Row { table, source })?.bytes;
+            }
+        )*};
+    }
+    secrets! {
+        table::connector::Connectors, |_, row| secret::CONNECTOR, Some(&mut row.secret);
+        table::directory_sync::Directories, |_, row| secret::DIRECTORY, Some(&mut row.password);
+        table::second_factor::SecondFactors,
+            |(_, user), row| &secret::second_factor(user), Some(&mut row.secret);
+        table::sign_in::TenantSignIns, |_, row| secret::IDENTITY_PROVIDER,
+            row.provider.as_mut().and_then(|provider| provider.client_secret.as_mut());
+        table::vectorization::Providers, |_, row| secret::EMBEDDING_PROVIDER, &mut row.api_key;
+        table::webhook::Webhooks, |_, row| secret::WEBHOOK, &mut row.secret;
+    }
+    Ok(())
+}

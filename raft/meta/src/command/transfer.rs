@@ -1,0 +1,38 @@
+//! Commands that export and import tenants.
+
+use node_base::{JobId, TenantId};
+
+use super::{JobLease, LeaseStatus, NewChunk, commands};
+use crate::archive::RawRow;
+use crate::table::people::Tenant;
+use crate::table::transfer::{ArchiveAccess, ImportOptions, TransferSummary};
+
+pub const EXPORT_JOB: &str = "tenant_export";
+pub const IMPORT_JOB: &str = "tenant_import";
+
+commands! {
+    /// All but the starts can be repeated without effect.
+    pub enum TransferCommand in Command::Transfer {
+        StartExport { tenant: TenantId, access: Box<ArchiveAccess> }
+            -> JobId, level 3, by User | Node;
+        StartImport {
+            tenant: TenantId,
+            name: String,
+            /// The tenant's sign-in domains, so that a collision is refused at once.
+            domains: Vec<String>,
+            options: ImportOptions,
+            access: Box<ArchiveAccess>,
+        } -> JobId, level 3, by User | Node;
+        /// For the admin socket. Users cancel the job.
+        Cancel { job: JobId } -> (), level 3, by Node;
+        /// Records written chunks, each with one reference until its row is imported.
+        ImportChunks { lease: JobLease, chunks: Vec<NewChunk> } -> LeaseStatus, level 3, by Node;
+        /// Stores rows of a [`PreparedTenant`](crate::archive::PreparedTenant).
+        ImportRows { lease: JobLease, rows: Vec<RawRow> } -> LeaseStatus, level 3, by Node;
+        /// Makes the tenant visible.
+        FinishImport { lease: JobLease, row: Box<Tenant>, summary: TransferSummary }
+            -> LeaseStatus, level 3, by Node;
+        FinishExport { lease: JobLease, summary: TransferSummary }
+            -> LeaseStatus, level 3, by Node;
+    }
+}
