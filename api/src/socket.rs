@@ -29,6 +29,10 @@
 //! | `POST /backup/hold` | [`HoldOrder`] | [`Held`] |
 //! | `GET /backup/tables` | | bytes, see `raft`'s copy of the tables |
 //! | `POST /backup/chunks` | [`ChunksWanted`] | bytes: length, chunk, length, chunk… |
+//! | `GET /encryption` | | [`EncryptionStatus`] |
+//! | `POST /encryption/check` | `{all_nodes}` | [`KeyCheck`] |
+//! | `POST /encryption/enable`, `…/rotate-root`, `…/rewrap` | `{recovery_key}` | `null` |
+//! | `POST /encryption/rotate` | `{tenant}` | `null` |
 //! | `POST /keys/rotate` | `?withdraw=` | [`Made`]: signs by a new key from now on; `true` ends |
 //! | | | all tokens of the old ones |
 //!
@@ -40,6 +44,7 @@ mod backup;
 pub(crate) mod cluster;
 pub mod health;
 mod identity;
+mod keys;
 mod order;
 mod people;
 mod quota;
@@ -58,9 +63,11 @@ use crate::state::ApiState;
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::v1::account_links::{AccountLink, LinkedAccounts};
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
+pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
 pub use api_types::v1::restore::PausedIntegrations;
 pub use backup::{ChunksWanted, GONE, Held, HoldOrder, LOST};
 pub use cluster::{ClusterLine, JoinToken, NodeLine, RepairOrder, SeatOrder, TokenWish};
+pub use keys::KeyCheck;
 pub use order::{Token, TokenOrder};
 pub use people::{
     Made, MadePerson, NewPartner, NewPassword, NewPerson, NewRole, NewTenant, PartnerLine,
@@ -96,6 +103,7 @@ pub fn router(state: ApiState) -> Router {
         .route("/backup/tables", get(backup::tables))
         .route("/backup/chunks", post(backup::chunks))
         .route("/keys/rotate", post(order::rotate))
+        .merge(keys::routes())
         .layer(from_fn_with_state(layer::LayerState::json(&state), layer::around))
         .layer(Extension(AdminCall))
         .with_state(state)

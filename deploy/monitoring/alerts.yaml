@@ -202,6 +202,14 @@ groups:
           summary: The cluster has never been backed up
           description: No backup is scheduled, or it has never succeeded.
           runbook: deploy/runbooks/restore.md#backup-is-old
+      - alert: ScaiDriveKeyUnavailable
+        expr: scaidrive_key_provider_failing > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot get the encryption key"
+          description: Uploads, downloads and backups stop when its cached keys expire.
+          runbook: deploy/manual/admin/encryption.md#the-key-is-unavailable
       - alert: ScaiDrivePausedAfterRestore
         expr: max by (kind) (scaidrive_integration_paused) > 0
         for: 1h

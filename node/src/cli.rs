@@ -82,6 +82,9 @@ Example:
     /// Show, set and remove storage quotas
     #[command(subcommand, after_help = "Example:\n  scaidrived quota set tenant blue 2TiB")]
     Quota(quota::QuotaCommand),
+    /// Encrypt stored content, and manage its keys
+    #[command(subcommand, after_help = "Example:\n  scaidrived encryption status")]
+    Encryption(crate::encryption::EncryptionCommand),
     /// Check the settings for outgoing e-mail
     #[command(subcommand, after_help = "Example:\n  scaidrived mail test ann@example.com")]
     Mail(MailCommand),
@@ -344,6 +347,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::JoinToken(args) => cluster::join_token(&args),
         Command::Promote(args) => cluster::promote(&args),
         Command::Demote(args) => cluster::demote(&args),
+        Command::Encryption(command) => crate::encryption::run(command),
         Command::Resume(args) => crate::resume::run(&args),
         Command::RepairRate(args) => cluster::repair_rate(&args),
         Command::Drain(args) => cluster::drain(&args),

@@ -45,6 +45,8 @@ pub(super) async fn write(page: &mut Page, state: &ApiState) {
         let kinds = Integration::ALL.map(|kind| (kind.name(), u64::from(paused.contains(&kind))));
         page.gauges(("integration_paused", "kind"), help, kinds);
     }
+    let help = "1 while this node cannot unwrap the encryption key with its key file or Vault";
+    page.gauge("key_provider_failing", help, u64::from(state.ops.keys().problem().is_some()));
     let stats = state.ops.storage_stats();
     shards(page, &stats);
     drives(page, &stats);

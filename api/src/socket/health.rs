@@ -253,6 +253,14 @@ impl Findings {
         }
     }
 
+    fn add_keys(&mut self, status: &Status) {
+        for problem in &status.key_problems {
+            let (node, message) = (problem.node, &problem.message);
+            self.faults.push(format!("node {node} cannot get the encryption key"));
+            self.steps.push(format!("Restore the key provider of node {node}: {message}"));
+        }
+    }
+
     fn add_paused(&mut self, paused: &[String], flags: &str) {
         if !paused.is_empty() {
             self.remarks.push(format!("paused after a restore: {}", paused.join(", ")));
@@ -315,6 +323,7 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     let quorum = voters / 2 + 1;
     let mut found = Findings::default();
     found.add_nodes(cluster, flags);
+    found.add_keys(status);
     found.add_paused(&status.paused, flags);
     found.add_data(cluster, flags);
     let spare = spare_domains(cluster);
@@ -339,6 +348,9 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
         (ClusterHealth::Healthy, healthy_summary(cluster, &found))
     } else {
         let files = match (spare, cluster.lost_chunks) {
+            (Some(_), _) if status.is_encrypted && !status.key_problems.is_empty() => {
+                "All files are intact, but a node serves none once its cached key expires."
+            }
             (Some(_), _) => "All files are readable.",
             (None, 0) => "Some files may be unreadable.",
             (None, _) => "Some files are unreadable.",

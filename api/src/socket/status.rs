@@ -2,6 +2,7 @@
 
 use api_http::error::ApiError;
 use api_ops::loops::{self, LoopStatus};
+use api_types::v1::encryption::KeyProblem;
 use axum::Json;
 use axum::extract::State;
 use node_base::Timestamp;
@@ -32,6 +33,11 @@ pub struct Status {
     /// The integrations that wait for an administrator after a restore.
     #[serde(default)]
     pub paused: Vec<String>,
+    #[serde(default)]
+    pub is_encrypted: bool,
+    /// The nodes that cannot unwrap the root key, and why.
+    #[serde(default)]
+    pub key_problems: Vec<KeyProblem>,
     /// Absent in the response of a version without jobs.
     pub jobs: Option<JobTotals>,
     /// Empty in the response of a version that does not report them.
@@ -101,6 +107,9 @@ pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>
     let paused = super::resume::names(&state.ops.backup().paused().await?);
     let local_backup = Some(state.metrics.last_backup_at.get()).filter(|at| *at > 0);
     let last_backup_at = state.ops.backup().last_backup_seconds().await?.or(local_backup);
+    let keys = state.ops.keys().status().await?;
+    let key_problems =
+        keys.problems.into_iter().map(|(node, message)| KeyProblem { node: node.0, message });
     let raft = state.ops.raft_status();
     let stats = state.ops.storage_stats();
     let members = raft.members.into_iter();
@@ -135,6 +144,8 @@ pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>
         compacted_bytes: stats.compacted_bytes,
         last_backup_at,
         paused,
+        is_encrypted: keys.encryption.is_some(),
+        key_problems: key_problems.collect(),
         jobs: Some(JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed }),
         loops: loops::statuses(&state.ops).into_iter().map(loop_line).collect(),
         cluster,

@@ -230,6 +230,40 @@ pub(super) const ENTRIES: &[Entry] = &[
         "File with at least 32 random bytes, the same on every node, that protects the API keys \
          that tenants store. Without it, a backup holds all that is needed to decrypt them.",
     ),
+    optional(
+        "encryption.key_file",
+        "\"/etc/scaidrive/content.key\"",
+        "Key for encryption at rest, from `scaidrived encryption new-key`. The same on every node, \
+         and outside the data directories. It takes precedence over Vault.",
+    ),
+    optional(
+        "encryption.previous_key_file",
+        "\"/etc/scaidrive/old.key\"",
+        "The key file that is being replaced, until `scaidrived encryption rewrap` has run.",
+    ),
+    entry(
+        "encryption.cache_seconds",
+        "How long a node keeps its keys after the key file or Vault last unwrapped them.",
+    ),
+    optional(
+        "encryption.vault_url",
+        "\"https://vault.example.com:8200\"",
+        "Address of a Vault-compatible transit service, instead of a key file.",
+    ),
+    optional(
+        "encryption.vault_token_file",
+        "\"/run/scaidrive/vault-token\"",
+        "File with the Vault token. It is read for every request.",
+    ),
+    entry("encryption.vault_mount", "Path at which the transit engine is mounted."),
+    entry("encryption.vault_key", "Name of an existing transit key."),
+    optional("encryption.vault_namespace", "\"storage\"", "Vault namespace of the mount."),
+    optional(
+        "encryption.vault_ca_file",
+        "\"/etc/scaidrive/vault-ca.pem\"",
+        "CA certificates for Vault, in PEM, instead of the system's.",
+    ),
+    entry("encryption.vault_timeout_seconds", "Timeout of one request to Vault."),
     entry("upkeep.round_ms", "Interval between rounds of background maintenance."),
     entry(
         "upkeep.rows_per_command",

@@ -10,6 +10,7 @@ use tracing_subscriber::filter::LevelFilter;
 use super::unit;
 use crate::address::has_host_and_port;
 use crate::input;
+use crate::key_file::check_outside;
 
 /// Converts a value to the type of `sample`. The error says what was expected.
 pub(super) fn convert(key: &str, value: &Value, sample: &Value) -> Result<Value, String> {
@@ -62,6 +63,19 @@ fn text(key: &str, written: &str) -> Result<Value, String> {
         "advertise" | "public_url" | "join.via" | "join.token" | "log" => written.trim().to_owned(),
         "mail.password_file" | "mail.ca_file" => {
             input::path(written)?.to_string_lossy().into_owned()
+        }
+        _ if key.starts_with("encryption.") && key.ends_with("_file") => {
+            input::path(written)?.to_string_lossy().into_owned()
+        }
+        "encryption.vault_url" => {
+            node_assembly::parse_vault_url(written.trim())?;
+            written.trim().to_owned()
+        }
+        "encryption.vault_mount" | "encryption.vault_key" | "encryption.vault_namespace" => {
+            match written.trim().trim_matches('/') {
+                name if (1..=256).contains(&name.len()) && !name.contains("..") => name.to_owned(),
+                _ => return Err("expected a name in Vault, of up to 256 bytes".to_owned()),
+            }
         }
         "mail.host" | "mail.from" | "mail.username" => written.trim().to_owned(),
         "wopi.discovery_url" | "wopi.host_url" => match written.trim() {
@@ -142,7 +156,22 @@ pub(super) fn check(settings: &Settings) -> Result<(), String> {
     } else if !settings.log.split(',').all(is_level) {
         "log must be error, warn, info, debug, trace, off or a comma-separated list of target=level"
     } else {
-        return Ok(());
+        return check_encryption(settings);
+    };
+    Err(problem.to_owned())
+}
+
+fn check_encryption(Settings { encryption, data_dirs, .. }: &Settings) -> Result<(), String> {
+    let problem = if !(1..=86_400).contains(&encryption.cache_seconds) {
+        "encryption.cache_seconds must be between 1 and 86400"
+    } else if !(1..=60).contains(&encryption.vault_timeout_seconds) {
+        "encryption.vault_timeout_seconds must be between 1 and 60"
+    } else if encryption.vault_url.is_some() && encryption.vault_token_file.is_none() {
+        "encryption.vault_url requires encryption.vault_token_file"
+    } else {
+        let files =
+            [&encryption.key_file, &encryption.previous_key_file, &encryption.vault_token_file];
+        return files.into_iter().flatten().try_for_each(|file| check_outside(file, data_dirs));
     };
     Err(problem.to_owned())
 }

@@ -47,7 +47,7 @@ struct Cache {
 }
 
 pub(super) struct KeyRows {
-    pub(super) is_encrypting: bool,
+    pub(super) enabled_index: Option<u64>,
     root: Option<(u32, RootKey)>,
     probe: Option<RootKey>,
 }
@@ -99,7 +99,7 @@ impl<'a> KeyOps<'a> {
         let admission = self.ops.admission();
         let read = self.ops.read_local(|tables| {
             Ok(KeyRows {
-                is_encrypting: query::keys::encryption(tables)?.is_some(),
+                enabled_index: query::keys::encryption(tables)?.map(|row| row.enabled_index),
                 root: query::keys::root(tables)?,
                 probe: table::get::<KeyProbes>(tables, &())?,
             })
@@ -289,7 +289,13 @@ impl KeySource for StoreKeys {
             if ops.raft.applied() < writer {
                 ops.keys().catch_up().await.map_err(for_store)?;
             }
-            ops.keys().write_key(tenant).await.map_err(for_store)
+            match ops.keys().rows().await.map_err(for_store)?.enabled_index {
+                Some(index) if writer >= index => {
+                    ops.keys().write_key(tenant).await.map_err(for_store)
+                }
+                // An older writer may repeat a generation that it has already written in the clear.
+                _ => Ok(None),
+            }
         })
     }
 

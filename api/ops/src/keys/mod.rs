@@ -67,13 +67,13 @@ impl<'a> KeyOps<'a> {
     }
 
     pub async fn is_encrypting(self) -> Result<bool, OpError> {
-        Ok(self.rows().await?.is_encrypting)
+        Ok(self.rows().await?.enabled_index.is_some())
     }
 
     /// Fails if content is encrypted and this node has no keys for it.
     pub async fn check_available(self) -> Result<(), OpError> {
         let rows = self.rows().await?;
-        if rows.is_encrypting {
+        if rows.enabled_index.is_some() {
             self.roots(&rows).await?;
         }
         Ok(())

@@ -1,0 +1,277 @@
+//! `scaidrived encryption`.
+
+use std::path::{Path, PathBuf};
+
+use clap::{ArgGroup, Args, Subcommand};
+use node_assembly::socket::{EncryptionState, EncryptionStatus, KeyCheck};
+use node_base::Duration;
+use node_os::RealWorld;
+use serde_json::json;
+
+use crate::input::path_parser;
+use crate::key_file;
+use crate::outcome::{Exit, Failure, warn};
+use crate::output::{note, print_json, print_line, print_lines};
+use crate::runtime::block_on;
+use crate::socket::At;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum EncryptionCommand {
+    /// Create a file for the setting encryption.key_file; the node need not be running
+    #[command(after_help = "Example:\n  scaidrived encryption new-key /etc/scaidrive/content.key")]
+    NewKey {
+        /// The file to create, outside the data directories
+        #[arg(value_parser = path_parser())]
+        file: PathBuf,
+    },
+    /// Save a recovery key, then encrypt new and existing content
+    #[command(after_help = "\
+Every node needs encryption.key_file or encryption.vault_url. Encryption
+cannot be turned off again.
+
+Example:
+  scaidrived encryption enable --recovery-key-file /mnt/usb/recovery.key --wait")]
+    Enable {
+        /// Where to save the recovery key; if the file holds a key, that key is used
+        #[arg(long, value_name = "FILE", value_parser = path_parser())]
+        recovery_key_file: PathBuf,
+        #[command(flatten)]
+        check: CheckArgs,
+        #[command(flatten)]
+        report: ReportArgs,
+    },
+    /// Show the key provider, the progress of encryption, and nodes that lack the key
+    #[command(after_help = "Example:\n  scaidrived encryption status --recovery-key-file my.key")]
+    Status {
+        /// Fail unless this file holds the current recovery key
+        #[arg(long, value_name = "FILE", value_parser = path_parser())]
+        recovery_key_file: Option<PathBuf>,
+        #[command(flatten)]
+        report: ReportArgs,
+    },
+    /// Replace keys, and encrypt the content again with the new ones
+    #[command(group(ArgGroup::new("scope").required(true)))]
+    #[command(after_help = "\
+Examples:
+  scaidrived encryption rotate --tenant blue
+  scaidrived encryption rotate --root --recovery-key-file /mnt/usb/new.key")]
+    Rotate {
+        /// Rotate the key of this tenant, given by name or id
+        #[arg(long, group = "scope")]
+        tenant: Option<String>,
+        /// Rotate the keys of all tenants
+        #[arg(long, group = "scope")]
+        all_tenants: bool,
+        /// Rotate the recovery key and the keys of all tenants
+        #[arg(long, group = "scope", requires = "recovery_key_file")]
+        root: bool,
+        /// With --root, where to save the new recovery key
+        #[arg(long, value_name = "FILE", value_parser = path_parser())]
+        #[arg(conflicts_with_all = ["tenant", "all_tenants"])]
+        recovery_key_file: Option<PathBuf>,
+        #[command(flatten)]
+        check: CheckArgs,
+        #[command(flatten)]
+        report: ReportArgs,
+    },
+    /// Switch to the key file or Vault key in the node's settings, without rewriting content
+    #[command(after_help = "\
+Examples:
+  scaidrived encryption rewrap
+  scaidrived encryption rewrap --recovery-key-file /mnt/usb/recovery.key")]
+    Rewrap {
+        /// Use this recovery key, because the former key file or Vault key is lost
+        #[arg(long, value_name = "FILE", value_parser = path_parser())]
+        recovery_key_file: Option<PathBuf>,
+        #[command(flatten)]
+        check: CheckArgs,
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct CheckArgs {
+    /// Continue although other nodes are down or cannot use the key provider
+    #[arg(long)]
+    skip_node_check: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ReportArgs {
+    /// Show progress until all content is encrypted with the current keys
+    #[arg(long)]
+    wait: bool,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
+    match command {
+        EncryptionCommand::NewKey { file } => new_key(&file),
+        EncryptionCommand::Enable { recovery_key_file: file, check, report } => {
+            let status = status(&report.at)?;
+            if status.state == EncryptionState::Off {
+                set_root(&report.at, &check, "/encryption/enable", &file)?;
+            } else if verify(&status, &file).is_err() {
+                let message = "encryption is already enabled, with a different recovery key";
+                let hint = "to replace that key, use `scaidrived encryption rotate --root`";
+                return Err(Failure::new(Exit::Conflict, message).hint(hint));
+            }
+            report.print()
+        }
+        EncryptionCommand::Status { recovery_key_file, report } => {
+            if let Some(file) = recovery_key_file {
+                verify(&status(&report.at)?, &file)?;
+                note(&format!("{} holds the current recovery key.", file.display()));
+            }
+            report.print()
+        }
+        EncryptionCommand::Rotate { tenant, recovery_key_file, check, report, .. } => {
+            let status = status(&report.at)?;
+            if status.state == EncryptionState::Off {
+                return Err(not_enabled());
+            }
+            match recovery_key_file {
+                Some(file) if verify(&status, &file).is_ok() => {
+                    let message = format!("{} holds the current recovery key", file.display());
+                    return Err(Failure::new(Exit::Conflict, message).hint("name a new file"));
+                }
+                Some(file) => set_root(&report.at, &check, "/encryption/rotate-root", &file)?,
+                None => {
+                    let request = Some(json!({ "tenant": tenant }));
+                    report.at.ask::<()>("POST", "/encryption/rotate", request)?;
+                }
+            }
+            report.print()
+        }
+        EncryptionCommand::Rewrap { recovery_key_file, check, at } => {
+            let key = recovery_key_file.as_deref().map(key_file::read).transpose()?;
+            if status(&at)?.state != EncryptionState::Off {
+                check.run(&at)?;
+            }
+            let request = json!({ "recovery_key": key.map(|key| key.to_text()) });
+            at.ask::<()>("POST", "/encryption/rewrap", Some(request))?;
+            match at.json {
+                true => print_json(&status(&at)?),
+                false => print_line("Rewrapped the root key. The recovery key is unchanged."),
+            }
+        }
+    }
+}
+
+fn not_enabled() -> Failure {
+    Failure::new(Exit::Conflict, "encryption is not enabled")
+        .hint("see `scaidrived encryption enable --help`")
+}
+
+fn new_key(file: &Path) -> Result<(), Failure> {
+    if file.exists() {
+        let message = format!("{} already exists", file.display());
+        return Err(Failure::new(Exit::Conflict, message).hint("name a new file"));
+    }
+    let key = key_file::create(file, &[], "ScaiDrive key for the setting encryption.key_file.")?;
+    print_line(&format!(
+        "Saved the key {} in {}. Copy it to every node, and set encryption.key_file.",
+        key.fingerprint(),
+        file.display()
+    ))
+}
+
+fn status(at: &At) -> Result<EncryptionStatus, Failure> {
+    at.ask("GET", "/encryption", None)
+}
+
+fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {
+    let given = key_file::read(file)?.fingerprint().to_string();
+    let current = status.recovery_key_fingerprint.as_ref().ok_or_else(not_enabled)?;
+    if given == *current {
+        return Ok(());
+    }
+    let file = file.display();
+    let message = format!("{file} holds the key {given}, but the recovery key is {current}");
+    Err(Failure::new(Exit::Failed, message))
+}
+
+fn set_root(at: &At, check: &CheckArgs, route: &str, file: &Path) -> Result<(), Failure> {
+    let had_root = status(at)?.recovery_key_fingerprint.is_some();
+    let checked = check.run(at)?;
+    let key = key_file::create(file, &checked.data_dirs, key_file::RECOVERY)?;
+    at.ask::<()>("POST", route, Some(json!({ "recovery_key": key.to_text() }))).map_err(
+        |failure| match failure.is_passing() {
+            true => failure.hint("keep the recovery key file, and repeat the command with it"),
+            false => failure,
+        },
+    )?;
+    note(&format!(
+        "The recovery key is in {}. Move it to a safe place away from the cluster: you need it to \
+         restore a backup, or if the key file or Vault key is lost.",
+        file.display()
+    ));
+    if had_root {
+        note("Keep the previous recovery key for the backups that were made with it.");
+    }
+    if !checked.are_credentials_protected {
+        warn(
+            "stored credentials, such as those of connectors and of the backup bucket, remain \
+             readable from a stolen drive; set secrets.key_file and enter them again",
+        );
+    }
+    Ok(())
+}
+
+impl CheckArgs {
+    fn run(&self, at: &At) -> Result<KeyCheck, Failure> {
+        at.ask("POST", "/encryption/check", Some(json!({ "all_nodes": !self.skip_node_check })))
+    }
+}
+
+impl ReportArgs {
+    fn print(&self) -> Result<(), Failure> {
+        let status = self.poll(status(&self.at)?)?;
+        if self.at.json {
+            print_json(&status)?;
+        } else {
+            let mut lines = vec![status.to_string()];
+            lines.extend(status.provider.iter().map(|name| format!("Key provider: {name}")));
+            let fingerprint = status.recovery_key_fingerprint.iter();
+            lines.extend(fingerprint.map(|it| format!("Recovery key fingerprint: {it}")));
+            lines.extend(status.key_problems.iter().map(|problem| {
+                format!("Node {} cannot get the key: {}", problem.node, problem.message)
+            }));
+            print_lines(&lines)?;
+        }
+        match status.state {
+            EncryptionState::Off if self.wait => Err(not_enabled()),
+            EncryptionState::Incomplete if self.wait => {
+                Err(Failure::new(Exit::Incomplete, "lost chunks could not be encrypted"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn poll(&self, mut last: EncryptionStatus) -> Result<EncryptionStatus, Failure> {
+        let runtime = crate::cluster::runtime()?;
+        let world = RealWorld::client(runtime.handle());
+        let (mut shown, mut line, mut due) = (String::new(), last.to_string(), world.now());
+        while self.wait
+            && matches!(last.state, EncryptionState::Converting | EncryptionState::Purging)
+        {
+            if line != shown && world.now() >= due {
+                note(&line);
+                (shown, due) = (line, world.now().after(PROGRESS_INTERVAL));
+            }
+            block_on(&runtime, world.sleep(POLL_INTERVAL));
+            match status(&self.at) {
+                Ok(status) => (line, last) = (status.to_string(), status),
+                // The job outlasts elections and restarts.
+                Err(failure) if failure.is_passing() => line = failure.message().to_owned(),
+                Err(failure) => return Err(failure),
+            }
+        }
+        Ok(last)
+    }
+}
