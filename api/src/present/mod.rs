@@ -5,6 +5,7 @@ pub(crate) mod budget;
 pub mod change;
 pub mod cluster;
 pub(crate) mod directory_sync;
+pub mod encryption;
 pub mod link;
 pub mod people;
 pub mod permission;

@@ -19,6 +19,7 @@ mod content_rules;
 mod delta;
 pub mod devices;
 mod directory_sync;
+pub mod encryption;
 mod entry;
 pub mod files;
 pub mod folders;
@@ -74,6 +75,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .merge(service::routes())
         .merge(cluster::routes())
+        .merge(encryption::routes())
         .merge(auth::routes())
         .merge(api_identity::session::routes())
         .merge(passwords::routes())

@@ -20,6 +20,7 @@ pub mod delta;
 pub mod directory_sync;
 pub mod download;
 pub mod editor;
+pub mod encryption;
 pub mod error;
 pub mod files;
 pub mod folders;

@@ -14,6 +14,7 @@ import { Cluster } from './Cluster';
 import { Connectors } from './connectors/Connectors';
 import { ContentRules } from './ContentRules';
 import { Directory } from './Directory';
+import { Encryption } from './Encryption';
 import { Groups } from './Groups';
 import { Jobs } from './Jobs';
 import { LegalHolds } from './LegalHolds';
@@ -53,6 +54,7 @@ const VIEWS: Record<PageName, ComponentType> = {
   tenants: Tenants,
   partners: Partners,
   cluster: Cluster,
+  encryption: Encryption,
 };
 
 export default function AdminPage() {

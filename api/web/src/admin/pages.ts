@@ -5,6 +5,7 @@ import {
   contentRulesText,
   credentialsText,
   directoryText,
+  encryptionText,
   holdsText,
   overviewText,
   providersText,
@@ -36,6 +37,7 @@ const PAGES = [
   ['platform', 'tenants', text.tenants.title, 'partner_admin'],
   ['platform', 'partners', text.partners.title, 'super_admin'],
   ['platform', 'cluster', clusterText.title, 'super_admin'],
+  ['platform', 'encryption', encryptionText.title, 'super_admin'],
 ] as const;
 
 export type PageName = (typeof PAGES)[number][1];

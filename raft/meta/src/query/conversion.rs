@@ -2,12 +2,15 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Generation, NodeId, Sha256, TenantId};
+use node_base::{Generation, NodeId, Sha256, TenantId, Timestamp};
 
+use super::Denied;
 use super::chunk::Page;
+use crate::access::Viewer;
 use crate::table::chunk::{Chunks, Lost};
 use crate::table::cluster::{Nodes, Seat};
 use crate::table::conversion::{Conversion, Conversions};
+use crate::table::people::Tenants;
 use crate::table::upload::{Writer, Writers};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
@@ -109,4 +112,32 @@ pub fn pending_nodes(
     let nodes = table::all::<Nodes>(tables, &())?.into_iter().map(|(_, node)| node);
     let members = nodes.filter(|node| node.seat != Seat::Removed && node.incarnation > 0);
     Ok(members.map(|node| node.id).filter(|id| !conversion.reported.contains(id)).collect())
+}
+
+/// The key of a tenant's new content.
+#[derive(Debug, Clone)]
+pub struct KeyVersion {
+    pub tenant: TenantId,
+    pub name: String,
+    pub version: u32,
+    /// `None` until the key is first used.
+    pub created_at: Option<Timestamp>,
+}
+
+/// Returns the keys of all tenants, by name.
+///
+/// # Errors
+/// Refused unless the viewer is a super administrator.
+pub fn key_versions(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<KeyVersion>, Denied> {
+    super::people::require_partner_admin(tables, viewer, None)??;
+    let mut keys = Vec::new();
+    if current(tables)?.is_some() {
+        for ((tenant,), row) in table::all::<Tenants>(tables, &())? {
+            let (version, key) = super::keys::write_key(tables, tenant)?;
+            let created_at = key.map(|key| key.created_at);
+            keys.push(KeyVersion { tenant, name: row.name, version, created_at });
+        }
+    }
+    keys.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(keys)
 }

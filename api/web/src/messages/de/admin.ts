@@ -287,6 +287,7 @@ export const adminText = {
       restore: 'Früheren Stand wiederherstellen',
       offboarding: 'Benutzer-Offboarding',
       retention: 'Aufbewahrungsrichtlinien anwenden',
+      encryption: 'Vorhandene Inhalte verschlüsseln',
       listing_index: 'Listenindex aufbauen',
     },
     scope: 'Aufträge für',

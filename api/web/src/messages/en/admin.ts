@@ -263,6 +263,7 @@ export const adminText = {
       restore: 'Restore to a point in time',
       offboarding: 'Off-board a user',
       retention: 'Apply retention policies',
+      encryption: 'Encrypt existing content',
       listing_index: 'Build the listing index',
     },
     scope: 'Jobs of',

@@ -14,6 +14,7 @@ export { credentialsText } from './credentials';
 export { desktopText } from './desktop';
 export { detailsText } from './details';
 export { directoryText } from './directory';
+export { encryptionText } from './encryption';
 export { errorsText } from './errors';
 export { filesText } from './files';
 export { formsText } from './forms';

@@ -285,6 +285,7 @@ export const adminText = {
       restore: 'Restaurar a una fecha',
       offboarding: 'Dar de baja a un usuario',
       retention: 'Aplicar políticas de conservación',
+      encryption: 'Cifrar el contenido existente',
       listing_index: 'Crear el índice de listados',
     },
     scope: 'Tareas de',

@@ -290,6 +290,7 @@ export const adminText = {
       restore: 'Restaurer à une date',
       offboarding: 'Gérer un départ',
       retention: 'Appliquer les règles de rétention',
+      encryption: 'Chiffrer le contenu existant',
       listing_index: 'Créer l’index des listes',
     },
     scope: 'Tâches de',

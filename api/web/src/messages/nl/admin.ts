@@ -284,6 +284,7 @@ export const adminText = {
       restore: 'Herstellen naar een tijdstip',
       offboarding: 'Gebruiker offboarden',
       retention: 'Bewaarbeleid toepassen',
+      encryption: 'Bestaande inhoud versleutelen',
       listing_index: 'Lijstindex opbouwen',
     },
     scope: 'Taken van',
