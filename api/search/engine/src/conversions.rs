@@ -18,6 +18,8 @@ use crate::resources::lock;
 const RUNNING_MAX: usize = 2;
 /// The conversions of one tenant that run or wait on a node.
 const QUEUED_MAX: usize = 8;
+/// LibreOffice needs plain files, which an encrypted node keeps off its drives.
+const MEMORY_DIRECTORY: &str = "/dev/shm";
 
 pub(crate) struct Conversions {
     contents: Contents,
@@ -67,7 +69,7 @@ impl Conversions {
         extension: &'static str,
         target: &DerivedTarget,
     ) -> Option<watch::Receiver<()>> {
-        let (office, key) = (self.office.clone()?, (content.tenant, content.version));
+        let (mut office, key) = (self.office.clone()?, (content.tenant, content.version));
         let mut queued = lock(&self.queued);
         queued.retain(|_, end| end.has_changed().is_ok());
         let is_full = queued.keys().filter(|other| other.0 == key.0).count() >= QUEUED_MAX;
@@ -81,6 +83,9 @@ impl Conversions {
         let convert = Box::pin(async move {
             let _permit = running.acquire().await;
             let bytes = contents.read(&content).await?.map_err(SearchError::NoThumbnail)?;
+            if contents.ops.keys().is_encrypting().await? {
+                office.scratch = MEMORY_DIRECTORY.into();
+            }
             let pdf = outcome(office.convert(&contents.extractor, extension, bytes).await)?;
             contents.store(content.tenant, &target, &pdf).await;
             Ok::<_, SearchError>(())

@@ -13,7 +13,7 @@ use api_search_index::{
     IndexError, Key, KeywordIndex, LocalVectorStore, TemporaryPages, VectorStore, WeaviateSettings,
     WeaviateStore,
 };
-use node_base::TenantId;
+use node_base::{KeyFingerprint, TenantId};
 use roaring::RoaringBitmap;
 use tokio::sync::{Notify, watch};
 
@@ -21,6 +21,7 @@ use crate::pacing::{Activity, Demand};
 use crate::query_slots::QuerySlots;
 use crate::resources::{Shared, lock};
 use crate::slow_queue::SlowQueue;
+use crate::storage::Storage;
 use crate::tenant::{Tenant, TenantState};
 use crate::worker::Worker;
 
@@ -48,6 +49,8 @@ impl PageFile for CatalogFile {
 
 pub(crate) struct Engine {
     pub(crate) shared: Arc<Shared>,
+    /// The root key from which the index's key is derived.
+    pub(crate) root: Option<KeyFingerprint>,
     pub(crate) keywords: KeywordIndex,
     pub(crate) vector_store: Box<dyn VectorStore>,
     /// Runs every write to the keyword index, so that writes and commits are ordered.
@@ -75,18 +78,22 @@ impl Engine {
         let cluster = ops.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
         // Keys differ between nodes, so each has its own collections in an external store.
         let prefix = format!("C{:032x}N{}", cluster.map_or(0, |cluster| cluster.id), ops.node.0);
+        let storage = Storage::prepare(&shared).await?;
         let writer = Arc::new(Worker::start("search-index")?);
         let own = Arc::clone(&writer);
-        writer.run(move || Self::open_blocking(shared, own, prefix).map(Arc::new)).await
+        writer.run(move || Self::open_blocking(shared, &storage, own, prefix).map(Arc::new)).await
     }
 
     fn open_blocking(
         shared: Arc<Shared>,
+        storage: &Storage,
         writer: Arc<Worker>,
         prefix: String,
     ) -> Result<Self, SearchError> {
-        let keywords = KeywordIndex::open(&shared.directory.join("keywords"))?;
-        let file = CatalogFile(TemporaryPages::create(&shared.directory)?);
+        let cipher = storage.cipher.clone();
+        let keywords = KeywordIndex::open(&storage.directory.join("keywords"), cipher.clone())?;
+        keywords.retain_tenants(&|tenant| storage.tenants.contains(&tenant.into()))?;
+        let file = CatalogFile(TemporaryPages::create(&storage.directory, cipher.clone())?);
         let pages = PageCache::new(Box::new(file), CACHE_PAGES);
         let (mut tenants, mut used) = (BTreeMap::new(), RoaringBitmap::new());
         keywords.for_each_record(|record| {
@@ -97,16 +104,19 @@ impl Engine {
         })?;
         let next = used.max().map_or(0, |key| key + 1);
         let free = (0..next).filter(|key| !used.contains(*key)).collect();
-        let directory = shared.directory.join("vectors");
+        let directory = storage.directory.join("vectors");
         let vector_store: Box<dyn VectorStore> = match shared.weaviate.url.clone() {
             Some(url) => {
                 let api_key = shared.weaviate.api_key.clone();
-                Box::new(WeaviateStore::new(&directory, WeaviateSettings { url, api_key, prefix })?)
+                let settings = WeaviateSettings { url, api_key, prefix };
+                Box::new(WeaviateStore::new(&directory, cipher, settings)?)
             }
-            None => Box::new(LocalVectorStore::new(&directory)),
+            None => Box::new(LocalVectorStore::new(&directory, cipher)),
         };
+        storage.retain_vectors(&*vector_store);
         Ok(Self {
             shared,
+            root: storage.root,
             keywords,
             vector_store,
             writer,
@@ -203,7 +213,7 @@ mod tests {
     #[test]
     fn embedding_waits_for_the_catalog() {
         let home = tempfile::tempdir().expect("a folder");
-        let file = CatalogFile(TemporaryPages::create(home.path()).expect("a file"));
+        let file = CatalogFile(TemporaryPages::create(home.path(), None).expect("a file"));
         let pages = PageCache::new(Box::new(file), CACHE_PAGES);
         let mut tenant = Tenant::new(TenantId::from(1), |stored, _| stored, &pages);
         let state = tenant.state.get_mut();

@@ -4,13 +4,15 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use api_ops::meta::query::{system_feed, vectorization};
-use api_ops::meta::{Reader, TableError};
+use api_ops::meta::table::people::Tenants;
+use api_ops::meta::{Reader, TableError, table};
 use api_search::SearchError;
 use node_base::Duration;
 use node_world::Instant;
 
 use crate::engine::Engine;
 use crate::pacing::Demand;
+use crate::storage::required_root;
 
 /// The shortest pause between two passes over the tenants.
 const PASS_PAUSE: Duration = Duration::from_millis(100);
@@ -55,6 +57,32 @@ fn pass(engine: &Engine, tables: &dyn Reader) -> Result<(), TableError> {
 }
 
 impl Engine {
+    /// Returns when the index must be opened again: its key has changed or expired, or it holds a
+    /// tenant that was deleted.
+    pub(crate) async fn outdated(&self) -> Result<(), SearchError> {
+        let (ops, root) = (&self.shared.contents.ops, self.root);
+        loop {
+            let (applied, tenants) = (ops.applied(), self.tenants());
+            let is_outdated = move |tables: &dyn Reader| {
+                for tenant in tenants {
+                    if !table::has::<Tenants>(tables, &(tenant.id,))?
+                        && tenant.state.blocking_read().has_indexed
+                    {
+                        return Ok(true);
+                    }
+                }
+                Ok(required_root(tables)? != root)
+            };
+            if ops.read_local(is_outdated).await? || ops.keys().check_available().await.is_err() {
+                return Ok(());
+            }
+            ops.world.sleep(PASS_PAUSE_MAX).await;
+            if root.is_none() {
+                ops.applied_after(applied).await;
+            }
+        }
+    }
+
     /// Waits for the load to end, for at most `limit`. Returns the end of the time slice that the
     /// caller gets if it does not.
     pub(crate) async fn defer(&self, limit: Duration) -> Option<Instant> {

@@ -22,6 +22,7 @@ use crate::engine::Engine;
 use crate::follow::DEFERRAL_MAX;
 use crate::pacing::Demand;
 use crate::resources::lock;
+use crate::storage::index_tenant;
 use crate::tenant::{Indexed, NameRecord, Tenant, item_stamp};
 use crate::text_record::TextRecord;
 
@@ -285,10 +286,6 @@ fn write_changes(
     }
     engine.has_uncommitted.store(true, Ordering::Relaxed);
     Ok(())
-}
-
-pub(crate) fn index_tenant(tenant: TenantId) -> u128 {
-    u128::from_be_bytes(tenant.to_bytes())
 }
 
 /// Text that replaces the text of the same content.

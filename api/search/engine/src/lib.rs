@@ -22,6 +22,7 @@ mod query_slots;
 mod resources;
 mod service;
 mod slow_queue;
+mod storage;
 mod tasks;
 mod tenant;
 mod text_record;

@@ -18,7 +18,7 @@ use api_search_index::{Hit, Key, Matches, VectorIndex, fuse, key_filter};
 use roaring::RoaringBitmap;
 
 use crate::engine::Engine;
-use crate::keywords::index_tenant;
+use crate::storage::index_tenant;
 use crate::tenant::Tenant;
 
 /// The files of each ranking that hybrid search fuses, unless the page lies deeper.

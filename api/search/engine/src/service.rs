@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use api_ops::audit::ReadKind;
 use api_ops::meta::query::catalog::Filter;
-use api_ops::{Call, OpenContent};
+use api_ops::{Call, OpError, OpenContent};
 use api_search::preview::{PageContent, Preview};
 use api_search::{
     Context, Health, IndexStatus, ItemHits, PassageHit, Pending, Query, Rendered, Search,
@@ -23,6 +23,7 @@ use crate::engine::Engine;
 use crate::ocr::Ocr;
 use crate::previews::Previews;
 use crate::resources::{Shared, lock};
+use crate::storage::Storage;
 use crate::text_source::ExtractedText;
 use crate::thumbnail::Thumbnails;
 use crate::vectors;
@@ -65,6 +66,15 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
         ops.world.spawn(supervise(Arc::clone(&shared), sender));
         receiver
     });
+    if !settings.enabled {
+        // Deletes a plain index from before search was turned off, once encryption is on.
+        let shared = Arc::clone(&shared);
+        ops.world.spawn(async move {
+            while let Ok(Storage { root: None, .. }) = Storage::prepare(&shared).await {
+                shared.contents.ops.world.sleep(REOPEN_MAX).await;
+            }
+        });
+    }
     let conversions = Conversions::new(contents.clone(), settings.libreoffice);
     Arc::new(Service { shared, conversions, thumbnails: Thumbnails::new(contents), engine })
 }
@@ -74,7 +84,16 @@ async fn supervise(shared: Arc<Shared>, current: watch::Sender<Option<Arc<Engine
     let mut pause = REOPEN_MIN;
     while !ops.is_stopping() {
         let started = ops.world.now();
-        let Some(error) = run_engine(&shared, &current).await else { return };
+        let error = match run_engine(&shared, &current).await {
+            _ if ops.is_stopping() => return,
+            None | Some(SearchError::Op(OpError::KeyUnavailable(_))) => {
+                let old = current.send_replace(None);
+                ops.world.blocking(move || drop(old)).await;
+                let _ = ops.world.within(REOPEN_MIN, ops.stopping()).await;
+                continue;
+            }
+            Some(error) => error,
+        };
         if ops.world.now().since(started) > REOPEN_MAX {
             pause = REOPEN_MIN;
         }
@@ -101,7 +120,8 @@ async fn supervise(shared: Arc<Shared>, current: watch::Sender<Option<Arc<Engine
     }
 }
 
-/// Opens the index and runs it until it fails. Returns `None` when the node stops.
+/// Opens the index and runs it until it fails. Returns `None` when the node stops or the index is
+/// outdated.
 async fn run_engine(
     shared: &Arc<Shared>,
     current: &watch::Sender<Option<Arc<Engine>>>,
@@ -116,7 +136,8 @@ async fn run_engine(
     let run = async move {
         tokio::select! {
             () = ops.stopping() => None,
-            error = engine.run() => Some(error),
+            error = Arc::clone(&engine).run() => Some(error),
+            outdated = Box::pin(engine.outdated()) => outdated.err(),
         }
     };
     let ended = || Some(SearchError::Unavailable("the indexing task has ended".to_owned()));
@@ -131,6 +152,7 @@ impl Service {
 
     async fn engine(&self) -> Result<Arc<Engine>, SearchError> {
         let mut receiver = self.engine.clone().ok_or(SearchError::Disabled)?;
+        self.shared.contents.ops.keys().check_available().await?;
         let opened = async { receiver.wait_for(Option::is_some).await.ok()?.clone() };
         let engine = self.shared.contents.ops.world.within(OPEN_WAIT, opened).await;
         let closed = || SearchError::Unavailable("the search index is not open".to_owned());

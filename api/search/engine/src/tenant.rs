@@ -111,6 +111,8 @@ pub(crate) struct TenantState {
     /// The keys that the index had at startup. `None` once the catalog is loaded.
     stored_keys: Option<PagedMap<Target, Key>>,
     pub(crate) indexed: PagedMap<Key, Indexed>,
+    /// Whether the index's files may hold anything of the tenant, including removed items.
+    pub(crate) has_indexed: bool,
     pub(crate) failures: Failures,
     /// The files that may have scanned pages.
     scans: BTreeMap<ScanMark, RoaringBitmap>,
@@ -145,6 +147,7 @@ impl Tenant {
             catalog: Catalog::new(id, media_type_of, cache),
             stored_keys: Some(PagedMap::new(cache)),
             indexed: PagedMap::new(cache),
+            has_indexed: false,
             failures: Failures::new(cache),
             scans: BTreeMap::new(),
             visited_scans: RoaringBitmap::new(),
@@ -179,6 +182,7 @@ impl TenantState {
     }
 
     pub(crate) fn record_name(&mut self, key: Key, record: NameRecord) {
+        self.has_indexed = true;
         let mut indexed = self.indexed.get(key).unwrap_or_default();
         (indexed.stamp, indexed.wanted_content) = (record.stamp, record.content);
         self.indexed.insert(key, indexed);

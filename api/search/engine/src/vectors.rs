@@ -24,7 +24,7 @@ use roaring::RoaringBitmap;
 
 use crate::content::{FileContent, Outcome, encode};
 use crate::engine::Engine;
-use crate::keywords::index_tenant;
+use crate::storage::index_name;
 use crate::tenant::{Collection, Indexed, Tenant};
 use crate::worker::Worker;
 
@@ -104,10 +104,6 @@ pub(crate) async fn run(engine: Arc<Engine>, tenant: Arc<Tenant>) -> SearchError
             }
         }
     }
-}
-
-fn index_name(tenant: TenantId, space: &str) -> String {
-    format!("t{:032x}_{space}", index_tenant(tenant))
 }
 
 impl Embedding {

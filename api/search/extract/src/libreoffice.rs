@@ -32,6 +32,8 @@ pub struct LibreOffice {
     pub installation: PathBuf,
     /// The elapsed time for one document.
     pub timeout: Duration,
+    /// Where a document and its PDF are kept during the conversion.
+    pub scratch: PathBuf,
 }
 
 impl LibreOffice {
@@ -40,7 +42,11 @@ impl LibreOffice {
         std::env::split_paths(&std::env::var_os("PATH")?).find_map(|directory| {
             let script = directory.join("soffice").canonicalize().ok()?;
             let installation = script.parent()?.parent()?.to_owned();
-            let found = Self { installation, timeout: Duration::from_secs(120) };
+            let found = Self {
+                installation,
+                timeout: Duration::from_secs(120),
+                scratch: std::env::temp_dir(),
+            };
             found.program().is_file().then_some(found)
         })
     }
@@ -66,7 +72,9 @@ impl LibreOffice {
         if !SIGNATURES.iter().any(|signature| start.starts_with(signature)) {
             return Err(ExtractError::Unsupported);
         }
-        let prepared = tokio::task::spawn_blocking(move || prepare(extension, &content)).await;
+        let scratch = self.scratch.clone();
+        let prepared =
+            tokio::task::spawn_blocking(move || prepare(&scratch, extension, &content)).await;
         let directory = prepared.map_err(unavailable)?.map_err(unavailable)?;
         let run = || self.run(extractor, directory.path(), extension);
         let runs = async {
@@ -129,11 +137,11 @@ impl Drop for ProcessGroup {
 }
 
 #[expect(clippy::disallowed_methods, reason = "conversions exist only outside the simulator")]
-fn prepare(extension: &str, content: &[u8]) -> io::Result<TempDir> {
+fn prepare(scratch: &Path, extension: &str, content: &[u8]) -> io::Result<TempDir> {
     let directory = tempfile::Builder::new()
         .prefix("scaidrive-preview-")
         .permissions(fs::Permissions::from_mode(0o700))
-        .tempdir()?;
+        .tempdir_in(scratch)?;
     let profile = directory.path().join("profile/user");
     fs::create_dir_all(&profile)?;
     fs::write(profile.join("registrymodifications.xcu"), include_str!("libreoffice.xcu"))?;

@@ -145,7 +145,7 @@ fn measure_queries(index: &dyn VectorIndex, count: Key) -> Outcome<bool> {
 fn main() -> Outcome<ExitCode> {
     let count: Key = std::env::args().nth(1).map_or(Ok(200_000), |count| count.parse())?;
     let dir = tempfile::tempdir()?;
-    let store = LocalVectorStore::new(dir.path());
+    let store = LocalVectorStore::new(dir.path(), None);
     let (mut clusters, before) = (Clusters::new(), memory("VmRSS:")?);
     let index = store.open("bench", DIMENSION)?;
     let (built, seconds) = timed(|| -> Outcome<()> {

@@ -2,12 +2,13 @@
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use node_base::KeyFingerprint;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{IndexError, Result};
+use crate::{IndexCipher, IndexError, Result};
 
 #[expect(clippy::disallowed_methods, reason = "indexes use real files")]
 pub(crate) fn create_dir(dir: &Path) -> Result<()> {
@@ -40,6 +41,19 @@ pub(crate) fn list(dir: &Path) -> Result<Vec<String>> {
     Ok(names)
 }
 
+/// Returns the directory for the indexes under a root key, and deletes all other indexes in `home`.
+///
+/// Each key has its own directory, so that an index that is still closing cannot write into the
+/// next one, and a wrong key never looks like corruption.
+pub fn encrypted_directory(home: &Path, root: KeyFingerprint) -> Result<PathBuf> {
+    let own = format!("encrypted-{root}");
+    for name in list(home)?.into_iter().filter(|name| *name != own) {
+        let path = home.join(name);
+        remove_file(&path).or_else(|_| remove_dir(&path))?;
+    }
+    Ok(home.join(own))
+}
+
 /// Opens a file for reading and writing, and creates it if necessary.
 pub(crate) fn open(path: &Path) -> Result<File> {
     Ok(File::options().read(true).write(true).create(true).truncate(false).open(path)?)
@@ -47,9 +61,16 @@ pub(crate) fn open(path: &Path) -> Result<File> {
 
 /// Replaces a file with an encoded value followed by its CRC-32C.
 #[expect(clippy::disallowed_methods, reason = "indexes use real files")]
-pub(crate) fn save(path: &Path, value: &impl Serialize) -> Result<()> {
+pub(crate) fn save(
+    path: &Path,
+    value: &impl Serialize,
+    cipher: Option<&IndexCipher>,
+) -> Result<()> {
     let mut bytes = postcard::to_stdvec(value)?;
     bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+    if let Some(cipher) = cipher {
+        bytes = cipher.seal(&[], &bytes);
+    }
     let temporary = path.with_extension("tmp");
     fs::write(&temporary, bytes)?;
     rename(&temporary, path)
@@ -57,8 +78,14 @@ pub(crate) fn save(path: &Path, value: &impl Serialize) -> Result<()> {
 
 /// Reads a file written by [`save`]. Returns `None` if it is missing or damaged.
 #[expect(clippy::disallowed_methods, reason = "indexes use real files")]
-pub(crate) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>> {
-    let bytes = if_present(fs::read(path))?.unwrap_or_default();
+pub(crate) fn load<T: DeserializeOwned>(
+    path: &Path,
+    cipher: Option<&IndexCipher>,
+) -> Result<Option<T>> {
+    let mut bytes = if_present(fs::read(path))?.unwrap_or_default();
+    if let Some(cipher) = cipher {
+        bytes = cipher.open(&[], &bytes).unwrap_or_default();
+    }
     Ok(strip_checksum(&bytes).and_then(|body| postcard::from_bytes(body).ok()))
 }
 

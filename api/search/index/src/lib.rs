@@ -5,6 +5,7 @@
 //!
 //! Never here: the change feed, permission rules or providers.
 
+mod cipher;
 mod error;
 mod files;
 mod fusion;
@@ -15,7 +16,9 @@ mod vector;
 use roaring::RoaringBitmap;
 
 pub use api_search_types::{Highlight, IndexError, QUERY_BYTES_MAX};
+pub use cipher::IndexCipher;
 pub use error::Result;
+pub use files::encrypted_directory;
 pub use fusion::fuse;
 pub use keyword::{KeywordIndex, Matches, StoredRecord, TERMS_VERSION, TextPart};
 pub use page_file::TemporaryPages;

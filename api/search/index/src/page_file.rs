@@ -5,36 +5,49 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use crate::{Result, files};
+use node_base::crypto::SEAL_OVERHEAD;
 
-/// Each block is a page and its CRC-32C. The file has no name, so it ends with the process.
+use crate::{IndexCipher, Result, files};
+
+/// Each block is a page and its CRC-32C, or a sealed page. The file has no name, so it ends with
+/// the process.
 #[derive(Debug)]
 pub struct TemporaryPages {
     file: File,
     block: Vec<u8>,
+    cipher: Option<IndexCipher>,
 }
 
 impl TemporaryPages {
     /// Creates the file on the drive of an existing directory.
-    pub fn create(dir: &Path) -> Result<Self> {
+    pub fn create(dir: &Path, cipher: Option<IndexCipher>) -> Result<Self> {
         let path = dir.join("pages.tmp");
         let file = files::open(&path)?;
         files::remove_file(&path)?;
-        Ok(Self { file, block: Vec::new() })
+        Ok(Self { file, block: Vec::new(), cipher })
     }
 
     /// Stores a page. All pages must have the same size.
     pub fn write(&mut self, number: u32, page: &[u8]) -> io::Result<()> {
-        page.clone_into(&mut self.block);
-        self.block.extend(crc32c::crc32c(page).to_le_bytes());
+        if let Some(cipher) = &self.cipher {
+            self.block = cipher.seal(&number.to_le_bytes(), page);
+        } else {
+            page.clone_into(&mut self.block);
+            self.block.extend(crc32c::crc32c(page).to_le_bytes());
+        }
         self.file.write_all_at(&self.block, self.offset(number))
     }
 
     /// Reads and verifies a page.
     pub fn read(&mut self, number: u32, page: &mut [u8]) -> io::Result<()> {
-        self.block.resize(page.len() + size_of::<u32>(), 0);
+        let overhead = if self.cipher.is_some() { SEAL_OVERHEAD } else { size_of::<u32>() };
+        self.block.resize(page.len() + overhead, 0);
         let offset = self.offset(number);
         self.file.read_exact_at(&mut self.block, offset)?;
+        if let Some(cipher) = &self.cipher {
+            page.copy_from_slice(&cipher.open(&number.to_le_bytes(), &self.block)?);
+            return Ok(());
+        }
         let damaged = || io::Error::new(ErrorKind::InvalidData, "a page fails its checksum");
         page.copy_from_slice(files::strip_checksum(&self.block).ok_or_else(damaged)?);
         Ok(())
@@ -47,12 +60,17 @@ impl TemporaryPages {
 
 #[cfg(test)]
 mod tests {
-    use super::{ErrorKind, FileExt, TemporaryPages, files};
+    use super::{ErrorKind, FileExt, IndexCipher, TemporaryPages, files};
 
     #[test]
     fn pages_are_verified_and_leave_no_file() {
+        check(None);
+        check(IndexCipher::for_tests(1));
+    }
+
+    fn check(cipher: Option<IndexCipher>) {
         let dir = tempfile::tempdir().unwrap();
-        let (mut pages, mut page) = (TemporaryPages::create(dir.path()).unwrap(), [0; 4]);
+        let (mut pages, mut page) = (TemporaryPages::create(dir.path(), cipher).unwrap(), [0; 4]);
         pages.write(2, b"last").unwrap();
         pages.write(0, b"head").unwrap();
         pages.file.write_all_at(b"d", 0).unwrap();

@@ -96,7 +96,8 @@ async fn run_confined(script: &str, timeout: Duration) -> Result<String, Extract
     let mut install = std::process::Command::new("sh");
     install.args(["-c", "cp /bin/bash . && install -D script program/soffice.bin"]);
     assert!(install.current_dir(&installation).status().unwrap().success());
-    let (office, extractor) = (LibreOffice { installation, timeout }, extractor(Limits::default()));
+    let office = LibreOffice { installation, timeout, scratch: std::env::temp_dir() };
+    let extractor = extractor(Limits::default());
     Ok(String::from_utf8(office.convert(&extractor, "fodt", "<".into()).await?).unwrap())
 }
 

@@ -4,6 +4,7 @@ mod accumulator;
 mod clause;
 mod corpus;
 mod cursor;
+mod encrypted;
 mod fold;
 mod grammar;
 mod highlight;
@@ -22,6 +23,7 @@ mod vocabulary;
 mod words;
 mod writer;
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -38,7 +40,8 @@ pub use score::Matches;
 pub use snapshot::StoredRecord;
 
 use crate::error::classify;
-use crate::{IndexError, Key, KeyFilter, Result, Tenant, check_key, files};
+use crate::{IndexCipher, IndexError, Key, KeyFilter, Result, Tenant, check_key, files};
+use encrypted::EncryptedDirectory;
 use schema::{Fields, Kind};
 use snapshot::Snapshot;
 use tokenizer::StemTokenizer;
@@ -59,12 +62,18 @@ pub struct KeywordIndex {
 
 impl KeywordIndex {
     /// Opens or creates the index in a directory, and verifies the checksums of its files.
-    pub fn open(dir: &Path) -> Result<Self> {
+    /// Encrypted files are verified as they are read.
+    pub fn open(dir: &Path, cipher: Option<IndexCipher>) -> Result<Self> {
         files::create_dir(dir)?;
         guard(|| {
             let (fields, schema) = Fields::new();
             let directory = MmapDirectory::open(dir).map_err(|error| classify(error.into()))?;
-            add_missing_fields(&directory, &schema)?;
+            let sealed_files = cipher.is_some().then(|| directory.clone());
+            let directory: Box<dyn Directory> = match cipher {
+                Some(cipher) => Box::new(EncryptedDirectory::new(directory, cipher)),
+                None => Box::new(directory),
+            };
+            add_missing_fields(&*directory, &schema)?;
             let index = Index::builder()
                 .schema(schema)
                 .settings(settings())
@@ -75,7 +84,9 @@ impl KeywordIndex {
                 .tokenizers()
                 .register(schema::NAME_TOKENIZER, StemTokenizer::new(Split::Capitals));
             read_cursor(&index)?;
-            if let Some(path) = index.validate_checksum().map_err(classify)?.iter().next() {
+            if sealed_files.is_none()
+                && let Some(path) = index.validate_checksum().map_err(classify)?.iter().next()
+            {
                 return Err(IndexError::Corrupt(format!("{} fails its checksum", path.display())));
             }
             let reader: IndexReader = index
@@ -86,7 +97,7 @@ impl KeywordIndex {
                 .map_err(classify)?;
             let snapshot = Snapshot::load(reader.searcher(), fields, None)?;
             let ids = snapshot.segments().flat_map(|(_, info)| info.live_ids()).collect();
-            let writer = Mutex::new(Writer::open(&index, fields, ids)?);
+            let writer = Mutex::new(Writer::open(&index, fields, ids, sealed_files)?);
             Ok(Self { index, fields, reader, writer, snapshot: Mutex::new(Arc::new(snapshot)) })
         })
     }
@@ -140,6 +151,29 @@ impl KeywordIndex {
         let mut writer = self.writer();
         writer.delete(Kind::Name.id(key))?;
         writer.delete(Kind::Text.id(key))
+    }
+
+    /// Removes the committed items of all other tenants, and rewrites the files that hold their
+    /// text in the background. Call it before any other write, when no merge is running.
+    pub fn retain_tenants(&self, is_kept: &dyn Fn(Tenant) -> bool) -> Result<()> {
+        let mut affected = BTreeSet::new();
+        for (reader, info) in self.snapshot().segments() {
+            for doc in (0..reader.max_doc()).filter(|doc| !is_kept(info.tenant(*doc))) {
+                affected.insert(reader.segment_id());
+                if !reader.is_deleted(doc) {
+                    self.writer().delete(info.id(doc))?;
+                }
+            }
+        }
+        if affected.is_empty() {
+            return Ok(());
+        }
+        self.writer().pause_merges();
+        self.commit(&self.cursor()?.unwrap_or_default())?;
+        let snapshot = self.snapshot();
+        let segments = snapshot.segments().map(|(reader, _)| reader.segment_id());
+        self.writer().rewrite(segments.filter(|id| affected.contains(id)));
+        Ok(())
     }
 
     /// Atomically stores all changes and the caller's cursor. After an error, reopen the index and
@@ -199,12 +233,12 @@ fn settings() -> IndexSettings {
 
 /// Gives an index of an earlier release the current schema. Its segments stay as they are, and
 /// have no terms in the added fields.
-fn add_missing_fields(directory: &MmapDirectory, schema: &Schema) -> Result<()> {
-    if !Index::exists(directory).map_err(|error| classify(error.into()))? {
+fn add_missing_fields(directory: &dyn Directory, schema: &Schema) -> Result<()> {
+    if !directory.exists(Path::new("meta.json")).map_err(|error| classify(error.into()))? {
         return Ok(());
     }
     let mut metas =
-        Index::open(directory.clone()).and_then(|it| it.load_metas()).map_err(classify)?;
+        Index::open(directory.box_clone()).and_then(|it| it.load_metas()).map_err(classify)?;
     let is_start =
         metas.schema.fields().zip(schema.fields()).all(|(old, new)| old.1.name() == new.1.name());
     if is_start && metas.schema.num_fields() < schema.num_fields() {

@@ -96,7 +96,7 @@ impl SegmentInfo {
         self.ids.get_val(doc) as u32
     }
 
-    fn tenant(&self, doc: DocId) -> Tenant {
+    pub(super) fn tenant(&self, doc: DocId) -> Tenant {
         let [high, low] = &self.tenant_ids;
         u128::from(high.get_val(doc)) << 64 | u128::from(low.get_val(doc))
     }

@@ -4,9 +4,10 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::time::Duration;
 
 use roaring::RoaringBitmap;
-use tantivy::index::SegmentMeta;
+use tantivy::directory::{Directory, MmapDirectory};
+use tantivy::index::{SegmentComponent, SegmentId, SegmentMeta};
 use tantivy::indexer::{
-    IndexWriterOptions, LogMergePolicy, MergeCandidate, MergePolicy, UserOperation,
+    IndexWriterOptions, LogMergePolicy, MergeCandidate, MergePolicy, NoMergePolicy, UserOperation,
 };
 use tantivy::schema::Value;
 use tantivy::{Document, Index, IndexWriter, TantivyDocument, Term};
@@ -26,8 +27,11 @@ const BATCH_WAIT_MAX: Duration = Duration::from_secs(10);
 const MERGE_DOCUMENTS_MAX: u32 = 100_000;
 /// Segments below this size count as equally large when merges are chosen.
 const SMALL_SEGMENT_DOCUMENTS: u32 = 1_000;
+/// See [`Merges`].
+const SEALED_TEXT_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct Writer {
+    merges: Merges,
     inner: IndexWriter<QueuedDocument>,
     fields: Fields,
     /// The ids of all documents, committed or not. Deleting an id costs a lookup in every segment,
@@ -40,16 +44,22 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) fn open(index: &Index, fields: Fields, ids: RoaringBitmap) -> Result<Self> {
+    pub(super) fn open(
+        index: &Index,
+        fields: Fields,
+        ids: RoaringBitmap,
+        sealed_files: Option<MmapDirectory>,
+    ) -> Result<Self> {
         let options = IndexWriterOptions::builder()
             .memory_budget_per_thread(SEGMENT_BUFFER_BYTES)
             .num_merge_threads(1)
             .build();
         let inner = index.writer_with_options(options).map_err(classify)?;
-        inner.set_merge_policy(Box::new(BoundedMerges));
+        let merges = Merges { sealed_files };
+        inner.set_merge_policy(Box::new(merges.clone()));
         // A crash leaves files behind whose names the next commit may need.
         inner.garbage_collect_files().wait().map_err(classify)?;
-        Ok(Self { inner, fields, ids, batch: Vec::new(), batch_bytes: 0, previous: None })
+        Ok(Self { merges, inner, fields, ids, batch: Vec::new(), batch_bytes: 0, previous: None })
     }
 
     pub(super) fn put(&mut self, id: u32, document: TantivyDocument) -> Result<()> {
@@ -72,6 +82,16 @@ impl Writer {
         let mut commit = self.inner.prepare_commit().map_err(classify)?;
         commit.set_payload(payload);
         commit.commit().map(drop).map_err(classify)
+    }
+
+    pub(super) fn pause_merges(&self) {
+        self.inner.set_merge_policy(Box::new(NoMergePolicy));
+    }
+
+    /// Starts to rewrite segments without their deleted documents, and resumes merges.
+    pub(super) fn rewrite(&mut self, segments: impl Iterator<Item = SegmentId>) {
+        segments.for_each(|segment| drop(self.inner.merge(&[segment])));
+        self.inner.set_merge_policy(Box::new(self.merges.clone()));
     }
 
     fn push(&mut self, operation: UserOperation<QueuedDocument>) -> Result<()> {
@@ -114,6 +134,26 @@ impl Document for QueuedDocument {
     fn into_tantivy_document(self) -> TantivyDocument {
         drop(self.receipt);
         self.document
+    }
+}
+
+/// [`BoundedMerges`], except for encrypted segments with much text and no deletions. Tantivy copies
+/// their text with one read, which would decrypt all of it into memory.
+#[derive(Clone, Debug)]
+struct Merges {
+    sealed_files: Option<MmapDirectory>,
+}
+
+impl MergePolicy for Merges {
+    fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
+        let mut segments = segments.to_vec();
+        if let Some(files) = &self.sealed_files {
+            segments.retain(|segment| {
+                let text = files.get_file_handle(&segment.relative_path(SegmentComponent::Store));
+                segment.has_deletes() || text.is_ok_and(|it| it.len() <= SEALED_TEXT_BYTES_MAX)
+            });
+        }
+        BoundedMerges.compute_merge_candidates(&segments)
     }
 }
 

@@ -15,7 +15,7 @@ use super::log::{Change, Content, Log};
 use super::quantized::{Candidate, Closest, QuantizedVectors};
 use super::{Stamp, VectorHit, VectorIndex, VectorStore};
 use super::{check_dimension, check_name, normalize, rank};
-use crate::{IndexError, Key, KeyFilter, Result, files};
+use crate::{IndexCipher, IndexError, Key, KeyFilter, Result, files};
 
 const LOG_FILE: &str = "vectors-1.log";
 const NEXT_LOG_FILE: &str = "vectors-1.next";
@@ -39,18 +39,19 @@ const TOMBSTONE: Key = Key::MAX;
 /// Keeps each index in a directory of its own.
 pub struct LocalVectorStore {
     dir: PathBuf,
+    cipher: Option<IndexCipher>,
     scan_max: usize,
 }
 
 impl LocalVectorStore {
     /// Uses `dir`, which must hold nothing else.
-    pub fn new(dir: &Path) -> Self {
-        Self { dir: dir.to_owned(), scan_max: SCAN_VECTORS_MAX }
+    pub fn new(dir: &Path, cipher: Option<IndexCipher>) -> Self {
+        Self { dir: dir.to_owned(), cipher, scan_max: SCAN_VECTORS_MAX }
     }
 
     #[cfg(test)]
-    pub(super) fn with_scan_max(dir: &Path, scan_max: usize) -> Self {
-        Self { dir: dir.to_owned(), scan_max }
+    pub(super) fn with_scan_max(dir: &Path, cipher: Option<IndexCipher>, scan_max: usize) -> Self {
+        Self { dir: dir.to_owned(), cipher, scan_max }
     }
 }
 
@@ -62,15 +63,18 @@ impl VectorStore for LocalVectorStore {
         files::create_dir(&dir)?;
         files::remove_file(&dir.join(NEXT_LOG_FILE))?;
         let mut table = Table::new(dimension);
-        let log = Log::open(&dir.join(LOG_FILE), dimension, |change, at| table.apply(change, at))?;
-        let saved: Vec<Graph> = files::load(&dir.join(GRAPHS_FILE))?.unwrap_or_default();
+        let (path, cipher) = (dir.join(LOG_FILE), self.cipher.clone());
+        let log =
+            Log::open(&path, dimension, cipher.clone(), |change, at| table.apply(change, at))?;
+        let saved: Vec<Graph> =
+            files::load(&dir.join(GRAPHS_FILE), cipher.as_ref())?.unwrap_or_default();
         let is_current = |graph: &Graph| {
             graph.slots.end <= table.slot_count() && graph.is_built_from(&table.vectors)
         };
         let graphs = saved.into_iter().take_while(is_current).map(Arc::new).collect();
         let state = RwLock::new(State { log, table, graphs });
         let (scan_max, maintenance) = (self.scan_max, Mutex::new(()));
-        Ok(Arc::new(LocalIndex { dir, dimension, scan_max, state, maintenance }))
+        Ok(Arc::new(LocalIndex { dir, cipher, dimension, scan_max, state, maintenance }))
     }
 
     fn names(&self) -> Result<Vec<String>> {
@@ -228,6 +232,7 @@ fn write(state: &RwLock<State>) -> RwLockWriteGuard<'_, State> {
 
 struct LocalIndex {
     dir: PathBuf,
+    cipher: Option<IndexCipher>,
     dimension: usize,
     scan_max: usize,
     state: RwLock<State>,
@@ -258,7 +263,7 @@ impl LocalIndex {
     fn compact(&self, stop: &AtomicBool) -> Result<bool> {
         let old = read(&self.state).log.clone();
         let path = self.dir.join(NEXT_LOG_FILE);
-        let (log, table) = (Log::create(&path, self.dimension)?, Table::new(self.dimension));
+        let (log, table) = (old.create_like(&path)?, Table::new(self.dimension));
         let mut next = State { log, table, graphs: Vec::new() };
         let copied = old.replay(0, |change, offset| {
             let live = read(&self.state).table.items.get(&change.key).map(|item| item.offset);
@@ -333,7 +338,7 @@ impl VectorIndex for LocalIndex {
         if changed {
             let graphs = read(&self.state).graphs.clone();
             let graphs: Vec<&Graph> = graphs.iter().map(Arc::as_ref).collect();
-            files::save(&self.dir.join(GRAPHS_FILE), &graphs)?;
+            files::save(&self.dir.join(GRAPHS_FILE), &graphs, self.cipher.as_ref())?;
         }
         Ok(changed)
     }

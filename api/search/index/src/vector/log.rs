@@ -6,8 +6,10 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
+use node_base::crypto::SEAL_OVERHEAD;
+
 use super::{PASSAGES_MAX, Stamp, normalize};
-use crate::{IndexError, Key, Result, check_key, files};
+use crate::{IndexCipher, IndexError, Key, Result, check_key, files};
 
 const HEADER_BYTES: usize = 48;
 /// The longest record that a caller can keep with a key.
@@ -30,7 +32,8 @@ pub(super) struct Content {
 /// count x dimension f32 | record | CRC-32C u32
 /// ```
 ///
-/// Numbers are little-endian.
+/// Numbers are little-endian. In an encrypted log, the header, each vector and the rest are sealed
+/// separately, and bound to their offsets.
 pub(super) struct Change {
     pub(super) key: Key,
     /// `None` if the key is removed.
@@ -67,6 +70,7 @@ pub(super) struct Log {
     file: Arc<File>,
     dimension: usize,
     length: u64,
+    cipher: Option<IndexCipher>,
 }
 
 impl Log {
@@ -75,10 +79,12 @@ impl Log {
     pub(super) fn open(
         path: &Path,
         dimension: usize,
+        cipher: Option<IndexCipher>,
         mut apply: impl FnMut(&Change, u64),
     ) -> Result<Self> {
         let file = files::open(path)?;
-        let mut log = Self { length: file.metadata()?.len(), file: Arc::new(file), dimension };
+        let mut log =
+            Self { length: file.metadata()?.len(), file: Arc::new(file), dimension, cipher };
         let intact = log.replay(0, |change, offset| {
             apply(change, offset);
             Ok(())
@@ -91,10 +97,45 @@ impl Log {
         Ok(log)
     }
 
-    /// Creates an empty log in place of any file at `path`.
-    pub(super) fn create(path: &Path, dimension: usize) -> Result<Self> {
+    /// Creates an empty log of the same kind, in place of any file at `path`.
+    pub(super) fn create_like(&self, path: &Path) -> Result<Self> {
         files::remove_file(path)?;
-        Self::open(path, dimension, |_, _| ())
+        Self::open(path, self.dimension, self.cipher.clone(), |_, _| ())
+    }
+
+    /// Returns the size in the file of a piece.
+    fn stored(&self, bytes: usize) -> usize {
+        bytes + if self.cipher.is_some() { SEAL_OVERHEAD } else { 0 }
+    }
+
+    /// Appends the piece at `offset` to `bytes`, and advances the offset. Returns `false` if the
+    /// piece is incomplete or cannot be decrypted.
+    fn read_piece(
+        &self,
+        reader: &mut impl Read,
+        offset: &mut u64,
+        size: usize,
+        bytes: &mut Vec<u8>,
+    ) -> Result<bool> {
+        let (start, context, stored) = (bytes.len(), offset.to_le_bytes(), self.stored(size));
+        *offset += stored as u64;
+        if *offset > self.length {
+            return Ok(false);
+        }
+        bytes.resize(start + stored, 0);
+        reader.read_exact(&mut bytes[start..])?;
+        if let Some(cipher) = &self.cipher {
+            let Ok(plain) = cipher.open(&context, &bytes[start..]) else { return Ok(false) };
+            bytes.truncate(start);
+            bytes.extend(plain);
+        }
+        Ok(true)
+    }
+
+    /// Returns the sizes of the pieces after a header.
+    fn pieces(&self, vectors: usize, record_bytes: usize) -> impl Iterator<Item = usize> + use<> {
+        let vectors = if self.dimension == 0 { 0 } else { vectors };
+        std::iter::repeat_n(4 * self.dimension, vectors).chain([record_bytes + 4])
     }
 
     pub(super) fn length(&self) -> u64 {
@@ -109,10 +150,10 @@ impl Log {
     ) -> Result<u64> {
         let mut reader = BufReader::with_capacity(1 << 20, &*self.file);
         reader.seek(SeekFrom::Start(offset))?;
-        let mut bytes = Vec::new();
-        while offset + HEADER_BYTES as u64 <= self.length {
-            let mut header = [0; HEADER_BYTES];
-            reader.read_exact(&mut header)?;
+        let (mut bytes, mut end) = (Vec::new(), offset);
+        while self.read_piece(&mut reader, &mut end, HEADER_BYTES, &mut bytes)? {
+            let header: [u8; HEADER_BYTES] = *bytes.first_chunk().expect("it was just read");
+            let values_at = end;
             let number = |place: usize| u32::from_le_bytes(header.as_chunks().0[place]);
             let (dimension, key, count) = (number(0) as usize, number(1), number(2));
             let vectors = if count == REMOVED { 0 } else { count as usize };
@@ -123,21 +164,20 @@ impl Log {
             {
                 break;
             }
-            let size = HEADER_BYTES + 4 * vectors * dimension + record_bytes + 4;
-            if offset + size as u64 > self.length {
-                break;
+            for size in self.pieces(vectors, record_bytes) {
+                if !self.read_piece(&mut reader, &mut end, size, &mut bytes)? {
+                    return Ok(offset);
+                }
             }
-            bytes.resize(size, 0);
-            bytes[..HEADER_BYTES].copy_from_slice(&header);
-            reader.read_exact(&mut bytes[HEADER_BYTES..])?;
             let Some(body) = files::strip_checksum(&bytes) else { break };
             let stamp = *header.last_chunk().expect("the header ends with the stamp");
             let (values, record) = body[HEADER_BYTES..].split_at(4 * vectors * dimension);
             let content =
                 (count != REMOVED).then(|| Content { stamp, count, record: record.into() });
             let change = Change { key, content, values: decode(values) };
-            apply(&change, offset + HEADER_BYTES as u64)?;
-            offset += size as u64;
+            apply(&change, values_at)?;
+            offset = end;
+            bytes.clear();
         }
         Ok(offset)
     }
@@ -153,17 +193,29 @@ impl Log {
         bytes.extend(change.values.iter().flat_map(|value| value.to_le_bytes()));
         bytes.extend_from_slice(record);
         bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
+        if let Some(cipher) = &self.cipher {
+            let (plain, mut start) = (std::mem::take(&mut bytes), 0);
+            let vectors = if *count == REMOVED { 0 } else { *count as usize };
+            for size in std::iter::once(HEADER_BYTES).chain(self.pieces(vectors, record.len())) {
+                let offset = self.length + bytes.len() as u64;
+                bytes.extend(cipher.seal(&offset.to_le_bytes(), &plain[start..start + size]));
+                start += size;
+            }
+        }
         self.file.write_all_at(&bytes, self.length)?;
-        let offset = self.length + HEADER_BYTES as u64;
+        let offset = self.length + self.stored(HEADER_BYTES) as u64;
         self.length += bytes.len() as u64;
         Ok(offset)
     }
 
     /// Reads one vector of the change whose values start at `offset`.
     pub(super) fn read_vector(&self, offset: u64, passage: u32) -> Result<Vec<f32>> {
-        let mut bytes = vec![0; 4 * self.dimension];
+        let mut bytes = vec![0; self.stored(4 * self.dimension)];
         let offset = offset + u64::from(passage) * bytes.len() as u64;
         self.file.read_exact_at(&mut bytes, offset)?;
+        if let Some(cipher) = &self.cipher {
+            bytes = cipher.open(&offset.to_le_bytes(), &bytes)?;
+        }
         Ok(decode(&bytes))
     }
 }

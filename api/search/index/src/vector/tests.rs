@@ -10,7 +10,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use tempfile::TempDir;
 
 use super::{LocalVectorStore, Stamp, VectorIndex, VectorStore};
-use crate::{IndexError, Key, KeyFilter};
+use crate::{IndexCipher, IndexError, Key, KeyFilter};
 
 pub(super) const DIMENSION: usize = 12;
 pub(super) static RUN: AtomicBool = AtomicBool::new(false);
@@ -123,7 +123,26 @@ pub(super) fn check_store(store: &dyn VectorStore) {
 
 #[test]
 fn the_local_store_agrees_with_an_exact_scan() {
-    check_store(&LocalVectorStore::new(TempDir::new().unwrap().path()));
+    for cipher in [None, IndexCipher::for_tests(1)] {
+        check_store(&LocalVectorStore::new(TempDir::new().unwrap().path(), cipher));
+    }
+}
+
+#[test]
+fn an_encrypted_store_hides_vectors_and_records_and_keeps_its_graphs() {
+    for cipher in [None, IndexCipher::for_tests(1)] {
+        let dir = TempDir::new().unwrap();
+        let store = LocalVectorStore::with_scan_max(dir.path(), cipher.clone(), 1);
+        let index = store.open("a", 4).unwrap();
+        index.put(1, [9; 32], &[vec![0.5; 4], vec![-0.5; 4]], b"a heading").unwrap();
+        assert_eq!(index.maintain(&RUN), Ok(true));
+        let log = fs::read(dir.path().join("a/vectors-1.log")).unwrap();
+        for secret in [&0.5_f32.to_le_bytes().repeat(4)[..], &[9; 32], b"a heading"] {
+            assert_eq!(log.windows(secret.len()).any(|it| it == secret), cipher.is_none());
+        }
+        let index = store.open("a", 4).unwrap();
+        assert_eq!((index.count(), index.maintain(&RUN)), (2, Ok(false)));
+    }
 }
 
 /// Returns how often a query calls its filter: once per key if it scans.
@@ -136,7 +155,7 @@ fn filter_calls(index: &dyn VectorIndex) -> usize {
 #[test]
 fn graphs_are_built_saved_and_rebuilt_beside_writes() {
     let dir = TempDir::new().unwrap();
-    let store = LocalVectorStore::with_scan_max(dir.path(), 200);
+    let store = LocalVectorStore::with_scan_max(dir.path(), None, 200);
     let (mut model, index) = (Model::new(), store.open("a", DIMENSION).unwrap());
     (0..1300).for_each(|key| model.put(&*index, key, 1));
     assert_eq!(index.maintain(&AtomicBool::new(true)), Ok(false));
@@ -170,7 +189,7 @@ fn graphs_are_built_saved_and_rebuilt_beside_writes() {
 #[test]
 fn damage_loses_only_the_latest_changes() {
     let dir = TempDir::new().unwrap();
-    let store = LocalVectorStore::with_scan_max(dir.path(), 20);
+    let store = LocalVectorStore::with_scan_max(dir.path(), None, 20);
     let (mut model, index) = (Model::new(), store.open("a", DIMENSION).unwrap());
     (0..40).for_each(|key| model.put(&*index, key, 1));
     assert_eq!(index.maintain(&RUN), Ok(true));

@@ -1,5 +1,6 @@
 #![expect(clippy::disallowed_methods, reason = "the tests damage the index's files")]
 
+mod encryption;
 mod rules;
 mod upgrade;
 
@@ -24,7 +25,7 @@ fn plain(text: &str) -> [TextPart; 1] {
 
 fn index_of(items: &[(&str, &str)]) -> (KeywordIndex, TempDir) {
     let dir = TempDir::new().unwrap();
-    let index = KeywordIndex::open(dir.path()).unwrap();
+    let index = KeywordIndex::open(dir.path(), None).unwrap();
     for (key, (name, text)) in (0..).zip(items) {
         index.put_name(TENANT, key, name, b"").unwrap();
         index.put_text(TENANT, key, &plain(text), b"").unwrap();
@@ -221,7 +222,7 @@ fn a_commit_is_atomic_and_a_rename_keeps_the_text() {
     index.commit(b"second").unwrap();
     index.put_name(TENANT, 3, "uncommitted", b"").unwrap();
     drop(index);
-    let index = KeywordIndex::open(dir.path()).unwrap();
+    let index = KeywordIndex::open(dir.path(), None).unwrap();
     assert_eq!(index.cursor(), Ok(Some(b"second".to_vec())));
     let mut records = Vec::new();
     let visited = index.for_each_record(|it| {
@@ -258,18 +259,18 @@ fn damage_is_reported_as_corruption() {
         flipped[0] ^= 1;
         for bytes in [&flipped[..], &intact[..intact.len() / 2], &[]] {
             fs::write(&path, bytes).unwrap();
-            assert_corrupt(KeywordIndex::open(dir.path()));
+            assert_corrupt(KeywordIndex::open(dir.path(), None));
         }
         fs::write(&path, intact).unwrap();
         damaged += 1;
     }
     assert!(damaged >= 6);
-    let index = KeywordIndex::open(dir.path()).unwrap();
+    let index = KeywordIndex::open(dir.path(), None).unwrap();
     KeywordIndex::destroy(dir.path()).unwrap();
     index.put_name(TENANT, 9, "late", b"").unwrap();
     assert_corrupt(index.commit(b""));
     drop(index);
-    assert_eq!(KeywordIndex::open(dir.path()).unwrap().cursor(), Ok(None));
+    assert_eq!(KeywordIndex::open(dir.path(), None).unwrap().cursor(), Ok(None));
 }
 
 #[test]

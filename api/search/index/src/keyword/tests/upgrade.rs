@@ -58,7 +58,7 @@ fn check_old_item(index: &KeywordIndex) {
 fn old_documents_are_found_until_they_are_written_again() {
     let dir = TempDir::new().unwrap();
     write_version_1(dir.path());
-    let index = KeywordIndex::open(dir.path()).unwrap();
+    let index = KeywordIndex::open(dir.path(), None).unwrap();
     check_old_item(&index);
     index.put_name(TENANT, 1, "Abrechnung", b"").unwrap();
     index.commit(b"").unwrap();
@@ -68,7 +68,7 @@ fn old_documents_are_found_until_they_are_written_again() {
     writer.merge(&inner.searchable_segment_ids().unwrap()).wait().unwrap();
     writer.wait_merging_threads().unwrap();
 
-    let index = KeywordIndex::open(dir.path()).unwrap();
+    let index = KeywordIndex::open(dir.path(), None).unwrap();
     check_old_item(&index);
     check(&index, "Rechnung", &[1]);
     index.put_text(TENANT, 0, &plain(TEXT), b"").unwrap();

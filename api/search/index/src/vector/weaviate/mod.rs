@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use super::log::{Change, Content, Log};
 use super::{Stamp, VectorHit, VectorIndex, VectorStore};
 use super::{check_dimension, check_name, normalize, rank};
-use crate::{IndexError, Key, KeyFilter, Result, files};
+use crate::{IndexCipher, IndexError, Key, KeyFilter, Result, files};
 use client::{WeaviateClient, rejected};
 
 const LOG_FILE: &str = "weaviate-1.log";
@@ -48,16 +48,21 @@ pub struct WeaviateSettings {
 /// Keeps vectors in a Weaviate server.
 pub struct WeaviateStore {
     dir: PathBuf,
+    cipher: Option<IndexCipher>,
     prefix: String,
     client: Arc<WeaviateClient>,
 }
 
 impl WeaviateStore {
     /// Uses `dir` for the lists of keys. This does not contact the server.
-    pub fn new(dir: &Path, settings: WeaviateSettings) -> Result<Self> {
+    pub fn new(
+        dir: &Path,
+        cipher: Option<IndexCipher>,
+        settings: WeaviateSettings,
+    ) -> Result<Self> {
         check_name(&settings.prefix)?;
         let client = Arc::new(WeaviateClient::new(&settings)?);
-        Ok(Self { dir: dir.to_owned(), prefix: settings.prefix, client })
+        Ok(Self { dir: dir.to_owned(), cipher, prefix: settings.prefix, client })
     }
 
     fn collection(&self, name: &str) -> Result<Collection> {
@@ -73,10 +78,11 @@ impl VectorStore for WeaviateStore {
         let (collection, dir) = (self.collection(name)?, self.dir.join(name));
         files::create_dir(&dir)?;
         let mut catalog = Catalog::default();
-        let mut log = Log::open(&dir.join(LOG_FILE), 0, |change, _| catalog.apply(change))?;
+        let path = dir.join(LOG_FILE);
+        let mut log = Log::open(&path, 0, self.cipher.clone(), |change, _| catalog.apply(change))?;
         // If either side has lost its data, both start empty.
         if catalog.items.is_empty() || !collection.exists()? {
-            (log, catalog) = (Log::create(&dir.join(LOG_FILE), 0)?, Catalog::default());
+            (log, catalog) = (log.create_like(&path)?, Catalog::default());
             collection.delete()?;
             collection.create()?;
         }
@@ -271,7 +277,7 @@ impl WeaviateIndex {
             catalog.items.clone()
         };
         let path = self.dir.join(NEXT_LOG_FILE);
-        let mut next = Log::create(&path, 0)?;
+        let mut next = log.create_like(&path)?;
         let count = items.len();
         for (key, content) in items {
             next.append(&Change { key, content: Some(content), values: Vec::new() })?;

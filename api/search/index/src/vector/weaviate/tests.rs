@@ -13,7 +13,8 @@ use crate::vector::tests::{DIMENSION, Model, RUN, check_store};
 
 fn connect(fake: &FakeWeaviate, dir: &TempDir, api_key: &str) -> WeaviateStore {
     let (url, api_key) = (format!("{}/", fake.url), Some(api_key.to_owned()));
-    WeaviateStore::new(dir.path(), WeaviateSettings { url, api_key, prefix: "n1".into() }).unwrap()
+    let settings = WeaviateSettings { url, api_key, prefix: "n1".into() };
+    WeaviateStore::new(dir.path(), None, settings).unwrap()
 }
 
 /// Returns a schema of the requests that the store makes. After changing it, run the test below
