@@ -128,7 +128,7 @@ mod tests {
     fn the_stored_format_is_stable() {
         let (header, envelope) = sealed(b"plain");
         let digest = sha256(&[&header.encode()[..], &envelope].concat());
-        assert_eq!(digest.to_string()[..32], *"GOLDEN");
+        assert_eq!(digest.to_string()[..32], *"2e1586eceecf7f5bcf80d600de344145");
     }
 
     #[test]

@@ -346,7 +346,7 @@ mod tests {
         assert_eq!(other.read(9, 800, &bytes), None);
         assert_ne!(other.print_of(&header), seal().print_of(&header));
         bytes.extend(seal().print_of(&header).0.to_be_bytes());
-        assert_eq!(blake3::hash(&bytes).to_hex()[..32], *"GOLDEN");
+        assert_eq!(blake3::hash(&bytes).to_hex()[..32], *"18fea6c75cbf7e62013a2b88f48aaf3a");
     }
 
     /// A released format does not change: these are the bytes on people's drives.
