@@ -17,6 +17,8 @@
 //! | `POST /identity/check` | an identity at a provider | findings about its user and role |
 //! | `GET /tenants` | | `{tenants: [`[`TenantLine`]`]}` |
 //! | `POST /tenants` | [`NewTenant`] | [`Made`] |
+//! | `GET /tenants/deletions` | | [`TenantDeletionList`] |
+//! | `POST /tenants/deletions` | tenant, and a request unless it cancels | [`Made`] |
 //! | `GET /partners` | | `{partners: [`[`PartnerLine`]`]}` |
 //! | `POST /partners` | [`NewPartner`] | [`Made`] |
 //! | `POST /cluster/join-token` | [`TokenWish`] | [`JoinToken`] |
@@ -42,6 +44,7 @@
 mod account_links;
 mod backup;
 pub(crate) mod cluster;
+pub(crate) mod deletion;
 pub mod health;
 mod identity;
 mod keys;
@@ -65,6 +68,9 @@ pub use api_types::v1::account_links::{AccountLink, LinkedAccounts};
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
 pub use api_types::v1::restore::PausedIntegrations;
+pub use api_types::v1::tenant_deletions::{
+    TenantDeletion, TenantDeletionList, TenantDeletionState,
+};
 pub use backup::{ChunksWanted, GONE, Held, HoldOrder, LOST};
 pub use cluster::{ClusterLine, JoinToken, NodeLine, RepairOrder, SeatOrder, TokenWish};
 pub use keys::KeyCheck;
@@ -90,6 +96,7 @@ pub fn router(state: ApiState) -> Router {
         .route("/users/link-all", post(account_links::link_all))
         .route("/identity/check", post(identity::check_account))
         .route("/tenants", get(people::list_tenants).post(people::add_tenant))
+        .route("/tenants/deletions", get(deletion::list).post(deletion::change))
         .route("/partners", get(people::list_partners).post(people::add_partner))
         .route("/cluster/join-token", post(cluster::join_token))
         .route("/cluster/seat", post(cluster::set_seat))

@@ -137,6 +137,9 @@ fn complaints(found: &Found) -> Vec<String> {
         let counter = &drift.subject;
         wrong.push(format!("tenant {tenant}: a counter is {stored}, not {counted}: {counter:?}"));
     }
+    for ((tenant, table), rows) in found.stray_rows.iter().flatten() {
+        wrong.push(format!("tenant {tenant} does not exist, but has {rows} rows in {table}"));
+    }
     match &found.drives {
         None if found.is_behind() => {}
         None => {
@@ -205,6 +208,9 @@ fn lines(found: &Found) -> Vec<String> {
         let (known, missing) = (chunks.known, chunks.missing);
         lines.push(format!("Referenced  {known} chunks, {missing} missing"));
     }
+    for (tenant, shards) in found.stray_shards.iter().flatten() {
+        lines.push(format!("Note        tenant {tenant} does not exist, but has {shards} shards"));
+    }
     lines
 }
 
@@ -250,6 +256,8 @@ fn document(found: &Found, wrong: &[String]) -> Value {
         "log": log,
         "tables": tables,
         "drifts": found.drifts.as_ref().map(Vec::len),
+        "stray_rows": found.stray_rows.as_ref().map(|rows| rows.values().sum::<u64>()),
+        "stray_shards": found.stray_shards.as_ref().map(|shards| shards.values().sum::<u64>()),
         "drives": drive_lines,
         "whole_chunks": drives.map(|drives| drives.whole_chunks),
         "wrong_chunks": drives.map(|drives| drives.wrong_chunks),

@@ -147,6 +147,8 @@ pub(crate) enum TenantCommand {
         #[command(flatten)]
         at: At,
     },
+    #[command(flatten)]
+    Deletion(crate::tenant_deletion::DeletionCommand),
 }
 
 #[derive(Debug, Subcommand)]
@@ -257,6 +259,7 @@ pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
             let made: Made = at.ask("POST", "/tenants", Some(request))?;
             report(at, &made, &format!("Created the tenant {name}."), &[("Id", Some(&made.id))])
         }
+        TenantCommand::Deletion(command) => crate::tenant_deletion::run(command),
         TenantCommand::List { at } => {
             let Tenants { tenants } = at.ask("GET", "/tenants", None)?;
             if at.json {

@@ -36,6 +36,7 @@ mod serve;
 mod settings;
 mod socket;
 mod status;
+mod tenant_deletion;
 mod web;
 
 use std::process::ExitCode;

@@ -15,6 +15,7 @@ use api_ops::meta::Refusal;
 use api_ops::meta::outcome::{Expired, Filled, Noun, QuotaLevel};
 use api_ops::meta::table::compliance::ComplianceRefusal;
 use api_ops::meta::table::conflict::Conflict;
+use api_ops::meta::table::deletion::DeletionRefusal;
 use api_types::v1::error::{
     Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, KEY_UNAVAILABLE, LOCKED, Level, Loc,
 };
@@ -369,6 +370,7 @@ impl From<Refusal> for ApiError {
                 Self::locked("The file is not locked by this editor session. Open it again.")
             }
             Refusal::Compliance(refusal) => compliance(refusal),
+            Refusal::Deletion(refusal) => deletion(&refusal),
             Refusal::KeyReused => {
                 let message = "was already used for a different request; use a new key";
                 Self::invalid("header", &["Idempotency-Key"], message)
@@ -480,6 +482,7 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
         | Refusal::BudgetExceeded { .. }
         | Refusal::ChunksMissing { .. }
         | Refusal::Compliance(_)
+        | Refusal::Deletion(_)
         | Refusal::VersionConflict { .. }
         | Refusal::ScopeMissing(_)
         | Refusal::FileTooLarge { .. }
@@ -501,6 +504,18 @@ const fn expired(what: Expired) -> &'static str {
             "The cursor has expired. Fetch a new snapshot and continue from its cursor."
         }
     }
+}
+
+fn deletion(refusal: &DeletionRefusal) -> ApiError {
+    let code = match refusal {
+        DeletionRefusal::LegalHold => ErrorCode::LegalHoldBlockedDeletion,
+        DeletionRefusal::Retention { .. } => ErrorCode::RetentionBlockedDeletion,
+        DeletionRefusal::OwnTenant | DeletionRefusal::LastAdministrator => {
+            ErrorCode::PermissionDenied
+        }
+        DeletionRefusal::Scheduled | DeletionRefusal::Purging => ErrorCode::AlreadyRunning,
+    };
+    ApiError::new(code, refusal.to_string())
 }
 
 fn compliance(refusal: ComplianceRefusal) -> ApiError {

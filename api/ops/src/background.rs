@@ -18,6 +18,7 @@ use raft_meta::{Reader, TypedCommand, command, table};
 
 use crate::call::Ops;
 use crate::conversion::{ConversionWorker, purge};
+use crate::deletion::{self, DriveEraser, PurgeWorker};
 use crate::error::OpError;
 use crate::jobs::{self, JobRunner};
 use crate::lease::Retired;
@@ -60,6 +61,7 @@ impl Background {
     ) -> Self {
         workers.push(Arc::new(MailWorker(ops.clone())));
         workers.push(Arc::new(ConversionWorker));
+        workers.push(Arc::new(PurgeWorker(ops.world.clone())));
         let jobs = JobRunner::start(ops, &settings, workers);
         let loops = Upkeeper::new(ops.clone(), settings);
         let every = Duration::from_millis(loops.settings.round_ms);
@@ -94,6 +96,7 @@ struct Upkeeper {
     search: Option<ListCursor>,
     deleted_up_to: u64,
     settled: Epoch,
+    eraser: DriveEraser,
     /// Started once encryption is on.
     purging: Option<Task<()>>,
 }
@@ -118,6 +121,7 @@ impl Upkeeper {
             search: None,
             deleted_up_to: 0,
             settled: Epoch::default(),
+            eraser: DriveEraser::default(),
             purging: None,
         }
     }

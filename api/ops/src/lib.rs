@@ -19,6 +19,7 @@ mod content;
 pub mod content_rules;
 pub mod conversion;
 pub mod credentials;
+mod deletion;
 mod derived;
 pub mod editor;
 mod error;

@@ -53,6 +53,7 @@ pub mod service;
 mod service_accounts;
 pub mod shares;
 pub mod sync;
+mod tenant_deletions;
 mod tenant_sign_in;
 mod tenants;
 mod thumbnails;
@@ -87,6 +88,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(me::routes())
         .merge(admin::routes())
         .merge(tenants::routes())
+        .merge(tenant_deletions::routes())
         .merge(scaikey::routes())
         .merge(users::routes())
         .merge(account_links::routes())

@@ -1,5 +1,6 @@
 //! Looking through the data directories of a node that does not run.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use chunkstore::{ChunkKey, Store};
@@ -8,11 +9,12 @@ use node_base::{Levels, NodeId, Sha256, TenantId};
 use node_world::World;
 use raft::{CheckError, Checked};
 use raft_meta::query::audit::{self, Drift};
+use raft_meta::query::deletion::stray_rows;
 use raft_meta::restore::cluster_of;
 use raft_meta::table::chunk::{Chunk, Chunks};
 use raft_meta::table::cluster::Maps;
 use raft_meta::table::people::Tenants;
-use raft_meta::{Reader, TableError, table};
+use raft_meta::{Reader, TableError, hidden, table};
 
 use crate::{Settings, StartError, open_store};
 
@@ -30,6 +32,10 @@ pub struct Found {
     pub drives: Option<Result<StoreCheck, StartError>>,
     /// Nothing where other nodes may have what this one lacks.
     pub chunks: Option<ChunksFound>,
+    /// The rows of tenants that do not exist, by table. Only a deep check counts them.
+    pub stray_rows: Option<BTreeMap<(TenantId, &'static str), u64>>,
+    /// Likewise their shards. These are not damage: maintenance removes them.
+    pub stray_shards: Option<BTreeMap<TenantId, u64>>,
 }
 
 /// What the drives have of the chunks that the tables know.
@@ -53,6 +59,7 @@ impl Found {
             && tables.as_ref().is_ok_and(|tables| tables.is_whole && tables.wrong_rows == 0)
             && self.agreement.gap().is_none()
             && self.drifts.as_ref().is_none_or(Vec::is_empty)
+            && self.stray_rows.as_ref().is_none_or(BTreeMap::is_empty)
             && drives
             && self.chunks.as_ref().is_none_or(|chunks| chunks.missing == 0)
     }
@@ -84,17 +91,41 @@ pub async fn check(
     // What cannot be read is told of by the tables' own part.
     let drifts = if deep { agreement.read(recount).await.unwrap_or_default() } else { None };
     let cluster = agreement.read(cluster_of).await.unwrap_or_default();
-    let (mut drives, mut chunks) = (None, None);
+    let stray_rows = if deep { agreement.read(stray_rows).await.unwrap_or_default() } else { None };
+    let (mut drives, mut chunks, mut stray_shards) = (None, None, None);
     if let Some(cluster) = cluster {
         match open_store(world, settings, node, cluster.id, &cluster.cursor_key).await {
             Ok(store) => {
                 drives = Some(Ok(store.check(deep, progress).await));
                 chunks = look_up(&mut agreement, &store).await.unwrap_or_default();
+                if deep {
+                    stray_shards = count_stray_shards(&mut agreement, &store).await;
+                }
             }
             Err(error) => drives = Some(Err(error)),
         }
     }
-    Ok(Found { node, agreement, drifts, drives, chunks })
+    Ok(Found { node, agreement, drifts, drives, chunks, stray_rows, stray_shards })
+}
+
+async fn count_stray_shards(
+    agreement: &mut Checked,
+    store: &Store,
+) -> Option<BTreeMap<TenantId, u64>> {
+    let (mut counts, mut next) = (BTreeMap::new(), Some(None));
+    while let Some(cursor) = next {
+        let page = store.list(cursor, TOGETHER).await.ok()?;
+        page.items.iter().for_each(|shard| *counts.entry(shard.key.tenant).or_default() += 1);
+        next = page.next.map(Some);
+    }
+    let stray = agreement.read(move |tables| {
+        let mut stray = BTreeMap::new();
+        for (tenant, count) in counts {
+            stray.extend((!hidden::exists(tables, tenant)?).then_some((tenant, count)));
+        }
+        Ok(stray)
+    });
+    stray.await.ok()?
 }
 
 fn recount(tables: &dyn Reader) -> Result<Vec<(TenantId, Drift)>, TableError> {

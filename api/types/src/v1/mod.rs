@@ -49,6 +49,7 @@ pub mod session;
 pub mod shares;
 pub mod sign_in;
 pub mod sync;
+pub mod tenant_deletions;
 pub mod tenant_policies;
 pub mod unreadable;
 pub mod uploads;

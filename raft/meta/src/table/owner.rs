@@ -62,6 +62,13 @@ const CLUSTER_TABLES: &[Kind] = &[
     restore::PausedIntegrations::KIND,
     restore::Restores::KIND,
     super::transfer::Transfers::KIND,
+    super::keys::RootKeys::KIND,
+    super::keys::Encryptions::KIND,
+    super::keys::KeyReports::KIND,
+    super::keys::KeyProbes::KIND,
+    super::conversion::Conversions::KIND,
+    super::backup::BackupSchedules::KIND,
+    super::backup::BackupRuns::KIND,
     // Cursors of backfills. They move past a deleted tenant.
     listing::ListingBackfill::KIND,
     save::TrashBackfills::KIND,
@@ -129,6 +136,8 @@ pub const fn is_storage(kind: Kind) -> bool {
             | chunk::Condemned::KIND
             | chunk::Lost::KIND
             | chunk::Reaped::KIND
+            | super::keys::TenantKeys::KIND
+            | super::keys::TenantRotations::KIND
             | quota::Usages::KIND
     )
 }

@@ -127,13 +127,17 @@ pub(crate) fn restart_grace(tables: &mut dyn Writer, now: Timestamp) -> Result<(
 
 /// Returns the tenant's deletion, or a new one, if the caller may still change it.
 fn load(step: &Step<'_>, tenant: TenantId) -> Result<TenantDeletion, Stop> {
+    if let Caller::User(caller) = step.caller {
+        let own = table::get_part::<Tenants, _>(step.reader(), &(caller.tenant,), |it| it.partner)?;
+        access::require_partner_admin(step, own)?;
+    }
     let new = table::get::<Tenants>(step.reader(), &(tenant,))?
         .map(|row| new_deletion(&row.name, row.partner, step.now));
     let row = table::get::<TenantDeletions>(step.reader(), &(tenant,))?.or(new);
     let row = row.ok_or(Refusal::NotFound(Noun::Tenant))?;
-    if let Caller::User(caller) = step.caller {
+    if step.user().is_ok() {
         access::require_partner_admin(step, Some(row.partner)).map_err(|stop| match stop {
-            Stop::Refused(_) if caller.tenant != tenant => Refusal::NotFound(Noun::Tenant).into(),
+            Stop::Refused(_) => Refusal::NotFound(Noun::Tenant).into(),
             stop => stop,
         })?;
     }

@@ -131,7 +131,7 @@ fn rank(kind: Kind) -> (u8, Kind) {
     }
 }
 
-/// Visits `limit` rows of the current phase's tables and deletes the tenant's. Returns the next key.
+/// Visits `limit` rows of the phase's tables and deletes the tenant's. Returns the next key.
 fn delete_rows(
     step: &mut Step<'_>,
     (tenant, row): (TenantId, &mut TenantDeletion),

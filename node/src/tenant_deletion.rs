@@ -1,0 +1,135 @@
+//! Commands that delete a tenant.
+
+use clap::{Args, Subcommand};
+use node_assembly::socket::{
+    Made, TenantDeletion, TenantDeletionList, TenantDeletionState, Tenants,
+};
+use node_base::Duration;
+use node_os::RealWorld;
+use node_world::World;
+use serde_json::json;
+
+use crate::cluster::runtime;
+use crate::outcome::{Exit, Failure};
+use crate::output::{count, json_name, note, print_json, print_line, print_rows, time};
+use crate::runtime::block_on;
+use crate::socket::At;
+
+const PATH: &str = "/tenants/deletions";
+const POLL: Duration = Duration::from_millis(200);
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeletionCommand {
+    /// Suspend a tenant now, and permanently delete it after a grace period
+    #[command(after_help = "Example:\n  scaidrived tenant delete blue --confirm blue")]
+    Delete(DeleteArgs),
+    /// Cancel a tenant's deletion during its grace period
+    #[command(after_help = "Example:\n  scaidrived tenant cancel-deletion blue")]
+    CancelDeletion {
+        /// The tenant, by name or id
+        tenant: String,
+        #[command(flatten)]
+        at: At,
+    },
+    /// List scheduled and running deletions
+    #[command(after_help = "Example:\n  scaidrived tenant deletions")]
+    Deletions {
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DeleteArgs {
+    /// The tenant, by name or id
+    tenant: String,
+    /// The tenant's exact name, as a confirmation
+    #[arg(long, value_name = "NAME")]
+    confirm: String,
+    /// Days until the purge; 0 starts it now [default: 30]
+    #[arg(long, value_name = "DAYS")]
+    grace_days: Option<u32>,
+    /// Wait until nothing is left of the tenant; needs --grace-days 0
+    #[arg(long)]
+    wait: bool,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(crate) fn run(command: &DeletionCommand) -> Result<(), Failure> {
+    match command {
+        DeletionCommand::Delete(args) => {
+            let runtime = runtime()?;
+            block_on(&runtime, async { delete(&RealWorld::client(runtime.handle()), args).await })
+        }
+        DeletionCommand::CancelDeletion { tenant, at } => {
+            let made: Made = at.ask("POST", PATH, Some(json!({ "tenant": tenant })))?;
+            match at.json {
+                true => print_json(&made),
+                false => print_line(&format!("The tenant {tenant} will not be deleted.")),
+            }
+        }
+        DeletionCommand::Deletions { at } => {
+            let TenantDeletionList { deletions } = at.ask("GET", PATH, None)?;
+            if at.json {
+                return print_json(&deletions);
+            }
+            let rows = deletions.iter().map(|it| {
+                vec![it.tenant_id.clone(), it.tenant_name.clone(), json_name(&it.state), detail(it)]
+            });
+            print_rows(&["ID", "NAME", "STATE", "DETAIL"], &rows.collect::<Vec<_>>())
+        }
+    }
+}
+
+fn detail(deletion: &TenantDeletion) -> String {
+    let nodes: Vec<_> = deletion.awaited_node_ids.iter().map(u64::to_string).collect();
+    match deletion.state {
+        TenantDeletionState::Scheduled => {
+            format!("The purge starts at {}.", time(deletion.purge_at.0.millis() / 1_000))
+        }
+        TenantDeletionState::Blocked => deletion.blocked_reason.clone().unwrap_or_default(),
+        TenantDeletionState::Collecting => {
+            "Waiting for garbage collection and running backups.".to_owned()
+        }
+        TenantDeletionState::Wiping if !nodes.is_empty() => {
+            format!("Clearing the drives of these nodes: {}.", nodes.join(", "))
+        }
+        TenantDeletionState::Purging | TenantDeletionState::Wiping => {
+            format!("Purging: {} deleted.", count(deletion.deleted_rows, "row"))
+        }
+    }
+}
+
+async fn delete(world: &World, args: &DeleteArgs) -> Result<(), Failure> {
+    let DeleteArgs { tenant, confirm, grace_days, wait, at } = args;
+    if *wait && *grace_days != Some(0) {
+        return Err(Failure::new(Exit::Usage, "--wait needs --grace-days 0"));
+    }
+    let request = json!({ "confirm_name": confirm, "grace_days": grace_days });
+    let body = json!({ "tenant": tenant, "request": request });
+    let Made { id } = at.ask_now("POST", PATH, Some(body)).await?;
+    let mut reported = TenantDeletionState::Scheduled;
+    loop {
+        let TenantDeletionList { deletions } = at.ask_now("GET", PATH, None).await?;
+        let Some(deletion) = deletions.iter().find(|it| it.tenant_id == id) else { break };
+        match &deletion.blocked_reason {
+            Some(reason) => return Err(Failure::new(Exit::NotAllowed, reason.clone())),
+            None if *wait => {}
+            None if at.json => return print_json(deletion),
+            None => return print_line(&format!("Suspended {confirm}. {}", detail(deletion))),
+        }
+        if std::mem::replace(&mut reported, deletion.state) != deletion.state {
+            note(&detail(deletion));
+        }
+        world.sleep(POLL).await;
+    }
+    let Tenants { tenants } = at.ask_now("GET", "/tenants", None).await?;
+    if tenants.iter().any(|other| other.id == id) {
+        return Err(Failure::new(Exit::Conflict, "the deletion was cancelled"));
+    }
+    match at.json {
+        true => print_json(&json!({ "tenant_id": id, "state": "deleted" })),
+        false => print_line(&format!("Deleted the tenant {confirm}.")),
+    }
+}
