@@ -200,6 +200,9 @@ pub(crate) struct Workload {
     /// Whether accounts are linked, enrolled, synced and off-boarded.
     #[serde(default)]
     pub(crate) accounts: bool,
+    /// Whether tenants are filled and deleted.
+    #[serde(default)]
+    pub(crate) tenants: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -346,6 +349,7 @@ impl Workload {
             holds: jobs.happens(0.3),
             saves: jobs.happens(0.4),
             accounts: jobs.happens(0.3),
+            tenants: jobs.happens(0.2),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

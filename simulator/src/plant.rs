@@ -76,11 +76,13 @@ pub(crate) const SEEDS_MAX: u64 = 300;
 /// they are given to all.
 pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
     let mut options = Options::draw(seed);
+    options.workload.tenants = false;
     match bug {
         Bug::UncheckedShard => options.faults.disk_rot_ms = Some(5_000),
         Bug::AcknowledgeBeforeSync | Bug::ResumeAsLeader | Bug::ReuseGeneration => {
             options.faults.crash_ms = Some(5_000);
         }
+        Bug::KeepDeletedTenantRows => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap => options.workload.links = true,
         Bug::PruneHeldVersion => options.workload.holds = true,
@@ -90,7 +92,6 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::ReuseRecoveryCode
         | Bug::KeepLeaverUsage
         | Bug::SkipConversion
-        | Bug::KeepDeletedTenantRows
         | Bug::CompleteFailedBackup
         | Bug::KeepFirstLanguage
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,

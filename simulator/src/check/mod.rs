@@ -21,6 +21,7 @@
 //! | holds [`holds`] | versions under a legal hold against the tables, also after expiry |
 //! | saves [`saves`] | ids, versions and listings after WebDAV saves; locked files; paths |
 //! | accounts [`accounts`] | uses of a link or a code; access after a sync or an off-boarding |
+//! | tenants [`tenants`] | every purge ends; no row belongs to a tenant that does not exist |
 //! | Raft [`raft`] | votes, leaders, logs and tables, at each change of the first two and between |
 //! | liveness [`live`] | in bounded time all ends, tables and levels agree, drives are tidy |
 //!
@@ -46,6 +47,7 @@ mod raft;
 mod saves;
 mod set;
 mod shown;
+mod tenants;
 mod told;
 mod whole;
 
@@ -140,6 +142,7 @@ pub(crate) async fn after(
     violations.extend(saves::check(&history.saves));
     violations.extend(live::pending(history, options.may_lose_bytes()));
     let Some(admin) = &history.admin else { return Judged { violations, undecided: 0 } };
+    violations.extend(Box::pin(tenants::check(cluster, options)).await);
     violations.extend(Box::pin(live::agreed(cluster)).await);
     violations.extend(Box::pin(live::level(cluster)).await);
     let Some(facts) = Box::pin(facts_of(cluster, admin.tenant)).await else {

@@ -219,7 +219,15 @@ const fn may_have_happened(status: u16) -> bool {
 
 /// Has a user made, if there is none of this address, and a token for a year.
 pub(crate) async fn sign_in(cluster: &Cluster, email: &str) -> Person {
-    let order = json!({"user": email, "create": true, "ttl_seconds": 300 * 24 * 3600});
+    sign_in_to(cluster, email, None).await
+}
+
+/// Like [`sign_in`], in this tenant instead of the first.
+pub(crate) async fn sign_in_to(cluster: &Cluster, email: &str, tenant: Option<&str>) -> Person {
+    let mut order = json!({"user": email, "create": true, "ttl_seconds": 300 * 24 * 3600});
+    if let Some(tenant) = tenant {
+        order["tenant"] = tenant.into();
+    }
     loop {
         for node in cluster.nodes() {
             let request = http::Request::builder()

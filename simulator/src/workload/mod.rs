@@ -19,6 +19,7 @@
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
 //! | [`accounts`] | races for account links and one-time codes; directory sync; off-boarding |
 //! | [`domains`] | tries to give one mail domain to two tenants |
+//! | [`tenants`] | fills a tenant and deletes it while its user writes |
 //! | [`steward`] | makes and changes users, groups, quotas, tenants, and looks |
 //!
 //! To add one: a file here with a `run`, a number of them in [`Workload`], and a line in [`Crew`].
@@ -42,6 +43,7 @@ mod saves;
 mod signer;
 mod steward;
 mod syncer;
+mod tenants;
 mod uploader;
 mod visitor;
 
@@ -248,6 +250,7 @@ impl Crew {
             workers.push(cluster.spawn(accounts::run(self.admin_desk())));
             workers.push(cluster.spawn(domains::run(self.admin_desk())));
         }
+        workers.extend(workload.tenants.then(|| cluster.spawn(tenants::run(self.admin_desk()))));
         if workload.visitors > 0 {
             workers.push(cluster.spawn(visitor::run(Desk::new(self.actor(0)), open.clone())));
         }

@@ -1,0 +1,52 @@
+//! Every purge of a tenant ends and leaves no row. [`super::leftover`] looks for its shards.
+
+use node_assembly::Ops;
+use node_base::Duration;
+use raft_meta::query::deletion;
+use raft_meta::table::deletion::{DeletionPhase, DrivePass};
+use raft_meta::{Reader, TableError};
+
+use super::Violation;
+use crate::cluster::Cluster;
+use crate::options::Options;
+
+/// Long enough for the hold of an abandoned backup to expire.
+const ENDS_WITHIN: Duration = Duration::from_secs(900);
+
+/// Returns the unfinished purges and the rows that were left behind, one line each.
+fn inspect(tables: &dyn Reader, may_lose_bytes: bool) -> Result<[Vec<String>; 2], TableError> {
+    let mut running = deletion::all(tables)?;
+    // A pack is not rewritten while it holds a shard that can be neither read nor repaired.
+    running.retain(|(_, row)| {
+        !(may_lose_bytes
+            && matches!(row.phase, DeletionPhase::Drives { pass: DrivePass::Wipe, .. }))
+    });
+    let running = running.iter().map(|(id, row)| format!("{id} is stuck in {:?}", row.phase));
+    let stray = deletion::stray_rows(tables)?.into_iter();
+    let stray = stray.map(|((id, table), rows)| format!("{id} has {rows} rows in {table}"));
+    Ok([running.collect(), stray.collect()])
+}
+
+pub(super) async fn check(cluster: &Cluster, options: &Options) -> Vec<Violation> {
+    if !options.workload.tenants {
+        return Vec::new();
+    }
+    let (end, may_lose_bytes) = (cluster.now() + ENDS_WITHIN, cluster.may_lose_bytes());
+    let mut found = [vec!["no node can read the deletions".to_owned()], Vec::new()];
+    while !found[0].is_empty() && cluster.now() < end {
+        cluster.sleep(Duration::from_secs(2)).await;
+        let read = move |ops: Ops| async move {
+            ops.read_linearizable(move |tables| inspect(tables, may_lose_bytes)).await
+        };
+        if let Some(Ok(lines)) = Box::pin(cluster.inspect(cluster.nodes()[0], read)).await {
+            found = lines;
+        }
+    }
+    let violation = |what| Violation {
+        promise: "nothing is left of a deleted tenant",
+        promised_in: "deploy/manual/admin/tenants-and-quotas.md",
+        what,
+        touching: Vec::new(),
+    };
+    found.into_iter().flatten().map(violation).collect()
+}

@@ -1,0 +1,78 @@
+//! Fills a tenant, and deletes it while its user is still writing.
+
+use bytes::Bytes;
+use futures_util::future::join;
+use http::Method;
+use node_base::Duration;
+use serde_json::{Value, json};
+
+use super::desk::Desk;
+use super::ground::Actor;
+use crate::client::content::Piece;
+use crate::client::request::{Request, parts};
+use crate::client::sign_in_to;
+
+pub(crate) async fn run(admin: Desk) {
+    let body = json!({"name": "leaving"});
+    let Some(partner) = admin.change(Method::POST, "/admin/partners", &body).await.text("id")
+    else {
+        return;
+    };
+    for _ in 0..3 {
+        if admin.actor().rest().await {
+            Box::pin(fill_and_delete(&admin, &partner)).await;
+        }
+    }
+}
+
+fn upload(user: &Desk, share: &str) -> Request {
+    let name = user.word("file").replace(' ', "-");
+    let items = json!([{"client_ref": name, "path": format!("top/{name}")}]);
+    let content = Piece { seed: user.below(4), size: 70_000 }.bytes();
+    let fields = [
+        ("items", "application/json", Bytes::from(items.to_string())),
+        ("content", "application/octet-stream", content),
+    ];
+    Request { may_be_nobody: true, ..parts(format!("/files/batch?share_id={share}"), &fields) }
+        .with_key(name)
+}
+
+async fn fill_and_delete(admin: &Desk, partner: &str) -> Option<()> {
+    let name = admin.word("leaving").replace(' ', "-");
+    let tenants = format!("/admin/partners/{partner}/tenants");
+    let tenant = admin.change(Method::POST, &tenants, &json!({"name": name})).await.text("id")?;
+    let Actor { client, ground } = admin.actor().clone();
+    let person = Box::pin(sign_in_to(&client.cluster, "user@leaving.example", Some(&tenant))).await;
+    let user = Desk::new(Actor { client: client.of(&person), ground });
+    let body = json!({"name": name, "share_type": "project", "owner_id": person.user.to_string()});
+    let share = user.change(Method::POST, "/shares", &body).await.text("id")?;
+    let sent = user.send(&upload(&user, &share)).await;
+    let folder = sent.body["results"][0]["file"]["folder_id"].as_str()?;
+    let link = json!({
+        "resource_type": "folder", "resource_id": folder, "share_id": share,
+        "link_type": "DOWNLOAD",
+    });
+    user.change(Method::POST, "/external/links", &link).await;
+
+    let path = format!("/admin/tenants/{tenant}/deletion");
+    if admin.actor().happens(0.3) {
+        admin.change(Method::PUT, &path, &json!({"confirm_name": name})).await;
+        admin.change(Method::DELETE, &path, &Value::Null).await;
+    }
+    let copy = json!({"target_share_id": share, "name": "copy"});
+    let copy = Request::json(Method::POST, format!("/folders/{folder}/copy"), &copy);
+    user.send(&Request { is_async: true, ..copy.with_key("copy".to_owned()) }).await;
+    let write = async {
+        for _ in 0..4 {
+            user.send(&upload(&user, &share)).await;
+            client.cluster.sleep(Duration::from_millis(user.below(300))).await;
+        }
+    };
+    let now = json!({"confirm_name": name, "grace_days": 0});
+    let ((), deleted) = join(Box::pin(write), admin.change(Method::PUT, &path, &now)).await;
+    let resource = format!("/admin/tenants/{tenant}");
+    if deleted.is_done() && admin.look(&resource).await.body["status"] == "active" {
+        admin.actor().ground.recorder.garbled(format!("{tenant} is active after its deletion"));
+    }
+    Some(())
+}
