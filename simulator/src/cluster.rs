@@ -1,6 +1,7 @@
 //! A cluster under test, as its clients and its checks reach it: requests to routers over a
 //! pretend network between people and nodes, and the insides of a node for final inspection.
 
+pub(crate) mod key_file;
 mod roster;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -361,6 +362,9 @@ impl Cluster {
     /// Starts a node on the drives that it has, and waits until it is down again or should be.
     async fn start(&self, node: NodeId) -> Result<Option<String>, String> {
         let world = self.0.sim.world(node);
+        if self.0.options.workload.encryption {
+            key_file::write(&world);
+        }
         let settings = Settings { join: self.join(node), ..settings(&self.0.options, node) };
         let addresses = Addresses {
             node,
@@ -622,6 +626,10 @@ fn settings(options: &Options, node: NodeId) -> Settings {
     settings.upkeep.trash_seconds = tuning.trash_seconds;
     settings.upkeep.orphan_seconds = tuning.orphan_seconds;
     settings.upkeep.expire_seconds = 5;
+    if options.workload.encryption {
+        settings.encryption.key_file = Some(key_file::PATH.into());
+        settings.encryption.cache_seconds = key_file::CACHE_SECONDS;
+    }
     settings
 }
 

@@ -203,6 +203,9 @@ pub(crate) struct Workload {
     /// Whether tenants are filled and deleted.
     #[serde(default)]
     pub(crate) tenants: bool,
+    /// Whether encryption is turned on, keys are rotated, and the key file goes missing.
+    #[serde(default)]
+    pub(crate) encryption: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -350,6 +353,7 @@ impl Workload {
             saves: jobs.happens(0.4),
             accounts: jobs.happens(0.3),
             tenants: jobs.happens(0.2),
+            encryption: jobs.happens(0.3),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

@@ -76,6 +76,7 @@ pub(crate) const SEEDS_MAX: u64 = 300;
 /// they are given to all.
 pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
     let mut options = Options::draw(seed);
+    options.workload.encryption = bug == Bug::SkipConversion;
     options.workload.tenants = false;
     match bug {
         Bug::UncheckedShard => options.faults.disk_rot_ms = Some(5_000),
@@ -91,12 +92,15 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::ClaimLinkedAccount
         | Bug::ReuseRecoveryCode
         | Bug::KeepLeaverUsage
-        | Bug::SkipConversion
         | Bug::CompleteFailedBackup
         | Bug::KeepFirstLanguage
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
-        Bug::ReadWithoutIndex | Bug::CollectPinned | Bug::CountOnce | Bug::SkipChange => {}
+        Bug::ReadWithoutIndex
+        | Bug::CollectPinned
+        | Bug::CountOnce
+        | Bug::SkipChange
+        | Bug::SkipConversion => {}
     }
     Run { bug: Some(bug), ..Run::of(options) }
 }

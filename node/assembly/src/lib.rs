@@ -49,6 +49,7 @@ pub use api_ops::mail::{DeliveryError, MailTransport, Mailer, OutgoingMail};
 pub use api_ops::{Call, OpError, Ops};
 pub use api_transit::parse_url as parse_vault_url;
 pub use axum::{Router, body::Body};
+pub use chunkstore::Selection as ShardSelection;
 pub use first::{EMAIL as FIRST_EMAIL, FirstSignIn};
 pub use mail::{MailSecurity, MailSettings};
 pub use raft::{CheckError, EngineKind, FolderError, JoinError, Status};

@@ -22,6 +22,7 @@
 //! | saves [`saves`] | ids, versions and listings after WebDAV saves; locked files; paths |
 //! | accounts [`accounts`] | uses of a link or a code; access after a sync or an off-boarding |
 //! | tenants [`tenants`] | every purge ends; no row belongs to a tenant that does not exist |
+//! | encryption [`encryption`] | the records in all packs, once the job is complete |
 //! | Raft [`raft`] | votes, leaders, logs and tables, at each change of the first two and between |
 //! | liveness [`live`] | in bounded time all ends, tables and levels agree, drives are tidy |
 //!
@@ -33,6 +34,7 @@ mod accounts;
 mod again;
 mod both;
 mod counted;
+mod encryption;
 #[cfg(test)]
 mod example;
 pub(crate) mod facts;
@@ -143,6 +145,7 @@ pub(crate) async fn after(
     violations.extend(live::pending(history, options.may_lose_bytes()));
     let Some(admin) = &history.admin else { return Judged { violations, undecided: 0 } };
     violations.extend(Box::pin(tenants::check(cluster, options)).await);
+    violations.extend(Box::pin(encryption::check(cluster, options)).await);
     violations.extend(Box::pin(live::agreed(cluster)).await);
     violations.extend(Box::pin(live::level(cluster)).await);
     let Some(facts) = Box::pin(facts_of(cluster, admin.tenant)).await else {

@@ -84,6 +84,8 @@ pub(crate) const ALL: &[Story] = &[
 
 /// A cluster to which nothing happens but what a plan says.
 fn calm(seed: Seed, nodes: u64, length_ms: u64) -> Options {
+    let mut drawn = Options::draw(seed);
+    drawn.workload.encryption = false;
     Options {
         nodes,
         drives: 1,
@@ -91,7 +93,7 @@ fn calm(seed: Seed, nodes: u64, length_ms: u64) -> Options {
         length_ms,
         faults: Rates::default(),
         damages: Damages::Promised,
-        ..Options::draw(seed)
+        ..drawn
     }
 }
 

@@ -20,6 +20,7 @@
 //! | [`accounts`] | races for account links and one-time codes; directory sync; off-boarding |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
+//! | [`encryption`] | turns encryption on, rotates keys, hides the key file |
 //! | [`steward`] | makes and changes users, groups, quotas, tenants, and looks |
 //!
 //! To add one: a file here with a `run`, a number of them in [`Workload`], and a line in [`Crew`].
@@ -28,6 +29,7 @@ mod accounts;
 mod deleter;
 mod desk;
 mod domains;
+mod encryption;
 mod filler;
 pub(crate) mod ground;
 mod holds;
@@ -265,6 +267,8 @@ impl Crew {
             workers.push(cluster.spawn(jobs::transfer(Desk::new(self.actor(1)))));
             workers.push(cluster.spawn(jobs::compete(self.actor(0))));
         }
+        workers
+            .extend(workload.encryption.then(|| cluster.spawn(encryption::run(self.admin_desk()))));
         if workload.links {
             let [owner, creator] = [1, 0].map(|person| Desk::new(self.actor(person)));
             workers.push(cluster.spawn(links::run(owner, creator)));
