@@ -121,6 +121,7 @@ impl Fixture {
         let state = ApiState::new(Parts {
             connectors: connectors(&ops),
             directory: directory(&ops),
+            backups: backups(&ops),
             providers: providers(&ops),
             webhooks: webhooks(&ops),
             search: api_search::SearchSlot::default(),
@@ -153,6 +154,7 @@ impl Fixture {
         let state = ApiState::new(Parts {
             connectors: connectors(&ops),
             directory: directory(&ops),
+            backups: backups(&ops),
             providers: providers(&ops),
             webhooks: webhooks(&ops),
             search: api_search::SearchSlot::default(),
@@ -309,6 +311,11 @@ fn connectors(ops: &Ops) -> api_connectors::Connectors {
 fn providers(ops: &Ops) -> api_search::Providers {
     let secrets = api_ops::secrets::Secrets::new(ops.clone());
     api_search::Providers::new(ops.clone(), secrets, api_search::EmbedSettings::default())
+}
+
+fn backups(ops: &Ops) -> api_backup::Backups {
+    let secrets = api_ops::secrets::Secrets::new(ops.clone());
+    api_backup::Backups::new(ops.clone(), secrets, Default::default())
 }
 
 fn directory(ops: &Ops) -> api_directory::DirectorySync {

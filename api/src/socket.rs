@@ -31,6 +31,7 @@
 //! | `POST /backup/hold` | [`HoldOrder`] | [`Held`] |
 //! | `GET /backup/tables` | | bytes, see `raft`'s copy of the tables |
 //! | `POST /backup/chunks` | [`ChunksWanted`] | bytes: length, chunk, length, chunk… |
+//! | `/backups…` | as `/api/v1/cluster/backups…` | the same |
 //! | `GET /encryption` | | [`EncryptionStatus`] |
 //! | `POST /encryption/check` | `{all_nodes}` | [`KeyCheck`] |
 //! | `POST /encryption/enable`, `…/rotate-root`, `…/rewrap` | `{recovery_key}` | `null` |
@@ -43,6 +44,7 @@
 
 mod account_links;
 mod backup;
+pub(crate) mod backup_schedule;
 pub(crate) mod cluster;
 pub(crate) mod deletion;
 pub mod health;
@@ -65,8 +67,12 @@ use crate::state::ApiState;
 
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::v1::account_links::{AccountLink, LinkedAccounts};
+pub use api_types::v1::backups::{
+    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus,
+};
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
+pub use api_types::v1::jobs::JobStatus;
 pub use api_types::v1::restore::PausedIntegrations;
 pub use api_types::v1::tenant_deletions::{
     TenantDeletion, TenantDeletionList, TenantDeletionState,
@@ -111,6 +117,7 @@ pub fn router(state: ApiState) -> Router {
         .route("/backup/chunks", post(backup::chunks))
         .route("/keys/rotate", post(order::rotate))
         .merge(keys::routes())
+        .merge(backup_schedule::routes())
         .layer(from_fn_with_state(layer::LayerState::json(&state), layer::around))
         .layer(Extension(AdminCall))
         .with_state(state)

@@ -23,6 +23,7 @@ pub struct Parts {
     pub identity: Authenticator,
     pub metrics: Metrics,
     pub editor: api_dav::wopi::Editor,
+    pub backups: api_backup::Backups,
     pub connectors: api_connectors::Connectors,
     pub directory: api_directory::DirectorySync,
     pub providers: api_search::Providers,
@@ -43,6 +44,7 @@ const BUFFERS_KEPT_MAX: usize = 16 << 20;
 pub struct Services {
     base: IdentityState,
     editor: Arc<api_dav::wopi::Editor>,
+    pub backups: api_backup::Backups,
     pub connectors: api_connectors::Connectors,
     pub directory: api_directory::DirectorySync,
     pub providers: api_search::Providers,
@@ -64,6 +66,7 @@ impl ApiState {
         Self(Arc::new(Services {
             base: IdentityState { http: HttpState::new(http), identity: Arc::new(parts.identity) },
             editor: Arc::new(parts.editor),
+            backups: parts.backups,
             connectors: parts.connectors,
             directory: parts.directory,
             providers: parts.providers,

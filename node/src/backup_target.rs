@@ -11,7 +11,7 @@ use crate::outcome::{Exit, Failure};
 
 const S3_OPTIONS: &str = "S3 options";
 
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, PartialEq, Args)]
 pub(crate) struct S3Args {
     /// URL of the S3 service, without the bucket
     #[arg(long, value_name = "URL", help_heading = S3_OPTIONS)]

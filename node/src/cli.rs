@@ -145,23 +145,23 @@ drive, 6 the node is running.
 Example:
   scaidrived check --deep --data-dir /srv/a")]
     Check(WithNode<check::How>),
-    /// Make an incremental backup of the whole cluster through the running node
+    /// Schedule backups of the cluster, or make one now with --to
     #[command(after_help = "\
 Exit code 8 means that the backup lacks chunks that the cluster has lost.
 
 Example:
   scaidrived backup --to /mnt/backup --data-dir /srv/a")]
-    Backup(backup::Backup),
+    Backup(crate::backup_schedule::BackupCommand),
     /// Restore a backup into an empty data directory, as the first node of a new cluster
     #[command(after_help = "\
-Connectors, webhooks, forwarding, mail and directory sync stay paused until `resume`.
+Connectors, webhooks, forwarding, mail, directory sync and backups stay paused until `resume`.
 Exit code 8 means that some chunks were missing or corrupt in the backup.
 
 Example:
   scaidrived restore --from /mnt/backup --data-dir /srv/a
   scaidrived serve --data-dir /srv/a")]
     Restore(WithNode<backup::From>),
-    /// Resume connectors, webhooks, forwarding, mail and directory sync after a restore
+    /// Resume connectors, webhooks, forwarding, mail, directory sync and backups after a restore
     #[command(after_help = "\
 This cannot be undone. Do not resume a test copy of a running cluster.
 
@@ -354,7 +354,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Remove(args) => cluster::remove(&args),
         Command::Scrub(at) => scrub::run(&at),
         Command::Check(WithNode { args, node }) => check::run(&node.settings()?, &args, node.json),
-        Command::Backup(args) => backup::make(&args),
+        Command::Backup(command) => command.run(),
         Command::Restore(WithNode { args, node }) => {
             backup::restore(&node.settings()?, &args, &node.typed(), node.json)
         }

@@ -8,6 +8,7 @@
 mod account_link;
 mod address;
 mod backup;
+mod backup_schedule;
 mod check;
 mod cli;
 mod cluster;

@@ -64,7 +64,14 @@ async fn a_released_backup_restores_to_the_same_responses() {
         // A restore invalidates all cursors, so that clients merge instead of deleting.
         assert!(recording.compare(&server, |path| !path.starts_with("/sync/changes")).await > 50);
         let status = server.status();
-        let all = serde_json::json!(["connectors", "webhooks", "forwarding", "mail", "directory"]);
+        let all = serde_json::json!([
+            "connectors",
+            "webhooks",
+            "forwarding",
+            "mail",
+            "directory",
+            "backups"
+        ]);
         assert!(status["paused"] == all && status["last_backup_at"].is_i64(), "{status}");
         assert!(server.command(&["resume", "all"]).contains("Nothing is paused"));
         write_and_check(&start, server).await;

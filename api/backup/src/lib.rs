@@ -7,8 +7,14 @@
 
 mod error;
 mod repository;
+mod schedule;
+mod service;
 mod target;
 mod targets;
+
+use std::sync::Arc;
+
+use api_ops::jobs::Worker;
 
 pub use api_types::v1::backup_target::{BackupTarget, SecretAccessKey};
 pub use error::RepositoryError;
@@ -16,5 +22,14 @@ pub use repository::{
     Owner, PruneReport, Repository, RepositoryKey, Retention, Row, RowPage, Snapshot,
     SnapshotEntry, SnapshotInfo, SnapshotWriter, Verification, VerifyProgress,
 };
+pub use schedule::ScheduleStatus;
+pub use service::Backups;
 pub use target::Target;
 pub use targets::Targets;
+
+impl Backups {
+    /// Returns the workers of this package's jobs.
+    pub fn workers(&self) -> Vec<Arc<dyn Worker>> {
+        vec![Arc::new(schedule::BackupWorker(self.clone()))]
+    }
+}

@@ -1,6 +1,7 @@
 //! The state of the node, its drives and the cluster, read at scrape time.
 
 use api_http::metrics::ProcessStats;
+use api_ops::meta::query::backup;
 use api_ops::meta::table::restore::Integration;
 use api_ops::{ClusterSummary, StorageStats};
 
@@ -39,6 +40,12 @@ pub(super) async fn write(page: &mut Page, state: &ApiState) {
              finished job counts for 7 days",
             states,
         );
+    }
+    if let Ok(schedule) = state.ops.read_local(backup::schedule).await {
+        let has_failed = schedule.is_some_and(|schedule| schedule.failure.is_some());
+        let help = "1 after a scheduled backup or a verification failed, until a later run \
+                    resolves it; cluster-wide";
+        page.gauge("backup_failed", help, u64::from(has_failed));
     }
     if let Ok(paused) = state.ops.backup().paused().await {
         let help = "1 while a kind of integration is paused after a restore; cluster-wide";

@@ -1,6 +1,7 @@
 //! Rows as the contract shows them. Converters only: what a caller may see is decided before.
 
 pub mod audit;
+pub(crate) mod backup;
 pub(crate) mod budget;
 pub mod change;
 pub mod cluster;

@@ -30,6 +30,8 @@ pub struct Status {
     pub compacted_bytes: u64,
     /// Unix time of the last complete backup.
     pub last_backup_at: Option<i64>,
+    /// Why the last scheduled backup or verification failed.
+    pub backup_error: Option<String>,
     /// The integrations that wait for an administrator after a restore.
     #[serde(default)]
     pub paused: Vec<String>,
@@ -110,6 +112,7 @@ pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>
     let keys = state.ops.keys().status().await?;
     let key_problems =
         keys.problems.into_iter().map(|(node, message)| KeyProblem { node: node.0, message });
+    let schedule = state.ops.read_local(api_ops::meta::query::backup::schedule).await?;
     let raft = state.ops.raft_status();
     let stats = state.ops.storage_stats();
     let members = raft.members.into_iter();
@@ -143,6 +146,7 @@ pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>
         lost_chunks: stats.lost_chunks,
         compacted_bytes: stats.compacted_bytes,
         last_backup_at,
+        backup_error: schedule.and_then(|schedule| schedule.failure).map(|(_, error)| error),
         paused,
         is_encrypted: keys.encryption.is_some(),
         key_problems: key_problems.collect(),

@@ -8,6 +8,7 @@ mod apply;
 mod archive;
 pub mod audit;
 pub mod auth;
+mod backups;
 pub mod batch;
 mod batch_download;
 mod budgets;
@@ -76,6 +77,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .merge(service::routes())
         .merge(cluster::routes())
+        .merge(backups::routes())
         .merge(encryption::routes())
         .merge(auth::routes())
         .merge(api_identity::session::routes())

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use api::{ApiState, Parts};
+use api_backup::Backups;
 use api_connectors::Connectors;
 use api_directory::DirectorySync;
 use api_http::metrics::Metrics;
@@ -232,9 +233,11 @@ impl Node {
         let secrets = Secrets::open(ops.clone(), &settings.secrets).await?;
         let directory = DirectorySync::new(ops.clone(), secrets.clone(), settings.egress.clone());
         let connectors = Connectors::new(ops.clone(), secrets.clone(), settings.egress.clone());
+        let backups = Backups::new(ops.clone(), secrets.clone(), settings.egress.clone());
         let map = Map::start(&ops).await?;
-        let workers: Vec<Arc<dyn api_ops::jobs::Worker>> =
+        let mut workers: Vec<Arc<dyn api_ops::jobs::Worker>> =
             vec![connectors.worker(), Arc::new(webhooks.clone()), Arc::new(directory.clone())];
+        workers.extend(backups.workers());
         let background = Background::start_with(&ops, settings.upkeep.clone(), workers);
         let store = ops.store().clone();
         let care = world.spawn(async move { store.care().await });
@@ -248,6 +251,7 @@ impl Node {
             ops: ops.clone(),
             metrics: Metrics::new(),
             editor: api_dav::wopi::Editor::new(settings.wopi.clone()),
+            backups,
             connectors,
             directory,
             providers,

@@ -40,6 +40,7 @@ pub(super) fn lines(status: &Status, health: &HealthReport) -> Vec<String> {
         ("This node", format!("{} (*), version {}, Raft log {log}", status.node, status.version)),
     ];
     lines.extend(details.iter().map(|(label, text)| format!("{label:15}{text}")));
+    lines.extend(status.backup_error.iter().map(|error| format!("{:15}{error}", "Backup error")));
     if !status.loops.is_empty() {
         let rows: Vec<_> = status.loops.iter().map(loop_row).collect();
         lines.push(String::new());

@@ -16,7 +16,7 @@ use tests_remote::Samba;
 use super::{ALLOW_LOOPBACK, Admin, Connector, SMB, checksum, list, local_tree, put, text};
 use crate::audit::receiver::Receiver;
 
-const KINDS: [&str; 5] = ["connectors", "webhooks", "forwarding", "mail", "directory"];
+const KINDS: [&str; 6] = ["connectors", "webhooks", "forwarding", "mail", "directory", "backups"];
 
 /// A TCP relay on loopback that counts connections.
 struct Relay {

@@ -8,6 +8,7 @@ pub mod audit;
 pub mod audit_trail;
 pub mod auth;
 pub mod backup_target;
+pub mod backups;
 pub mod budgets;
 pub mod cluster;
 pub mod compliance;

@@ -1,0 +1,123 @@
+//! Scheduled backups: saving the schedule, and the job that runs it.
+//!
+//! Only saving a new location claims it. A run refuses a location without that claim, so it never
+//! starts a second series on another node's local disk or below an empty mount point.
+
+mod worker;
+
+use api_ops::{Call, OpError};
+use api_types::v1::backup_target::BackupTarget;
+use node_base::Timestamp;
+use node_base::crypto::{KeyFingerprint, SecretKey};
+use raft_meta::backup_target::StoredTarget;
+use raft_meta::command::backup::SetSchedule;
+use raft_meta::query::{self, backup, restore};
+use raft_meta::table::backup::{BackupPolicy, BackupRun, BackupSchedule};
+use raft_meta::{Reader, Refusal, TableError};
+
+use crate::error::RepositoryError;
+use crate::repository::Repository;
+use crate::service::{Backups, invalid};
+
+pub(crate) use worker::BackupWorker;
+
+/// The schedule and its runs at one log index.
+pub struct ScheduleStatus {
+    pub schedule: Option<BackupSchedule>,
+    pub next_run_at: Option<Timestamp>,
+    pub last_backup_at: Option<Timestamp>,
+    pub recovery_key: Option<KeyFingerprint>,
+    /// Newest first.
+    pub runs: Vec<BackupRun>,
+}
+
+fn read_status(tables: &dyn Reader) -> Result<ScheduleStatus, TableError> {
+    Ok(ScheduleStatus {
+        schedule: backup::schedule(tables)?,
+        next_run_at: backup::next_run_at(tables)?,
+        last_backup_at: restore::last_backup(tables)?,
+        recovery_key: query::keys::root(tables)?.map(|(_, root)| root.fingerprint),
+        runs: backup::runs(tables)?,
+    })
+}
+
+impl Backups {
+    /// # Errors
+    /// If the caller is no super administrator.
+    pub async fn status(&self, call: Option<&Call>) -> Result<ScheduleStatus, OpError> {
+        self.authorize(call).await?;
+        self.ops.read_linearizable(read_status).await
+    }
+
+    /// Tests the target and saves the schedule. A cluster without a root key adopts `recovery_key`.
+    ///
+    /// # Errors
+    /// If the caller is no super administrator, a value is invalid, or the target fails the test.
+    pub async fn set_schedule(
+        &self,
+        call: Option<&Call>,
+        target: &BackupTarget,
+        policy: BackupPolicy,
+        recovery_key: Option<SecretKey>,
+    ) -> Result<(), OpError> {
+        let ScheduleStatus { schedule: old, recovery_key: root, .. } = self.status(call).await?;
+        policy.check()?;
+        let agreed = self.ops.read_local(query::level::agreed).await?;
+        if agreed < 3 {
+            return Err(Refusal::LevelTooLow { needed: 3, agreed }.into());
+        }
+        match (root, &recovery_key) {
+            (None, None) => {
+                let reason = "is required: backups are encrypted, and this cluster has no key yet";
+                return Err(invalid("recovery_key", reason));
+            }
+            (Some(root), Some(key)) if key.fingerprint() != root => {
+                let reason = format!("the cluster already has the key {root}; omit this one");
+                return Err(invalid("recovery_key", reason));
+            }
+            _ => {}
+        }
+        let target = self.seal_target(target, old.as_ref().map(|old| &old.target)).await?;
+        if old.is_some_and(|old| old.is_at(&target)) {
+            if let Some(reason) = self.missing_claim(&target).await? {
+                return Err(invalid("location", reason));
+            }
+        } else if self.is_directory_that(&target, |disk, path| disk.list(path).is_err()).await {
+            let (path, node) = (&target.location, self.ops.node);
+            let reason = format!(
+                "node {node} cannot open {path}; mount its storage on every node, and create the \
+                 directory for the user that runs the nodes"
+            );
+            return Err(invalid("location", reason));
+        }
+        let opened = self.targets.open(&target).await?;
+        Box::pin(Repository::probe(&opened, self.targets.owner(None).await?)).await?;
+        if let Some(key) = recovery_key.filter(|_| root.is_none()) {
+            // The request's idempotency key belongs to the second command.
+            let call = call.map(|call| Call::new(call.actor.clone()));
+            Box::pin(self.ops.keys().create_backup_root(call.as_ref(), key)).await?;
+        }
+        self.propose(call, SetSchedule { target, policy }).await
+    }
+
+    /// Returns an explanation if this node does not find the cluster's claim in the target.
+    async fn missing_claim(
+        &self,
+        target: &StoredTarget,
+    ) -> Result<Option<String>, RepositoryError> {
+        let opened = self.targets.open(target).await?;
+        if Repository::is_claimed(&opened, self.targets.owner(None).await?).await? {
+            return Ok(None);
+        }
+        let (location, node) = (&target.location, self.ops.node);
+        let mount = if target.s3.is_none() {
+            "check that the same storage is mounted there on every node, or "
+        } else {
+            ""
+        };
+        Ok(Some(format!(
+            "node {node} does not find this cluster's backups in {location}; {mount}choose a new \
+             location"
+        )))
+    }
+}

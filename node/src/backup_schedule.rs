@@ -1,0 +1,391 @@
+//! The subcommands of `scaidrived backup`, which manage scheduled backups.
+
+use std::path::PathBuf;
+
+use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
+use node_assembly::socket::{
+    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, JobStatus,
+};
+use node_base::{Duration, Timestamp};
+use node_os::RealWorld;
+use serde_json::{Value, json};
+
+use crate::backup_target::S3Args;
+use crate::cluster::runtime;
+use crate::outcome::{Exit, Failure};
+use crate::output::{
+    count, json_name, note, print_json, print_line, print_lines, print_rows, size, table, time,
+};
+use crate::progress::Progress;
+use crate::runtime::block_on;
+use crate::socket::At;
+use crate::{backup, input, key_file};
+
+const POLL: Duration = Duration::from_millis(200);
+/// Consecutive polls that may fail, for example during an election.
+const POLL_FAILURES_MAX: u32 = 50;
+const RUNS_SHOWN: usize = 10;
+
+/// The derive cannot make arguments optional that contain flattened ones.
+#[derive(Debug)]
+pub(crate) enum BackupCommand {
+    Once(Box<backup::Backup>),
+    Scheduled(ScheduleCommand),
+}
+
+impl BackupCommand {
+    pub(crate) fn run(&self) -> Result<(), Failure> {
+        match self {
+            Self::Once(args) => backup::make(args),
+            Self::Scheduled(command) => manage(command),
+        }
+    }
+}
+
+impl FromArgMatches for BackupCommand {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        match matches.subcommand() {
+            Some(_) => ScheduleCommand::from_arg_matches(matches).map(Self::Scheduled),
+            None => Box::from_arg_matches(matches).map(Self::Once),
+        }
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|parsed| *self = parsed)
+    }
+}
+
+impl Args for BackupCommand {
+    fn augment_args(command: Command) -> Command {
+        ScheduleCommand::augment_subcommands(backup::Backup::augment_args(command))
+            .args_conflicts_with_subcommands(true)
+            .subcommand_negates_reqs(true)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ScheduleCommand {
+    /// Set up or change scheduled backups; omitted options keep their values
+    #[command(after_help = "\
+The node tests the target first. A new target gets its first backup at once.
+
+Examples:
+  scaidrived backup schedule --to /mnt/backup/files --recovery-key-file recovery.key
+  scaidrived backup schedule --every 6h --keep-monthly 12 --rate 50MiB")]
+    Schedule(Box<ScheduleArgs>),
+    /// Show the schedule and its recent runs
+    #[command(after_help = "Example:\n  scaidrived backup status --wait")]
+    Status(WaitArgs),
+    /// List the backups in the target of the schedule
+    #[command(after_help = "Example:\n  scaidrived backup list")]
+    List(At),
+    /// Start a backup to the target of the schedule now
+    #[command(after_help = "Example:\n  scaidrived backup run --wait")]
+    Run(WaitArgs),
+    /// Read a stored backup completely and check it
+    #[command(after_help = "Example:\n  scaidrived backup verify --wait")]
+    Verify {
+        /// Number of the backup [default: the newest]
+        #[arg(long, value_name = "NUMBER")]
+        backup: Option<u32>,
+        #[command(flatten)]
+        args: WaitArgs,
+    },
+    /// Cancel the running backup or verification
+    #[command(after_help = "Example:\n  scaidrived backup cancel")]
+    Cancel(At),
+    /// Start no scheduled backups until `backup resume`
+    #[command(after_help = "Example:\n  scaidrived backup pause")]
+    Pause(At),
+    /// Continue after `backup pause`
+    #[command(after_help = "Example:\n  scaidrived backup resume")]
+    Resume(At),
+    /// Remove the schedule; the stored backups remain
+    #[command(after_help = "Example:\n  scaidrived backup unschedule")]
+    Unschedule(At),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct WaitArgs {
+    /// Wait until the run ends, and fail unless it succeeds
+    #[arg(long)]
+    wait: bool,
+    #[command(flatten)]
+    at: At,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ScheduleArgs {
+    /// An existing directory that all nodes share, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "LOCATION")]
+    to: Option<String>,
+    /// File to save a new recovery key in; required if the cluster has none
+    #[arg(long, value_name = "FILE", value_parser = input::path_parser())]
+    recovery_key_file: Option<PathBuf>,
+    /// Time between backups, such as 6h or 7d [default: 1d]
+    #[arg(long, value_name = "DURATION", value_parser = minutes)]
+    every: Option<u64>,
+    /// Time of day, in UTC [default: 02:00]
+    #[arg(long = "at", value_name = "HH:MM")]
+    time_of_day: Option<String>,
+    /// Number of newest backups to keep [default: 3]
+    #[arg(long, value_name = "COUNT")]
+    keep: Option<u32>,
+    /// Number of days whose last backup is kept [default: 7]
+    #[arg(long, value_name = "COUNT")]
+    keep_daily: Option<u32>,
+    /// Number of weeks whose last backup is kept [default: 4]
+    #[arg(long, value_name = "COUNT")]
+    keep_weekly: Option<u32>,
+    /// Number of months whose last backup is kept [default: 6]
+    #[arg(long, value_name = "COUNT")]
+    keep_monthly: Option<u32>,
+    /// Bandwidth limit per second, such as 50MiB, or `none` [default: none]
+    #[arg(long, value_name = "SIZE", value_parser = rate)]
+    rate: Option<Value>,
+    /// How much stored content each backup reads back and checks [default: rolling]
+    #[arg(long, value_name = "MODE", value_parser = ["none", "rolling", "full"])]
+    verify: Option<String>,
+    #[command(flatten)]
+    s3: S3Args,
+    #[command(flatten)]
+    at: At,
+}
+
+fn minutes(text: &str) -> Result<u64, String> {
+    let seconds = input::duration(text)?;
+    let minutes = seconds.is_multiple_of(60).then_some(seconds / 60);
+    minutes.ok_or_else(|| "expected minutes, hours or days, such as 30m, 6h or 7d".to_owned())
+}
+
+fn rate(text: &str) -> Result<Value, String> {
+    if text == "none" { Ok(Value::Null) } else { input::bytes(text).map(Value::from) }
+}
+
+fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
+    let send = |at: &At, method, path, body| show(at, &at.ask(method, path, body)?);
+    let pause = |at, paused: bool| {
+        send(at, "PATCH", "/backups/schedule", Some(json!({ "paused": paused })))
+    };
+    match command {
+        ScheduleCommand::Schedule(args) => {
+            send(&args.at, "PUT", "/backups/schedule", Some(schedule(args)?))
+        }
+        ScheduleCommand::Status(WaitArgs { wait, at }) => {
+            let status: BackupStatus = at.ask("GET", "/backups", None)?;
+            let Some(run) = status.runs.first().filter(|_| *wait) else { return show(at, &status) };
+            let run = follow(at, run.clone())?;
+            send(at, "GET", "/backups", None)?;
+            check(&run)
+        }
+        ScheduleCommand::List(at) => list(at),
+        ScheduleCommand::Run(args) => start(args, json!({ "kind": "backup" })),
+        ScheduleCommand::Verify { backup, args } => {
+            start(args, json!({ "kind": "verify", "backup": backup }))
+        }
+        ScheduleCommand::Cancel(at) => send(at, "POST", "/backups/cancel", None),
+        ScheduleCommand::Pause(at) => pause(at, true),
+        ScheduleCommand::Resume(at) => pause(at, false),
+        ScheduleCommand::Unschedule(at) => send(at, "DELETE", "/backups/schedule", None),
+    }
+}
+
+/// Returns the saved schedule with the options applied.
+fn schedule(args: &ScheduleArgs) -> Result<Value, Failure> {
+    let status: BackupStatus = args.at.ask("GET", "/backups", None)?;
+    let mut body = json!(status.schedule);
+    match &args.to {
+        Some(location) => body["target"] = json!(args.s3.target(location)?),
+        None if body.is_null() || args.s3 != S3Args::default() => {
+            return Err(Failure::new(Exit::Usage, "give the backup location with --to"));
+        }
+        None => {}
+    }
+    let key = match (&args.recovery_key_file, status.recovery_key_fingerprint) {
+        (Some(path), None) => {
+            let key = key_file::create(path, &args.at.data_dirs()?, key_file::RECOVERY)?;
+            note(&format!(
+                "The recovery key is in {}. Keep it away from this cluster and its backups: \
+                 without it, no backup can be restored.",
+                path.display()
+            ));
+            Some(key)
+        }
+        (Some(path), Some(_)) => Some(key_file::read(path).map_err(|failure| {
+            failure.hint("the cluster already has a recovery key; omit --recovery-key-file")
+        })?),
+        (None, None) => {
+            let message = "scheduled backups are encrypted, and this cluster has no recovery key";
+            return Err(Failure::new(Exit::Usage, message)
+                .hint("add --recovery-key-file FILE to create one"));
+        }
+        (None, Some(_)) => None,
+    };
+    for (field, value) in [
+        ("recovery_key", key.map(|key| key.to_text().into())),
+        ("interval_minutes", args.every.map(Value::from)),
+        ("time_of_day", args.time_of_day.clone().map(Value::from)),
+        ("keep_last", args.keep.map(Value::from)),
+        ("keep_daily", args.keep_daily.map(Value::from)),
+        ("keep_weekly", args.keep_weekly.map(Value::from)),
+        ("keep_monthly", args.keep_monthly.map(Value::from)),
+        ("bytes_per_second_max", args.rate.clone()),
+        ("verification", args.verify.clone().map(Value::from)),
+    ] {
+        if let Some(value) = value {
+            body[field] = value;
+        }
+    }
+    Ok(body)
+}
+
+fn start(WaitArgs { wait, at }: &WaitArgs, body: Value) -> Result<(), Failure> {
+    let mut run: BackupRun = at.ask("POST", "/backups/runs", Some(body))?;
+    if *wait {
+        run = follow(at, run)?;
+    }
+    if at.json {
+        print_json(&run)?;
+    } else if *wait {
+        print_lines(&run_table(std::slice::from_ref(&run)))?;
+    } else {
+        let flags = at.typed();
+        print_line(&format!("Started. Follow it with: scaidrived backup status --wait{flags}"))?;
+    }
+    if *wait { check(&run) } else { Ok(()) }
+}
+
+/// Shows a run's progress until it ends.
+fn follow(at: &At, mut run: BackupRun) -> Result<BackupRun, Failure> {
+    let runtime = runtime()?;
+    block_on(&runtime, async {
+        let world = RealWorld::client(runtime.handle());
+        let verb = if run.kind == BackupRunKind::Backup { "backed up" } else { "verified" };
+        let (mut progress, mut failures, mut shown) = (Progress::new(&world, verb, 0), 0, None);
+        while run.finished_at.is_none() {
+            progress.show_of(run.done_bytes, run.bytes);
+            if let Some(error) = run.error.take().filter(|error| shown.as_ref() != Some(error)) {
+                progress.remark(&format!("Retrying: {error}"));
+                shown = Some(error);
+            }
+            world.sleep(POLL).await;
+            match at.ask_now::<BackupStatus>("GET", "/backups", None).await {
+                Err(failure) if failure.is_passing() && failures < POLL_FAILURES_MAX => {
+                    failures += 1;
+                }
+                status => {
+                    let found = status?.runs.into_iter().find(|other| other.id == run.id);
+                    let gone = || Failure::new(Exit::NotFound, "the run is no longer listed");
+                    (run, failures) = (found.ok_or_else(gone)?, 0);
+                }
+            }
+        }
+        Ok(run)
+    })
+}
+
+fn check(run: &BackupRun) -> Result<(), Failure> {
+    if run.state == JobStatus::Succeeded {
+        return Ok(());
+    }
+    let is_damaged = run.kind == BackupRunKind::Verify && run.damaged_chunks > 0;
+    let lacks_chunks = run.backup.is_some() && (is_damaged || run.lost_chunks > 0);
+    let exit = if lacks_chunks { Exit::Incomplete } else { Exit::Failed };
+    Err(Failure::new(exit, run.error.as_deref().unwrap_or("the run was cancelled")))
+}
+
+fn date(at: Timestamp) -> String {
+    time(at.millis() / 1_000)
+}
+
+fn describe(schedule: &BackupSchedule) -> Vec<(&'static str, String)> {
+    let interval = match u64::from(schedule.interval_minutes.unwrap_or_default()) {
+        1_440 => "day at".to_owned(),
+        10_080 => "Sunday at".to_owned(),
+        minutes if minutes % 1_440 == 0 => format!("{} days at", minutes / 1_440),
+        minutes if minutes % 60 == 0 => format!("{} from", count(minutes / 60, "hour")),
+        minutes => format!("{minutes} minutes from"),
+    };
+    let time_of_day = schedule.time_of_day.as_deref().unwrap_or_default();
+    let [last, daily, weekly, monthly] =
+        [schedule.keep_last, schedule.keep_daily, schedule.keep_weekly, schedule.keep_monthly]
+            .map(Option::unwrap_or_default);
+    let rate = schedule.bytes_per_second_max.map(|rate| format!("{}/s", size(rate)));
+    vec![
+        ("Target", schedule.target.location.clone()),
+        ("Schedule", format!("every {interval} {time_of_day} UTC")),
+        ("Retention", format!("last {last}, {daily} daily, {weekly} weekly, {monthly} monthly")),
+        ("Rate limit", rate.unwrap_or_else(|| "none".to_owned())),
+        ("Verification", json_name(&schedule.verification)),
+    ]
+}
+
+fn show(at: &At, status: &BackupStatus) -> Result<(), Failure> {
+    if at.json {
+        return print_json(status);
+    }
+    let mut facts = status.schedule.as_ref().map(describe).unwrap_or_default();
+    facts.extend(status.recovery_key_fingerprint.clone().map(|key| ("Recovery key", key)));
+    let next = match status.next_run_at {
+        Some(at) => date(at.0),
+        None if status.schedule.is_none() => "none; see `scaidrived backup schedule`".to_owned(),
+        None if status.paused => "paused until `scaidrived backup resume`".to_owned(),
+        None => "paused after a restore, until `scaidrived resume backups`".to_owned(),
+    };
+    let last = status.last_backup_at.map_or("none recorded".to_owned(), |at| date(at.0));
+    facts.extend([("Last backup", last), ("Next backup", next)]);
+    let error = status.runs.first().and_then(|run| run.error.as_ref()).or(status.error.as_ref());
+    facts.extend(error.map(|error| ("Error", error.clone())));
+    let mut lines: Vec<_> = facts.iter().map(|(label, text)| format!("{label:14}{text}")).collect();
+    if !status.runs.is_empty() {
+        lines.push(String::new());
+        lines.extend(run_table(&status.runs));
+    }
+    print_lines(&lines)
+}
+
+fn run_table(runs: &[BackupRun]) -> Vec<String> {
+    let row = |run: &BackupRun| {
+        let state = match run.done_bytes.saturating_mul(100).checked_div(run.bytes) {
+            Some(percent) if run.state == JobStatus::Running => format!("running, {percent}%"),
+            _ => json_name(&run.state),
+        };
+        vec![
+            date(run.started_at.0),
+            json_name(&run.kind),
+            state,
+            run.backup.map_or("-".to_owned(), |number| number.to_string()),
+            size(run.bytes),
+            size(run.uploaded_bytes),
+            size(run.verified_bytes),
+            run.damaged_chunks.to_string(),
+        ]
+    };
+    let headings = ["STARTED", "KIND", "STATE", "BACKUP", "SIZE", "SENT", "VERIFIED", "DAMAGED"];
+    table(&headings, &runs.iter().take(RUNS_SHOWN).map(row).collect::<Vec<_>>())
+}
+
+fn list(at: &At) -> Result<(), Failure> {
+    let list: BackupSnapshotList = at.ask("GET", "/backups/snapshots", None)?;
+    if at.json {
+        return print_json(&list);
+    }
+    let rows = list.snapshots.into_iter().map(|snapshot| {
+        let state = snapshot.error.unwrap_or_else(|| match snapshot.lost_chunks {
+            0 => "complete".to_owned(),
+            lost => format!("lacks {}", count(lost, "chunk")),
+        });
+        vec![
+            snapshot.number.to_string(),
+            snapshot.created_at.map_or("-".to_owned(), |at| date(at.0)),
+            size(snapshot.bytes),
+            snapshot.recovery_key_fingerprint,
+            state,
+        ]
+    });
+    print_rows(&["BACKUP", "CREATED", "SIZE", "RECOVERY KEY", "STATE"], &rows.collect::<Vec<_>>())
+}
