@@ -210,7 +210,8 @@ mod tests {
                     prop_assert!(bad.iter().all(|(kind, _)| *kind == 0), "{:?}", bad);
                     if sound.len() >= shards[0].0.shape.needed() {
                         prop_assert!(!bad.is_empty());
-                        prop_assert_eq!(gather.finish().expect("enough").plain, Some(plain.clone()));
+                        let whole = gather.finish().expect("enough");
+                        prop_assert_eq!(whole.plain, Some(plain.clone()));
                     }
                 } else {
                     prop_assert_eq!(result.expect("it is").plain, Some(plain.clone()));
