@@ -49,6 +49,7 @@ mod search_quality;
 mod setup;
 mod specification;
 mod starts;
+mod tenant_deletion;
 mod three_clients;
 mod tour;
 mod uploads;

@@ -136,10 +136,13 @@ impl Upkeeper {
 
     async fn round(&mut self) -> Result<(), OpError> {
         self.renew_lease().await?;
-        let read = |tables: &dyn Reader| {
-            Ok((table::get::<RepairRates>(tables, &())?, conversion::current(tables)?))
+        let node = self.ops.node;
+        let read = move |tables: &dyn Reader| {
+            let passes = deletion::due_passes(tables, node)?;
+            Ok((table::get::<RepairRates>(tables, &())?, conversion::current(tables)?, passes))
         };
-        let (rate, conversion) = self.ops.read_local(read).await?;
+        let (rate, conversion, passes) = self.ops.read_local(read).await?;
+        self.eraser.start(&self.ops, passes);
         if let Some(conversion) = conversion {
             let (ops, every) = (&self.ops, Duration::from_millis(self.settings.round_ms));
             self.purging.get_or_insert_with(|| ops.world.spawn(purge::run(ops.clone(), every)));

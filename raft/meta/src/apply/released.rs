@@ -31,6 +31,17 @@ struct LogEntry {
     outcome: [u8; 2],
 }
 
+fn scenarios() -> Vec<Scenario> {
+    let golden = zstd::decode_all(&include_bytes!("../../golden/level-1.zst")[..]).unwrap();
+    postcard::from_bytes(&golden).unwrap()
+}
+
+/// Returns each scenario's name, and its proposals with their log indexes.
+pub(super) fn logs() -> impl Iterator<Item = (String, Vec<(u64, Proposal)>)> {
+    let decode = |entry: &LogEntry| (entry.index, Proposal::decode(&entry.proposal).unwrap());
+    scenarios().into_iter().map(move |it| (it.name, it.entries.iter().map(decode).collect()))
+}
+
 fn digests(tables: &MemoryTables) -> BTreeMap<Kind, [u8; 4]> {
     let mut hashers: BTreeMap<Kind, blake3::Hasher> = BTreeMap::new();
     for row in tables.rows() {
@@ -43,10 +54,8 @@ fn digests(tables: &MemoryTables) -> BTreeMap<Kind, [u8; 4]> {
 
 #[test]
 fn released_logs_give_the_released_outcomes_and_rows() {
-    let golden = zstd::decode_all(&include_bytes!("../../golden/level-1.zst")[..]).unwrap();
-    let scenarios: Vec<Scenario> = postcard::from_bytes(&golden).unwrap();
     let mut covered = BTreeSet::new();
-    for Scenario { name, entries, digests: released } in scenarios {
+    for Scenario { name, entries, digests: released } in scenarios() {
         let mut tables = MemoryTables::default();
         for entry in entries {
             let proposal = Proposal::decode(&entry.proposal).unwrap();

@@ -33,7 +33,9 @@ pub fn is_ready(
     now: Timestamp,
 ) -> Result<bool, TableError> {
     Ok(match row.phase {
-        DeletionPhase::Scheduled(_) | DeletionPhase::Checking(_) => row.purge_at <= now,
+        DeletionPhase::Scheduled(_) | DeletionPhase::Checking(_) => {
+            row.purge_at <= now && !super::transfer::is_exporting(tables, tenant)?
+        }
         DeletionPhase::Collecting => {
             let first = table::range::read::<Chunks>(tables, &(tenant,), None, false, 1)?;
             first.iter().all(|(_, chunk)| chunk.condemned_at.is_none())

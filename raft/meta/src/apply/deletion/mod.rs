@@ -1,6 +1,8 @@
 //! Deleting a tenant: the request, the grace period, and what blocks it.
 
 mod purge;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
