@@ -38,6 +38,7 @@ mod node;
 mod quota_admin;
 mod recode;
 mod repeat;
+pub mod restore;
 mod scrub;
 pub mod secrets;
 mod settings;

@@ -7,6 +7,7 @@ pub mod admin;
 pub mod audit;
 pub mod audit_trail;
 pub mod auth;
+pub mod backup_restores;
 pub mod backup_target;
 pub mod backups;
 pub mod budgets;
