@@ -29,6 +29,7 @@
 //! | `POST /quotas/set`, `/quotas/remove` | a target, and a limit to set | [`QuotaLine`] |
 //! | `POST /scrub` | [`ScrubOrder`] | [`ScrubStep`]; asked again until nothing is left |
 //! | `POST /backup/hold` | [`HoldOrder`] | [`Held`] |
+//! | `POST /backup/keys` | [`KeysWanted`] | [`BackupKeys`], or `null` without encryption |
 //! | `GET /backup/tables` | | bytes, see `raft`'s copy of the tables |
 //! | `POST /backup/chunks` | [`ChunksWanted`] | bytes: length, chunk, length, chunk… |
 //! | `/backups…` | as `/api/v1/cluster/backups…` | the same |
@@ -77,7 +78,7 @@ pub use api_types::v1::restore::PausedIntegrations;
 pub use api_types::v1::tenant_deletions::{
     TenantDeletion, TenantDeletionList, TenantDeletionState,
 };
-pub use backup::{ChunksWanted, GONE, Held, HoldOrder, LOST};
+pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
 pub use cluster::{ClusterLine, JoinToken, NodeLine, RepairOrder, SeatOrder, TokenWish};
 pub use keys::KeyCheck;
 pub use order::{Token, TokenOrder};
@@ -113,6 +114,7 @@ pub fn router(state: ApiState) -> Router {
         .route("/quotas/remove", post(quota::remove))
         .route("/scrub", post(scrub::scrub))
         .route("/backup/hold", post(backup::hold))
+        .route("/backup/keys", post(backup::keys))
         .route("/backup/tables", get(backup::tables))
         .route("/backup/chunks", post(backup::chunks))
         .route("/keys/rotate", post(order::rotate))

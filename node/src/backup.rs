@@ -1,26 +1,27 @@
-//! `scaidrived backup` and `restore`.
+//! `scaidrived backup`.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
 
 use bytes::Bytes;
 use clap::Args;
-use node_assembly::backup::{self, BackupError, Needed, RestoreError, Restored, Source, Writing};
-use node_assembly::socket::{Held, Integration};
-use node_assembly::{FIRST_NODE, Settings};
-use node_base::{Duration, LEVELS};
+use node_assembly::backup::{
+    self, BackupError, EncryptedBackup, Needed, Repository, RepositoryError, RepositoryKey,
+    SnapshotWriter, Target, Writing, parse_chunks,
+};
+use node_assembly::socket::{BackupKeys, Held};
+use node_base::Duration;
+use node_base::crypto::{KeyFingerprint, SecretKey};
 use node_os::RealWorld;
 use node_world::{Instant, World};
 use serde_json::json;
 
-use crate::address::advertised;
 use crate::cluster::runtime;
 use crate::input::path_parser;
 use crate::outcome::{Exit, Failure, warn};
-use crate::output::{count, print_json, print_line, size, time};
+use crate::output::{count, print_json, print_line, size};
 use crate::progress::Progress;
 use crate::runtime::block_on;
-use crate::serve::start_log;
 use crate::socket::At;
 
 #[derive(Debug, Args)]
@@ -39,19 +40,6 @@ pub(crate) struct Backup {
     at: At,
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct From {
-    /// Backup directory
-    #[arg(long, value_name = "DIR", value_parser = path_parser())]
-    from: PathBuf,
-    /// Number of the backup to restore [default: the newest]
-    #[arg(long, value_name = "NUMBER")]
-    backup: Option<u32>,
-    /// Restore even if chunks are missing or corrupt; files that contain them stay unreadable
-    #[arg(long)]
-    accept_loss: bool,
-}
-
 /// How long a hold lasts, and how often it is renewed.
 const HELD_SECONDS: u32 = 3_600;
 const RENEWED_EVERY: Duration = Duration::from_secs(300);
@@ -62,8 +50,29 @@ const BYTES_MAX: u64 = 8 << 20;
 const TRIES: u32 = 30;
 const PAUSE: Duration = Duration::from_secs(1);
 
-fn backup_failure(error: &BackupError) -> Failure {
+fn repository_failure(error: &RepositoryError) -> Failure {
     let exit = match error {
+        RepositoryError::Invalid { .. } | RepositoryError::NoKey { .. } => Exit::Usage,
+        RepositoryError::Denied { .. } | RepositoryError::WrongKey { .. } => Exit::NotAllowed,
+        RepositoryError::NoBucket { .. }
+        | RepositoryError::Empty { .. }
+        | RepositoryError::Unknown { .. } => Exit::NotFound,
+        RepositoryError::NotEmpty { .. } | RepositoryError::OtherOwner { .. } => Exit::Conflict,
+        RepositoryError::Unreachable { .. } | RepositoryError::Superseded { .. } => {
+            Exit::Unavailable
+        }
+        _ => Exit::Failed,
+    };
+    let failure = Failure::new(exit, error.to_string());
+    match error {
+        RepositoryError::NoKey { .. } => failure.hint("give the key with --recovery-key-file"),
+        _ => failure,
+    }
+}
+
+pub(crate) fn backup_failure(error: &BackupError) -> Failure {
+    let exit = match error {
+        BackupError::Repository(error) => return repository_failure(error),
         BackupError::InUse { .. } => Exit::Unavailable,
         BackupError::NotOurs { .. } | BackupError::OtherCluster { .. } => Exit::Conflict,
         BackupError::None { .. } | BackupError::Unknown { .. } => Exit::NotFound,
@@ -85,23 +94,19 @@ fn backup_failure(error: &BackupError) -> Failure {
 
 /// Makes a backup of the cluster, through one running node.
 pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
+    if order.to.starts_with("s3:") {
+        return Err(Failure::new(Exit::Usage, "--to takes a directory")
+            .hint("back up to a bucket with `scaidrived backup schedule`"));
+    }
     let runtime = runtime()?;
     block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         let started = world.now();
-        let failed = |error| backup_failure(&error);
-        let mut writing = Writing::begin(&world, &order.to).map_err(failed)?;
-        // Before there is a hold, which would have to be renewed meanwhile.
-        let mut progress: Option<Progress> = None;
-        let show = |done, all| {
-            progress.get_or_insert_with(|| Progress::new(&world, "checked", all)).show(done);
-        };
-        writing.check(show).map_err(failed)?;
-        if let Some(mut progress) = progress {
-            progress.end();
-        }
         let mut making = Making { order, world: world.clone(), hold: None, renewed: started };
-        let made = making.run(writing).await;
+        let made = match making.keys(&[]).await? {
+            Some(_) => Box::pin(making.run_encrypted()).await,
+            None => Box::pin(making.run()).await,
+        };
         making.release().await;
         let report = made?;
         tell(order, &report, world.now().since(started).as_secs_f64())?;
@@ -111,6 +116,10 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
                  mounted",
                 order.to.display()
             ));
+        }
+        if report.unencrypted_kept > 0 {
+            let old = count(report.unencrypted_kept, "unencrypted backup");
+            warn(&format!("the directory still holds {old}; --keep 1 removes all earlier backups"));
         }
         if report.lost_chunks == 0 {
             // The backup itself is complete even if the node cannot record it.
@@ -165,8 +174,80 @@ struct Making<'a> {
 }
 
 impl Making<'_> {
-    async fn run(&mut self, mut writing: Writing) -> Result<backup::Report, Failure> {
+    /// Returns `None` if the cluster is not encrypted.
+    async fn keys(&self, fingerprints: &[KeyFingerprint]) -> Result<Option<BackupKeys>, Failure> {
+        let body = json!({ "fingerprints": fingerprints });
+        match self.order.at.ask_now("POST", "/backup/keys", Some(body)).await {
+            // The node runs a release without encryption.
+            Err(failure) if failure.is_not_found() => Ok(None),
+            keys => keys,
+        }
+    }
+
+    async fn run_encrypted(&mut self) -> Result<backup::Report, Failure> {
+        let (failed, path) = (|error| backup_failure(&error), &self.order.to);
+        let used = Repository::fingerprints(&Target::directory(&self.world, path)).await;
+        let keys = self.keys(&used.map_err(|error| repository_failure(&error))?).await?;
+        let BackupKeys { cluster, keys } = keys.ok_or_else(|| failed(BackupError::Answer))?;
+        let key = |(fingerprint, bytes)| RepositoryKey {
+            fingerprint,
+            secret: SecretKey::from_bytes(bytes),
+        };
+        let keys = keys.into_iter().map(key).collect();
+        let mut backup =
+            EncryptedBackup::begin(&self.world, path, cluster, keys).await.map_err(failed)?;
+        if let Err(failure) = self.copy_encrypted(&mut backup.writer).await {
+            backup.writer.abort().await;
+            return Err(failure);
+        }
+        backup.finish(self.order.keep).await.map_err(failed)
+    }
+
+    async fn copy_encrypted(&mut self, writer: &mut SnapshotWriter) -> Result<(), Failure> {
+        let failed = |error| repository_failure(&error);
+        self.hold(HELD_SECONDS).await?;
+        let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
+        let download = self.order.at.download("/backup/tables", sender);
+        let store = async {
+            while let Some(bytes) = receiver.recv().await {
+                self.keep_holding().await?;
+                writer.add_table_bytes(Some(&bytes)).await.map_err(failed)?;
+            }
+            Ok(())
+        };
+        futures_util::future::try_join(download, store).await?;
+        writer.add_table_bytes(None).await.map_err(failed)?;
+        let mut progress = Progress::new(&self.world, "backed up", writer.info().chunk_bytes);
+        let started = self.world.now();
+        while let Some(wanted) = writer.next_chunks().await.map_err(failed)? {
+            self.keep_holding().await?;
+            let (mut wanted, mut chunks) = (VecDeque::from(wanted), Vec::new());
+            while !wanted.is_empty() {
+                let response = self.fetch(&next_group(&wanted)).await?;
+                let received = parse_chunks(response).map_err(|error| backup_failure(&error))?;
+                wanted.drain(..received.len().min(wanted.len()));
+                chunks.extend(received);
+            }
+            writer.add_chunks(chunks).await.map_err(failed)?;
+            progress.show(writer.info().done_bytes);
+            self.slow_down(started, writer.info().copied_bytes).await;
+        }
+        progress.end();
+        Ok(())
+    }
+
+    async fn run(&mut self) -> Result<backup::Report, Failure> {
         let failed = |error| backup_failure(&error);
+        let mut writing = Writing::begin(&self.world, &self.order.to).map_err(failed)?;
+        // Before there is a hold, which would have to be renewed meanwhile.
+        let mut progress: Option<Progress> = None;
+        let show = |done, all| {
+            progress.get_or_insert_with(|| Progress::new(&self.world, "checked", all)).show(done);
+        };
+        writing.check(show).map_err(failed)?;
+        if let Some(mut progress) = progress {
+            progress.end();
+        }
         self.hold(HELD_SECONDS).await?;
         let mut tables = |bytes: &[u8]| writing.tables(bytes).map_err(failed);
         self.order.at.stream("GET", "/backup/tables", None, &mut tables).await?;
@@ -259,85 +340,4 @@ fn next_group(wanted: &VecDeque<Needed>) -> Vec<Needed> {
         fits
     };
     wanted.iter().take(CHUNKS_MAX).take_while(fits).copied().collect()
-}
-
-/// Fills an empty data directory from a backup: the first node of a new cluster.
-/// `flags` are those that `serve` needs.
-pub(crate) fn restore(
-    settings: &Settings,
-    from: &From,
-    flags: &str,
-    as_json: bool,
-) -> Result<(), Failure> {
-    start_log(&settings.log)?;
-    let runtime = runtime()?;
-    block_on(&runtime, async {
-        let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
-        let started = world.now();
-        let address = advertised(settings)?;
-        let mut progress: Option<Progress> = None;
-        let show = |done, all| {
-            progress.get_or_insert_with(|| Progress::counting(&world, "restored", all)).show(done);
-        };
-        let as_whom = (FIRST_NODE, address.as_str());
-        let From { from: folder, backup: number, accept_loss } = from;
-        let source = Source { folder: folder.clone(), number: *number, accept_loss: *accept_loss };
-        let restored = backup::restore(&world, settings, &source, as_whom, LEVELS, show).await;
-        if let Some(mut progress) = progress {
-            progress.end();
-        }
-        let restored = restored.map_err(|error| restore_failure(&error))?;
-        let seconds = world.now().since(started).as_secs_f64();
-        let paused = Integration::ALL.map(Integration::name);
-        if as_json {
-            let home = settings.data_dirs.first().cloned().unwrap_or_default();
-            print_json(&json!({
-                "node": FIRST_NODE.0,
-                "backup": restored.number,
-                "made_at_ms": restored.at_ms,
-                "chunks": restored.chunks,
-                "bytes": restored.bytes,
-                "missing_chunks": restored.missing_chunks,
-                "paused": paused,
-                "data_dir": home.display().to_string(),
-                "seconds": seconds,
-            }))?;
-            return whole(&restored);
-        }
-        let (number, made) = (restored.number, time(restored.at_ms / 1_000));
-        let (chunks, bytes) = (count(restored.chunks, "chunk"), size(restored.bytes));
-        print_line(&format!(
-            "Restored backup {number} of {made}: {chunks}, {bytes}, in {seconds:.1} s."
-        ))?;
-        print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
-        print_line(&format!("Paused until you resume them: {}.", paused.join(", ")))?;
-        print_line(&format!("  Next  scaidrived serve{flags}"))?;
-        print_line("  Then  inspect the data and, unless this is a test, run")?;
-        print_line(&format!("        scaidrived resume all{flags}"))?;
-        whole(&restored)
-    })
-}
-
-/// Warns where what was restored lacks chunks.
-fn whole(restored: &Restored) -> Result<(), Failure> {
-    if restored.missing_chunks == 0 {
-        return Ok(());
-    }
-    let message = format!("{} missing; see the log above", count(restored.missing_chunks, "chunk"));
-    Err(Failure::new(Exit::Incomplete, message)
-        .hint("files that contain these chunks are unreadable"))
-}
-
-fn restore_failure(error: &RestoreError) -> Failure {
-    match error {
-        RestoreError::Backup(error @ BackupError::Damaged { .. }) => backup_failure(error).hint(
-            "choose an earlier backup with --backup, or skip corrupt chunks with --accept-loss",
-        ),
-        RestoreError::Backup(error) => backup_failure(error),
-        RestoreError::NotEmpty { .. } | RestoreError::Other { .. } => {
-            Failure::because("nothing was restored", error).exit(Exit::Conflict)
-        }
-        error => Failure::because("the restore failed", error)
-            .hint("fix the cause and run the same command; it continues where it stopped"),
-    }
 }

@@ -157,10 +157,13 @@ Example:
 Connectors, webhooks, forwarding, mail, directory sync and backups stay paused until `resume`.
 Exit code 8 means that some chunks were missing or corrupt in the backup.
 
-Example:
+Examples:
   scaidrived restore --from /mnt/backup --data-dir /srv/a
-  scaidrived serve --data-dir /srv/a")]
-    Restore(WithNode<backup::From>),
+  scaidrived restore --from /mnt/backup --recovery-key-file recovery.key --list
+  scaidrived restore --from s3://backups/site-a --recovery-key-file recovery.key \\
+    --s3-endpoint https://s3.example.com --s3-access-key-id ID \\
+    --s3-secret-key-file s3.secret --data-dir /srv/a")]
+    Restore(WithNode<crate::restore::RestoreArgs>),
     /// Resume connectors, webhooks, forwarding, mail, directory sync and backups after a restore
     #[command(after_help = "\
 This cannot be undone. Do not resume a test copy of a running cluster.
@@ -356,7 +359,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Check(WithNode { args, node }) => check::run(&node.settings()?, &args, node.json),
         Command::Backup(command) => command.run(),
         Command::Restore(WithNode { args, node }) => {
-            backup::restore(&node.settings()?, &args, &node.typed(), node.json)
+            crate::restore::run(&node.settings()?, &args, &node.typed(), node.json)
         }
         Command::Recover(WithNode { args, node }) => {
             recover::run(&node.settings()?, &args, &node.typed(), node.json)

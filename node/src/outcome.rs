@@ -54,6 +54,10 @@ impl Failure {
         &self.message
     }
 
+    pub(crate) fn is_not_found(&self) -> bool {
+        self.exit == Exit::NotFound
+    }
+
     /// Whether trying again may help.
     pub(crate) fn is_passing(&self) -> bool {
         self.exit == Exit::Unavailable

@@ -5,11 +5,13 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use clap::Args;
+use futures_util::TryFutureExt;
 use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tokio::sync::mpsc::Sender;
 
 use crate::input::path_parser;
 use crate::outcome::{Exit, Failure, exit_of};
@@ -108,19 +110,27 @@ impl At {
         body: Option<Value>,
         take: Take<'_>,
     ) -> Result<(), Failure> {
+        let take = |bytes: Bytes| std::future::ready(take(&bytes));
         exchange(&self.data_dir.join(SOCKET), method, path, body, take).await
+    }
+
+    /// Passes the response to a GET request into a channel, as fast as the receiver takes it.
+    pub(crate) async fn download(&self, path: &str, sender: Sender<Bytes>) -> Result<(), Failure> {
+        let closed = |_| Failure::new(Exit::Failed, "the download was cancelled");
+        let take = |bytes| sender.send(bytes).map_err(closed);
+        exchange(&self.data_dir.join(SOCKET), "GET", path, None, take).await
     }
 }
 
 /// Takes the next bytes of an answer.
 type Take<'a> = &'a mut (dyn FnMut(&[u8]) -> Result<(), Failure> + Send);
 
-async fn exchange(
+async fn exchange<F: Future<Output = Result<(), Failure>>>(
     socket: &Path,
     method: &str,
     path: &str,
     body: Option<Value>,
-    take: Take<'_>,
+    mut take: impl FnMut(Bytes) -> F,
 ) -> Result<(), Failure> {
     let stream = tokio::net::UnixStream::connect(socket).await.map_err(|error| {
         if error.kind() == std::io::ErrorKind::PermissionDenied {
@@ -153,7 +163,7 @@ async fn exchange(
         while let Some(frame) = body.frame().await {
             let Ok(bytes) = frame.map_err(broken)?.into_data() else { continue };
             match (200..300).contains(&status) {
-                true => take(&bytes)?,
+                true => take(bytes).await?,
                 false if refusal.len() < ANSWER_MAX => refusal.extend_from_slice(&bytes),
                 false => {}
             }

@@ -1,8 +1,9 @@
-//! What `scaidrived backup` asks: a hold, the tables, and chunks.
+//! What `scaidrived backup` asks: keys, a hold, the tables, and chunks.
 
+use api_backup::Targets;
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
-use api_ops::{Copied, Moment};
+use api_ops::{Copied, Moment, OpError};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
@@ -10,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::{BufMut, BytesMut};
 use futures_util::{StreamExt, stream};
 use http::header;
+use node_base::crypto::KeyFingerprint;
 use node_base::{Sha256, TenantId, limits};
 use serde::{Deserialize, Serialize};
 
@@ -45,6 +47,34 @@ pub struct Held {
 pub struct ChunksWanted {
     pub tenant: String,
     pub hashes: Vec<String>,
+}
+
+/// The root keys that a backup directory has been written with.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct KeysWanted {
+    pub fingerprints: Vec<KeyFingerprint>,
+}
+
+/// The keys for backups, the newest first. The root keys themselves never leave the node.
+#[derive(Serialize, Deserialize)]
+pub struct BackupKeys {
+    pub cluster: u128,
+    pub keys: Vec<(KeyFingerprint, [u8; 32])>,
+}
+
+pub(super) async fn keys(
+    State(state): State<ApiState>,
+    JsonBody(wanted): JsonBody<KeysWanted>,
+) -> Result<Json<Option<BackupKeys>>, ApiError> {
+    // This read is linearizable, so the next one sees encryption that was just enabled.
+    let owner = state.backups.targets.owner(None).await.map_err(OpError::from)?;
+    if !state.ops.keys().is_encrypting().await? {
+        return Ok(Json(None));
+    }
+    let keys = Targets::keys(&state.ops, wanted.fingerprints).await.map_err(OpError::from)?;
+    let keys = keys.iter().map(|key| (key.fingerprint, *key.secret.expose())).collect();
+    Ok(Json(Some(BackupKeys { cluster: owner.cluster, keys })))
 }
 
 pub(super) async fn hold(

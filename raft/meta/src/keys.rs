@@ -6,6 +6,7 @@ use node_base::TenantId;
 use node_base::crypto::{DecryptError, KeyFingerprint, Salt, SecretKey};
 
 use crate::query;
+use crate::table::chunk::Coded;
 use crate::table::keys::{RootKey, RootKeys, TenantKey, TenantKeys, WrappedRoot};
 use crate::table::people::Tenants;
 use crate::table::{self};
@@ -88,7 +89,7 @@ pub fn tenant_keys(
 }
 
 /// Gives the root key in restored metadata the wrapping of the new cluster, and returns the
-/// current key of each tenant. Missing keys are derived from `seed`, which must be random.
+/// current key of each tenant. Missing keys are derived from `seed`, which must be secret.
 pub fn restore(
     tables: &mut dyn Writer,
     root: &SecretKey,
@@ -100,7 +101,7 @@ pub fn restore(
     table::put::<RootKeys>(tables, &(version,), &RootKey { wrapped, ..row })?;
     // A tenant that is being imported or deleted can have content without a row of its own.
     let mut tenants = table::some::<Tenants>(tables, &(), usize::MAX)?;
-    tenants.extend(table::some::<TenantKeys>(tables, &(), usize::MAX)?.iter().map(|id| (id.0,)));
+    tenants.extend(table::some::<Coded>(tables, &(), usize::MAX)?.iter().map(|id| (id.0,)));
     let mut keys = BTreeMap::new();
     for (tenant,) in tenants {
         let (version, row) = query::keys::write_key(tables, tenant)?;

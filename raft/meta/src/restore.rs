@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use node_base::crypto::KeyFingerprint;
 use node_base::{Duration, Generation, Misfit, Profile, Sha256, TenantId, Timestamp};
 
 use crate::command::connector::CONNECTOR_JOB;
@@ -18,6 +19,7 @@ use crate::table::cluster::{
 };
 use crate::table::connector::ConnectorStates;
 use crate::table::job::JobState;
+use crate::table::keys::{RootKey, RootKeys, TenantKeys};
 use crate::table::people::Tenants;
 use crate::table::quota::{QuotaTarget, Usages};
 use crate::table::restore::{
@@ -86,6 +88,19 @@ pub fn stored(
     let chunk = table::get::<Chunks>(tables, &key)?;
     let chunk = chunk.ok_or(TableError::Invariant("a restored chunk has no record"))?;
     table::put::<Chunks>(tables, &key, &Chunk { stored_size, profile, ..chunk })
+}
+
+/// Makes the key that opened a backup the root key, if a rotation has made them differ. The other
+/// keys are then dropped: a restore encrypts every chunk again.
+///
+/// # Errors
+/// If the tables fail.
+pub fn adopt_root(tables: &mut dyn Writer, fingerprint: KeyFingerprint) -> Result<(), TableError> {
+    let other = crate::query::keys::root(tables)?.filter(|(_, row)| row.fingerprint != fingerprint);
+    let Some((version, row)) = other else { return Ok(()) };
+    clear::<RootKeys>(tables)?;
+    clear::<TenantKeys>(tables)?;
+    table::put::<RootKeys>(tables, &(version,), &RootKey { fingerprint, ..row })
 }
 
 /// Makes these tables a new cluster's.

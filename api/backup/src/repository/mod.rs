@@ -80,24 +80,14 @@ async fn claim(target: &Target, owner: Owner) -> Result<()> {
     if Repository::is_claimed(target, owner).await? {
         return target.create_folders(&FOLDERS).await;
     }
-    // Unencrypted backups may precede encrypted ones, and file systems add entries of their own.
+    // File systems and file servers add entries of their own.
     let is_expected = |name: &str| {
-        Repository::is_own_folder(name)
-            || ["lock", "tables", "packs", "new", "lost+found"].contains(&name)
-            || name.ends_with(".backup")
-            || name.starts_with(['.', '@', '#'])
+        FOLDERS.contains(&name) || name == "lost+found" || name.starts_with(['.', '@', '#'])
     };
     if !target.list("").await?.iter().all(|object| is_expected(&object.name)) {
         return Err(RepositoryError::NotEmpty { target: target.location() });
     }
-    target.create_folders(&FOLDERS).await?;
-    let path = format!("{OWNER}/{}", owner.object_name());
-    target.put(&path, OWNER_TEXT.to_vec()).await?;
-    let result = Repository::is_claimed(target, owner).await;
-    if matches!(result, Err(RepositoryError::OtherOwner { .. })) {
-        target.delete(&path).await?;
-    }
-    result.map(drop)
+    Repository::adopt(target, owner).await
 }
 
 impl Repository {
@@ -120,9 +110,22 @@ impl Repository {
         Ok(repository)
     }
 
-    /// Whether a repository uses this name at the top of its target.
-    pub fn is_own_folder(name: &str) -> bool {
-        FOLDERS.contains(&name)
+    /// Claims a target although it holds other files, such as the owner's unencrypted backups.
+    ///
+    /// # Errors
+    /// If the target cannot be written or has another owner.
+    pub async fn adopt(target: &Target, owner: Owner) -> Result<()> {
+        if Self::is_claimed(target, owner).await? {
+            return Ok(());
+        }
+        target.create_folders(&FOLDERS).await?;
+        let path = format!("{OWNER}/{}", owner.object_name());
+        target.put(&path, OWNER_TEXT.to_vec()).await?;
+        let result = Self::is_claimed(target, owner).await;
+        if matches!(result, Err(RepositoryError::OtherOwner { .. })) {
+            target.delete(&path).await?;
+        }
+        result.map(drop)
     }
 
     /// Returns the fingerprints of the keys that have written to a target.

@@ -1,4 +1,5 @@
-//! Backups: a moment of the tables and the chunks that it names, in a folder.
+//! Backups from the command line, and restores. `api-backup` has the encrypted format. This is the
+//! unencrypted one: a snapshot of the tables and the chunks that it names, in a folder.
 //!
 //! ```text
 //! DIR/lock                       held while a backup is made
@@ -17,9 +18,11 @@
 //! and copies anew what has rotted. A chunk that the cluster has lost is taken from any pack that
 //! has it, or named in the manifest: it keeps no other from being saved.
 
+mod encrypted;
 mod manifest;
 mod pack;
 mod restore;
+mod source;
 mod write;
 
 use std::collections::BTreeMap;
@@ -29,12 +32,18 @@ use std::path::{Path, PathBuf};
 use node_base::{Sha256, sha256};
 use node_world::{File, OpenMode, World};
 
+pub use api_backup::{
+    BackupTarget, Repository, RepositoryError, RepositoryKey, SecretAccessKey, SnapshotWriter,
+    Target,
+};
+pub use encrypted::EncryptedBackup;
 use manifest::Manifest;
 use pack::{At, Pack};
 pub use raft_meta::restore::Needed;
 pub(crate) use restore::NOTE;
-pub use restore::{RestoreError, Restored, Source, restore};
-pub use write::{Report, Writing};
+pub use restore::{RestoreError, restore};
+pub use source::{BackupEntry, Source, Summary};
+pub use write::{Report, Writing, parse_chunks};
 
 /// Why a folder of backups cannot be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -66,6 +75,15 @@ pub enum BackupError {
     Answer,
     #[error("chunk {0} was deleted during the backup")]
     Gone(Sha256),
+    #[error(transparent)]
+    Repository(#[from] RepositoryError),
+}
+
+impl BackupError {
+    /// Whether a part of the backup is corrupt or missing.
+    pub fn is_damage(&self) -> bool {
+        matches!(self, Self::Damaged { .. } | Self::Repository(RepositoryError::Damaged { .. }))
+    }
 }
 
 fn disk(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> BackupError {
@@ -139,6 +157,17 @@ impl Folder {
         };
         folder.load()?;
         Ok(folder)
+    }
+
+    /// Opens the folder if it has held unencrypted backups.
+    fn open_if_present(world: &World, path: &Path) -> Result<Option<Self>, BackupError> {
+        match Self::open(world, path) {
+            Err(BackupError::None { .. }) => Ok(None),
+            Err(BackupError::Disk { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
+                Ok(None)
+            }
+            folder => folder.map(Some),
+        }
     }
 
     /// Opens the folder to write to it, or makes it.
@@ -260,27 +289,13 @@ impl Folder {
         Ok(())
     }
 
-    /// The bytes of a chunk, as they are there: whoever takes them checks their hash. What cannot
-    /// be read, of a file that can be opened, is damaged.
-    fn read(&self, hash: Sha256) -> Result<(Vec<u8>, PathBuf), BackupError> {
-        let at = self.chunks.get(&hash);
-        let at =
-            at.ok_or_else(|| damaged(&self.path, format!("no pack file contains chunk {hash}")))?;
-        self.read_at(hash, *at)
-    }
-
-    fn read_at(&self, hash: Sha256, at: At) -> Result<(Vec<u8>, PathBuf), BackupError> {
+    /// Reads a chunk and checks its hash. A read error in a file that opens counts as damage.
+    fn read_checked(&self, hash: Sha256, at: At) -> Result<Vec<u8>, BackupError> {
         let path = self.pack_path(at.pack);
         let file = self.world.disk().open(&path, OpenMode::Read).map_err(disk("open", &path))?;
         let mut bytes = vec![0; at.len as usize];
         let read = file.read_uncached_at(&mut bytes, at.offset);
         read.map_err(|error| damaged(&path, format!("chunk {hash} cannot be read: {error}")))?;
-        Ok((bytes, path))
-    }
-
-    /// The bytes of a chunk that were written there.
-    fn read_checked(&self, hash: Sha256, at: At) -> Result<Vec<u8>, BackupError> {
-        let (bytes, path) = self.read_at(hash, at)?;
         if sha256(&bytes) == hash { Ok(bytes) } else { Err(wrong_chunk(&path, hash)) }
     }
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api::socket::{GONE, LOST};
+use api_ops::Copied;
 use bytes::{Buf, Bytes};
 use node_base::{Sha256, sha256};
 use node_world::{File, World};
@@ -38,6 +39,8 @@ pub struct Report {
     /// Backups in the folder now, and those that were removed.
     pub kept: u64,
     pub removed: u64,
+    /// The part of `kept` that is not encrypted, although this backup is.
+    pub unencrypted_kept: u64,
 }
 
 /// A backup being made. Its calls block.
@@ -68,6 +71,23 @@ struct Tables {
 
 fn no_tables(error: impl ToString) -> BackupError {
     BackupError::Tables(error.to_string())
+}
+
+/// Splits a node's response to a request for chunks.
+///
+/// # Errors
+/// If it is empty or truncated.
+pub fn parse_chunks(mut response: Bytes) -> Result<Vec<Copied>, BackupError> {
+    let mut chunks = Vec::new();
+    while chunks.is_empty() || !response.is_empty() {
+        chunks.push(match response.try_get_u32_le().map_err(|_| BackupError::Answer)? {
+            GONE => Copied::Gone,
+            LOST => Copied::Lost,
+            len if len as usize > response.len() => return Err(BackupError::Answer),
+            len => Copied::Whole(response.split_to(len as usize)),
+        });
+    }
+    Ok(chunks)
 }
 
 impl Writing {
@@ -206,21 +226,17 @@ impl Writing {
     pub fn answer(
         &mut self,
         wanted: &mut VecDeque<Needed>,
-        mut answer: Bytes,
+        answer: Bytes,
     ) -> Result<u64, BackupError> {
-        if answer.is_empty() {
-            return Err(BackupError::Answer);
-        }
         let mut copied = 0;
-        while !answer.is_empty() {
+        for received in parse_chunks(answer)? {
             let chunk = wanted.pop_front().ok_or(BackupError::Answer)?;
-            match answer.try_get_u32_le().map_err(|_| BackupError::Answer)? {
-                GONE => return Err(BackupError::Gone(chunk.hash)),
-                LOST => wanted.extend(self.lost(chunk.hash)?),
-                len if len as usize > answer.len() => return Err(BackupError::Answer),
-                len => {
-                    self.chunk(chunk.hash, &answer.split_to(len as usize))?;
-                    copied += u64::from(len);
+            match received {
+                Copied::Gone => return Err(BackupError::Gone(chunk.hash)),
+                Copied::Lost => wanted.extend(self.lost(chunk.hash)?),
+                Copied::Whole(plain) => {
+                    self.chunk(chunk.hash, &plain)?;
+                    copied += plain.len() as u64;
                 }
             }
         }
@@ -315,45 +331,45 @@ impl Writing {
         self.report.tables_bytes = self.tables.len;
         self.report.lost_chunks = manifest.lost.len() as u64;
         self.folder.backups.push(manifest);
-        self.clear(keep.max(1) as usize)?;
+        self.report.removed = self.folder.prune(keep.max(1) as usize)?;
+        self.report.kept = self.folder.backups.len() as u64;
         Ok(self.report)
     }
+}
 
+impl Folder {
     /// Removes the oldest backups, manifests first, and then what no manifest lists. What one needs
     /// that cannot be read is not known: until its time has come, too, no pack is removed.
-    fn clear(&mut self, keep: usize) -> Result<(), BackupError> {
-        let folder = &mut self.folder;
-        let removed = folder.backups.len().saturating_sub(keep);
-        let on = folder.world.clone();
-        for backup in folder.backups.drain(..removed) {
-            let path = folder.path.join(name(backup.number, "backup"));
+    pub(super) fn prune(&mut self, keep: usize) -> Result<u64, BackupError> {
+        let removed = self.backups.len().saturating_sub(keep);
+        let on = self.world.clone();
+        for backup in self.backups.drain(..removed) {
+            let path = self.path.join(name(backup.number, "backup"));
             on.disk().remove(&path).map_err(disk("remove", &path))?;
         }
-        let oldest = folder.backups.first().map_or(0, |backup| backup.number);
-        while let Some(unread) = folder.unread.first_entry().filter(|it| *it.key() < oldest) {
-            let path = folder.path.join(name(*unread.key(), "backup"));
+        let oldest = self.backups.first().map_or(0, |backup| backup.number);
+        while let Some(unread) = self.unread.first_entry().filter(|it| *it.key() < oldest) {
+            let path = self.path.join(name(*unread.key(), "backup"));
             on.disk().remove(&path).map_err(disk("remove", &path))?;
             unread.remove();
         }
-        on.disk().sync_folder(&folder.path).map_err(disk("sync", &folder.path))?;
-        let mut tables: BTreeSet<u32> = folder.backups.iter().map(|backup| backup.number).collect();
-        tables.extend(folder.unread.keys());
-        let listed = folder.backups.iter().flat_map(|backup| &backup.packs);
+        on.disk().sync_folder(&self.path).map_err(disk("sync", &self.path))?;
+        let mut tables: BTreeSet<u32> = self.backups.iter().map(|backup| backup.number).collect();
+        tables.extend(self.unread.keys());
+        let listed = self.backups.iter().flat_map(|backup| &backup.packs);
         let packs: BTreeSet<u32> = listed.map(|pack| pack.number).collect();
-        for number in folder.list(&folder.path.join(TABLES), "tables")? {
+        for number in self.list(&self.path.join(TABLES), "tables")? {
             if !tables.contains(&number) {
-                let path = folder.tables_path(number);
+                let path = self.tables_path(number);
                 on.disk().remove(&path).map_err(disk("remove", &path))?;
             }
         }
-        for number in folder.list(&folder.path.join(PACKS), "pack")? {
-            if folder.unread.is_empty() && !packs.contains(&number) {
-                let path = folder.pack_path(number);
+        for number in self.list(&self.path.join(PACKS), "pack")? {
+            if self.unread.is_empty() && !packs.contains(&number) {
+                let path = self.pack_path(number);
                 on.disk().remove(&path).map_err(disk("remove", &path))?;
             }
         }
-        self.report.kept = folder.backups.len() as u64;
-        self.report.removed = removed as u64;
-        Ok(())
+        Ok(removed as u64)
     }
 }

@@ -13,9 +13,7 @@ use simulator_world::Sim;
 use tower::ServiceExt;
 
 use super::{Cluster, NEXT, long, on, run, settings, start, text};
-use crate::backup::{
-    BackupError, Folder, Report, RestoreError, Restored, Source, Writing, restore,
-};
+use crate::backup::{BackupError, Folder, Report, RestoreError, Source, Summary, Writing, restore};
 
 /// Asks a node for the first chunks, as the command does.
 async fn ask_for(router: Router, wanted: &[Needed]) -> (StatusCode, Bytes) {
@@ -70,11 +68,11 @@ async fn restore_some(
     node: u64,
     world: &World,
     accept_loss: bool,
-) -> Result<Restored, RestoreError> {
+) -> Result<Summary, RestoreError> {
     let (inner, address) = (world.clone(), sim.peer(NodeId(node)).address);
     let restoring = async move {
         let settings = settings(None);
-        let from = Source { folder: PathBuf::from("/backup"), number: None, accept_loss };
+        let from = Source { folder: PathBuf::from("/backup"), accept_loss, ..Source::default() };
         let as_whom = (NodeId(node), address.as_str());
         restore(&inner, &settings, &from, as_whom, LEVELS, |_, _| {}).await
     };

@@ -1,0 +1,205 @@
+//! `scaidrived restore`, which also lists and verifies backups without a running node.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use node_assembly::backup::{self, BackupEntry, RestoreError, Source, Summary};
+use node_assembly::socket::Integration;
+use node_assembly::{FIRST_NODE, Settings};
+use node_base::LEVELS;
+use node_os::RealWorld;
+use node_world::World;
+use serde_json::{Value, json};
+
+use crate::address::advertised;
+use crate::backup::backup_failure;
+use crate::backup_target::S3Args;
+use crate::cluster::runtime;
+use crate::input::path_parser;
+use crate::key_file;
+use crate::outcome::{Exit, Failure};
+use crate::output::{count, print_json, print_line, print_rows, size, time};
+use crate::progress::Progress;
+use crate::runtime::block_on;
+use crate::serve::start_log;
+
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    /// Backup directory, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "LOCATION", value_parser = path_parser())]
+    from: PathBuf,
+    /// Number of the backup to restore [default: the newest]
+    #[arg(long, value_name = "NUMBER")]
+    backup: Option<u32>,
+    /// File with the recovery key, for an encrypted backup
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    recovery_key_file: Option<PathBuf>,
+    /// Restore even if chunks are missing or corrupt; files that contain them stay unreadable
+    #[arg(long)]
+    accept_loss: bool,
+    /// Only list the backups
+    #[arg(long, conflicts_with_all = ["backup", "accept_loss", "verify"])]
+    list: bool,
+    /// Only read and check all data of the backup
+    #[arg(long, conflicts_with = "accept_loss")]
+    verify: bool,
+    #[command(flatten)]
+    s3: S3Args,
+}
+
+/// `flags` are those that `serve` needs.
+pub(crate) fn run(
+    settings: &Settings,
+    args: &RestoreArgs,
+    flags: &str,
+    as_json: bool,
+) -> Result<(), Failure> {
+    let target = args.s3.target(&args.from.to_string_lossy())?;
+    let source = Source {
+        folder: args.from.clone(),
+        bucket: target.endpoint.is_some().then_some(target),
+        recovery_key: args.recovery_key_file.as_deref().map(key_file::read).transpose()?,
+        number: args.backup,
+        accept_loss: args.accept_loss,
+    };
+    start_log(&settings.log)?;
+    let runtime = runtime()?;
+    block_on(&runtime, async {
+        let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
+        if args.list {
+            list(&world, &source, as_json).await
+        } else if args.verify {
+            verify(&world, &source, as_json).await
+        } else {
+            Box::pin(restore(&world, settings, &source, flags, as_json)).await
+        }
+    })
+}
+
+fn summary_json(summary: &Summary) -> Value {
+    json!({
+        "backup": summary.number,
+        "made_at_ms": summary.at_ms,
+        "chunks": summary.chunks,
+        "bytes": summary.bytes,
+        "missing_chunks": summary.missing_chunks,
+    })
+}
+
+fn summary_text(summary: &Summary) -> String {
+    let (number, made) = (summary.number, time(summary.at_ms / 1_000));
+    format!(
+        "backup {number} of {made}: {}, {}",
+        count(summary.chunks, "chunk"),
+        size(summary.bytes)
+    )
+}
+
+async fn list(world: &World, source: &Source, as_json: bool) -> Result<(), Failure> {
+    let entries = source.list(world).await.map_err(|error| backup_failure(&error))?;
+    if entries.is_empty() {
+        let message = format!("{} contains no backup", source.folder.display());
+        return Err(Failure::new(Exit::NotFound, message));
+    }
+    if as_json {
+        let document = |entry: &BackupEntry| {
+            let mut document = match &entry.summary {
+                Ok(summary) => summary_json(summary),
+                Err(error) => json!({ "backup": entry.number, "error": error.to_string() }),
+            };
+            document["key"] = json!(entry.key.map(|key| key.to_string()));
+            document
+        };
+        return print_json(&json!({ "backups": entries.iter().map(document).collect::<Vec<_>>() }));
+    }
+    let row = |entry: &BackupEntry| {
+        let key = entry.key.map_or("unencrypted".to_owned(), |key| key.to_string());
+        let (made, bytes, note) = match &entry.summary {
+            Ok(summary) => {
+                let lost = Some(summary.missing_chunks).filter(|lost| *lost > 0);
+                let note = lost.map(|lost| format!("lacks {}", count(lost, "chunk")));
+                (time(summary.at_ms / 1_000), size(summary.bytes), note.unwrap_or_default())
+            }
+            Err(error) => ("-".to_owned(), "-".to_owned(), error.to_string()),
+        };
+        vec![entry.number.to_string(), made, bytes, key, note]
+    };
+    let rows: Vec<_> = entries.iter().map(row).collect();
+    print_rows(&["BACKUP", "MADE", "SIZE", "KEY", "NOTE"], &rows)
+}
+
+async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Failure> {
+    let mut progress = Progress::counting(world, "verified", 0);
+    let verified = source.verify(world, LEVELS, |done, all| progress.show_of(done, all)).await;
+    progress.end();
+    let summary = verified.map_err(|error| backup_failure(&error))?;
+    if as_json {
+        print_json(&summary_json(&summary))?;
+    } else {
+        let verdict = if summary.missing_chunks == 0 { "intact" } else { "incomplete" };
+        print_line(&format!("Read {}. It is {verdict}.", summary_text(&summary)))?;
+    }
+    check_complete(&summary)
+}
+
+/// Fills an empty data directory from a backup: the first node of a new cluster.
+async fn restore(
+    world: &World,
+    settings: &Settings,
+    source: &Source,
+    flags: &str,
+    as_json: bool,
+) -> Result<(), Failure> {
+    let (started, address) = (world.now(), advertised(settings)?);
+    let mut progress = Progress::counting(world, "restored", 0);
+    let show = |done, all| progress.show_of(done, all);
+    let restored =
+        backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show).await;
+    progress.end();
+    let restored = restored.map_err(|error| restore_failure(&error))?;
+    let seconds = world.now().since(started).as_secs_f64();
+    let paused = Integration::ALL.map(Integration::name);
+    if as_json {
+        let home = settings.data_dirs.first().cloned().unwrap_or_default();
+        let mut document = summary_json(&restored);
+        document["node"] = json!(FIRST_NODE.0);
+        document["paused"] = json!(paused);
+        document["data_dir"] = json!(home.display().to_string());
+        document["seconds"] = json!(seconds);
+        print_json(&document)?;
+        return check_complete(&restored);
+    }
+    print_line(&format!("Restored {}, in {seconds:.1} s.", summary_text(&restored)))?;
+    print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
+    print_line(&format!("Paused until you resume them: {}.", paused.join(", ")))?;
+    print_line(&format!("  Next  scaidrived serve{flags}"))?;
+    print_line("  Then  inspect the data and, unless this is a test, run")?;
+    print_line(&format!("        scaidrived resume all{flags}"))?;
+    check_complete(&restored)
+}
+
+fn check_complete(restored: &Summary) -> Result<(), Failure> {
+    if restored.missing_chunks == 0 {
+        return Ok(());
+    }
+    let message = format!("{} missing; see the log above", count(restored.missing_chunks, "chunk"));
+    Err(Failure::new(Exit::Incomplete, message)
+        .hint("files that contain these chunks are unreadable"))
+}
+
+fn restore_failure(error: &RestoreError) -> Failure {
+    match error {
+        RestoreError::Backup(error) if error.is_damage() => backup_failure(error).hint(
+            "choose an earlier backup with --backup, or skip corrupt chunks with --accept-loss",
+        ),
+        RestoreError::Backup(error) => backup_failure(error),
+        RestoreError::NotEmpty { .. } | RestoreError::Other { .. } => {
+            Failure::because("nothing was restored", error).exit(Exit::Conflict)
+        }
+        RestoreError::TenantArchive | RestoreError::NoKey | RestoreError::Provider(_) => {
+            Failure::because("nothing was restored", error).exit(Exit::Usage)
+        }
+        error => Failure::because("the restore failed", error)
+            .hint("fix the cause and run the same command; it continues where it stopped"),
+    }
+}
