@@ -19,6 +19,10 @@
 //! | `POST /tenants` | [`NewTenant`] | [`Made`] |
 //! | `GET /tenants/deletions` | | [`TenantDeletionList`] |
 //! | `POST /tenants/deletions` | tenant, and a request unless it cancels | [`Made`] |
+//! | `POST /tenants/status` | `{tenant, is_active}` | [`Made`] |
+//! | `POST /tenant-exports`, `/tenant-imports` | as in the public API | [`TenantTransfer`] |
+//! | `GET /tenant-transfers` | | [`TenantTransferList`] |
+//! | `GET`, `DELETE /tenant-transfers/{id}` | | [`TenantTransfer`] |
 //! | `GET /partners` | | `{partners: [`[`PartnerLine`]`]}` |
 //! | `POST /partners` | [`NewPartner`] | [`Made`] |
 //! | `POST /cluster/join-token` | [`TokenWish`] | [`JoinToken`] |
@@ -57,6 +61,7 @@ mod quota;
 pub(crate) mod resume;
 mod scrub;
 pub(crate) mod status;
+pub(crate) mod transfers;
 
 use api_http::layer;
 use api_http::request::AdminCall;
@@ -78,6 +83,7 @@ pub use api_types::v1::restore::PausedIntegrations;
 pub use api_types::v1::tenant_deletions::{
     TenantDeletion, TenantDeletionList, TenantDeletionState,
 };
+pub use api_types::v1::transfers::{TenantTransfer, TenantTransferList, TransferDirection};
 pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
 pub use cluster::{ClusterLine, JoinToken, NodeLine, RepairOrder, SeatOrder, TokenWish};
 pub use keys::KeyCheck;
@@ -120,6 +126,7 @@ pub fn router(state: ApiState) -> Router {
         .route("/keys/rotate", post(order::rotate))
         .merge(keys::routes())
         .merge(backup_schedule::routes())
+        .merge(transfers::routes())
         .layer(from_fn_with_state(layer::LayerState::json(&state), layer::around))
         .layer(Extension(AdminCall))
         .with_state(state)

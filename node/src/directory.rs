@@ -148,6 +148,8 @@ pub(crate) enum TenantCommand {
         at: At,
     },
     #[command(flatten)]
+    Transfer(Box<crate::transfer::TransferCommand>),
+    #[command(flatten)]
     Deletion(crate::tenant_deletion::DeletionCommand),
 }
 
@@ -260,6 +262,7 @@ pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
             report(at, &made, &format!("Created the tenant {name}."), &[("Id", Some(&made.id))])
         }
         TenantCommand::Deletion(command) => crate::tenant_deletion::run(command),
+        TenantCommand::Transfer(command) => crate::transfer::run(command),
         TenantCommand::List { at } => {
             let Tenants { tenants } = at.ask("GET", "/tenants", None)?;
             if at.json {

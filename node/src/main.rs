@@ -40,6 +40,7 @@ mod settings;
 mod socket;
 mod status;
 mod tenant_deletion;
+mod transfer;
 mod web;
 
 use std::process::ExitCode;

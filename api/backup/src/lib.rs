@@ -11,6 +11,7 @@ mod schedule;
 mod service;
 mod target;
 mod targets;
+pub mod transfer;
 
 use std::sync::Arc;
 
@@ -30,6 +31,7 @@ pub use targets::Targets;
 impl Backups {
     /// Returns the workers of this package's jobs.
     pub fn workers(&self) -> Vec<Arc<dyn Worker>> {
-        vec![Arc::new(schedule::BackupWorker(self.clone()))]
+        let [export, import] = transfer::workers(self);
+        vec![export, import, Arc::new(schedule::BackupWorker(self.clone()))]
     }
 }

@@ -3,12 +3,10 @@
 use api_backup::{ScheduleStatus, SnapshotEntry, Targets};
 use api_http::error::ApiError;
 use api_ops::meta::table::backup::{self as row, BackupPolicy, RunKind, VerificationMode};
-use api_ops::meta::table::job::JobState;
 use api_types::Time;
 use api_types::v1::backups::{
     BackupRun, BackupRunKind, BackupSchedule, BackupSnapshot, BackupStatus, BackupVerification,
 };
-use api_types::v1::jobs::JobStatus;
 
 pub(crate) fn policy(schedule: &BackupSchedule) -> Result<BackupPolicy, ApiError> {
     let minute_of_day = minute_of_day(schedule.time_of_day.as_deref().unwrap_or("02:00"));
@@ -75,13 +73,7 @@ pub(crate) fn run(run: row::BackupRun) -> BackupRun {
     BackupRun {
         id: run.job.to_string(),
         kind,
-        state: match run.state {
-            JobState::Queued => JobStatus::Queued,
-            JobState::Running => JobStatus::Running,
-            JobState::Succeeded => JobStatus::Succeeded,
-            JobState::Failed => JobStatus::Failed,
-            JobState::Cancelled => JobStatus::Cancelled,
-        },
+        state: super::job::status(run.state),
         error: run.error,
         node: run.node.map(|node| node.0),
         started_at: Time(run.started_at),

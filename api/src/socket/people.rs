@@ -389,7 +389,10 @@ pub(super) async fn add_tenant(
     Ok(Json(Made { id: id.to_string() }))
 }
 
-async fn partner(state: &ApiState, named: Option<String>) -> Result<PartnerId, ApiError> {
+pub(super) async fn partner(
+    state: &ApiState,
+    named: Option<String>,
+) -> Result<PartnerId, ApiError> {
     let missing = named.as_deref().map(|name| unknown("partner", name));
     let look = move |tables: &dyn Reader| {
         let Some(named) = named else {

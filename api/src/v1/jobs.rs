@@ -85,16 +85,6 @@ pub(super) fn respond(execution: Execution<impl IntoResponse>) -> Response {
     }
 }
 
-const fn status(state: JobState) -> JobStatus {
-    match state {
-        JobState::Queued => JobStatus::Queued,
-        JobState::Running => JobStatus::Running,
-        JobState::Succeeded => JobStatus::Succeeded,
-        JobState::Failed => JobStatus::Failed,
-        JobState::Cancelled => JobStatus::Cancelled,
-    }
-}
-
 const fn state(status: JobStatus) -> JobState {
     match status {
         JobStatus::Queued => JobState::Queued,
@@ -120,7 +110,7 @@ pub(super) fn present(id: JobId, row: JobRow) -> Job {
     Job {
         id: id.to_string(),
         kind: row.kind,
-        status: status(row.state),
+        status: crate::present::job::status(row.state),
         tenant_id: row.tenant.map(|tenant| tenant.to_string()),
         created_by: row.owner.map(|user| user.to_string()),
         progress: JobProgress { done: row.progress.done, total: row.progress.total },

@@ -59,6 +59,7 @@ mod tenant_sign_in;
 mod tenants;
 mod thumbnails;
 mod transfer;
+mod transfers;
 pub mod trash;
 mod unreadable;
 mod upload_form;
@@ -110,6 +111,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(legal_holds::routes())
         .merge(retention::routes())
         .merge(offboarding::routes())
+        .merge(transfers::routes())
         .merge(restores::routes())
         .merge(folders::routes())
         .merge(files::routes())

@@ -53,6 +53,7 @@ pub mod sign_in;
 pub mod sync;
 pub mod tenant_deletions;
 pub mod tenant_policies;
+pub mod transfers;
 pub mod unreadable;
 pub mod uploads;
 pub mod users;

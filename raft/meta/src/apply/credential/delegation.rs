@@ -139,6 +139,8 @@ fn delegation(
             let scopes = vec![Scope::AdminAll, Scope::FilesWrite];
             Some(Delegation { scopes, role: None, lifetime: Lifetime::Unlimited })
         }
+        // An archive holds a tenant's files and credentials.
+        Command::Transfer(_) => Some(administrator()),
         // Embedding providers receive the text of files, and content rules report what it matches.
         Command::Vectorization(_)
         | Command::ContentRule(

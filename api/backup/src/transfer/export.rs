@@ -1,0 +1,149 @@
+//! Writes one snapshot of a tenant. A repeated attempt reuses the content in the archive.
+
+use api_ops::{Call, OpError};
+use node_base::crypto::SecretKey;
+use node_base::{Duration, TenantId};
+use raft_meta::backup_target::StoredTarget;
+use raft_meta::command::LeaseStatus;
+use raft_meta::command::transfer::{FinishExport, StartExport};
+use raft_meta::outcome::Noun;
+use raft_meta::query::directory;
+use raft_meta::query::transfer::TransferView;
+use raft_meta::table::people::Standing;
+use raft_meta::table::transfer::TransferSummary;
+use raft_meta::{Refusal, archive};
+
+use super::{Attempt, Transfers, note_unreadable, refusal, secrets_key};
+use crate::error::Result;
+use crate::{BackupTarget, Repository, Retention, SnapshotWriter, Verification};
+
+/// How long garbage collection waits for an export whose node has stopped.
+const HOLD_SECONDS: u32 = 180;
+const HOLD_RENEWAL: Duration = Duration::from_secs(30);
+/// An import may still read an older one.
+const SNAPSHOTS_KEPT: u32 = 3;
+
+impl Transfers<'_> {
+    /// Starts an export.
+    ///
+    /// # Errors
+    /// If the target cannot be written, or holds anything but this tenant's archive for this key.
+    pub async fn export(
+        self,
+        call: Option<&Call>,
+        tenant: TenantId,
+        target: &BackupTarget,
+        key: &SecretKey,
+    ) -> Result<TransferView, OpError> {
+        let (ops, targets) = (&self.0.ops, &self.0.targets);
+        self.0.authorize(call).await?;
+        let row = ops.read_linearizable(move |tables| directory::tenant(tables, tenant)).await?;
+        row.ok_or(Refusal::NotFound(Noun::Tenant))?;
+        if ops.keys().root_by_fingerprint(key.fingerprint()).await?.is_some() {
+            let rule = "is a recovery key of this cluster; an export needs a key of its own";
+            return Err(refusal("key", rule).into());
+        }
+        let access = self.seal(target, key).await?;
+        let target = targets.open(&access.target).await?;
+        Repository::probe(&target, targets.owner(Some(tenant)).await?).await?;
+        if Repository::fingerprints(&target).await?.iter().any(|it| *it != key.fingerprint()) {
+            let rule = "is not the key of this archive; use that key, or an empty location";
+            return Err(refusal("key", rule).into());
+        }
+        self.get(None, self.0.propose(call, StartExport { tenant, access }).await?).await
+    }
+}
+
+impl Attempt<'_> {
+    pub(super) async fn export(&mut self, target: &StoredTarget) -> Result<LeaseStatus> {
+        let (ops, targets) = (&self.backups.ops, &self.backups.targets);
+        let owner = targets.owner(Some(self.view.transfer.tenant)).await?;
+        if !Repository::is_claimed(&targets.open(target).await?, owner).await? {
+            let rule = "the archive's location must be the same storage on every node";
+            return Err(refusal("target", rule));
+        }
+        let mut writer = Box::pin(self.repository.begin(owner, Verification::None)).await?;
+        let hold = ops.backup().hold(None, HOLD_SECONDS).await?;
+        let renew = async {
+            loop {
+                targets.world.sleep(HOLD_RENEWAL).await;
+                if let Err(error @ OpError::Refused(_)) =
+                    ops.backup().hold(Some(hold), HOLD_SECONDS).await
+                {
+                    return error;
+                }
+            }
+        };
+        let copied = tokio::select! {
+            biased;
+            copied = Box::pin(self.copy(&mut writer)) => copied,
+            error = renew => Err(error.into()),
+        };
+        // The hold also ends by itself.
+        let _ = ops.backup().hold(Some(hold), 0).await;
+        let (rows, notes) = match copied {
+            Ok(copied) => copied,
+            Err(error) => {
+                Box::pin(writer.abort()).await;
+                return Err(error);
+            }
+        };
+        let info = Box::pin(writer.finish()).await?;
+        let retention = Retention { last: SNAPSHOTS_KEPT, ..Retention::default() };
+        if let Err(error) = Box::pin(self.repository.prune(owner, retention)).await {
+            tracing::warn!(%error, "cannot remove old snapshots from a tenant archive");
+        }
+        let summary = TransferSummary {
+            snapshot: info.number,
+            rows,
+            chunks: info.chunks,
+            bytes: info.chunk_bytes,
+            copied_bytes: info.copied_bytes,
+            notes,
+        };
+        Ok(ops.propose_as_node(FinishExport { lease: self.job.lease, summary }).await?)
+    }
+
+    /// Returns the number of rows, and notes for the operator.
+    async fn copy(&mut self, writer: &mut SnapshotWriter) -> Result<(u64, Vec<String>)> {
+        let copied = self.copy_rows(writer).await?;
+        while Box::pin(writer.copy_chunks(&self.job.ops)).await? {
+            let info = *writer.info();
+            self.report(info.done_bytes, info.chunk_bytes, Vec::new()).await?;
+        }
+        let advice = "upload the damaged files again or delete them permanently";
+        match writer.info().lost_chunks {
+            0 => Ok(copied),
+            lost => Err(refusal("tenant", format!("the tenant has {lost} lost chunks; {advice}"))),
+        }
+    }
+
+    async fn copy_rows(&self, writer: &mut SnapshotWriter) -> Result<(u64, Vec<String>)> {
+        let (tenant, secrets) = (self.view.transfer.tenant, &self.backups.targets.secrets);
+        let mut tables = self.job.ops.backup().copy_tables().await?;
+        let row = tables.read(move |tables| directory::tenant(tables, tenant)).await?;
+        let row = row.ok_or_else(|| refusal("tenant", "the tenant has been deleted"))?;
+        let (mut count, mut bytes, mut unreadable) = (0, 0, 0);
+        for mut range in archive::ranges(tenant) {
+            loop {
+                let mut rows;
+                (rows, range) =
+                    tables.read(|it| Ok((archive::page(it, &mut range)?, range))).await?;
+                if rows.is_empty() {
+                    break;
+                }
+                count += rows.len() as u64;
+                bytes += rows.iter().map(|row| (row.0.len() + row.1.len()) as u64).sum::<u64>();
+                if bytes > archive::METADATA_MAX {
+                    return Err(archive::ArchiveError::TooLarge.into());
+                }
+                unreadable +=
+                    secrets.reseal(tenant, &mut rows, None, Some(secrets_key(&self.key))).await?;
+                Box::pin(writer.add_rows(rows)).await?;
+            }
+        }
+        let active = "The tenant is active. To move it, suspend it and export it again.";
+        let active = (row.standing == Standing::Active).then(|| active.to_owned());
+        Ok((count, note_unreadable(unreadable).into_iter().chain(active).collect()))
+    }
+}

@@ -1,0 +1,199 @@
+//! Jobs that export a tenant to an archive, and import one from an archive or a cluster's backup.
+//!
+//! `raft_meta::archive` decides what an archive holds and checks it.
+
+mod export;
+mod import;
+
+use std::sync::Arc;
+
+use api_ops::jobs::{HeldJob, Worker};
+use api_ops::secrets::UnsealError;
+use api_ops::{Call, OpError};
+use futures_util::future::BoxFuture;
+use node_base::JobId;
+use node_base::crypto::{KeyFingerprint, SecretKey};
+use raft_meta::Refusal;
+use raft_meta::archive::ArchiveError;
+use raft_meta::command::transfer::{Cancel, EXPORT_JOB, IMPORT_JOB};
+use raft_meta::command::{JobReport, LeaseStatus};
+use raft_meta::outcome::{Invalid, Noun};
+use raft_meta::query::transfer::{self as query, TransferView};
+use raft_meta::table::job::Progress;
+use raft_meta::table::transfer::{ArchiveAccess, WrappedKey};
+use tokio::sync::Semaphore;
+
+use crate::error::Result;
+use crate::service::Backups;
+use crate::{BackupTarget, Repository, RepositoryError, RepositoryKey};
+
+pub use import::ImportRequest;
+
+const KEY_PURPOSE: &str = "tenant archive key";
+
+fn refusal(field: &str, message: impl ToString) -> RepositoryError {
+    OpError::from(Refusal::invalid(field, Invalid::Rule(message.to_string()))).into()
+}
+
+impl From<ArchiveError> for RepositoryError {
+    fn from(error: ArchiveError) -> Self {
+        refusal("target", error)
+    }
+}
+
+/// Returns the key that seals a tenant's stored secrets inside an archive.
+fn secrets_key(key: &RepositoryKey) -> [u8; 32] {
+    *key.secret.derive("tenant archive secrets", &[]).expose()
+}
+
+fn note_unreadable(secrets: u64) -> Option<String> {
+    let text = "Stored passwords, keys and second factors that could not be decrypted";
+    (secrets > 0).then(|| format!("{text}: {secrets}"))
+}
+
+/// Exports and imports. A `call` must be a super administrator's; `None` is the admin socket.
+#[derive(Clone, Copy)]
+pub struct Transfers<'a>(pub &'a Backups);
+
+impl Transfers<'_> {
+    /// # Errors
+    /// If there is no such transfer.
+    pub async fn get(self, call: Option<&Call>, id: JobId) -> Result<TransferView, OpError> {
+        self.0.authorize(call).await?;
+        let view = self.0.ops.read_linearizable(move |tables| query::get(tables, id)).await?;
+        Ok(view.ok_or(Refusal::NotFound(Noun::Job))?)
+    }
+
+    /// # Errors
+    /// If the cluster is unavailable.
+    pub async fn list(self, call: Option<&Call>) -> Result<Vec<TransferView>, OpError> {
+        self.0.authorize(call).await?;
+        self.0.ops.read_linearizable(query::list).await
+    }
+
+    /// Cancels a transfer for the admin socket.
+    ///
+    /// # Errors
+    /// If there is no such transfer.
+    pub async fn cancel(self, job: JobId) -> Result<TransferView, OpError> {
+        self.0.ops.propose_as_node(Cancel { job }).await?;
+        self.get(None, job).await
+    }
+
+    async fn seal(self, target: &BackupTarget, key: &SecretKey) -> Result<Box<ArchiveAccess>> {
+        let (targets, target) = (&self.0.targets, self.0.seal_target(target, None).await?);
+        let RepositoryKey { fingerprint, secret } = RepositoryKey::new(key);
+        let text = format!("{} {}", u64::from_be_bytes(fingerprint.0), secret.to_text());
+        let key = match self.0.ops.keys().root().await? {
+            Some(root) => {
+                let salt = targets.world.random().to_be_bytes();
+                let sealed = root.derive(KEY_PURPOSE, &[]).seal(salt, &[], text.as_bytes());
+                WrappedKey::Root(root.fingerprint(), sealed)
+            }
+            None => WrappedKey::Secret(targets.secrets.seal(0.into(), KEY_PURPOSE, &text).await?),
+        };
+        Ok(Box::new(ArchiveAccess { target, key }))
+    }
+
+    async fn open(self, access: &ArchiveAccess) -> Result<(Repository, RepositoryKey)> {
+        let targets = &self.0.targets;
+        let text = match &access.key {
+            WrappedKey::Root(fingerprint, sealed) => {
+                let root = self.0.ops.keys().root_by_fingerprint(*fingerprint).await?;
+                let bytes = root.and_then(|it| it.derive(KEY_PURPOSE, &[]).open(&[], sealed).ok());
+                bytes.and_then(|bytes| String::from_utf8(bytes).ok())
+            }
+            WrappedKey::Secret(sealed) => {
+                match targets.secrets.unseal(0.into(), KEY_PURPOSE, sealed).await {
+                    Err(UnsealError::Op(error)) => return Err(error.into()),
+                    text => text.ok(),
+                }
+            }
+        };
+        let key = text.and_then(|text| {
+            let (fingerprint, secret) = text.split_once(' ')?;
+            let fingerprint = KeyFingerprint(fingerprint.parse::<u64>().ok()?.to_be_bytes());
+            Some(RepositoryKey {
+                fingerprint,
+                secret: SecretKey::from_text(secret.as_bytes()).ok()?,
+            })
+        });
+        let key = key.ok_or_else(|| refusal("key", UnsealError::WrongKey))?;
+        let target = targets.open(&access.target).await?;
+        Ok((Repository::open(target, vec![key.clone()]).await?, key))
+    }
+}
+
+/// One attempt at a job.
+struct Attempt<'a> {
+    backups: &'a Backups,
+    job: &'a HeldJob,
+    view: TransferView,
+    repository: Repository,
+    key: RepositoryKey,
+}
+
+impl Attempt<'_> {
+    /// Reports only new progress, because a report resets the count of failed attempts.
+    async fn report(&mut self, done: u64, total: u64, checkpoint: Vec<u8>) -> Result<()> {
+        let (job, progress) = (&mut self.view.job, Progress { done, total: Some(total) });
+        if done > job.progress.done || job.progress.total.is_none() || checkpoint != job.checkpoint
+        {
+            (job.progress, job.checkpoint) = (progress, checkpoint.clone());
+            self.job.report(JobReport::Checkpoint { checkpoint, progress }).await?;
+        }
+        Ok(())
+    }
+}
+
+struct TransferWorker {
+    backups: Backups,
+    kind: &'static str,
+    /// One import at a time holds its rows in memory.
+    memory: Semaphore,
+}
+
+impl TransferWorker {
+    async fn attempt(&self, job: &HeldJob) -> Result<LeaseStatus> {
+        let backups = &self.backups;
+        let view = Transfers(backups).get(None, job.lease.job).await?;
+        let Some(access) = &view.transfer.access else { return Ok(LeaseStatus::Released) };
+        let (repository, key) = Transfers(backups).open(access).await?;
+        let stored = access.target.clone();
+        let mut attempt = Attempt { backups, job, view, repository, key };
+        match attempt.view.transfer.import {
+            Some(options) => Box::pin(attempt.import(options.snapshot, &self.memory)).await,
+            None => Box::pin(attempt.export(&stored)).await,
+        }
+    }
+}
+
+impl Worker for TransferWorker {
+    fn kind(&self) -> &'static str {
+        self.kind
+    }
+
+    /// The step lasts as long as the job. The runner drops it when the job is cancelled.
+    fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
+        Box::pin(async move {
+            let (is_retryable, message) = match Box::pin(self.attempt(job)).await {
+                Ok(status) => return Ok(status),
+                Err(RepositoryError::Cluster(error)) => match error {
+                    OpError::Refused(Refusal::Invalid { reason, .. }) => {
+                        (false, reason.to_string())
+                    }
+                    error => return Err(error),
+                },
+                Err(error) => (error.is_transient(), error.to_string()),
+            };
+            tracing::warn!(job = %job.lease.job, kind = self.kind, error = message, "a job step failed");
+            job.report(JobReport::Failed { message, is_retryable }).await
+        })
+    }
+}
+
+pub(crate) fn workers(backups: &Backups) -> [Arc<dyn Worker>; 2] {
+    [EXPORT_JOB, IMPORT_JOB].map(|kind| {
+        Arc::new(TransferWorker { backups: backups.clone(), kind, memory: Semaphore::new(1) }) as _
+    })
+}

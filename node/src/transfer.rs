@@ -1,0 +1,233 @@
+//! The `scaidrived tenant` commands that move a tenant between clusters.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use node_assembly::socket::{
+    JobStatus, Made, TenantTransfer, TenantTransferList, TransferDirection,
+};
+use node_base::{Duration, JobId};
+use node_os::RealWorld;
+use serde_json::json;
+
+use crate::backup_target::S3Args;
+use crate::cluster::runtime;
+use crate::input::path_parser;
+use crate::key_file;
+use crate::outcome::{Exit, Failure};
+use crate::output::{json_name, note, print_json, print_line, print_lines, print_rows, size};
+use crate::progress::Progress;
+use crate::runtime::block_on;
+use crate::socket::At;
+
+const POLL_PAUSE: Duration = Duration::from_millis(200);
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TransferCommand {
+    /// Block all access to a tenant, for example before its last export
+    #[command(after_help = "Example:\n  scaidrived tenant suspend blue")]
+    Suspend(TenantArgs),
+    /// End a tenant's suspension
+    #[command(after_help = "Example:\n  scaidrived tenant activate blue")]
+    Activate(TenantArgs),
+    /// Write a tenant to an encrypted archive; a repeated export copies only new content
+    #[command(after_help = "\
+Example:
+  scaidrived tenant export blue --to /mnt/move/blue --key-file blue.key")]
+    Export(ExportArgs),
+    /// Add a tenant from an archive, or from a backup of a cluster
+    #[command(after_help = "\
+Examples:
+  scaidrived tenant import --from /mnt/move/blue --key-file blue.key --activate
+  scaidrived tenant import blue --from /mnt/backup --key-file recovery.key")]
+    Import(ImportArgs),
+    /// List exports and imports, or wait for one or cancel it
+    #[command(after_help = "Example:\n  scaidrived tenant transfers")]
+    Transfers {
+        /// Wait until this job has ended
+        #[arg(long, value_name = "JOB", conflicts_with = "cancel")]
+        wait: Option<JobId>,
+        /// Cancel this job. What an import has stored is purged
+        #[arg(long, value_name = "JOB")]
+        cancel: Option<JobId>,
+        #[command(flatten)]
+        at: At,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TenantArgs {
+    /// The tenant, by name or id
+    tenant: String,
+    #[command(flatten)]
+    at: At,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ExportArgs {
+    /// The tenant, by name or id
+    tenant: String,
+    /// A directory that all nodes share, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "LOCATION")]
+    to: String,
+    /// File with the export key; it is created if it does not exist
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    key_file: PathBuf,
+    /// Return once the job has started
+    #[arg(long)]
+    no_wait: bool,
+    #[command(flatten)]
+    s3: S3Args,
+    #[command(flatten)]
+    at: At,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ImportArgs {
+    /// The tenant, by name or id; required if a backup holds several
+    tenant: Option<String>,
+    /// A directory that all nodes share, or s3://BUCKET/PREFIX
+    #[arg(long, value_name = "LOCATION")]
+    from: String,
+    /// File with the export key, or with the recovery key of a backup
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
+    key_file: PathBuf,
+    /// The snapshot or backup to import [default: the newest]
+    #[arg(long, value_name = "NUMBER", conflicts_with = "follow")]
+    snapshot: Option<u32>,
+    /// Copy the content now, and finish when the tenant is exported while suspended
+    #[arg(long)]
+    follow: bool,
+    /// Activate a tenant that was exported while suspended
+    #[arg(long)]
+    activate: bool,
+    /// Give the tenant another name
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    /// The partner that manages it, by name or id [default: the cluster's first partner]
+    #[arg(long, value_name = "PARTNER")]
+    partner: Option<String>,
+    /// Return once the job has started
+    #[arg(long)]
+    no_wait: bool,
+    #[command(flatten)]
+    s3: S3Args,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(crate) fn run(command: &TransferCommand) -> Result<(), Failure> {
+    match command {
+        TransferCommand::Suspend(args) => set_status(args, false),
+        TransferCommand::Activate(args) => set_status(args, true),
+        TransferCommand::Export(args) => export(args),
+        TransferCommand::Import(args) => import(args),
+        TransferCommand::Transfers { wait: Some(job), at, .. } => wait(at, &job.to_string()),
+        TransferCommand::Transfers { cancel: Some(job), at, .. } => {
+            report(at, &at.ask("DELETE", &format!("/tenant-transfers/{job}"), None)?)
+        }
+        TransferCommand::Transfers { at, .. } => list(at),
+    }
+}
+
+fn set_status(TenantArgs { tenant, at }: &TenantArgs, is_active: bool) -> Result<(), Failure> {
+    let request = json!({ "tenant": tenant, "is_active": is_active });
+    let changed: Made = at.ask("POST", "/tenants/status", Some(request))?;
+    let status = if is_active { "active" } else { "suspended" };
+    if at.json { print_json(&changed) } else { print_line(&format!("{tenant} is {status}.")) }
+}
+
+fn export(
+    ExportArgs { tenant, to, key_file, no_wait, s3, at }: &ExportArgs,
+) -> Result<(), Failure> {
+    let target = s3.target(to)?;
+    let key = key_file::create(key_file, &at.data_dirs()?, "ScaiDrive export key")?.to_text();
+    let request = json!({ "tenant_id": tenant, "target": target, "key": key });
+    let started: TenantTransfer = at.ask("POST", "/tenant-exports", Some(request))?;
+    note(&format!("Keep {}: the archive cannot be read without it.", key_file.display()));
+    if *no_wait { report(at, &started) } else { wait(at, &started.job_id) }
+}
+
+fn import(args: &ImportArgs) -> Result<(), Failure> {
+    let request = json!({
+        "target": args.s3.target(&args.from)?,
+        "key": key_file::read(&args.key_file)?.to_text(),
+        "tenant": args.tenant,
+        "snapshot": args.snapshot,
+        "partner_id": args.partner,
+        "name": args.name,
+        "activate": args.activate,
+        "follow": args.follow,
+    });
+    let started: TenantTransfer = args.at.ask("POST", "/tenant-imports", Some(request))?;
+    if args.no_wait { report(&args.at, &started) } else { wait(&args.at, &started.job_id) }
+}
+
+fn wait(at: &At, job: &str) -> Result<(), Failure> {
+    let (runtime, path) = (runtime()?, format!("/tenant-transfers/{job}"));
+    let again = format!("wait again with `scaidrived tenant transfers --wait {job}{}`", at.typed());
+    let transfer = block_on(&runtime, async {
+        let world = RealWorld::client(runtime.handle());
+        let (mut progress, mut shown) = (Progress::new(&world, "copied", 0), None);
+        loop {
+            let transfer: TenantTransfer = match at.ask_now("GET", &path, None).await {
+                Err(failure) if failure.is_passing() => return Err(failure.hint(again)),
+                response => response?,
+            };
+            if transfer.state.is_final() {
+                return Ok(transfer);
+            }
+            let is_ready = transfer.follow && transfer.total == Some(transfer.done);
+            let ready =
+                "The content is copied. The import ends with an export of the suspended tenant.";
+            let retry = transfer.error.map(|error| format!("Retrying: {error}"));
+            let remark = retry.or(is_ready.then(|| ready.to_owned()));
+            match remark {
+                Some(remark) if shown.as_ref() != Some(&remark) => {
+                    progress.remark(shown.insert(remark))
+                }
+                Some(_) => {}
+                None => progress.show_of(transfer.done, transfer.total.unwrap_or(0)),
+            }
+            world.sleep(POLL_PAUSE).await;
+        }
+    })?;
+    let (direction, error) = (json_name(&transfer.direction), transfer.error.as_deref());
+    let message = match transfer.state {
+        JobStatus::Succeeded => return report(at, &transfer),
+        JobStatus::Cancelled => format!("the {direction} was cancelled"),
+        _ => format!("the {direction} failed: {}", error.unwrap_or_default()),
+    };
+    Err(Failure::new(Exit::Failed, message))
+}
+
+fn report(at: &At, transfer: &TenantTransfer) -> Result<(), Failure> {
+    if at.json {
+        return print_json(transfer);
+    }
+    let TenantTransfer { job_id, tenant_name: name, location, .. } = transfer;
+    let Some(snapshot) = transfer.snapshot else {
+        let (direction, state) = (json_name(&transfer.direction), json_name(&transfer.state));
+        return print_line(&format!("The {direction} of {name} is {job_id}: {state}."));
+    };
+    let action = match transfer.direction {
+        TransferDirection::Export => format!("Exported {name} to"),
+        TransferDirection::Import => format!("Imported {name} from"),
+    };
+    let (bytes, copied) = (size(transfer.bytes), size(transfer.copied_bytes));
+    print_line(&format!("{action} snapshot {snapshot} of {location}: {bytes}, {copied} new."))?;
+    print_lines(&transfer.notes)
+}
+
+fn list(at: &At) -> Result<(), Failure> {
+    let TenantTransferList { transfers } = at.ask("GET", "/tenant-transfers", None)?;
+    if at.json {
+        return print_json(&transfers);
+    }
+    let rows = transfers.into_iter().map(|it| {
+        let done = format!("{} of {}", size(it.done), it.total.map_or("?".to_owned(), size));
+        let (direction, state) = (json_name(&it.direction), json_name(&it.state));
+        vec![it.job_id, direction, it.tenant_name, state, done, it.error.unwrap_or_default()]
+    });
+    print_rows(&["JOB", "KIND", "TENANT", "STATE", "COPIED", "ERROR"], &rows.collect::<Vec<_>>())
+}
