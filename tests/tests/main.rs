@@ -15,6 +15,7 @@ mod client;
 mod cluster;
 mod compliance;
 mod connectors;
+mod conversion;
 mod dav;
 mod deployment;
 mod desktop;

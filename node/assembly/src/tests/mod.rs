@@ -1,6 +1,7 @@
 //! Whole nodes in pretend worlds, asked through their routers.
 
 mod backups;
+mod conversion;
 mod first_starts;
 mod levels;
 mod recoveries;
@@ -19,6 +20,8 @@ use tower::ServiceExt;
 
 use crate::{Addresses, JoinSettings, Node, Settings, StartError};
 
+const KEY_FILE: &str = "/encryption.key";
+
 fn settings(join: Option<JoinSettings>) -> Settings {
     let raft = raft::Settings {
         probe_ms: 200,
@@ -28,7 +31,15 @@ fn settings(join: Option<JoinSettings>) -> Settings {
         out_after_ms: 20_000,
         ..raft::Settings::default()
     };
-    Settings { data_dirs: vec![PathBuf::from("/data")], join, raft, ..Settings::default() }
+    let key_file = Some(KEY_FILE.into());
+    let encryption = api_ops::keys::EncryptionSettings { key_file, ..Default::default() };
+    Settings {
+        data_dirs: vec![PathBuf::from("/data")],
+        join,
+        raft,
+        encryption,
+        ..Settings::default()
+    }
 }
 
 /// What the next version knows.
@@ -65,6 +76,15 @@ fn begin_start(
     join: Option<JoinSettings>,
     levels: Levels,
 ) -> (World, Task<Result<Node, StartError>>) {
+    begin_start_with(sim, node, settings(join), levels)
+}
+
+fn begin_start_with(
+    sim: &Sim,
+    node: u64,
+    settings: Settings,
+    levels: Levels,
+) -> (World, Task<Result<Node, StartError>>) {
     let world = sim.world(NodeId(node));
     let addresses = Addresses {
         node: NodeId(node),
@@ -73,7 +93,7 @@ fn begin_start(
     };
     let inner = world.clone();
     let release = Release { version: format!("{}.0", levels.newest), levels };
-    let start = async move { Node::start(inner, &settings(join), addresses, release).await };
+    let start = async move { Node::start(inner, &settings, addresses, release).await };
     let start = world.spawn(start);
     (world, start)
 }
