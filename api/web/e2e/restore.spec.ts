@@ -9,14 +9,14 @@ test('a restored cluster is resumed from its banner', async ({ page, startNode, 
   await admin.signIn(page, '/admin/users');
   const banner = page.getByRole('region', { name: 'Paused after a restore' });
   await expect(banner).toContainText(
-    'Paused: connectors, webhooks, SIEM forwarding, mail, directory sync.',
+    'Paused: connectors, webhooks, SIEM forwarding, mail, directory sync, backups.',
   );
   await checkScreen(page, 'admin-paused');
 
   await button(page, 'Resume mail').click();
   await submit(dialog(page, 'Resume mail'), 'Resume');
   await expect(banner).toContainText(
-    'Paused: connectors, webhooks, SIEM forwarding, directory sync.',
+    'Paused: connectors, webhooks, SIEM forwarding, directory sync, backups.',
   );
   await button(page, 'Resume all').click();
   await submit(dialog(page, 'Resume all'), 'Resume');

@@ -9,6 +9,7 @@ import { EmptyState } from '../components/States';
 import { adminText as text } from '../messages';
 import { NotFound } from '../shell/Routes';
 import { Audit } from './Audit';
+import { Backups } from './backups/Backups';
 import { Budgets } from './Budgets';
 import { Cluster } from './Cluster';
 import { Connectors } from './connectors/Connectors';
@@ -53,6 +54,7 @@ const VIEWS: Record<PageName, ComponentType> = {
   jobs: Jobs,
   tenants: Tenants,
   partners: Partners,
+  backups: Backups,
   cluster: Cluster,
   encryption: Encryption,
 };

@@ -1,5 +1,6 @@
 import {
   adminText as text,
+  backupsText,
   clusterText,
   connectorsText,
   contentRulesText,
@@ -36,6 +37,7 @@ const PAGES = [
   ['system', 'jobs', text.jobs.title, 'tenant_admin'],
   ['platform', 'tenants', text.tenants.title, 'partner_admin'],
   ['platform', 'partners', text.partners.title, 'super_admin'],
+  ['platform', 'backups', backupsText.title, 'super_admin'],
   ['platform', 'cluster', clusterText.title, 'super_admin'],
   ['platform', 'encryption', encryptionText.title, 'super_admin'],
 ] as const;

@@ -2,7 +2,7 @@
 
 import { api, fetchAll, type Schemas, unwrap } from '../../api/client';
 import { formatBytes } from '../../format';
-import { overviewText as text } from '../../messages';
+import { backupsText, overviewText as text } from '../../messages';
 import { fetchClusterHealth } from '../Cluster';
 import { fetchConnectors } from '../connectors/model';
 import type { PageName } from '../pages';
@@ -137,6 +137,15 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
     return [
       counted(text.tenantsSuspended, suspended),
       me.admin_role === 'partner_admin' && all.length <= 1 && setup(text.addTenants),
+    ];
+  },
+
+  async backups() {
+    const { schedule, next_run_at, error } = await unwrap(api.GET('/api/v1/cluster/backups'));
+    if (!schedule) return [setup(backupsText.noneHint)];
+    return [
+      !!error && danger(backupsText.failed, error),
+      !next_run_at && warning(backupsText.pausedWarning),
     ];
   },
 

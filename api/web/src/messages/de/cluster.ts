@@ -13,6 +13,7 @@ export const clusterText = {
       forwarding: 'SIEM-Weiterleitung',
       mail: 'E-Mail',
       directory: 'Verzeichnisabgleich',
+      backups: 'Sicherungen',
     },
     summary: (kinds: string[]) =>
       'Dieser Cluster wurde aus einem Backup wiederhergestellt. Pausiert: ' +

@@ -12,6 +12,7 @@ export const clusterText = {
       forwarding: 'SIEM forwarding',
       mail: 'mail',
       directory: 'directory sync',
+      backups: 'backups',
     } as Record<string, string>,
     summary: (kinds: string[]) =>
       `This cluster was restored from a backup. Paused: ${kinds.join(', ')}.`,

@@ -13,6 +13,7 @@ export const clusterText = {
       forwarding: 'reenvío a SIEM',
       mail: 'correo',
       directory: 'sincronización del directorio',
+      backups: 'copias de seguridad',
     },
     summary: (kinds: string[]) =>
       `Este clúster se restauró desde una copia de seguridad. En pausa: ${kinds.join(', ')}.`,

@@ -13,6 +13,7 @@ export const clusterText = {
       forwarding: 'transfert SIEM',
       mail: 'e-mails',
       directory: 'synchro de l’annuaire',
+      backups: 'sauvegardes',
     },
     summary: (kinds: string[]) =>
       `Ce cluster a été restauré depuis une sauvegarde. En pause\u00a0: ${kinds.join(', ')}.`,

@@ -13,6 +13,7 @@ export const clusterText = {
       forwarding: 'Doorsturen naar SIEM',
       mail: 'E-mail',
       directory: 'Directorysync',
+      backups: 'back-ups',
     },
     summary: (kinds: string[]) =>
       `Dit cluster is hersteld uit een back-up. Gepauzeerd: ${kinds.join(', ')}.`,
