@@ -49,6 +49,7 @@
 
 mod account_links;
 mod backup;
+pub(crate) mod backup_restores;
 pub(crate) mod backup_schedule;
 pub(crate) mod cluster;
 pub(crate) mod deletion;
@@ -73,6 +74,9 @@ use crate::state::ApiState;
 
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::v1::account_links::{AccountLink, LinkedAccounts};
+pub use api_types::v1::backup_restores::{
+    BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
+};
 pub use api_types::v1::backups::{
     BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus,
 };
@@ -119,6 +123,9 @@ pub fn router(state: ApiState) -> Router {
         .route("/quotas/set", post(quota::set))
         .route("/quotas/remove", post(quota::remove))
         .route("/scrub", post(scrub::scrub))
+        .route("/backups/entries", post(backup_restores::browse))
+        .route("/backups/restores", post(backup_restores::start))
+        .route("/backups/restores/{id}", get(backup_restores::get))
         .route("/backup/hold", post(backup::hold))
         .route("/backup/keys", post(backup::keys))
         .route("/backup/tables", get(backup::tables))

@@ -10,6 +10,7 @@ use node_base::{Duration, Timestamp};
 use node_os::RealWorld;
 use serde_json::{Value, json};
 
+use crate::backup_restore::{self, LocationArgs};
 use crate::backup_target::S3Args;
 use crate::cluster::runtime;
 use crate::outcome::{Exit, Failure};
@@ -83,6 +84,22 @@ Examples:
     /// List the backups in the target of the schedule
     #[command(after_help = "Example:\n  scaidrived backup list")]
     List(At),
+    /// List the tenants, shares or files in a scheduled backup
+    #[command(after_help = "\
+Examples:
+  scaidrived backup browse --tenant acme
+  scaidrived backup browse Finance /reports --tenant acme --backup 12")]
+    Browse(LocationArgs),
+    /// Restore one share, folder or file from a scheduled backup into the running cluster
+    #[command(mut_arg("share", |share| share.required(true).index(1)))]
+    #[command(mut_arg("path", |path| path.index(2)))]
+    #[command(after_help = "\
+Nothing is overwritten. The restore continues if this command is interrupted.
+Exit code 8 means that some items could not be restored.
+
+Example:
+  scaidrived backup restore Finance /reports/2026.xlsx --backup 12")]
+    Restore(LocationArgs),
     /// Start a backup to the target of the schedule now
     #[command(after_help = "Example:\n  scaidrived backup run --wait")]
     Run(WaitArgs),
@@ -182,6 +199,8 @@ fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
             send(at, "GET", "/backups", None)?;
             check(&run)
         }
+        ScheduleCommand::Browse(args) => backup_restore::browse(args),
+        ScheduleCommand::Restore(args) => backup_restore::restore(args),
         ScheduleCommand::List(at) => list(at),
         ScheduleCommand::Run(args) => start(args, json!({ "kind": "backup" })),
         ScheduleCommand::Verify { backup, args } => {

@@ -6,6 +6,7 @@
 //! Never here: HTTP routes, direct access to the chunk store.
 
 mod error;
+pub mod partial;
 mod repository;
 mod schedule;
 mod service;
@@ -32,6 +33,11 @@ impl Backups {
     /// Returns the workers of this package's jobs.
     pub fn workers(&self) -> Vec<Arc<dyn Worker>> {
         let [export, import] = transfer::workers(self);
-        vec![export, import, Arc::new(schedule::BackupWorker(self.clone()))]
+        vec![
+            export,
+            import,
+            Arc::new(schedule::BackupWorker(self.clone())),
+            Arc::new(partial::RestoreWorker(self.clone())),
+        ]
     }
 }

@@ -2,6 +2,7 @@
 
 pub mod audit;
 pub(crate) mod backup;
+pub(crate) mod backup_restore;
 pub(crate) mod budget;
 pub mod change;
 pub mod cluster;

@@ -8,6 +8,7 @@ mod apply;
 mod archive;
 pub mod audit;
 pub mod auth;
+mod backup_restores;
 mod backups;
 pub mod batch;
 mod batch_download;
@@ -78,6 +79,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .merge(service::routes())
         .merge(cluster::routes())
+        .merge(backup_restores::routes())
         .merge(backups::routes())
         .merge(encryption::routes())
         .merge(auth::routes())

@@ -1,0 +1,174 @@
+//! The job that reads a selection from a backup and commits it in batches.
+
+use std::collections::BTreeSet;
+
+use api_ops::jobs::{HeldJob, Worker};
+use api_ops::restore::BatchWriter;
+use api_ops::{OpError, Ops};
+use futures_util::future::BoxFuture;
+use node_base::{Duration, Sha256, TenantId};
+use raft_meta::Refusal;
+use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
+use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch};
+use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
+use raft_meta::outcome::Invalid;
+use raft_meta::query::partial_restore::{self as restores, plan};
+use raft_meta::query::{self};
+use raft_meta::table::item::ItemId;
+use raft_meta::table::partial_restore::{Cursor, Selection};
+
+use super::tables::BackupTables;
+use crate::error::{RepositoryError, Result};
+use crate::service::Backups;
+
+/// A batch ends once it has this much content, and this much is read from the target at a time.
+const BATCH_BYTES: u64 = 16 << 20;
+const PRUNING_PAUSE: Duration = Duration::from_millis(250);
+
+pub(crate) struct RestoreWorker(pub(crate) Backups);
+
+impl Worker for RestoreWorker {
+    fn kind(&self) -> &'static str {
+        PARTIAL_RESTORE_JOB
+    }
+
+    /// Commits batches until the job ends, so that the backup is opened once.
+    fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
+        Box::pin(async move {
+            let Err(error) = Box::pin(run(&self.0, job)).await else {
+                return Ok(LeaseStatus::Released);
+            };
+            let is_retryable = match error {
+                RepositoryError::Cluster(OpError::Refused(ref it)) => restores::is_temporary(it),
+                RepositoryError::Cluster(error) => return Err(error),
+                _ => error.is_transient(),
+            };
+            job.report(JobReport::Failed { message: error.to_string(), is_retryable }).await
+        })
+    }
+}
+
+fn refusal(field: &str, rule: &str) -> RepositoryError {
+    OpError::from(Refusal::invalid(field, Invalid::Rule(rule.to_owned()))).into()
+}
+
+async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
+    let (ops, id) = (&job.ops, job.lease.job);
+    while ops.read_linearizable(query::backup::is_pruning).await? {
+        backups.targets.world.sleep(PRUNING_PAUSE).await;
+    }
+    let view = ops.read_linearizable(move |tables| restores::get(tables, id)).await?;
+    let state = view.ok_or_else(|| refusal("tenant", "was deleted during the restore"))?.state;
+    let mut backup = super::open(backups, Some(state.snapshot)).await?;
+    if backup.snapshot.info().at != state.backup_at {
+        return Err(refusal("target", "was changed during the restore"));
+    }
+    let (selection, tenant) = (&state.selection, state.selection.tenant);
+    let (mut number, mut cursor) = (state.batches, state.cursor);
+    loop {
+        let batch = match cursor {
+            None => first_batch(ops, &mut backup, selection).await?,
+            Some(cursor) => Batch { number, ..next_batch(&mut backup, selection, cursor).await? },
+        };
+        (number, cursor) = (number + 1, batch.next);
+        let named = plan::principals(&batch);
+        let missing = ops.read_linearizable(move |it| restores::missing(it, tenant, named)).await?;
+        let batch =
+            backup.query(|it| plan::replace_missing(it, tenant, batch.clone(), &missing)).await?;
+        if Box::pin(commit(job, &backup, tenant, batch)).await? == LeaseStatus::Released {
+            return Ok(());
+        }
+    }
+}
+
+/// Counts the items and chooses the destination.
+async fn first_batch(ops: &Ops, backup: &mut BackupTables, selection: &Selection) -> Result<Batch> {
+    let Selection { tenant, share, item, .. } = *selection;
+    let saved = backup.query(|tables| plan::chain_of(tables, (tenant, share), item)).await?;
+    let mut total = saved.items.len() as u64;
+    let mut folders = match item {
+        None => vec![None],
+        Some(ItemId::Folder(folder)) => vec![Some(folder)],
+        Some(ItemId::File(_)) => Vec::new(),
+    };
+    while let Some(folder) = folders.pop() {
+        let (count, below) = backup.query(|it| plan::count_children(it, selection, folder)).await?;
+        total += count;
+        folders.extend(below);
+    }
+    let destination =
+        ops.read_linearizable(move |it| restores::destination(it, tenant, &saved)).await?;
+    let (action, next) =
+        backup.query(|tables| plan::first(tables, selection, &destination)).await?;
+    total -= u64::from(next.and_then(|cursor| cursor.live_ancestors).unwrap_or(0));
+    Ok(Batch { total: Some(total), actions: vec![action], next, ..Batch::default() })
+}
+
+async fn next_batch(
+    backup: &mut BackupTables,
+    selection: &Selection,
+    from: Cursor,
+) -> Result<Batch> {
+    let (mut batch, mut bytes) = (Batch { next: Some(from), ..Batch::default() }, 0);
+    while let Some(cursor) = batch.next
+        && batch.actions.len() < ACTIONS_MAX
+        && bytes < BATCH_BYTES
+    {
+        let (mut action, next) = backup.query(|tables| plan::at(tables, selection, cursor)).await?;
+        bytes +=
+            action.chunks_mut().into_iter().flatten().map(|it| u64::from(it.size)).sum::<u64>();
+        batch.actions.push(action);
+        batch.next = next;
+    }
+    Ok(batch)
+}
+
+/// Copies the chunks that the cluster lacks, and commits the batch without the unreadable ones.
+async fn commit(
+    job: &HeldJob,
+    backup: &BackupTables,
+    tenant: TenantId,
+    mut batch: Batch,
+) -> Result<LeaseStatus> {
+    let chunks = batch.actions.iter_mut().filter_map(Action::chunks_mut).flatten();
+    let chunks = chunks.map(|chunk| *chunk).collect();
+    let (mut writer, mut unreadable) = (BatchWriter::new(job, tenant), BTreeSet::new());
+    for wanted in absent_chunks(&job.ops, tenant, chunks).await? {
+        let mut intact = Vec::new();
+        for ((_, hash), read) in wanted.iter().zip(backup.snapshot.chunks(&wanted).await?) {
+            match read {
+                Ok(plain) => intact.push((*hash, plain)),
+                Err(error) => {
+                    tracing::warn!(job = %job.lease.job, %error, "cannot restore a chunk");
+                    unreadable.insert(*hash);
+                }
+            }
+        }
+        writer.store(intact).await?;
+    }
+    for chunks in batch.actions.iter_mut().filter_map(Action::chunks_mut) {
+        chunks.retain(|chunk| !unreadable.contains(&chunk.hash));
+    }
+    Ok(writer.commit(batch).await?)
+}
+
+/// Returns the chunks that the cluster lacks or has lost, in groups to read together.
+async fn absent_chunks(
+    ops: &Ops,
+    tenant: TenantId,
+    chunks: Vec<NewChunk>,
+) -> Result<Vec<Vec<(TenantId, Sha256)>>, OpError> {
+    ops.read_local(move |tables| {
+        let (mut groups, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+        for NewChunk { hash, size, .. } in chunks {
+            if seen.insert(hash) && query::chunk::sound(tables, tenant, hash)?.is_none() {
+                let group = (bytes / BATCH_BYTES) as usize;
+                groups.resize(group + 1, Vec::new());
+                groups[group].push((tenant, hash));
+                bytes += u64::from(size);
+            }
+        }
+        Ok(groups)
+    })
+    .await
+}

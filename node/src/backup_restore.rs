@@ -1,0 +1,141 @@
+//! `scaidrived backup browse` and `scaidrived backup restore`.
+
+use clap::Args;
+use node_assembly::socket::{
+    BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind, JobStatus,
+};
+use node_base::{Duration, limits};
+use node_os::RealWorld;
+use serde_json::{Value, json};
+
+use crate::cluster::runtime;
+use crate::outcome::{Exit, Failure};
+use crate::output::{count, json_name, print_json, print_line, print_rows, printable, size, time};
+use crate::progress::Progress;
+use crate::runtime::block_on;
+use crate::socket::At;
+
+const POLL: Duration = Duration::from_millis(200);
+/// Consecutive polls that may fail, for example during an election.
+const POLL_FAILURES_MAX: u32 = 50;
+
+#[derive(Debug, Args)]
+pub(crate) struct LocationArgs {
+    /// Name or id of a share in the backup
+    share: Option<String>,
+    /// Path in the share [default: its root]
+    path: Option<String>,
+    /// Name or id of the tenant; required for a share if the backup has several
+    #[arg(long)]
+    tenant: Option<String>,
+    /// Number of the backup [default: the newest]
+    #[arg(long, value_name = "NUMBER")]
+    backup: Option<u32>,
+    #[command(flatten)]
+    at: At,
+}
+
+impl LocationArgs {
+    fn body(&self) -> Value {
+        let Self { share, path, tenant, backup, .. } = self;
+        json!({ "share": share, "path": path, "tenant": tenant, "backup": backup })
+    }
+}
+
+pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
+    let (mut body, mut list) = (args.body(), BackupEntryList { entries: Vec::new(), total: 1 });
+    body["limit"] = limits::PAGE_MAX.into();
+    while (list.entries.len() as u64) < list.total {
+        body["offset"] = list.entries.len().into();
+        let page: BackupEntryList = args.at.ask("POST", "/backups/entries", Some(body.clone()))?;
+        list.entries.extend(page.entries);
+        list.total = page.total;
+    }
+    if args.at.json {
+        return print_json(&list);
+    }
+    let rows = list.entries.into_iter().map(|entry| {
+        let details = match entry.modified_at {
+            Some(at) => [entry.size.map(size), Some(time(at.0.millis() / 1_000))],
+            None => [Some(entry.id), entry.owner],
+        };
+        let [first, second] = details.map(|text| text.unwrap_or_else(|| "-".to_owned()));
+        vec![json_name(&entry.kind), first, second, entry.name]
+    });
+    let [first, second] = if args.share.is_some() { ["SIZE", "MODIFIED"] } else { ["ID", "OWNER"] };
+    print_rows(&["KIND", first, second, "NAME"], &rows.collect::<Vec<_>>())
+}
+
+pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
+    let at = &args.at;
+    let restore = follow(at, at.ask("POST", "/backups/restores", Some(args.body()))?)?;
+    if at.json {
+        print_json(&restore)?;
+    } else {
+        report(&restore).iter().try_for_each(|line| print_line(&printable(line)))?;
+    }
+    match (restore.job.status, restore.job.error) {
+        (JobStatus::Succeeded, _) if restore.failures == 0 => Ok(()),
+        (JobStatus::Succeeded, _) => {
+            let message = format!("{} could not be restored", count(restore.failures, "item"));
+            Err(Failure::new(Exit::Incomplete, message))
+        }
+        (JobStatus::Failed, Some(error)) => Err(Failure::new(Exit::Failed, error.message)),
+        _ => Err(Failure::new(Exit::Failed, "the restore was cancelled")),
+    }
+}
+
+/// Shows a restore's progress until it ends.
+fn follow(at: &At, mut restore: BackupRestore) -> Result<BackupRestore, Failure> {
+    let (runtime, path) = (runtime()?, format!("/backups/restores/{}", restore.job.id));
+    block_on(&runtime, async {
+        let world = RealWorld::client(runtime.handle());
+        let mut progress = Progress::counting(&world, "restored", 0);
+        let (mut failures, mut shown) = (0, None);
+        while !restore.job.status.is_final() {
+            progress.show_of(restore.job.progress.done, restore.job.progress.total.unwrap_or(0));
+            if let Some(error) = restore.job.error.take().filter(|it| shown.as_ref() != Some(it)) {
+                progress.remark(&format!("Retrying: {}", error.message));
+                shown = Some(error);
+            }
+            world.sleep(POLL).await;
+            match at.ask_now("GET", &path, None).await {
+                Ok(now) => (restore, failures) = (now, 0),
+                Err(error) if error.is_passing() && failures < POLL_FAILURES_MAX => failures += 1,
+                Err(error) => return Err(error.hint("the restore continues; the console shows it")),
+            }
+        }
+        Ok(restore)
+    })
+}
+
+fn report(restore: &BackupRestore) -> Vec<String> {
+    let mut lines = vec![format!(
+        "Restored {}, {} and {} ({}) from backup {}.",
+        count(restore.folders, "folder"),
+        count(restore.files, "file"),
+        count(restore.older_versions, "older version"),
+        size(restore.bytes),
+        restore.backup,
+    )];
+    if let (Some(share), Some(path)) = (&restore.restored_share_name, &restore.restored_path) {
+        lines.push(format!("Location: {share}{path}"));
+    }
+    lines.extend(restore.issues.iter().map(describe));
+    lines.extend(restore.has_more_issues.then(|| "More issues are not listed.".to_owned()));
+    lines
+}
+
+fn describe(issue: &BackupRestoreIssue) -> String {
+    let text = match issue.kind {
+        BackupRestoreIssueKind::Renamed => "the name is taken; restored as ",
+        BackupRestoreIssueKind::MissingPrincipal => "no longer exists, and gets no access",
+        BackupRestoreIssueKind::Restricted => "permissions limited to those in the backup",
+        BackupRestoreIssueKind::Closed => "too many permission entries; closed to all users",
+        BackupRestoreIssueKind::ContentUnreadable => {
+            "not restored: its content is missing or corrupt in the backup"
+        }
+        BackupRestoreIssueKind::Failed => "not restored: ",
+    };
+    format!("{}: {text}{}", issue.subject, issue.detail.as_deref().unwrap_or_default())
+}
