@@ -1,9 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
-import { Building2, ChartColumn, Gauge, LogIn, Pause, Pencil, Play, UserPlus } from 'lucide-react';
+import { Building2, ChartColumn, FolderInput, FolderOutput, Gauge, LogIn, Pause, Pencil, Play, UserPlus } from 'lucide-react';
 import { useLocation } from 'wouter';
 
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
+import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { formText, Select, TextField } from '../components/Field';
 import type { MenuEntry } from '../components/Menu';
@@ -24,11 +25,13 @@ import { Identity } from '../forms/Identity';
 import { PagedTable, useFilter } from '../forms/PagedTable';
 import { UsageMeter } from '../forms/Usage';
 import { formOptional } from '../forms/values';
-import { adminText, commonText, formsText, singleSignOnText } from '../messages';
+import { adminText, commonText, formsText, singleSignOnText, tenantTransferText } from '../messages';
 import { AddBudget, BudgetList } from './Budgets';
 import { AddButton, NoMatch, showCredentials, StatusBadge } from './parts';
 import { QuotaDialog, quotasQuery } from './Quotas';
 import { useActsAs } from './roles';
+import { deletionActions, Deletions, useDeletions } from './tenants/Deletions';
+import { exportTenant, importTenant, Transfers } from './tenants/Transfers';
 
 /** A tenant has all the fields of a partner. */
 type Organization = Schemas['Partner'];
@@ -176,6 +179,8 @@ export function Tenants() {
     queryFn: () => fetchAll(listPartners, (page) => page.partners),
     enabled: isSuper,
   }).data;
+const deletions = useDeletions();
+const isScheduled = ({ id }: Organization) => deletions.some((one) => one.tenant_id === id);
   const columns = useColumns('tenant', dialogs, (tenant) => [
     {
       label: tenants.addAdministrator,
@@ -187,7 +192,9 @@ export function Tenants() {
       icon: LogIn,
       onSelect: () => navigate(`/admin/single-sign-on?tenant=${tenant.id}`),
     },
-    statusAction(dialogs, tenant, tenant.id === me.tenant_id),
+isSuper && { label: tenantTransferText.export, icon: FolderOutput, onSelect: () => exportTenant(dialogs, tenant) },
+!isScheduled(tenant) && statusAction(dialogs, tenant, tenant.id === me.tenant_id),
+...deletionActions(dialogs, tenant, isScheduled(tenant), tenant.id === me.tenant_id ? tenants.ownTenant : undefined),
   ]);
   const create: Create = (body) => api.POST(`${PARTNER}/tenants`, { params: { path }, body });
   return (
@@ -195,7 +202,8 @@ export function Tenants() {
       title={tenants.title}
       description={tenants.description}
       actions={
-        <AddButton label={tenants.add} onClick={() => askForName(dialogs, tenants.add, create)} />
+        <>{isSuper && <Button icon={FolderInput} onClick={() => importTenant(dialogs, path.id)}>{tenantTransferText.import}</Button>}
+<AddButton label={tenants.add} onClick={() => askForName(dialogs, tenants.add, create)} /></>
       }
     >
       {allPartners && allPartners.length > 1 && (
@@ -217,6 +225,8 @@ export function Tenants() {
         empty={<EmptyState icon={Building2} title={tenants.empty} hint={tenants.emptyHint} />}
         columns={columns}
       />
+<Deletions {...{ deletions, dialogs }} />
+{isSuper && <Transfers />}
       {dialogs.element}
     </Page>
   );

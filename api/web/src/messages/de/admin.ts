@@ -288,6 +288,7 @@ export const adminText = {
       offboarding: 'Benutzer-Offboarding',
       retention: 'Aufbewahrungsrichtlinien anwenden',
       encryption: 'Vorhandene Inhalte verschlüsseln',
+      tenant_purge: 'Gelöschte Mandanten entfernen',
       listing_index: 'Listenindex aufbauen',
     },
     scope: 'Aufträge für',

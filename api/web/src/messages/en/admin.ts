@@ -264,6 +264,7 @@ export const adminText = {
       offboarding: 'Off-board a user',
       retention: 'Apply retention policies',
       encryption: 'Encrypt existing content',
+      tenant_purge: 'Purge deleted tenants',
       listing_index: 'Build the listing index',
     },
     scope: 'Jobs of',

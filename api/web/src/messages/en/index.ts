@@ -32,6 +32,7 @@ export { sharesText, trashText } from './shares';
 export { permissionsText, sharingText } from './sharing';
 export { shellText } from './shell';
 export { singleSignOnText } from './singleSignOn';
+export { tenantDeletionText, tenantTransferText } from './tenants';
 export { unreadableText } from './unreadable';
 export { uploadText } from './upload';
 export { auditTrailText, contentRulesText, webhooksText } from './webhooks';

@@ -286,6 +286,7 @@ export const adminText = {
       offboarding: 'Dar de baja a un usuario',
       retention: 'Aplicar políticas de conservación',
       encryption: 'Cifrar el contenido existente',
+      tenant_purge: 'Purgar organizaciones eliminadas',
       listing_index: 'Crear el índice de listados',
     },
     scope: 'Tareas de',

@@ -291,6 +291,7 @@ export const adminText = {
       offboarding: 'Gérer un départ',
       retention: 'Appliquer les règles de rétention',
       encryption: 'Chiffrer le contenu existant',
+      tenant_purge: 'Purger les organisations supprimées',
       listing_index: 'Créer l’index des listes',
     },
     scope: 'Tâches de',

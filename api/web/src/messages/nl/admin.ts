@@ -285,6 +285,7 @@ export const adminText = {
       offboarding: 'Gebruiker offboarden',
       retention: 'Bewaarbeleid toepassen',
       encryption: 'Bestaande inhoud versleutelen',
+      tenant_purge: 'Verwijderde organisaties opruimen',
       listing_index: 'Lijstindex opbouwen',
     },
     scope: 'Taken van',
