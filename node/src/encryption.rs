@@ -136,10 +136,6 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
                 return Err(not_enabled());
             }
             match recovery_key_file {
-                Some(file) if verify(&status, &file).is_ok() => {
-                    let message = format!("{} holds the current recovery key", file.display());
-                    return Err(Failure::new(Exit::Conflict, message).hint("name a new file"));
-                }
                 Some(file) => set_root(&report.at, &check, "/encryption/rotate-root", &file)?,
                 None => {
                     let request = Some(json!({ "tenant": tenant }));
@@ -173,9 +169,9 @@ fn new_key(file: &Path) -> Result<(), Failure> {
         let message = format!("{} already exists", file.display());
         return Err(Failure::new(Exit::Conflict, message).hint("name a new file"));
     }
-    let key = key_file::create(file, &[], "ScaiDrive key for the setting encryption.key_file.")?;
+    let key = key_file::create(file, &[], "ScaiDrive key. Keep it secret.")?;
     print_line(&format!(
-        "Saved the key {} in {}. Copy it to every node, and set encryption.key_file.",
+        "Saved the key {} in {}. To use it as encryption.key_file, copy it to every node.",
         key.fingerprint(),
         file.display()
     ))
@@ -197,9 +193,13 @@ fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {
 }
 
 fn set_root(at: &At, check: &CheckArgs, route: &str, file: &Path) -> Result<(), Failure> {
-    let had_root = status(at)?.recovery_key_fingerprint.is_some();
+    let previous = status(at)?.recovery_key_fingerprint;
     let checked = check.run(at)?;
     let key = key_file::create(file, &checked.data_dirs, key_file::RECOVERY)?;
+    if previous == Some(key.fingerprint().to_string()) {
+        let message = format!("{} holds the current recovery key", file.display());
+        return Err(Failure::new(Exit::Conflict, message).hint("keep it, and name a new file"));
+    }
     at.ask::<()>("POST", route, Some(json!({ "recovery_key": key.to_text() }))).map_err(
         |failure| match failure.is_passing() {
             true => failure.hint("keep the recovery key file, and repeat the command with it"),
@@ -211,7 +211,7 @@ fn set_root(at: &At, check: &CheckArgs, route: &str, file: &Path) -> Result<(), 
          restore a backup, or if the key file or Vault key is lost.",
         file.display()
     ));
-    if had_root {
+    if previous.is_some() {
         note("Keep the previous recovery key for the backups that were made with it.");
     }
     if !checked.are_credentials_protected {
@@ -235,7 +235,7 @@ impl ReportArgs {
         if self.at.json {
             print_json(&status)?;
         } else {
-            let mut lines = vec![status.to_string()];
+            let mut lines = vec![format!("Encryption: {status}")];
             lines.extend(status.provider.iter().map(|name| format!("Key provider: {name}")));
             let fingerprint = status.recovery_key_fingerprint.iter();
             lines.extend(fingerprint.map(|it| format!("Recovery key fingerprint: {it}")));

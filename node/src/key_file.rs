@@ -29,7 +29,8 @@ pub(crate) fn create(
 ) -> Result<SecretKey, Failure> {
     check_outside(path, data_dirs).map_err(|problem| Failure::new(Exit::Usage, problem))?;
     if path.exists() {
-        let key = match path.is_file() {
+        // Reading another device, such as standard output, could block.
+        let key = match path.is_file() || path == Path::new("/dev/stdin") {
             true => read(path),
             false => Err(Failure::new(Exit::Usage, format!("{} is not a file", path.display()))),
         };

@@ -25,6 +25,7 @@ mod https;
 mod identity;
 mod integration;
 mod jobs;
+mod keys;
 mod kills;
 mod limits;
 mod link_page;

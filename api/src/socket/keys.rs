@@ -56,7 +56,7 @@ fn parse(text: &str) -> Result<SecretKey, ApiError> {
 }
 
 async fn status(State(state): State<ApiState>) -> Reply<EncryptionStatus> {
-    crate::v1::encryption::status(&state.ops).await.map(Json)
+    Ok(Json(state.ops.read_linearizable(crate::present::encryption::status).await?))
 }
 
 async fn check(

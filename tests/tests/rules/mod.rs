@@ -3,6 +3,7 @@
 //! Each request is sent under one restriction after the other, and finally without any. Because it
 //! succeeds then, each earlier refusal was caused by its restriction.
 
+mod keys;
 mod routes;
 mod scene;
 mod table;

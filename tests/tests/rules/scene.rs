@@ -14,6 +14,7 @@ use crate::search::provider::{DIMENSION, Provider};
 
 pub(super) struct Reply {
     pub(super) status: u16,
+    pub(super) has_retry_after: bool,
     pub(super) body: Vec<u8>,
 }
 
@@ -47,7 +48,7 @@ impl fmt::Display for Reply {
 /// A node with an office editor, an embedding provider, and the users Root, Ann and Bob.
 pub(super) struct Stage {
     pub(super) table: Table,
-    server: Server,
+    pub(super) server: Server,
     runtime: Runtime,
     http: reqwest::Client,
     /// By user: a token with all scopes, one that can only read files, and one that cannot.
@@ -58,11 +59,16 @@ pub(super) struct Stage {
 
 impl Stage {
     pub(super) fn start() -> Self {
+        Self::start_with(&[])
+    }
+
+    pub(super) fn start_with(settings: &[(&str, &str)]) -> Self {
         let home = tempfile::tempdir().expect("a folder");
-        let environment = vec![
+        let mut environment = vec![
             ("SCAIDRIVE_WOPI_DISCOVERY_URL".to_owned(), editor_url("txt")),
             ("SCAIDRIVE_EGRESS_ALLOW".to_owned(), "127.0.0.1".to_owned()),
         ];
+        environment.extend(settings.iter().map(|&(name, value)| (name.into(), value.into())));
         let server = Start { environment, ..Start::at(home.path()) }.ready();
         server.command(&["user", "add", "root@example.org", "--role", "super_admin"]);
         let tokens = ["root", "ann", "bob"].map(|name| {
@@ -116,10 +122,18 @@ impl Stage {
     fn send(&self, request: RequestBuilder) -> Reply {
         let reply = self.runtime.block_on(async {
             let response = request.send().await?;
-            Ok(Reply { status: response.status().as_u16(), body: response.bytes().await?.into() })
+            let has_retry_after = response.headers().contains_key("retry-after");
+            Ok(Reply {
+                status: response.status().as_u16(),
+                has_retry_after,
+                body: response.bytes().await?.into(),
+            })
         });
-        reply
-            .unwrap_or_else(|it: reqwest::Error| Reply { status: 500, body: it.to_string().into() })
+        reply.unwrap_or_else(|it: reqwest::Error| Reply {
+            status: 500,
+            has_retry_after: false,
+            body: it.to_string().into(),
+        })
     }
 
     pub(super) fn download(&self, url: &str) -> Reply {

@@ -22,7 +22,7 @@ const ATTRIBUTES: &str =
 /// A request.
 pub(super) struct Row {
     pub(super) line: usize,
-    kind: String,
+    pub(super) kind: String,
     pub(super) method: String,
     pub(super) url: String,
     attributes: Vec<(String, String)>,
