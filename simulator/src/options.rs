@@ -206,6 +206,9 @@ pub(crate) struct Workload {
     /// Whether encryption is turned on, keys are rotated, and the key file goes missing.
     #[serde(default)]
     pub(crate) encryption: bool,
+    /// Whether backups are scheduled. Ignored with `encryption`, which replaces the recovery key.
+    #[serde(default)]
+    pub(crate) backups: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -354,6 +357,7 @@ impl Workload {
             accounts: jobs.happens(0.3),
             tenants: jobs.happens(0.2),
             encryption: jobs.happens(0.3),
+            backups: jobs.happens(0.2),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

@@ -77,6 +77,7 @@ pub(crate) const SEEDS_MAX: u64 = 300;
 pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
     let mut options = Options::draw(seed);
     options.workload.encryption = bug == Bug::SkipConversion;
+    options.workload.backups = bug == Bug::CompleteFailedBackup;
     options.workload.tenants = false;
     match bug {
         Bug::UncheckedShard => options.faults.disk_rot_ms = Some(5_000),
@@ -92,7 +93,6 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::ClaimLinkedAccount
         | Bug::ReuseRecoveryCode
         | Bug::KeepLeaverUsage
-        | Bug::CompleteFailedBackup
         | Bug::KeepFirstLanguage
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
@@ -100,6 +100,7 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::CollectPinned
         | Bug::CountOnce
         | Bug::SkipChange
+        | Bug::CompleteFailedBackup
         | Bug::SkipConversion => {}
     }
     Run { bug: Some(bug), ..Run::of(options) }

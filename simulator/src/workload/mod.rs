@@ -17,6 +17,7 @@
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
+//! | [`backups`] | runs scheduled backups, and restores each that is recorded as complete |
 //! | [`accounts`] | races for account links and one-time codes; directory sync; off-boarding |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
@@ -26,6 +27,7 @@
 //! To add one: a file here with a `run`, a number of them in [`Workload`], and a line in [`Crew`].
 
 mod accounts;
+mod backups;
 mod deleter;
 mod desk;
 mod domains;
@@ -262,6 +264,9 @@ impl Crew {
         if workload.savers > 0 {
             let may_lose = self.cluster.may_lose_bytes();
             workers.push(cluster.spawn(saver::run(self.actor(0), may_lose)));
+        }
+        if workload.backups && !workload.encryption {
+            workers.push(cluster.spawn(backups::run(self.actor(0))));
         }
         if workload.jobs {
             workers.push(cluster.spawn(jobs::transfer(Desk::new(self.actor(1)))));

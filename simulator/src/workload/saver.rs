@@ -34,7 +34,8 @@ pub(crate) async fn run(actor: Actor, may_lose_bytes: bool) {
         match saved {
             Ok(()) => {
                 made += 1;
-                if let Err(why) = Box::pin(restore(&actor, made)).await {
+                let from = Source { folder: PathBuf::from(FOLDER), ..Source::default() };
+                if let Err(why) = Box::pin(restore(&actor, &made.to_string(), &from)).await {
                     actor.ground.recorder.garbled(format!("backup {made}: {why}"));
                 }
             }
@@ -100,7 +101,7 @@ async fn save_held(actor: &Actor, node: NodeId, hold: u64) -> Option<Result<(), 
 }
 
 /// Asks a node on its own machine; nothing where it does not answer, or cannot now.
-async fn order(
+pub(super) async fn order(
     actor: &Actor,
     node: NodeId,
     method: &str,
@@ -118,17 +119,16 @@ async fn order(
     answered.status().is_success().then(|| answered.into_body())
 }
 
-/// Restores the newest backup, and has all that is there then looked through.
-async fn restore(actor: &Actor, number: u64) -> Result<(), String> {
+/// Restores a backup into new directories, and runs a deep check on them.
+pub(super) async fn restore(actor: &Actor, name: &str, from: &Source) -> Result<(), String> {
     let world: World = actor.client.cluster.machine();
     let mut settings = Settings {
-        data_dirs: (0..2).map(|n| PathBuf::from(format!("restored-{number}-{n}"))).collect(),
+        data_dirs: (0..2).map(|n| PathBuf::from(format!("restored-{name}-{n}"))).collect(),
         ..Settings::default()
     };
     settings.chunks.reserve_bytes = 1 << 20;
-    let from = Source { folder: PathBuf::from(FOLDER), ..Source::default() };
     let as_whom = (NodeId(1), "node-1");
-    let restored = backup::restore(&world, &settings, &from, as_whom, NEXT, |_, _| ());
+    let restored = backup::restore(&world, &settings, from, as_whom, NEXT, |_, _| ());
     Box::pin(restored).await.map_err(|error| chain(&error))?;
     let found = Box::pin(check::check(&world, &settings, NEXT, true, |_, _| ())).await;
     let found = found.map_err(|error| chain(&error))?;

@@ -220,7 +220,7 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
         resume(&operator, 422, invalid);
     }
     assert_eq!(systems.connections(), [0; 4]);
-    resume(&operator, 200, &["directory"]);
+    resume(&operator, 200, &["directory", "backups"]);
     for at in [3, 2, 1] {
         assert_eq!(resume(&operator, 200, &[KINDS[at]])["paused"], json!(KINDS[..at]));
         wait("the resumed kind connects", || systems.connections()[at] > 0);

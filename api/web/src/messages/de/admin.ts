@@ -289,6 +289,7 @@ export const adminText = {
       retention: 'Aufbewahrungsrichtlinien anwenden',
       encryption: 'Vorhandene Inhalte verschlüsseln',
       tenant_purge: 'Gelöschte Mandanten entfernen',
+      backup: 'Sicherung',
       listing_index: 'Listenindex aufbauen',
     },
     scope: 'Aufträge für',

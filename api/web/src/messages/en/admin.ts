@@ -265,6 +265,7 @@ export const adminText = {
       retention: 'Apply retention policies',
       encryption: 'Encrypt existing content',
       tenant_purge: 'Purge deleted tenants',
+      backup: 'Backup',
       listing_index: 'Build the listing index',
     },
     scope: 'Jobs of',

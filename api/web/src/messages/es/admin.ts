@@ -287,6 +287,7 @@ export const adminText = {
       retention: 'Aplicar políticas de conservación',
       encryption: 'Cifrar el contenido existente',
       tenant_purge: 'Purgar organizaciones eliminadas',
+      backup: 'Copia',
       listing_index: 'Crear el índice de listados',
     },
     scope: 'Tareas de',

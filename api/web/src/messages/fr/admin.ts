@@ -292,6 +292,7 @@ export const adminText = {
       retention: 'Appliquer les règles de rétention',
       encryption: 'Chiffrer le contenu existant',
       tenant_purge: 'Purger les organisations supprimées',
+      backup: 'Sauvegarde',
       listing_index: 'Créer l’index des listes',
     },
     scope: 'Tâches de',

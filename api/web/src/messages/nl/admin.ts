@@ -286,6 +286,7 @@ export const adminText = {
       retention: 'Bewaarbeleid toepassen',
       encryption: 'Bestaande inhoud versleutelen',
       tenant_purge: 'Verwijderde organisaties opruimen',
+      backup: 'Back-up',
       listing_index: 'Lijstindex opbouwen',
     },
     scope: 'Taken van',
