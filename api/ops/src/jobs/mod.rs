@@ -47,7 +47,7 @@ impl Ops {
 
 impl JobOps<'_> {
     /// The rows that one step of a job touches. Larger operations become jobs.
-    fn job_step_rows(self) -> u32 {
+    pub(crate) fn job_step_rows(self) -> u32 {
         self.ops.state::<StepRows>().0.load(Ordering::Relaxed)
     }
 
