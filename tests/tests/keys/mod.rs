@@ -113,7 +113,7 @@ fn content_survives_a_missing_wrong_lost_and_replaced_key() {
     wait_for_status(&server, "holds the wrong key");
     assert!(server.command(&["status"]).contains("DEGRADED"));
     wait("the log has it", || server.log().contains("cannot unwrap the encryption key"));
-    let url = server.ready["metrics_url"].as_str().expect("a URL");
+    let url = format!("http://{}/metrics", server.ready["metrics_listen"].as_str().expect("set"));
     let metrics = runtime.block_on(async { reqwest::get(url).await?.text().await });
     assert!(metrics.expect("metrics").contains("scaidrive_key_provider_failing 1"));
     assert_eq!(read(&server).0, 503);
