@@ -194,6 +194,14 @@ groups:
           summary: "The last complete backup is {{ $value | humanizeDuration }} old"
           description: The scheduled backup fails or no longer runs.
           runbook: deploy/runbooks/restore.md#backup-is-old
+      - alert: ScaiDriveBackupFailed
+        expr: max(scaidrive_backup_failed) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The last scheduled backup or verification failed
+          description: The console and `scaidrived backup status` show the error.
+          runbook: deploy/runbooks/restore.md#backup-is-old
       - alert: ScaiDriveBackupMissing
         expr: max(scaidrive_last_backup_timestamp_seconds) == 0
         for: 1d
