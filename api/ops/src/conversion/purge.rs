@@ -1,5 +1,7 @@
 //! Each node's part of a conversion: removing the replaced shards from its own drives.
 
+use std::error::Error;
+
 use chunkstore::Selection;
 use node_base::Duration;
 use raft_meta::Reader;
@@ -22,7 +24,11 @@ const REST: Duration = Duration::from_secs(5);
 enum PurgeError {
     #[error(transparent)]
     Op(#[from] OpError),
-    #[error(transparent)]
+    #[error(
+        "{error}: {cause}",
+        error = .0,
+        cause = .0.source().map(ToString::to_string).unwrap_or_default()
+    )]
     Wipe(#[from] chunkstore::WipeError),
 }
 
@@ -44,7 +50,7 @@ async fn round(ops: &Ops) -> Result<Duration, PurgeError> {
     let old = Selection::WrittenBefore(started);
     match stage {
         // Replaced shards stay in the trash for as long as there is room for them.
-        Stage::Converting if recode::is_too_full(ops, &ops.store.stats().into()) => {
+        Stage::Converting if needs_space(ops).await? => {
             delete_replaced(ops).await?;
             ops.store.wipe(old).await?;
             return Ok(REST);
@@ -62,6 +68,13 @@ async fn round(ops: &Ops) -> Result<Duration, PurgeError> {
     }
     ops.propose_as_node(ReportStage { started, stage }).await?;
     Ok(Duration::ZERO)
+}
+
+/// A single drive can fill up while its node has room. The job then cannot name the node.
+async fn needs_space(ops: &Ops) -> Result<bool, OpError> {
+    let wait = ops.read_local(super::status).await?.and_then(|status| status.wait);
+    Ok(wait == Some(super::Wait::Space(Vec::new()))
+        || recode::is_too_full(ops, &ops.store.stats().into()))
 }
 
 /// Deletes the outdated shards that no record names, also from the trash. Returns their number.
