@@ -14,6 +14,7 @@ export const errorsText = {
     PERMISSION_DENIED:
       'Dafür fehlt Ihnen die Berechtigung. Fragen Sie den Eigentümer oder einen ' +
       'Administrator.',
+    KEY_UNAVAILABLE: 'Der Server erhält seinen Schlüssel nicht. Versuchen Sie es später erneut.',
     SCOPE_MISSING: 'Ihre Anmeldung erlaubt das nicht. Fragen Sie einen Administrator.',
     AUTHZ_USER_SUSPENDED: 'Ihr Konto ist deaktiviert. Wenden Sie sich an Ihren Administrator.',
     OWNER_ONLY: 'Das kann nur der Eigentümer oder ein Administrator.',

@@ -11,6 +11,7 @@ export const errorsText = {
   wrongCode: 'The code is wrong or was already used.',
   codes: {
     PERMISSION_DENIED: 'You do not have permission to do this. Ask the owner or an administrator.',
+    KEY_UNAVAILABLE: 'The server cannot get its encryption key. Try again later.',
     SCOPE_MISSING: 'Your sign-in does not allow this. Ask an administrator.',
     AUTHZ_USER_SUSPENDED: 'Your account is suspended. Contact your administrator.',
     OWNER_ONLY: 'Only the owner or an administrator can do this.',

@@ -12,6 +12,7 @@ export const errorsText = {
   codes: {
     PERMISSION_DENIED:
       'No tienes permiso para hacer esto. Consulta al propietario o a un administrador.',
+    KEY_UNAVAILABLE: 'El servidor no puede obtener su clave de cifrado. Inténtalo más tarde.',
     SCOPE_MISSING: 'Tu sesión no lo permite. Consulta a un administrador.',
     AUTHZ_USER_SUSPENDED: 'Tu cuenta está suspendida. Consulta a tu administrador.',
     OWNER_ONLY: 'Solo puede hacerlo el propietario o un administrador.',

@@ -13,6 +13,7 @@ export const errorsText = {
     PERMISSION_DENIED:
       'Vous n’avez pas l’autorisation requise. Contactez le propriétaire ou un ' +
       'administrateur.',
+    KEY_UNAVAILABLE: 'Le serveur n’obtient pas sa clé de chiffrement. Réessayez plus tard.',
     SCOPE_MISSING: 'Votre session ne le permet pas. Contactez un administrateur.',
     AUTHZ_USER_SUSPENDED: 'Votre compte est suspendu. Contactez votre administrateur.',
     OWNER_ONLY: 'Cette action est réservée au propriétaire ou à un administrateur.',

@@ -12,6 +12,7 @@ export const errorsText = {
   wrongCode: 'De code is onjuist of al gebruikt.',
   codes: {
     PERMISSION_DENIED: 'Je hebt hier geen rechten voor. Vraag het de eigenaar of een beheerder.',
+    KEY_UNAVAILABLE: 'De server kan zijn sleutel niet ophalen. Probeer het later opnieuw.',
     SCOPE_MISSING: 'Je login staat dit niet toe. Vraag het een beheerder.',
     AUTHZ_USER_SUSPENDED: 'Je account is geblokkeerd. Neem contact op met je beheerder.',
     OWNER_ONLY: 'Alleen de eigenaar of een beheerder kan dit doen.',
