@@ -187,7 +187,9 @@ groups:
           description: A scrub cycle should take two weeks; this one has run for a month.
           runbook: deploy/runbooks/lost-node.md#drive-failure
       - alert: ScaiDriveBackupOld
-        expr: time() - max(scaidrive_last_backup_timestamp_seconds > 0) > 2 * 86400
+        expr: >-
+          time() - max(scaidrive_last_backup_timestamp_seconds > 0)
+          > 86400 + (max(scaidrive_backup_interval_seconds > 86400) or vector(86400))
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -153,4 +153,13 @@ fn a_backup_outlives_its_node_and_restores_as_a_paused_cluster() {
     assert_eq!(stored(&restored), [ended["backup"].clone()]);
     restored.command(&["resume", "backups"]);
     assert_fails(&restored, "run --wait", 1, "another cluster");
+
+    // The first backup to a new target is due at once, so the end of the pause starts it.
+    fs::create_dir(home.path().join("new")).expect("writable");
+    assert_eq!(
+        succeeded(&backup(&restored, "schedule --to HOME/new --rate none"))["runs"][0]["state"],
+        "failed"
+    );
+    succeeded(&backup(&restored, "resume"));
+    wait("the due backup is made", || status(&restored)["runs"][0]["state"] == "succeeded");
 }

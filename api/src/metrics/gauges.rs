@@ -42,6 +42,9 @@ pub(super) async fn write(page: &mut Page, state: &ApiState) {
         );
     }
     if let Ok(schedule) = state.ops.read_local(backup::schedule).await {
+        let minutes = schedule.as_ref().map_or(0, |schedule| schedule.policy.interval_minutes);
+        let help = "Time between scheduled backups, or 0 without a schedule; cluster-wide";
+        page.gauge("backup_interval_seconds", help, u64::from(minutes) * 60);
         let has_failed = schedule.is_some_and(|schedule| schedule.failure.is_some());
         let help = "1 after a scheduled backup or a verification failed, until a later run \
                     resolves it; cluster-wide";
