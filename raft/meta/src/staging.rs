@@ -382,7 +382,8 @@ mod tests {
 
     fn stage(tables: &mut MemoryTables, job: JobId, rows: &[(u8, Option<u8>)]) {
         table::put::<StagingLayers>(tables, &(job,), &LayerState::Open).expect("memory");
-        write(tables, |tables| set(&mut LayerWriter::new(tables, job), rows)).expect("memory");
+        write(tables, false, |tables| set(&mut LayerWriter::new(tables, job), rows))
+            .expect("memory");
     }
 
     /// Scans in both directions that stop after `most` rows, and a lookup of every key.
@@ -431,10 +432,10 @@ mod tests {
                 set(&mut expected, &rows[at + 1]).expect("memory");
                 prop_assert_eq!(observe(&tables, most), observe(&expected, most));
             }
-            write(&mut tables, |tables| set(tables, &rows[3])).expect("memory");
+            write(&mut tables, false, |tables| set(tables, &rows[3])).expect("memory");
             set(&mut expected, &rows[3]).expect("memory");
             for (at, limit) in drains.into_iter().chain([(1, 99), (0, 99)]) {
-                write(&mut tables, |tables| drain(tables, jobs[at], &RawKey::default(), limit))
+                write(&mut tables, false, |tables| drain(tables, jobs[at], &RawKey::default(), limit))
                     .expect("memory");
                 prop_assert_eq!(observe(&tables, most), observe(&expected, most));
             }
@@ -455,7 +456,7 @@ mod tests {
             let (mut tables, job) = (MemoryTables::default(), JobId::from(1));
             set(&mut tables, &[(1, Some(1)), (2, Some(2))]).expect("memory");
             stage(&mut tables, job, &[(1, Some(5)), (2, None)]);
-            write(&mut tables, |tables| set(tables, &[change])).expect("memory");
+            write(&mut tables, false, |tables| set(tables, &[change])).expect("memory");
             let state = table::get::<StagingLayers>(&tables, &(job,)).expect("memory");
             assert_eq!(state, Some(expected), "{change:?}");
         }

@@ -86,6 +86,7 @@ pub(crate) const ALL: &[Story] = &[
 fn calm(seed: Seed, nodes: u64, length_ms: u64) -> Options {
     let mut drawn = Options::draw(seed);
     drawn.workload.encryption = false;
+    drawn.workload.tenants = false;
     Options {
         nodes,
         drives: 1,

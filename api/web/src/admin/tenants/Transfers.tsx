@@ -8,7 +8,14 @@ import { Meter } from '../../components/Meter';
 import { type Column, Table } from '../../components/Table';
 import { Time } from '../../components/Time';
 import { formatBytes } from '../../format';
-import { actionsColumn, type Dialogs, EditDialog, refresh, runAction, Section } from '../../forms/Forms';
+import {
+  actionsColumn,
+  type Dialogs,
+  EditDialog,
+  refresh,
+  runAction,
+  Section,
+} from '../../forms/Forms';
 import { formNumber, formOptional } from '../../forms/values';
 import { adminText, commonText, formsText, tenantTransferText as text } from '../../messages';
 import { NewKey } from '../backups/NewKey';
@@ -29,21 +36,35 @@ function ExportDialog(props: { tenant: Tenant; newKey: string; onClose: () => vo
     return api.POST('/api/v1/admin/tenant-exports', { body });
   };
   return (
-    <EditDialog title={text.exportTitle(tenant.name)} submitLabel={text.export} onSubmit={submit} {...{ refreshes, onClose }}>
+    <EditDialog
+      title={text.exportTitle(tenant.name)}
+      submitLabel={text.export}
+      onSubmit={submit}
+      {...{ refreshes, onClose }}
+    >
       <p>{text.exportHint}</p>
       <TargetFields />
-      <Checkbox label={text.update} checked={isUpdate} onChange={(event) => setUpdate(event.target.checked)} />
+      <Checkbox
+        label={text.update}
+        checked={isUpdate}
+        onChange={(event) => setUpdate(event.target.checked)}
+      />
       {isUpdate ? (
         <TextField type="password" name="key" label={text.key} required />
       ) : (
-        <NewKey value={newKey} label={text.key} hint={text.newKeyHint} fileName={`${tenant.name}-export.key`} />
+        <NewKey
+          value={newKey}
+          label={text.key}
+          hint={text.newKeyHint}
+          fileName={`${tenant.name}-export.key`}
+        />
       )}
     </EditDialog>
   );
 }
 
 export function exportTenant(dialogs: Dialogs, tenant: Tenant): void {
-  void runAction([], unwrap(api.POST('/api/v1/admin/tenant-export-keys')), ({ key }) =>
+  void runAction([], unwrap(api.GET('/api/v1/admin/tenant-export-keys')), ({ key }) =>
     dialogs.open((onClose) => <ExportDialog newKey={key} {...{ tenant, onClose }} />),
   );
 }
@@ -63,16 +84,27 @@ export function importTenant(dialogs: Dialogs, partnerId: string): void {
     return api.POST('/api/v1/admin/tenant-imports', { body });
   };
   dialogs.open((onClose) => (
-    <EditDialog title={text.import} submitLabel={text.import} onSubmit={submit} {...{ refreshes, onClose }}>
+    <EditDialog
+      title={text.import}
+      submitLabel={text.import}
+      onSubmit={submit}
+      {...{ refreshes, onClose }}
+    >
       <TargetFields />
       <TextField type="password" name="key" label={text.key} hint={text.keyHint} required />
       <Checkbox name="activate" label={text.activate} />
-      <details>
+      <details className="disclosure">
         <summary>{text.options}</summary>
         <div className="stack">
           <TextField name="name" label={text.newName} />
           <TextField name="tenant" label={adminText.levels.tenant} hint={text.tenantHint} />
-          <TextField type="number" min={1} name="snapshot" label={text.snapshot} hint={text.snapshotHint} />
+          <TextField
+            type="number"
+            min={1}
+            name="snapshot"
+            label={text.snapshot}
+            hint={text.snapshotHint}
+          />
           <Checkbox name="follow" label={text.follow} />
         </div>
       </details>
@@ -85,10 +117,20 @@ function Status({ transfer }: { transfer: Transfer }) {
   return (
     <>
       {adminText.jobs.statuses[state]}
-      {isActive(transfer) && !!total && <Meter kind="progress" label={adminText.jobs.progress} value={done} max={total} />}
+      {isActive(transfer) && !!total && (
+        <Meter kind="progress" label={adminText.jobs.progress} value={done} max={total} />
+      )}
       {isActive(transfer) && transfer.follow && <p className="small muted">{text.follow}</p>}
-      {error && <p className="small danger" lang="en">{error}</p>}
-      {notes.map((note) => <p key={note} className="small muted" lang="en">{note}</p>)}
+      {error && (
+        <p className="small danger" lang="en">
+          {error}
+        </p>
+      )}
+      {notes.map((note) => (
+        <p key={note} className="small muted" lang="en">
+          {note}
+        </p>
+      ))}
     </>
   );
 }
@@ -102,16 +144,21 @@ const COLUMNS: Column<Transfer>[] = [
     cell: (row) => (
       <>
         {row.tenant_name}
-        <p className="small muted break">{text.directions[row.direction](row.location)}</p>
+        <p className="small muted transfer-location">{text.directions[row.direction](row.location)}</p>
       </>
     ),
   },
   { header: formsText.status, cell: (row) => <Status transfer={row} /> },
-  { header: text.size, hideOnPhone: true, cell: (row) => row.state === 'succeeded' && formatBytes(row.bytes) },
+  {
+    header: text.size,
+    hideOnPhone: true,
+    cell: (row) => row.state === 'succeeded' && formatBytes(row.bytes),
+  },
   { header: adminText.created, hideOnPhone: true, cell: (row) => <Time value={row.created_at} /> },
   {
     ...actionsColumn,
-    cell: (row) => isActive(row) && <Button onClick={() => cancel(row.job_id)}>{commonText.cancel}</Button>,
+    cell: (row) =>
+      isActive(row) && <Button onClick={() => cancel(row.job_id)}>{commonText.cancel}</Button>,
   },
 ];
 

@@ -288,6 +288,8 @@ export const adminText = {
       offboarding: 'Benutzer-Offboarding',
       retention: 'Aufbewahrungsrichtlinien anwenden',
       encryption: 'Vorhandene Inhalte verschlüsseln',
+      tenant_export: 'Mandant exportieren',
+      tenant_import: 'Mandant importieren',
       tenant_purge: 'Gelöschte Mandanten entfernen',
       backup: 'Sicherung',
       listing_index: 'Listenindex aufbauen',

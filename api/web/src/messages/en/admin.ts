@@ -264,6 +264,8 @@ export const adminText = {
       offboarding: 'Off-board a user',
       retention: 'Apply retention policies',
       encryption: 'Encrypt existing content',
+      tenant_export: 'Export a tenant',
+      tenant_import: 'Import a tenant',
       tenant_purge: 'Purge deleted tenants',
       backup: 'Backup',
       listing_index: 'Build the listing index',

@@ -286,6 +286,8 @@ export const adminText = {
       offboarding: 'Dar de baja a un usuario',
       retention: 'Aplicar políticas de conservación',
       encryption: 'Cifrar el contenido existente',
+      tenant_export: 'Exportar una organización',
+      tenant_import: 'Importar una organización',
       tenant_purge: 'Purgar organizaciones eliminadas',
       backup: 'Copia',
       listing_index: 'Crear el índice de listados',

@@ -291,6 +291,8 @@ export const adminText = {
       offboarding: 'Gérer un départ',
       retention: 'Appliquer les règles de rétention',
       encryption: 'Chiffrer le contenu existant',
+      tenant_export: 'Exporter une organisation',
+      tenant_import: 'Importer une organisation',
       tenant_purge: 'Purger les organisations supprimées',
       backup: 'Sauvegarde',
       listing_index: 'Créer l’index des listes',

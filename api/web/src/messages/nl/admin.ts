@@ -285,6 +285,8 @@ export const adminText = {
       offboarding: 'Gebruiker offboarden',
       retention: 'Bewaarbeleid toepassen',
       encryption: 'Bestaande inhoud versleutelen',
+      tenant_export: 'Organisatie exporteren',
+      tenant_import: 'Organisatie importeren',
       tenant_purge: 'Verwijderde organisaties opruimen',
       backup: 'Back-up',
       listing_index: 'Lijstindex opbouwen',
