@@ -59,6 +59,12 @@ impl Client {
         Self { program: binaries.join("scaidrive"), ..self }
     }
 
+    /// Uses another bearer token, with the same home folder.
+    #[must_use]
+    pub fn with_token(self, token: String) -> Self {
+        Self { token, ..self }
+    }
+
     /// The same user at a node that was started again.
     pub fn follow(&mut self, server: &Server, email: &str) {
         self.url = server.url.clone();

@@ -12,7 +12,7 @@ fn check(folder: &Path, deep: bool) -> Ran {
 }
 
 /// All files below a folder.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
@@ -39,7 +39,7 @@ fn found(folder: &Path, ending: &str) -> PathBuf {
 }
 
 /// Changes one byte at this part of a file, in thousandths.
-fn flip(file: &Path, part: usize) {
+pub(crate) fn flip(file: &Path, part: usize) {
     let mut bytes = fs::read(file).expect("readable");
     let at = bytes.len() * part / 1_000;
     bytes[at] ^= 0x40;

@@ -38,6 +38,7 @@ mod mail;
 mod manual;
 mod mcp;
 mod moved_folders;
+mod moving;
 mod operator;
 mod pause;
 mod providers;

@@ -36,7 +36,7 @@ static HTTP: LazyLock<(Runtime, reqwest::Client)> = LazyLock::new(|| {
 });
 
 /// Sends a request, and repeats it while the cluster elects a leader.
-fn send(method: &str, url: &str, headers: &[(&str, &str)], body: &str) -> (u16, Value) {
+pub(crate) fn send(method: &str, url: &str, headers: &[(&str, &str)], body: &str) -> (u16, Value) {
     let mut last = (0, Value::Null);
     wait("the cluster is available", || {
         let mut request = HTTP.1.request(method.parse().expect("a method"), url);
@@ -56,7 +56,13 @@ fn send(method: &str, url: &str, headers: &[(&str, &str)], body: &str) -> (u16, 
 
 /// Sends `METHOD /path` with a bearer token, and checks the status.
 #[track_caller]
-fn call(server: &Server, token: &str, request: &str, body: &Value, status: u16) -> Value {
+pub(crate) fn call(
+    server: &Server,
+    token: &str,
+    request: &str,
+    body: &Value,
+    status: u16,
+) -> Value {
     let (method, path) = request.split_once(' ').expect("a method and a path");
     let bearer = format!("Bearer {token}");
     let headers = [("authorization", bearer.as_str()), ("content-type", "application/json")];
@@ -67,12 +73,12 @@ fn call(server: &Server, token: &str, request: &str, body: &Value, status: u16) 
 }
 
 #[track_caller]
-fn get(server: &Server, token: &str, path: &str, status: u16) -> Value {
+pub(crate) fn get(server: &Server, token: &str, path: &str, status: u16) -> Value {
     call(server, token, &format!("GET {path}"), &Value::Null, status)
 }
 
 #[track_caller]
-fn text(value: &Value) -> String {
+pub(crate) fn text(value: &Value) -> String {
     value.as_str().unwrap_or_else(|| panic!("not a string: {value}")).to_owned()
 }
 

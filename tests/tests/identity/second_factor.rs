@@ -10,7 +10,7 @@ use super::pages::{Page, authorize_path, refresh};
 use super::{admin_token, call, get, text};
 
 pub(super) const ANN: &str = "ann@example.com";
-pub(super) const PASSWORD: &str = "a long password";
+pub(crate) const PASSWORD: &str = "a long password";
 const OWN: &str = "/users/me/second-factor";
 
 /// Returns the current code, or that of a later time step.
@@ -26,6 +26,15 @@ pub(crate) fn enroll(server: &Server, token: &str, password: &str) -> Value {
     let body = json!({"ticket": setup["ticket"], "code": code(&text(&setup["secret"]), 0)});
     call(server, token, &format!("POST {OWN}"), &body, 204);
     setup
+}
+
+/// Signs in with [`PASSWORD`] and the next code of an [enrolled](enroll) user.
+pub(crate) fn sign_in_with_code(server: &Server, email: &str, setup: &Value) {
+    let page =
+        Page::open(server, "/oidc/device").submit(&[("email", email), ("password", PASSWORD)]);
+    let page = page.shows(200, "authenticator app");
+    page.submit(&[("code", &code(&text(&setup["secret"]), 1))])
+        .shows(200, "A device requests access");
 }
 
 /// A server with an administrator, and a user who has a password.
