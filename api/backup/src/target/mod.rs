@@ -18,7 +18,7 @@ use s3::Bucket;
 
 /// The longest location, endpoint or credential. S3 limits an object's key to 1,024 bytes.
 const TEXT_BYTES_MAX: usize = 900;
-/// The largest read. It limits a manifest, and so a snapshot to about 80 TB.
+/// The largest read. It limits a manifest, and so a snapshot to roughly 50 TB.
 pub(crate) const READ_BYTES_MAX: usize = 256 << 20;
 
 /// An object or a folder in a listing.
