@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { DatabaseBackup, Pause, Pencil, Play, ShieldCheck, Trash2 } from 'lucide-react';
+import { ArchiveRestore, DatabaseBackup, Pause, Pencil, Play, ShieldCheck, Trash2 } from 'lucide-react';
 
 import { api, type Schemas, unwrap } from '../../api/client';
 import { Button } from '../../components/Button';
@@ -18,8 +18,10 @@ import {
   Section,
   useDialogs,
 } from '../../forms/Forms';
-import { backupsText as text, formsText } from '../../messages';
+import { backupRestoreText, backupsText as text, formsText } from '../../messages';
 import { AddButton } from '../parts';
+import { RestoreDialog } from './RestoreDialog';
+import { openReport, Restores } from './Restores';
 import { CurrentRun, History } from './Runs';
 import { ScheduleDialog } from './ScheduleDialog';
 
@@ -110,16 +112,19 @@ function SnapshotState({ snapshot: { error, lost_chunks } }: { snapshot: Snapsho
   return <span className={`badge badge-${tone}`}>{label}</span>;
 }
 
-function Snapshots({ status }: Props) {
+function Snapshots({ status, dialogs }: Props) {
   const lastRun = status.runs.find((run) => run.finished_at && run.kind === 'backup');
   const query = useQuery({
     queryKey: ['backup-snapshots', status.schedule?.target, lastRun?.id],
     queryFn: () => unwrap(api.GET(`${PATH}/snapshots`)),
   });
+  const restore = (backup: number) =>
+    dialogs.open((onClose) => <RestoreDialog {...{ backup, onClose }} onStarted={(id) => openReport(dialogs, id)} />);
   const menu = ({ number: backup }: Snapshot) => (
     <RowMenu
       name={text.numbered(String(backup))}
       items={[
+{ label: backupRestoreText.open, icon: ArchiveRestore, onSelect: () => restore(backup) },
         {
           label: text.verifyNow,
           icon: ShieldCheck,
@@ -169,6 +174,7 @@ function Content(props: Props) {
       <Schedule {...props} schedule={schedule} />
       {current && <CurrentRun run={current} />}
       <Snapshots {...props} />
+<Restores dialogs={props.dialogs} />
       {runs.length > 0 && <History runs={runs} />}
     </div>
   );

@@ -10,6 +10,8 @@ export const auditEventsText = {
   'backup.completed': 'Sicherung abgeschlossen',
   'backup.failed': 'Sicherungsfehler',
   'backup.paused': 'Sicherung pausiert',
+  'backup.restore_completed': 'Wiederherstellung aus Sicherung abgeschlossen',
+  'backup.restore_started': 'Wiederherstellung aus Sicherung gestartet',
   'backup.resumed': 'Sicherung fortgesetzt',
   'backup.schedule_removed': 'Sicherungsplan entfernt',
   'backup.schedule_set': 'Sicherungsplan festgelegt',

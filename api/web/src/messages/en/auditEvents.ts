@@ -10,6 +10,8 @@ export const auditEventsText = {
   'backup.completed': 'Backup completed',
   'backup.failed': 'Backup failed',
   'backup.paused': 'Backup paused',
+  'backup.restore_completed': 'Restore from backup completed',
+  'backup.restore_started': 'Restore from backup started',
   'backup.resumed': 'Backup resumed',
   'backup.schedule_removed': 'Backup schedule removed',
   'backup.schedule_set': 'Backup schedule set',

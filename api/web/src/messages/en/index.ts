@@ -4,6 +4,7 @@ export { accountLinksText } from './accountLinks';
 export { adminText } from './admin';
 export { apiDocsText } from './apiDocs';
 export { auditEventsText } from './auditEvents';
+export { backupRestoreText } from './backupRestore';
 export { backupsText } from './backups';
 export { clusterText } from './cluster';
 export { commonText } from './common';

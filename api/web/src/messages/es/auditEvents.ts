@@ -10,6 +10,8 @@ export const auditEventsText = {
   'backup.completed': 'Copia completada',
   'backup.failed': 'Copia fallida',
   'backup.paused': 'Copias en pausa',
+  'backup.restore_completed': 'Restauración desde copia completada',
+  'backup.restore_started': 'Restauración desde copia iniciada',
   'backup.resumed': 'Copias reanudadas',
   'backup.schedule_removed': 'Programación de copias quitada',
   'backup.schedule_set': 'Copias programadas',

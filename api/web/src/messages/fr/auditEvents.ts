@@ -10,6 +10,8 @@ export const auditEventsText = {
   'backup.completed': 'Sauvegarde terminée',
   'backup.failed': 'Sauvegarde en échec',
   'backup.paused': 'Sauvegarde en pause',
+  'backup.restore_completed': 'Restauration d’une sauvegarde terminée',
+  'backup.restore_started': 'Restauration d’une sauvegarde lancée',
   'backup.resumed': 'Sauvegarde reprise',
   'backup.schedule_removed': 'Planning de sauvegarde retiré',
   'backup.schedule_set': 'Sauvegardes planifiées',

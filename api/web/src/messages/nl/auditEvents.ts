@@ -10,6 +10,8 @@ export const auditEventsText = {
   'backup.completed': 'Back-up voltooid',
   'backup.failed': 'Back-up mislukt',
   'backup.paused': 'Back-up gepauzeerd',
+  'backup.restore_completed': 'Herstel uit back-up voltooid',
+  'backup.restore_started': 'Herstel uit back-up gestart',
   'backup.resumed': 'Back-up hervat',
   'backup.schedule_removed': 'Back-upplanning verwijderd',
   'backup.schedule_set': 'Back-upplanning ingesteld',
