@@ -136,7 +136,7 @@ impl Targets {
     /// If the metadata cannot be read.
     pub async fn owner(&self, tenant: Option<TenantId>) -> Result<Owner> {
         Ok(Owner {
-            cluster: self.ops.read_linearizable(raft_meta::restore::cluster_of).await?,
+            cluster: self.ops.read_linearizable(raft_meta::restore::cluster_of).await?.id,
             tenant,
         })
     }
