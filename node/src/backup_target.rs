@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use node_assembly::backup::{BackupTarget, SecretAccessKey};
-use node_base::crypto::SecretKey;
 
 use crate::input::{self, path_parser};
 use crate::outcome::{Exit, Failure};
@@ -70,10 +69,4 @@ impl S3Args {
             virtual_hosted: self.s3_virtual_hosted,
         })
     }
-}
-
-/// Reads a recovery key or the key of an archive.
-pub(crate) fn read_key(path: &Path) -> Result<SecretKey, Failure> {
-    SecretKey::from_text(read_file(path)?.as_bytes())
-        .map_err(|error| usage(format!("cannot use {}: {error}", path.display())))
 }

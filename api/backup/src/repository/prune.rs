@@ -75,18 +75,16 @@ impl Repository {
             if info.owner != owner {
                 return Err(RepositoryError::OtherOwner { target: target.location() });
             }
-            summaries.push(*name);
-            // A corrupt snapshot must not take the place of a good one.
+            summaries.push(info);
             intact.extend(isolate(self.read_manifest(*name, &manifests).await)?.ok().map(|_| info));
         }
-        let kept = retention.select(&intact);
-        let is_expired = |name: &Name| match intact.iter().any(|it| it.number == name.number) {
-            true => !kept.contains(&name.number),
-            false => kept.first().is_some_and(|oldest| name.number < *oldest),
-        };
+        // A snapshot with an unreadable manifest neither displaces a good one nor expires early.
+        let (kept, due) = (retention.select(&intact), retention.select(&summaries));
+        let mut expired: BTreeSet<u32> = summaries.iter().map(|info| info.number).collect();
+        expired.retain(|number| !kept.contains(number) && !due.contains(number));
         let mut live: BTreeSet<Name> = snapshots.keys().copied().collect();
-        for name in summaries {
-            if is_expired(&name) {
+        for name in snapshots.into_keys() {
+            if expired.contains(&name.number) {
                 target.delete(&name.path(SNAPSHOTS)).await?;
                 live.remove(&name);
                 report.removed.push(name.number);

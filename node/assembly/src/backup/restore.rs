@@ -17,9 +17,8 @@ use chunkstore::{ChunkKey, NewChunk, PutError, Store};
 use node_base::{Levels, NodeId, Profile, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::Restoring;
-use raft_meta::restore::{Founding, Needed, refound, stored};
-use raft_meta::table::cluster::Clusters;
-use raft_meta::{TableError, Writer, table};
+use raft_meta::restore::{Founding, Needed, cluster_of, refound, stored};
+use raft_meta::{TableError, Writer};
 
 use super::encrypted::restore_keys;
 use super::source::{BackupReader, Cursor, Source, Summary, chunk_parts};
@@ -104,8 +103,7 @@ pub async fn restore(
         Some(root) => Some(restore_keys(&restoring, root, cluster).await?),
         None => None,
     };
-    let row = restoring.read(|tables| table::get::<Clusters>(tables, &())).await?;
-    let secret = row.ok_or(TableError::Invariant("the cluster record is missing"))?.cursor_key;
+    let secret = restoring.read(cluster_of).await?.cursor_key;
     let store = open_store(world, settings, node, cluster, &secret)
         .await
         .map_err(|error| RestoreError::Drives(Box::new(error)))?;
