@@ -42,6 +42,7 @@ mod mcp;
 mod moved_folders;
 mod moving;
 mod operator;
+mod partial_restore;
 mod pause;
 mod providers;
 mod recover;

@@ -12,7 +12,7 @@ test('a file is found in a backup and restored', async ({ page, startNode, creat
   await admin.api('PUT', '/cluster/backups/schedule', { target: { location }, ...key });
 
   await admin.signIn(page, '/admin/backups');
-  await choose(page, 'Backup 1', 'Restore files');
+  await choose(page, 'backup 1', 'Restore files');
   const browser = dialog(page, 'Restore from backup 1');
   await browser.getByRole('table').getByRole('button').click();
   await expect(button(browser, 'Restore share')).toBeDisabled();
