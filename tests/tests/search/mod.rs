@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod containers;
+mod encryption;
 mod permissions;
 pub(crate) mod provider;
 mod queries;
