@@ -9,24 +9,20 @@ use api_identity::caller::Authenticated;
 use api_ops::jobs::{Completion, Execution};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::job::{JobFilter, JobScope as Scope};
-use api_ops::meta::table::item::ItemId;
-use api_ops::meta::table::job::{Job as JobRow, JobFailure, JobState};
-use api_types::v1::ItemType;
-use api_types::v1::error::ErrorCode;
-use api_types::v1::jobs::{
-    Job, JobError, JobList, JobProgress, JobResult, JobScope, JobStatus, JobsQuery,
-};
+use api_ops::meta::table::job::JobState;
+use api_types::v1::jobs::{Job, JobList, JobScope, JobStatus, JobsQuery};
 use axum::Json;
 use axum::extract::{FromRequestParts, Path, State};
 use axum::response::{IntoResponse, Response};
 use http::request::Parts;
 use http::{HeaderMap, StatusCode};
-use node_base::{JobId, limits};
+use node_base::limits;
 use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
 use utoipa::{IntoParams, PartialSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+pub(super) use crate::present::job::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -92,34 +88,6 @@ const fn state(status: JobStatus) -> JobState {
         JobStatus::Succeeded => JobState::Succeeded,
         JobStatus::Failed => JobState::Failed,
         JobStatus::Cancelled => JobState::Cancelled,
-    }
-}
-
-pub(super) fn present(id: JobId, row: JobRow) -> Job {
-    let result = row.result.map(|view| match view.id {
-        ItemId::Folder(id) => (ItemType::Folder, id.to_string()),
-        ItemId::File(id) => (ItemType::File, id.to_string()),
-    });
-    let error = row.failure.map(|failure| match failure {
-        JobFailure::Refused(refusal) => {
-            let body = ApiError::from(refusal).body("", None);
-            JobError { code: body.error.code, message: body.sentence() }
-        }
-        JobFailure::Error(message) => JobError { code: ErrorCode::Unavailable, message },
-    });
-    Job {
-        id: id.to_string(),
-        kind: row.kind,
-        status: crate::present::job::status(row.state),
-        tenant_id: row.tenant.map(|tenant| tenant.to_string()),
-        created_by: row.owner.map(|user| user.to_string()),
-        progress: JobProgress { done: row.progress.done, total: row.progress.total },
-        failed_attempts: row.failed_attempts,
-        result: result.map(|(resource_type, resource_id)| JobResult { resource_type, resource_id }),
-        error,
-        created_at: row.created_at.into(),
-        updated_at: row.updated_at.into(),
-        finished_at: row.finished_at.map(Into::into),
     }
 }
 
