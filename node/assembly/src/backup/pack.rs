@@ -59,7 +59,7 @@ impl Pack {
             let mut part = vec![0; usize::try_from(len).unwrap_or(0)];
             let read = file.read_at(&mut part, at);
             read.map_err(|error| damaged(path, format!("it cannot be read: {error}")))?;
-            Ok(part)
+            Ok::<_, BackupError>(part)
         };
         if bytes < HEAD + TAIL {
             return Err(wrong());
