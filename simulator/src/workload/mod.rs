@@ -261,7 +261,8 @@ impl Crew {
         if workload.signers > 0 {
             workers.push(cluster.spawn(signer::run(Desk::new(self.actor(0)))));
         }
-        if workload.savers > 0 {
+        // It writes the unencrypted format, which an encrypted cluster does not use.
+        if workload.savers > 0 && !workload.encryption {
             let may_lose = self.cluster.may_lose_bytes();
             workers.push(cluster.spawn(saver::run(self.actor(0), may_lose)));
         }

@@ -24,8 +24,8 @@ const TONES = {
   incomplete: 'danger',
 };
 const STEPS = [
-  [text.createKey, 'scaidrived encryption new-key /etc/scaidrive/encryption.key'],
-  [text.configure, 'SCAIDRIVE_ENCRYPTION_KEY_FILE=/etc/scaidrive/encryption.key'],
+  [text.createKey, 'scaidrived encryption new-key /etc/scaidrive/content.key'],
+  [text.configure, 'SCAIDRIVE_ENCRYPTION_KEY_FILE=/etc/scaidrive/content.key'],
   [text.enable, 'scaidrived encryption enable --recovery-key-file recovery.key'],
 ] as const;
 
