@@ -201,6 +201,7 @@ fn a_sealed_vault_stops_transfers_but_not_repair_and_loses_nothing() {
     }
     let at_expiry = stored();
     wait_for_status(bench.any(), "Vault is sealed");
+    bench.wait_until_whole();
     let repaired = corrupt_and_repair(bench.server(1));
     assert_eq!(stored(), at_expiry);
 
