@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use node_assembly::socket::{
-    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, JobStatus, KeyCheck,
+    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, JobStatus,
 };
 use node_base::{Duration, Timestamp};
 use node_os::RealWorld;
@@ -226,8 +226,7 @@ fn schedule(args: &ScheduleArgs) -> Result<Value, Failure> {
     }
     let key = match (&args.recovery_key_file, status.recovery_key_fingerprint) {
         (Some(path), None) => {
-            let check: KeyCheck = args.at.ask("POST", "/encryption/check", Some(json!({})))?;
-            let key = key_file::create(path, &check.data_dirs, key_file::RECOVERY)?;
+            let key = key_file::create(path, &args.at.data_dirs()?, key_file::RECOVERY)?;
             note(&format!(
                 "The recovery key is in {}. Keep it away from this cluster and its backups: \
                  without it, no backup can be restored.",

@@ -9,8 +9,9 @@ use futures_util::TryFutureExt;
 use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper_util::rt::TokioIo;
+use node_assembly::socket::KeyCheck;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::mpsc::Sender;
 
 use crate::input::path_parser;
@@ -67,6 +68,12 @@ impl At {
     /// The flag with which the next command asks the same node.
     pub(crate) fn typed(&self) -> String {
         flag_for(&self.data_dir)
+    }
+
+    /// Returns all data directories of the running node.
+    pub(crate) fn data_dirs(&self) -> Result<Vec<PathBuf>, Failure> {
+        let check: KeyCheck = self.ask("POST", "/encryption/check", Some(json!({})))?;
+        Ok(check.data_dirs)
     }
 
     /// Asks the running node.

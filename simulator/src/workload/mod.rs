@@ -262,6 +262,25 @@ impl Crew {
             workers.push(cluster.spawn(signer::run(Desk::new(self.actor(0)))));
         }
         // It writes the unencrypted format, which an encrypted cluster does not use.
+        workers.extend(self.start_features(workload));
+        for (n, share) in loose.into_iter().enumerate() {
+            self.syncers.push(cluster.spawn(syncer::run(self.actor(n), share)));
+        }
+        for site in self.of(Kind::Guarded) {
+            workers.push(cluster.spawn(permitter::owner(self.actor(0), site.clone())));
+            workers.push(cluster.spawn(permitter::guest(self.actor(1), site.clone())));
+            self.syncers.push(cluster.spawn(syncer::run(self.actor(1), site.share)));
+        }
+        for n in 0..workload.syncers as usize {
+            let Some(share) = open.get(n % open.len().max(1)) else { break };
+            self.syncers.push(cluster.spawn(syncer::run(self.actor(n), *share)));
+        }
+        self.workers.extend(workers);
+    }
+
+    /// Starts the workloads that need none of the common shares.
+    fn start_features(&self, workload: &Workload) -> Vec<Task<()>> {
+        let (cluster, mut workers) = (&self.cluster, Vec::new());
         if workload.savers > 0 && !workload.encryption {
             let may_lose = self.cluster.may_lose_bytes();
             workers.push(cluster.spawn(saver::run(self.actor(0), may_lose)));
@@ -290,19 +309,7 @@ impl Crew {
             let guest = self.people[0].clone();
             workers.push(cluster.spawn(host::run(Desk::new(self.actor(1)), guest)));
         }
-        for (n, share) in loose.into_iter().enumerate() {
-            self.syncers.push(cluster.spawn(syncer::run(self.actor(n), share)));
-        }
-        for site in self.of(Kind::Guarded) {
-            workers.push(cluster.spawn(permitter::owner(self.actor(0), site.clone())));
-            workers.push(cluster.spawn(permitter::guest(self.actor(1), site.clone())));
-            self.syncers.push(cluster.spawn(syncer::run(self.actor(1), site.share)));
-        }
-        for n in 0..workload.syncers as usize {
-            let Some(share) = open.get(n % open.len().max(1)) else { break };
-            self.syncers.push(cluster.spawn(syncer::run(self.actor(n), *share)));
-        }
-        self.workers.extend(workers);
+        workers
     }
 
     fn of(&self, kind: Kind) -> Vec<Site> {
