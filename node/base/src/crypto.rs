@@ -187,7 +187,11 @@ mod tests {
         let key = SecretKey::from_bytes([7; 32]);
         let sealed = key.derive("test", b"a").seal([1; 16], b"context", b"plain");
         let hex: String = sealed.iter().map(|byte| format!("{byte:02x}")).collect();
-        expect_test::expect![[""]].assert_eq(&format!("{hex}\n{}\n", key.to_text()));
+        expect_test::expect![[r#"
+            01010101010101010101010101010101dba8b5ea28c4cdc7b0c6e0c8541d93bf217afe231c
+            SDKEY-07070707-07070707-07070707-07070707-07070707-07070707-07070707-07070707-8C898AD1
+        "#]]
+        .assert_eq(&format!("{hex}\n{}\n", key.to_text()));
     }
 
     proptest! {
