@@ -68,7 +68,7 @@ async fn request_and_cancel(server: &Server, admin: &Api, (tenant, boss): (&str,
 fn a_deleted_tenant_leaves_no_row_and_no_byte_on_the_drives() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let mut start = Start::at(home.path());
-    start.environment.push(("SCAIDRIVE_UPKEEP__ROUND_MS".to_owned(), "50".to_owned()));
+    start.environment.push(("SCAIDRIVE_UPKEEP_ROUND_MS".to_owned(), "100".to_owned()));
     let (server, drive) = (start.ready(), home.path().join("chunks"));
     let admin = Api::new(&server.url, &server.token("admin@scaidrive.local"), PATIENCE);
     let (tenant, boss) = add_blue(&server);

@@ -1,5 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
-import { Building2, ChartColumn, FolderInput, FolderOutput, Gauge, LogIn, Pause, Pencil, Play, UserPlus } from 'lucide-react';
+import {
+  Building2,
+  ChartColumn,
+  FolderInput,
+  FolderOutput,
+  Gauge,
+  LogIn,
+  Pause,
+  Pencil,
+  Play,
+  UserPlus,
+} from 'lucide-react';
 import { useLocation } from 'wouter';
 
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
@@ -25,7 +36,13 @@ import { Identity } from '../forms/Identity';
 import { PagedTable, useFilter } from '../forms/PagedTable';
 import { UsageMeter } from '../forms/Usage';
 import { formOptional } from '../forms/values';
-import { adminText, commonText, formsText, singleSignOnText, tenantTransferText } from '../messages';
+import {
+  adminText,
+  commonText,
+  formsText,
+  singleSignOnText,
+  tenantTransferText,
+} from '../messages';
 import { AddBudget, BudgetList } from './Budgets';
 import { AddButton, NoMatch, showCredentials, StatusBadge } from './parts';
 import { QuotaDialog, quotasQuery } from './Quotas';
@@ -179,8 +196,8 @@ export function Tenants() {
     queryFn: () => fetchAll(listPartners, (page) => page.partners),
     enabled: isSuper,
   }).data;
-const deletions = useDeletions();
-const isScheduled = ({ id }: Organization) => deletions.some((one) => one.tenant_id === id);
+  const deletions = useDeletions();
+  const isScheduled = ({ id }: Organization) => deletions.some((one) => one.tenant_id === id);
   const columns = useColumns('tenant', dialogs, (tenant) => [
     {
       label: tenants.addAdministrator,
@@ -192,9 +209,18 @@ const isScheduled = ({ id }: Organization) => deletions.some((one) => one.tenant
       icon: LogIn,
       onSelect: () => navigate(`/admin/single-sign-on?tenant=${tenant.id}`),
     },
-isSuper && { label: tenantTransferText.export, icon: FolderOutput, onSelect: () => exportTenant(dialogs, tenant) },
-!isScheduled(tenant) && statusAction(dialogs, tenant, tenant.id === me.tenant_id),
-...deletionActions(dialogs, tenant, isScheduled(tenant), tenant.id === me.tenant_id ? tenants.ownTenant : undefined),
+    isSuper && {
+      label: tenantTransferText.export,
+      icon: FolderOutput,
+      onSelect: () => exportTenant(dialogs, tenant),
+    },
+    !isScheduled(tenant) && statusAction(dialogs, tenant, tenant.id === me.tenant_id),
+    ...deletionActions(
+      dialogs,
+      tenant,
+      isScheduled(tenant),
+      tenant.id === me.tenant_id ? tenants.ownTenant : undefined,
+    ),
   ]);
   const create: Create = (body) => api.POST(`${PARTNER}/tenants`, { params: { path }, body });
   return (
@@ -202,8 +228,14 @@ isSuper && { label: tenantTransferText.export, icon: FolderOutput, onSelect: () 
       title={tenants.title}
       description={tenants.description}
       actions={
-        <>{isSuper && <Button icon={FolderInput} onClick={() => importTenant(dialogs, path.id)}>{tenantTransferText.import}</Button>}
-<AddButton label={tenants.add} onClick={() => askForName(dialogs, tenants.add, create)} /></>
+        <>
+          {isSuper && (
+            <Button icon={FolderInput} onClick={() => importTenant(dialogs, path.id)}>
+              {tenantTransferText.import}
+            </Button>
+          )}
+          <AddButton label={tenants.add} onClick={() => askForName(dialogs, tenants.add, create)} />
+        </>
       }
     >
       {allPartners && allPartners.length > 1 && (
@@ -225,8 +257,8 @@ isSuper && { label: tenantTransferText.export, icon: FolderOutput, onSelect: () 
         empty={<EmptyState icon={Building2} title={tenants.empty} hint={tenants.emptyHint} />}
         columns={columns}
       />
-<Deletions {...{ deletions, dialogs }} />
-{isSuper && <Transfers />}
+      <Deletions {...{ deletions, dialogs }} />
+      {isSuper && <Transfers />}
       {dialogs.element}
     </Page>
   );

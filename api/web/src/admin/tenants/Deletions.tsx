@@ -34,10 +34,10 @@ export function useDeletions(): Deletion[] {
   const { data } = useQuery({
     queryKey: ['tenant-deletions'],
     queryFn: async ({ client, queryKey }) => {
-const list = await unwrap(api.GET('/api/v1/admin/tenant-deletions'));
-if (client.getQueryData(queryKey)) void refresh(['organizations']);
-return list;
-},
+      const list = await unwrap(api.GET('/api/v1/admin/tenant-deletions'));
+      if (client.getQueryData(queryKey)) void refresh(['organizations']);
+      return list;
+    },
     refetchInterval: (query) => (query.state.data?.deletions.some(isDue) ? 2000 : 60_000),
   });
   return data?.deletions ?? [];

@@ -144,7 +144,9 @@ const COLUMNS: Column<Transfer>[] = [
     cell: (row) => (
       <>
         {row.tenant_name}
-        <p className="small muted transfer-location">{text.directions[row.direction](row.location)}</p>
+        <p className="small muted transfer-location">
+          {text.directions[row.direction](row.location)}
+        </p>
       </>
     ),
   },
