@@ -8,6 +8,7 @@ use node_base::crypto::SecretKey;
 use serde_json::{Value, json};
 use tests::{Client, Ran, Server, Start, wait};
 
+use crate::garage::Garage;
 use crate::identity::second_factor::{PASSWORD, enroll, sign_in_with_code};
 use crate::identity::{call, get, text};
 
@@ -28,7 +29,7 @@ impl Cluster {
         fs::write(&key, SecretKey::from_bytes([name.len() as u8; 32]).to_text()).expect("writable");
         let key = key.to_str().expect("UTF-8");
         let settings = [
-            ("UPKEEP_ROUND_MS", "50"),
+            ("UPKEEP_ROUND_MS", "100"),
             ("UPKEEP_FREE_PERCENT", "0"),
             ("EGRESS_ALLOW", "127.0.0.1"),
             ("ENCRYPTION_KEY_FILE", key),
@@ -80,8 +81,9 @@ impl Cluster {
     fn add_blue(&self) -> (Client, String, Value) {
         self.run("tenant add blue");
         self.run("user add ann@blue.example --tenant=blue --role=tenant_admin");
-        let words = ["user", "passwd", USERS[0], "--tenant=blue", "--password", PASSWORD];
-        self.server.command(&words);
+        let password = self.run("user passwd ann@blue.example --tenant=blue")["password"].clone();
+        let change = json!({"current_password": password, "new_password": PASSWORD});
+        call(&self.server, &self.token(USERS[0]), "POST /users/me/password", &change, 204);
         let factor = enroll(&self.server, &self.token(USERS[0]), PASSWORD);
         let ann = self.client(USERS[0]);
         let share = text(&ann.json(&["share", "create", "Team"])["id"]);
@@ -89,9 +91,8 @@ impl Cluster {
     }
 
     /// Starts an import that follows the archive, and waits until it has copied the content.
-    fn follow(&self) -> String {
-        let line = "tenant import --from ~/archive --key-file ~/blue.key --follow --activate";
-        let job = text(&self.run(&format!("{line} --no-wait"))["job_id"]);
+    fn follow(&self, import: &str) -> String {
+        let job = text(&self.run(&format!("{import} --follow --activate --no-wait"))["job_id"]);
         wait("the content is copied", || {
             let path = format!("/admin/tenant-transfers/{job}");
             let transfer = get(&self.server, self.operator.token(), &path, 200);
@@ -146,7 +147,7 @@ fn populate(cluster: &Cluster, ann: &Client, share: &str) -> Scene {
         get(&cluster.server, &cluster.token(email), "/users/me", 200)["id"].clone()
     });
     let group = text(&create("/admin/groups", json!({"name": "Staff"}))["id"]);
-    send(&format!("POST /admin/groups/{group}/members"), json!({"user_id": bob}), 204);
+    send(&format!("POST /admin/groups/{group}/members"), json!({"user_id": bob}), 201);
     let members = format!("/shares/{share}/members");
     create(
         &members,
@@ -219,6 +220,14 @@ const EXPORT: &str = "tenant export blue --to ~/archive --key-file ~/blue.key";
 const IMPORT: &str = "tenant import --from ~/archive --key-file ~/blue.key";
 const DELETE: &str = "tenant delete blue --confirm=blue --grace-days=0 --wait";
 
+/// Returns [`EXPORT`] and [`IMPORT`] for an archive in S3.
+fn through_a_bucket() -> (Garage, [String; 2]) {
+    let garage = Garage::start();
+    garage.bucket("moves");
+    let location = format!("s3://moves/blue {}", garage.flags().join(" "));
+    (garage, [EXPORT, IMPORT].map(|line| line.replace("~/archive", &location)))
+}
+
 #[test]
 fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
     let home = tempfile::tempdir().expect("a temporary folder");
@@ -229,14 +238,15 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
     put(&ann, "Team:/large.bin", &large);
     let sync = |client: &Client| client.json(&["sync", "work", "Team", "--once"]);
     sync(&ann);
-    let (first, job) = (old.run(EXPORT), new.follow());
+    let (_garage, [export, import]) = through_a_bucket();
+    let (first, job) = (old.run(&export), new.follow(&import));
     new.server = new.server.kill().ready();
 
     put(&ann, "Team:/late.txt", b"after the first export");
     let before = observe(&old, &scene);
     let chain = get(&old.server, ann.token(), "/enterprise/audit/verify", 200);
     old.run("tenant suspend blue");
-    let (second, imported) = (old.run(EXPORT), new.run(&format!("tenant transfers --wait {job}")));
+    let (second, imported) = (old.run(&export), new.run(&format!("tenant transfers --wait {job}")));
     let copied = [&first, &second, &imported].map(|it| it["copied_bytes"].as_u64().expect("bytes"));
     assert!(copied[0] > 1 << 20 && copied[1] < 10_000 && copied[2] < 10_000, "{copied:?}");
     assert_eq!(imported["notes"], json!(["Webhooks and SIEM sinks to enable: 1"]));
@@ -307,7 +317,7 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     cluster.run(DELETE);
 
     cluster.assert_fails(&IMPORT.replace("blue.key", "other.key"), "wrong key");
-    let cancel = format!("POST /jobs/{}/cancel", cluster.follow());
+    let cancel = format!("POST /jobs/{}/cancel", cluster.follow(IMPORT));
     call(server, operator, &cancel, &Value::Null, 200);
     cluster.wait_for_purge();
     let packs = crate::check::files(&home.path().join("archive")).into_iter();

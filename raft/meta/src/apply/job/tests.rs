@@ -194,6 +194,9 @@ impl Sample {
     fn step(&mut self, lease: JobLease) -> bool {
         let status = on_node(&mut self.tree, 1, JobCommand::Step { lease, rows: ROWS });
         self.tree.check();
+        // A backup that is made now has the job's layer and references.
+        let fixture = &self.tree.fixture;
+        crate::archive::tests::prepare(&fixture.tables, fixture.tenant).expect("importable");
         status.expect("it holds the lease") == Answer::JobLease(LeaseStatus::Held)
     }
 

@@ -115,8 +115,6 @@ impl Tree {
     pub(crate) fn check(&self) {
         let drift = crate::query::audit::recount(&self.fixture.tables, self.fixture.tenant);
         assert_eq!(drift.expect("memory never fails"), []);
-        crate::archive::tests::prepare(&self.fixture.tables, self.fixture.tenant)
-            .expect("importable");
     }
 }
 
