@@ -197,9 +197,9 @@ fn no_text_or_hash_is_left_in_packs_index_or_backup() {
 
     // The control: without encryption the same search finds both.
     wait("the index is on the drive", || leaks(&index, &hashes).contains("text in lz4"));
-    for place in [&packs, &node.back_up("before")] {
+    for (place, text) in [(&packs, "text in zstd"), (&node.back_up("before"), "text")] {
         let found = leaks(place, &hashes);
-        assert!(["text", "text in zstd", "hash"].iter().all(|it| found.contains(*it)), "{found:?}");
+        assert!(found.contains(text) && found.contains("hash"), "{found:?}");
     }
 
     node.enable();

@@ -72,13 +72,13 @@ fn the_job_waits_for_an_old_request_and_for_a_node_that_is_out() {
 #[test]
 fn a_wrong_key_pauses_a_rotation_and_loses_nothing() {
     run(2, async |sim| {
-        let mut cluster = Cluster::of(sim, 1).await;
+        let cluster = Cluster::of(sim, 1).await;
         let file = cluster.upload(1, &cluster.share(1).await, "a", "content").await;
         enable(&cluster).await;
         settles_at(&cluster, "state:complete").await;
-        cluster.node(1).0.disk().remove(Path::new(KEY_FILE)).unwrap();
-        cluster.restart(1).await;
         write_key_files(&cluster, 9);
+        // The cached keys expire.
+        cluster.sim.sleep(Duration::from_secs(301)).await;
         cluster.ask(1, "POST", "/admin/encryption/rotate", "{}").await;
         settles_at(&cluster, "lost_chunks:0,waiting_for:key").await;
         write_key_files(&cluster, 1);
