@@ -4,8 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use tests::recording::{Recording, sign_in};
-use tests::{Client, Ran, Server, Start};
+use tests::{Client, Ran, Recording, Server, Start, sign_in};
 
 use crate::cluster::{join, node, succeeded, wait};
 use crate::garage::{self, Garage};

@@ -156,8 +156,11 @@ fn a_writer_that_stalls_at_any_point_damages_no_backup() {
 fn a_power_failure_at_any_point_leaves_every_listed_backup_intact() {
     let survives = |changes: &u64| {
         Simulation::new(*changes, Options::default()).run(async |sim| {
-            let attempt = |seeds| {
+            let attempt = |seeds, crash_after: Option<u64>| {
                 let world = sim.world(NodeId(1));
+                if let Some(changes) = crash_after {
+                    sim.crash_instead_of_change(NodeId(1), changes);
+                }
                 world.clone().spawn(async move {
                     let repository = open(&world, &[1]).await;
                     let entries = repository.list().await?;
@@ -167,11 +170,10 @@ fn a_power_failure_at_any_point_leaves_every_listed_backup_intact() {
                     back_up_and_prune(&repository, seeds).await.map(|()| entries.len())
                 })
             };
-            attempt(0..4).await.unwrap().unwrap();
-            sim.crash_instead_of_change(NodeId(1), *changes);
-            let _ = attempt(4..8).await;
+            attempt(0..4, None).await.unwrap().unwrap();
+            let _ = attempt(4..8, Some(*changes)).await;
             let is_up = sim.is_up(NodeId(1));
-            assert!(is_up || attempt(4..8).await.unwrap().unwrap() > 0);
+            assert!(is_up || attempt(4..8, None).await.unwrap().unwrap() > 0);
             is_up
         })
     };
