@@ -70,8 +70,10 @@ impl Session {
     /// Purges the tenant's only share with content, and waits until its chunks are collected.
     fn purge_share(&self, share: &str) {
         self.call("DELETE", &format!("/shares/{share}"), Value::Null);
-        self.call("DELETE", &format!("/trash/share/{share}"), Value::Null);
-        tests::wait("the chunks are collected", || self.get("/USAGE")["physical_bytes"] == 0);
+        self.call("DELETE", &format!("/shares/{share}?permanent=true"), Value::Null);
+        tests::wait("the chunks are collected", || {
+            self.get("/quotas/usage/tenant")["physical_bytes"] == 0
+        });
     }
 
     fn wait_for(&self, id: &str, field: &str) -> Value {
@@ -98,7 +100,7 @@ fn create_share(ann: &Session, [_, bob, cleo]: &[String; 3]) -> String {
     let chunks = vec![json!({ "size": 3, "sha256": node_base::sha256(b"123").to_string() }); 300];
     let upload =
         json!({ "share_id": share, "file_name": "paged.bin", "file_size": 900, "chunks": chunks });
-    let upload = text(&ann.call("POST", "/uploads", upload)["id"]);
+    let upload = text(&ann.call("POST", "/uploads", upload)["session_id"]);
     ann.call("PUT", &format!("/uploads/{upload}/chunks/0"), json!(123));
     ann.call("POST", &format!("/uploads/{upload}/complete"), json!({}));
     for (user, role) in [(bob, "contributor"), (cleo, "reader")] {
@@ -133,7 +135,7 @@ fn check_browsing(server: &Server, admin: &Session, ann: &Session) {
     let page = admin.get("/cluster/backups/entries?share=Load&offset=1&limit=1");
     assert_eq!(json!([page["entries"][0]["name"], page["total"]]), json!(["hr", 5]));
     for (session, body, status, message) in [
-        (ann, json!({ "share": "Load" }), 403, "AUTHZ"),
+        (ann, json!({ "share": "Load" }), 403, "SCOPE_MISSING"),
         (admin, json!({ "share": "Other" }), 422, "not in this backup"),
         (admin, json!({ "share": "Load", "path": "paged.bin/hr" }), 422, "not in this backup"),
         (admin, json!({ "share": "Load", "path": "hr/.." }), 422, "not in this backup"),
@@ -148,7 +150,7 @@ fn check_browsing(server: &Server, admin: &Session, ann: &Session) {
 fn a_purged_share_and_file_return_with_their_permissions_despite_a_kill() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let mut start = Start::at(&home.path().join("node"));
-    start.environment.push(("SCAIDRIVE_UPKEEP_ROUND_MS".to_owned(), "50".to_owned()));
+    start.environment.push(("SCAIDRIVE_UPKEEP_ROUND_MS".to_owned(), "100".to_owned()));
     let server = start.ready();
     let users = USERS.map(|email| text(&Session::new(&server, email).get("/users/me")["id"]));
     let [admin, ann] = ["admin@scaidrive.local", USERS[0]].map(|it| Session::new(&server, it));
