@@ -110,6 +110,7 @@ pub(super) async fn receive(visit: Visit, form: Form) -> Result<Response, ApiErr
     let upload = external::upload(&visit.state, &visit.visitor, &visit.key, form);
     let received = match Box::pin(upload).await {
         Ok(received) => received.files,
+        Err(error) if error.lacks_key => return Err(error),
         Err(error) => {
             let info = visit.info().await?;
             if let Some(challenge) = info.next {

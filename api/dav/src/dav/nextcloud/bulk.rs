@@ -32,6 +32,8 @@ pub(in crate::dav) async fn upload(
     request: &DavRequest,
     body: &mut Body,
 ) -> Result<Response, DavError> {
+    // The client would take an error inside the response for a problem with that file.
+    request.state.ops.keys().check_available().await?;
     let mut form = open_form(request, body).await?;
     let (mut batches, mut replies, mut count) = (Batches::new(), Map::new(), 0);
     while let Some(mut part) = form.next().await? {
