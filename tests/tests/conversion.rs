@@ -205,7 +205,6 @@ fn no_text_or_hash_is_left_in_packs_index_or_backup() {
     node.enable();
     node.wait_until_complete();
     assert_eq!(leaks(&packs, &hashes), BTreeSet::new());
-    node.server.command(&["check", "--deep"]);
     node.send_chunk(&session, 1, &texts[5]);
     node.call("POST", &format!("{session}/complete"), None);
     assert!(node.read("open.txt", "") == texts[4..].concat());

@@ -110,8 +110,8 @@ fn outcome(lost: u64) -> JobReport {
         return JobReport::Succeeded;
     }
     let message = format!(
-        "Lost chunks could not be encrypted: {lost}. Run `scaidrived check` to list their files, \
-         then upload those again or delete them permanently."
+        "Lost chunks could not be encrypted: {lost}. Bring back missing drives, upload the \
+         affected files again, or delete them permanently."
     );
     JobReport::Failed { message, is_retryable: false }
 }
