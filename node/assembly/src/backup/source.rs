@@ -306,7 +306,7 @@ impl BackupReader {
                         BackupError::Repository(RepositoryError::ChunkAbsent(_))
                     ) || (self.accept_loss && error.is_damage()) =>
                 {
-                    tracing::warn!(hash = %chunk.hash, %error, "skipped a missing or corrupt chunk");
+                    tracing::warn!(hash = %chunk.hash, %error, "skipped an unreadable chunk");
                     self.summary.missing_chunks += 1;
                 }
                 Err(error) => return Err(error),
