@@ -11,7 +11,8 @@ use api_types::v1::transfers::{
 };
 use axum::Json;
 use axum::extract::{Path, State};
-use http::StatusCode;
+use axum::response::IntoResponse;
+use http::{StatusCode, header};
 use node_base::crypto::SecretKey;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -36,11 +37,12 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 async fn generate_tenant_export_key(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
-) -> Result<Json<TenantExportKey>, ApiError> {
+) -> Result<impl IntoResponse, ApiError> {
     state.backups.authorize(Some(&call)).await?;
     let mut bytes = [0; 32];
     state.ops.world.fill_random(&mut bytes);
-    Ok(Json(TenantExportKey { key: SecretKey::from_bytes(bytes).to_text() }))
+    let key = SecretKey::from_bytes(bytes).to_text();
+    Ok(([(header::CACHE_CONTROL, "private, no-store")], Json(TenantExportKey { key })))
 }
 
 /// Export a tenant

@@ -11,11 +11,13 @@ use node_base::{TenantId, Timestamp, UserId};
 use crate::apply::people::field;
 use crate::apply::{Step, Stop};
 use crate::caller::{Caller, Scope, Scopes, UserCaller};
+use crate::command::backup::BackupCommand;
 use crate::command::compliance::ComplianceCommand;
 use crate::command::connector::ConnectorCommand;
 use crate::command::content_rule::ContentRuleCommand;
 use crate::command::credential::CredentialCommand;
 use crate::command::directory_sync::DirectorySyncCommand;
+use crate::command::keys::KeyCommand;
 use crate::command::provisioning::ProvisioningCommand;
 use crate::command::second_factor::SecondFactorCommand;
 use crate::command::sign_in::SignInCommand;
@@ -134,8 +136,11 @@ fn delegation(
             email,
             ..
         }) => of_user_change(tables, (tenant, *user), Some(email), None)?,
-        // A node holds the signing keys and can read every chunk.
-        Command::Cluster(ClusterCommand::AddJoinToken { .. }) => {
+        // A node holds the signing keys and can read every chunk. So does whoever chooses the
+        // target and the key of backups.
+        Command::Cluster(ClusterCommand::AddJoinToken { .. })
+        | Command::Backup(BackupCommand::SetSchedule { .. })
+        | Command::Key(KeyCommand::SetRoot { .. }) => {
             let scopes = vec![Scope::AdminAll, Scope::FilesWrite];
             Some(Delegation { scopes, role: None, lifetime: Lifetime::Unlimited })
         }
@@ -147,6 +152,7 @@ fn delegation(
             ContentRuleCommand::Create { .. } | ContentRuleCommand::Update { .. },
         ) => Some(Delegation::content(Scope::FilesRead)),
         Command::Permission(PermissionCommand::TransferOwnership { .. })
+        | Command::PartialRestore(_)
         | Command::Connector(
             ConnectorCommand::Create { .. }
             | ConnectorCommand::Update { .. }

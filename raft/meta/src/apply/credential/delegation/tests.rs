@@ -1,19 +1,29 @@
+use node_base::crypto::KeyFingerprint;
 use node_base::{Duration, sha256};
 use proptest::collection::vec;
 use proptest::prelude::{any, prop_assert, proptest};
 
+use crate::backup_target::StoredTarget;
 use crate::caller::{Caller, Scope, Scopes, UserCaller};
 use crate::command::TypedCommand;
+use crate::command::backup::SetSchedule;
 use crate::command::credential::{
     CreateApiKey, CreateAppPassword, CreateServiceAccount, NewCredential, UpdateServiceAccount,
 };
 use crate::command::identity::{AddGrant, ApproveDevice, ChangePassword};
+use crate::command::keys::SetRoot;
+use crate::command::partial_restore::StartRestore;
 use crate::command::people::ResetPassword;
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, Noun, Outcome, Refusal};
+use crate::secret::{KeySource, SealedSecret};
+use crate::table::backup::{BackupPolicy, VerificationMode};
 use crate::table::cluster::AgreedLevels;
 use crate::table::credential::{Credentials, ServiceAccounts};
 use crate::table::identity::{Grant, GrantKind};
+use crate::table::keys::WrappedRoot;
+use crate::table::partial_restore::Selection;
+use crate::table::people::AdminRole;
 use crate::{query, table};
 
 const PHC: &str = "$argon2id$v=19$x";
@@ -121,5 +131,38 @@ fn requests_that_were_authenticated_before_a_reset_are_refused_after_it() {
         assert_eq!(run(&mut fixture, &caller, CreateAppPassword { new }).map(drop), expected);
         let change = ChangePassword { phc: PHC.to_owned() };
         assert_eq!(run(&mut fixture, &caller, change).map(drop), expected);
+    }
+}
+
+#[test]
+fn an_administrative_scope_alone_reaches_no_content_through_backups() {
+    let mut fixture = Fixture::new();
+    let user = fixture.user("operator", Some(AdminRole::SuperAdmin));
+    let Fixture { tenant, share, now, .. } = fixture;
+    let sealed =
+        SealedSecret { key_source: KeySource::Cluster, nonce: [0; 12], ciphertext: vec![1] };
+    let (fingerprint, wrapped) = (KeyFingerprint([1; 8]), WrappedRoot::Cluster(sealed));
+    let target = StoredTarget { location: "/backup".into(), s3: None };
+    let policy = BackupPolicy {
+        interval_minutes: 24 * 60,
+        minute_of_day: 0,
+        keep_last: 1,
+        keep_daily: 0,
+        keep_weekly: 0,
+        keep_monthly: 0,
+        bytes_per_second_max: None,
+        verification: VerificationMode::Rolling,
+    };
+    let selection =
+        Selection { tenant, share, item: None, share_name: "Work".into(), path: "/".into() };
+    let narrow = UserCaller::new(tenant, user, Scopes::parse("admin:all").unwrap());
+    for command in [
+        SetRoot { fingerprint, wrapped, previous: None }.into_command(),
+        SetSchedule { target, policy }.into_command(),
+        StartRestore { snapshot: 1, backup_at: now, selection }.into_command(),
+    ] {
+        let refused = fixture.run_as(Caller::User(narrow.clone()), command.clone());
+        assert_eq!(refused, Err(Refusal::ScopeMissing(Scope::FilesWrite)), "{command:?}");
+        fixture.run(user, command).unwrap();
     }
 }
