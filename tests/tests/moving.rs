@@ -177,7 +177,7 @@ fn populate(cluster: &Cluster, ann: &Client, share: &str) -> Scene {
     create(&format!("{hold}/items"), json!({"scope_type": "folder", "scope_id": pay}));
     let policy = json!({"name": "Decade", "scope_type": "tenant", "retention_days": 3650});
     let policy = text(&create("/enterprise/retention-policies", policy)["id"]);
-    send(&format!("PUT /quotas/share/{share}"), json!({"limit_bytes": 1 << 30}), 200);
+    send(&format!("PUT /quotas/shares/{share}"), json!({"limit_bytes": 1 << 30}), 200);
     create("/webhooks", json!({"url": cluster.server.url, "events": ["connector"]}));
     let app_password = text(&create("/users/me/app-passwords", json!({"name": "Phone"}))["secret"]);
 
@@ -185,7 +185,7 @@ fn populate(cluster: &Cluster, ann: &Client, share: &str) -> Scene {
         members,
         format!("{hold}/items"),
         format!("/enterprise/retention-policies/{policy}"),
-        format!("/quotas/share/{share}"),
+        format!("/quotas/shares/{share}"),
         format!("/trash?share_id={share}"),
         format!("/admin/groups/{group}"),
     ];
@@ -301,7 +301,11 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     let ((ann, _, factor), large) = (cluster.add_blue(), crate::random_bytes(300_000));
     put(&ann, "Team:/large.bin", &large);
     let (server, operator) = (&cluster.server, cluster.operator.token());
-    let key = text(&get(server, operator, "/admin/tenant-export-keys", 200)["key"]);
+    let keys = "/admin/tenant-export-keys";
+    let api = tests::Api::new(&server.url, operator, std::time::Duration::from_secs(120));
+    let response = tokio::runtime::Runtime::new().expect("a runtime").block_on(api.get(keys));
+    assert_eq!(response.headers()["cache-control"], "private, no-store");
+    let key = text(&get(server, operator, keys, 200)["key"]);
     fs::write(home.path().join("blue.key"), &key).expect("writable");
     let mut body = json!({"target": {"location": home.path().join("archive")}, "key": key});
     call(server, ann.token(), "POST /admin/tenant-imports", &body, 403);

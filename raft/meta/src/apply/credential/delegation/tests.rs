@@ -155,7 +155,7 @@ fn an_administrative_scope_alone_reaches_no_content_through_backups() {
     };
     let selection =
         Selection { tenant, share, item: None, share_name: "Work".into(), path: "/".into() };
-    let narrow = UserCaller::new(tenant, user, Scopes::parse("admin:all").unwrap());
+    let narrow = UserCaller::new(tenant, user, Scopes::parse("admin:*").unwrap());
     for command in [
         SetRoot { fingerprint, wrapped, previous: None }.into_command(),
         SetSchedule { target, policy }.into_command(),
