@@ -178,7 +178,8 @@ fn populate(cluster: &Cluster, ann: &Client, share: &str) -> Scene {
     let policy = json!({"name": "Decade", "scope_type": "tenant", "retention_days": 3650});
     let policy = text(&create("/enterprise/retention-policies", policy)["id"]);
     send(&format!("PUT /quotas/shares/{share}"), json!({"limit_bytes": 1 << 30}), 200);
-    create("/webhooks", json!({"url": cluster.server.url, "events": ["connector"]}));
+    let (url, key) = (&cluster.server.url, "k".repeat(32));
+    create("/webhooks", json!({"url": url, "events": ["connector"], "secret": key}));
     let app_password = text(&create("/users/me/app-passwords", json!({"name": "Phone"}))["secret"]);
 
     let mut paths = vec![
@@ -297,7 +298,7 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
 #[test]
 fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     let home = tempfile::tempdir().expect("a temporary folder");
-    let cluster = Cluster::new(home.path(), "only", true);
+    let mut cluster = Cluster::new(home.path(), "only", true);
     let ((ann, _, factor), large) = (cluster.add_blue(), crate::random_bytes(300_000));
     put(&ann, "Team:/large.bin", &large);
     let (server, operator) = (&cluster.server, cluster.operator.token());
@@ -333,7 +334,9 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     let restore = "tenant import --from ~/backup --key-file ~/recovery.key";
     cluster.assert_fails(restore, "must be a tenant in the snapshot");
     assert_eq!(cluster.run(&format!("{restore} blue"))["notes"], json!([]));
+    // The content must not depend on a cached key of the deleted tenant.
+    cluster.server = cluster.server.kill().ready();
     assert!(fetch(&cluster.client(USERS[0]), "Team:/large.bin", "1") == large);
-    sign_in_with_code(server, USERS[0], &factor);
+    sign_in_with_code(&cluster.server, USERS[0], &factor);
     cluster.check("restored");
 }

@@ -201,6 +201,8 @@ impl Attempt<'_> {
         });
         let (prepared, summary, missing) = compared.await?.map_err(OpError::from)?;
         drop(tables);
+        // The first command creates the hidden tenant, which must exist to get a data key.
+        ops.propose_as_node(ImportRows { lease: self.job.lease, rows: Vec::new() }).await?;
         let (mut missing, mut done) = (missing.into_iter(), summary.bytes - summary.copied_bytes);
         loop {
             self.report(done, summary.bytes, self.view.job.checkpoint.clone()).await?;
