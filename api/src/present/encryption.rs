@@ -14,7 +14,7 @@ pub(crate) fn status(tables: &dyn Reader) -> Result<EncryptionStatus, TableError
     let state = match status.map(|it| it.conversion.stage) {
         None => EncryptionState::Off,
         Some(Stage::Converting) => EncryptionState::Converting,
-        Some(Stage::Deleting | Stage::Wiping) => EncryptionState::Purging,
+        Some(Stage::Deleting | Stage::Settling | Stage::Wiping) => EncryptionState::Purging,
         Some(Stage::Finished) if lost_chunks > 0 => EncryptionState::Incomplete,
         Some(Stage::Finished) => EncryptionState::Complete,
     };

@@ -62,6 +62,10 @@ impl Inner {
         self.is_under_way(key) || held(&self.fresh.0).contains_key(key)
     }
 
+    pub(super) fn keys_under_way(&self) -> Vec<ChunkKey> {
+        held(&self.under_way.0).keys().copied().collect()
+    }
+
     /// Whether this node writes shards of a chunk just now.
     pub(super) fn is_under_way(&self, key: &ChunkKey) -> bool {
         held(&self.under_way.0).contains_key(key)

@@ -82,6 +82,17 @@ impl Budget {
 }
 
 impl Store {
+    /// Waits for the repairs and writes that this node has in progress. Until then, a shard that
+    /// every node has purged can still be written again from memory.
+    pub async fn finish_writes(&self) {
+        drop(self.0.repairing.in_hand.acquire_many(IN_HAND as u32).await);
+        for key in self.0.keys_under_way() {
+            while self.0.is_under_way(&key) {
+                self.0.world.sleep(Duration::from_millis(50)).await;
+            }
+        }
+    }
+
     /// Lets repair go through so many bytes a second from now on, and scrub through as many; or
     /// through as many as they can.
     pub fn set_repair_rate(&self, bytes_per_second: Option<u64>) {

@@ -35,7 +35,7 @@ pub(super) async fn check(cluster: &Cluster, options: &Options) -> Option<Violat
                 promise: PROMISE,
                 promised_in: PROMISED_IN,
                 what: format!("old shards on each node: {counts:?}"),
-                touching: vec!["root key".to_owned(), "encryption".to_owned()],
+                touching: vec!["root key".to_owned(), "encryption/rotate".to_owned()],
             });
         }
         if cluster.now() > end {

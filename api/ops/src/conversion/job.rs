@@ -90,7 +90,7 @@ async fn step(job: &HeldJob) -> Result<LeaseStatus, OpError> {
         let mut next = before.clone();
         match (conversion.stage, next.pass) {
             (Stage::Finished, _) => return job.report(outcome(conversion.lost)).await,
-            (Stage::Deleting | Stage::Wiping, _) => next.await_nodes(ops).await?,
+            (Stage::Deleting | Stage::Settling | Stage::Wiping, _) => next.await_nodes(ops).await?,
             (_, Pass::Start | Pass::AwaitWriters) => next.start_count(ops).await?,
             (_, Pass::Count(tally)) => next.count(ops, tally).await?,
             (_, Pass::Convert) => Box::pin(next.convert(ops)).await?,

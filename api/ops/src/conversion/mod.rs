@@ -3,7 +3,8 @@
 //! 1. Every node opens a new lease, and closes its old ones when their requests have ended.
 //! 2. The job replaces outdated chunks, until a scan that began after step 1 finds none.
 //! 3. Every node deletes the replaced shards.
-//! 4. Every node rewrites the packs that held them.
+//! 4. Every node finishes its running repairs. If one wrote such a shard again, all steps repeat.
+//! 5. Every node rewrites the packs that held them.
 
 mod job;
 pub(crate) mod purge;

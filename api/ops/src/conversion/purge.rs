@@ -2,7 +2,7 @@
 
 use std::error::Error;
 
-use chunkstore::Selection;
+use chunkstore::{Listed, Selection};
 use node_base::Duration;
 use raft_meta::Reader;
 use raft_meta::command::conversion::{ReportStage, Restart};
@@ -57,14 +57,19 @@ async fn round(ops: &Ops) -> Result<Duration, PurgeError> {
         }
         Stage::Finished if lost > 0 && ops.raft.status().leads => {
             if ops.read_local(count_lost).await? != lost {
-                ops.propose_as_node(Restart { started }).await?;
+                ops.propose_as_node(Restart { started, stage }).await?;
             }
             return Ok(REST);
         }
         Stage::Converting | Stage::Finished => return Ok(Duration::ZERO),
         Stage::Deleting => drop(delete_replaced(ops).await?),
-        // Repair may have brought shards back before their last holder deleted them.
-        Stage::Wiping => while ops.store.wipe(old).await? > 0 && delete_replaced(ops).await? > 0 {},
+        Stage::Settling => ops.store.finish_writes().await,
+        Stage::Wiping if delete_replaced(ops).await? > 0 => {
+            // Repair brought them back, and may be spreading them further.
+            ops.propose_as_node(Restart { started, stage }).await?;
+            return Ok(Duration::ZERO);
+        }
+        Stage::Wiping => drop(ops.store.wipe(old).await?),
     }
     ops.propose_as_node(ReportStage { started, stage }).await?;
     Ok(Duration::ZERO)
@@ -83,19 +88,21 @@ async fn delete_replaced(ops: &Ops) -> Result<usize, OpError> {
     loop {
         let page = ops.store.list(cursor, PAGE).await?;
         let select = move |tables: &dyn Reader| {
-            let mut keys = Vec::new();
-            for key in page.items.into_iter().map(|shard| shard.key) {
+            let (mut trashed, mut live) = (Vec::new(), Vec::new());
+            for Listed { key, is_trashed, .. } in page.items {
                 if is_outdated(tables, key.tenant, key.generation)?
                     && standing(tables, key.tenant, key.hash, key.generation)? == Standing::Orphaned
                 {
-                    keys.push(key);
+                    if is_trashed { trashed.push(key) } else { live.push(key) }
                 }
             }
-            Ok(keys)
+            Ok((trashed, live))
         };
-        let keys = ops.read_linearizable(select).await?;
-        deleted += keys.len();
-        ops.store.purge(keys).await?;
+        let (trashed, live) = ops.read_linearizable(select).await?;
+        deleted += trashed.len() + live.len();
+        ops.store.purge(trashed).await?;
+        // On all nodes at once, or repair would rebuild them here.
+        ops.store.withdraw(live).await?;
         cursor = page.next;
         if cursor.is_none() {
             return Ok(deleted);

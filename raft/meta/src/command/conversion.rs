@@ -20,7 +20,7 @@ commands! {
         ReportStage { started: u64, stage: Stage } -> (), level 3, by Node;
         /// Ends a stage, unless it still waits for a writer or a node.
         EndStage { started: u64, stage: Stage, lost: u64 } -> (), level 3, by Node;
-        /// Starts again, because a lost chunk has come back or has been deleted.
-        Restart { started: u64 } -> (), level 3, by Node;
+        /// Starts again, because a deleted shard is back, or a chunk is no longer lost.
+        Restart { started: u64, stage: Stage } -> (), level 3, by Node;
     }
 }

@@ -32,7 +32,9 @@ pub enum Stage {
     Converting,
     /// Each node deletes the replaced shards, so that repair cannot copy them any more.
     Deleting,
-    /// Each node rewrites the packs that held them.
+    /// Each node finishes the repairs that had already read such a shard.
+    Settling,
+    /// Each node rewrites the packs that held the replaced shards.
     Wiping,
     Finished,
 }

@@ -34,8 +34,9 @@ pub(super) fn run(step: &mut Step<'_>, command: &ConversionCommand) -> Result<An
             return cluster::close_lease(step, node, lease).map(|()| Answer::Done);
         }
         CloseSessionWriters { started } => (started, Stage::Converting),
-        ReportStage { started, stage } | EndStage { started, stage, .. } => (started, stage),
-        Restart { started } => (started, Stage::Finished),
+        ReportStage { started, stage }
+        | Restart { started, stage }
+        | EndStage { started, stage, .. } => (started, stage),
     };
     let conversion = current(step.reader())?.filter(|it| (it.started, it.stage) == expected);
     let Some(mut conversion) = conversion else { return Ok(Answer::Done) };
@@ -64,7 +65,8 @@ fn end_stage(step: &mut Step<'_>, conversion: &Conversion, lost: u64) -> Result<
     let tables = step.reader();
     let stage = match conversion.stage {
         Stage::Converting if old_writers(tables, conversion.started)?.is_empty() => Stage::Deleting,
-        Stage::Deleting if pending_nodes(tables, conversion)?.is_empty() => Stage::Wiping,
+        Stage::Deleting if pending_nodes(tables, conversion)?.is_empty() => Stage::Settling,
+        Stage::Settling if pending_nodes(tables, conversion)?.is_empty() => Stage::Wiping,
         Stage::Wiping if pending_nodes(tables, conversion)?.is_empty() => Stage::Finished,
         _ => return Ok(()),
     };

@@ -46,7 +46,7 @@ fn stages_wait_for_old_writers_and_for_every_node() {
     assert!(!ends(&mut fixture, Stage::Converting));
     run(&mut fixture, CloseSessionWriters { started });
     assert!(ends(&mut fixture, Stage::Converting));
-    for stage in [Stage::Deleting, Stage::Wiping] {
+    for stage in [Stage::Deleting, Stage::Settling, Stage::Wiping] {
         run(&mut fixture, ReportStage { started: started - 1, stage });
         run(&mut fixture, ReportStage { started, stage: Stage::Converting });
         assert!(!ends(&mut fixture, stage), "late reports do not count");
