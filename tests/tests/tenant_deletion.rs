@@ -81,7 +81,8 @@ fn a_deleted_tenant_leaves_no_row_and_no_byte_on_the_drives() {
         call(&boss, &format!("DELETE /files/{file}?permanent=true"), Value::Null, 204).await;
         let file = upload(&boss, &share, "live", &live).await;
         let link = json!({
-            "resource_type": "file", "resource_id": file, "share_id": share, "link_type": "DOWNLOAD",
+            "resource_type": "file", "resource_id": file, "share_id": share,
+            "link_type": "DOWNLOAD",
         });
         let link = call(&boss, "POST /external/links", link, 201).await;
         let visit = format!("/external/{}", text(&link["token"]));
