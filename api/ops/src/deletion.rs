@@ -115,20 +115,27 @@ async fn run_passes(ops: Ops, passes: Vec<(TenantId, DrivePass)>) {
 }
 
 async fn run_pass(ops: &Ops, tenant: TenantId, pass: DrivePass) -> Result<(), String> {
-    remove_shards(ops, tenant).await.map_err(|error| error.to_string())?;
-    if pass == DrivePass::Wipe {
+    let found_shards = if pass == DrivePass::FinishWrites {
+        ops.store.finish_writes().await;
+        false
+    } else {
+        remove_shards(ops, tenant).await.map_err(|error| error.to_string())?
+    };
+    if pass == DrivePass::Wipe && !found_shards {
         let left = ops.store.wipe(Selection::Tenant(tenant)).await.map_err(|it| it.to_string())?;
         if left > 0 {
             return Err(format!("{left} shards of {tenant} were written during the pass"));
         }
     }
-    ops.propose_as_node(ReportDrives { tenant, pass }).await.map_err(|error| error.to_string())
+    ops.propose_as_node(ReportDrives { tenant, pass, found_shards })
+        .await
+        .map_err(|error| error.to_string())
 }
 
 /// Removes only shards that the current metadata calls orphaned: this node may be so far behind
-/// that the tenant has been imported again.
-async fn remove_shards(ops: &Ops, tenant: TenantId) -> Result<(), OpError> {
-    let mut cursor = None;
+/// that the tenant has been imported again. Returns whether there were any.
+async fn remove_shards(ops: &Ops, tenant: TenantId) -> Result<bool, OpError> {
+    let (mut cursor, mut found) = (None, false);
     loop {
         let page = ops.store.list(cursor, SHARDS_PER_PAGE).await?;
         let keys = page.items.iter().map(|item| item.key).filter(|key| key.tenant == tenant);
@@ -142,10 +149,11 @@ async fn remove_shards(ops: &Ops, tenant: TenantId) -> Result<(), OpError> {
         let orphaned = lost::those(&standings, Standing::Orphaned);
         if !orphaned.is_empty() {
             ops.store.purge(orphaned).await?;
+            found = true;
         }
         cursor = page.next;
         if cursor.is_none() {
-            return Ok(());
+            return Ok(found);
         }
     }
 }

@@ -22,6 +22,7 @@ commands! {
         /// after an import of the same tenant, so that their shards can be deleted.
         Abandon { tenant: TenantId, generations: Vec<Generation> } -> (), level 3, by Node;
         /// The calling node has made this pass over its drives.
-        ReportDrives { tenant: TenantId, pass: DrivePass } -> (), level 3, by Node;
+        ReportDrives { tenant: TenantId, pass: DrivePass, found_shards: bool }
+            -> (), level 3, by Node;
     }
 }

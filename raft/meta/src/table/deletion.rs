@@ -61,12 +61,14 @@ impl DeletionPhase {
     }
 }
 
-/// There are two passes because repair can rebuild a shard from a node that has not made the first.
+/// All nodes finish a pass before the next begins, because a repair can write removed shards back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DrivePass {
     /// Removes the shards, including those in the trash.
     Remove,
-    /// Does so again, and rewrites the packs that held them.
+    /// Waits for the repairs and writes that are running.
+    FinishWrites,
+    /// Rewrites the packs that held the shards. If a shard is back, the passes start over.
     Wipe,
 }
 

@@ -56,7 +56,9 @@ pub(super) fn run(step: &mut Step<'_>, command: &DeletionCommand) -> Result<Answ
         DeletionCommand::Abandon { tenant, generations } => {
             purge::abandon(step, *tenant, generations)?;
         }
-        DeletionCommand::ReportDrives { tenant, pass } => purge::report(step, *tenant, *pass)?,
+        DeletionCommand::ReportDrives { tenant, pass, found_shards } => {
+            purge::report(step, *tenant, *pass, *found_shards)?;
+        }
     }
     Ok(Answer::Done)
 }

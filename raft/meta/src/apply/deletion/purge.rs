@@ -61,7 +61,8 @@ fn next_phase(
         // The chunk table is not hidden, so a late command may have added to it.
         _ if !table::some::<Chunks>(step.reader(), &(tenant,), 1)?.is_empty() => all_chunks,
         DeletionPhase::Collecting => drives(DrivePass::Remove),
-        DeletionPhase::Drives { pass: DrivePass::Remove, .. } => drives(DrivePass::Wipe),
+        DeletionPhase::Drives { pass: DrivePass::Remove, .. } => drives(DrivePass::FinishWrites),
+        DeletionPhase::Drives { pass: DrivePass::FinishWrites, .. } => drives(DrivePass::Wipe),
         DeletionPhase::Drives { .. } => DeletionPhase::Storage(RawKey::default()),
         DeletionPhase::Storage(from) => {
             return Ok(delete_rows(step, (tenant, row), &from, limit)?.map(DeletionPhase::Storage));
@@ -201,7 +202,12 @@ pub(super) fn abandon(
     Ok(generations.iter().try_for_each(|it| table::put::<Spent>(step.tables, &(*it,), &()))?)
 }
 
-pub(super) fn report(step: &mut Step<'_>, tenant: TenantId, made: DrivePass) -> Result<(), Stop> {
+pub(super) fn report(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    made: DrivePass,
+    found_shards: bool,
+) -> Result<(), Stop> {
     if let Caller::Node(node) = step.caller
         && let Some(mut row) = table::get::<TenantDeletions>(step.reader(), &(tenant,))?
         && let DeletionPhase::Drives { pass, done } = &mut row.phase
@@ -209,6 +215,9 @@ pub(super) fn report(step: &mut Step<'_>, tenant: TenantId, made: DrivePass) -> 
         && !done.contains(node)
     {
         done.push(*node);
+        if made == DrivePass::Wipe && found_shards {
+            (*pass, *done) = (DrivePass::Remove, Vec::new());
+        }
         table::put::<TenantDeletions>(step.tables, &(tenant,), &row)?;
     }
     Ok(())

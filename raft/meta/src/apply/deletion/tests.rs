@@ -21,7 +21,7 @@ use crate::table::audit::Events;
 use crate::table::chunk::Chunks;
 use crate::table::cluster::AgreedLevels;
 use crate::table::compliance::{RetentionAction, RetentionTerms, RetentionTrigger, Subject};
-use crate::table::deletion::{DeletionPhase, DeletionRefusal, TenantDeletions};
+use crate::table::deletion::{DeletionPhase, DeletionRefusal, DrivePass, TenantDeletions};
 use crate::table::item::ItemId;
 use crate::table::mail::{Mail, MailContent};
 use crate::table::people::{AdminRole, Standing, Tenants};
@@ -68,7 +68,7 @@ fn advance(fixture: &mut Fixture, rows: u32) {
     for (_, row) in deletion::all(&fixture.tables).unwrap() {
         let DeletionPhase::Drives { pass, .. } = row.phase else { continue };
         for node in deletion::awaited_nodes(&fixture.tables, &row).unwrap() {
-            let report = ReportDrives { tenant, pass }.into_command();
+            let report = ReportDrives { tenant, pass, found_shards: false }.into_command();
             fixture.run_as(Caller::Node(node), report).unwrap();
         }
     }
@@ -302,6 +302,14 @@ fn legal_holds_and_retention_block_a_deletion_and_a_backup_delays_it() {
     assert_eq!(phase(fixture), Some(DeletionPhase::Collecting));
     assert!(tables_naming(fixture).contains("chunks"));
     on_node(fixture, upkeep::Hold { hold: Some(backup), seconds: 0 });
-    purge(fixture, 1, |_| {});
+    let mut wipes = 0;
+    purge(fixture, 1, |fixture| {
+        if let Some(DeletionPhase::Drives { pass: pass @ DrivePass::Wipe, .. }) = phase(fixture) {
+            wipes += 1;
+            let report = ReportDrives { tenant, pass, found_shards: wipes == 1 };
+            on_node(fixture, report);
+        }
+    });
+    assert_eq!(wipes, 2, "a shard that came back restarts the passes");
     assert_eq!(tables_naming(fixture), BTreeSet::new());
 }
