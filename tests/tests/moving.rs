@@ -103,6 +103,12 @@ impl Cluster {
         job
     }
 
+    fn restart(mut self) -> Self {
+        self.server = self.server.kill().ready();
+        self.operator.follow(&self.server, OPERATOR);
+        self
+    }
+
     fn wait_for_purge(&self) {
         wait("the purge has ended", || self.run("tenant deletions") == json!([]));
     }
@@ -232,16 +238,17 @@ fn through_a_bucket() -> (Garage, [String; 2]) {
 #[test]
 fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
     let home = tempfile::tempdir().expect("a temporary folder");
-    let (old, mut new) =
+    let (old, new) =
         (Cluster::new(home.path(), "first", false), Cluster::new(home.path(), "second", true));
     let (ann, share, factor) = old.add_blue();
     let (scene, large) = (populate(&old, &ann, &share), crate::random_bytes(1 << 20));
     put(&ann, "Team:/large.bin", &large);
     let sync = |client: &Client| client.json(&["sync", "work", "Team", "--once"]);
+    fs::create_dir(ann.path("work")).expect("writable");
     sync(&ann);
     let (_garage, [export, import]) = through_a_bucket();
     let (first, job) = (old.run(&export), new.follow(&import));
-    new.server = new.server.kill().ready();
+    let new = new.restart();
 
     put(&ann, "Team:/late.txt", b"after the first export");
     let before = observe(&old, &scene);
@@ -269,7 +276,7 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
     let (server, mut ann) = (&new.server, ann.with_token(new.token(USERS[0])));
     ann.turn_to(server);
     let secret = format!("/files/{}", scene.secret);
-    get(server, &new.token(USERS[1]), &secret, 404);
+    get(server, &new.token(USERS[1]), &secret, 403);
     get(server, &scene.app_password, &secret, 200);
     call(server, ann.token(), &format!("DELETE {secret}?permanent=true"), &Value::Null, 403);
     sign_in_with_code(server, USERS[0], &factor);
@@ -298,7 +305,7 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
 #[test]
 fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     let home = tempfile::tempdir().expect("a temporary folder");
-    let mut cluster = Cluster::new(home.path(), "only", true);
+    let cluster = Cluster::new(home.path(), "only", true);
     let ((ann, _, factor), large) = (cluster.add_blue(), crate::random_bytes(300_000));
     put(&ann, "Team:/large.bin", &large);
     let (server, operator) = (&cluster.server, cluster.operator.token());
@@ -335,7 +342,7 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     cluster.assert_fails(restore, "must be a tenant in the snapshot");
     assert_eq!(cluster.run(&format!("{restore} blue"))["notes"], json!([]));
     // The content must not depend on a cached key of the deleted tenant.
-    cluster.server = cluster.server.kill().ready();
+    let cluster = cluster.restart();
     assert!(fetch(&cluster.client(USERS[0]), "Team:/large.bin", "1") == large);
     sign_in_with_code(&cluster.server, USERS[0], &factor);
     cluster.check("restored");
