@@ -38,8 +38,8 @@ const PAGES = [
   ['platform', 'tenants', text.tenants.title, 'partner_admin'],
   ['platform', 'partners', text.partners.title, 'super_admin'],
   ['platform', 'backups', backupsText.title, 'super_admin'],
-  ['platform', 'cluster', clusterText.title, 'super_admin'],
   ['platform', 'encryption', encryptionText.title, 'super_admin'],
+  ['platform', 'cluster', clusterText.title, 'super_admin'],
 ] as const;
 
 export type PageName = (typeof PAGES)[number][1];
