@@ -160,7 +160,9 @@ fn populate(cluster: &Cluster, ann: &Client, share: &str) -> Scene {
         json!({"principal_type": "group", "principal_id": group, "role": "contributor"}),
     );
     let until = "2099-01-01T00:00:00Z";
-    let reader = json!({"principal_type": "user", "principal_id": cleo, "role": "reader", "expires_at": until});
+    let reader = json!({
+        "principal_type": "user", "principal_id": cleo, "role": "reader", "expires_at": until,
+    });
     create(&members, reader);
     ann.json(&["mkdir", "Team:/pay"]);
     for name in ["plan.txt", "pay/secret.txt", "old.txt"] {
@@ -171,7 +173,8 @@ fn populate(cluster: &Cluster, ann: &Client, share: &str) -> Scene {
         .map(|name| text(&ann.json(&["stat", &format!("Team:/{name}")])["id"]));
     send(&format!("DELETE /files/{old}"), Value::Null, 204);
     let deny = json!({
-        "principal_type": "group", "principal_id": group, "ace_type": "deny", "permissions": ["READ"],
+        "principal_type": "group", "principal_id": group, "ace_type": "deny",
+        "permissions": ["READ"],
     });
     create(&format!("/permissions/acl/folder/{pay}"), deny);
     let link = json!({

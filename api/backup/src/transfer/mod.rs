@@ -186,7 +186,7 @@ impl Worker for TransferWorker {
                 },
                 Err(error) => (error.is_transient(), error.to_string()),
             };
-            tracing::warn!(job = %job.lease.job, kind = self.kind, error = message, "a job step failed");
+            tracing::warn!(job = %job.lease.job, error = message, "a tenant transfer failed");
             job.report(JobReport::Failed { message, is_retryable }).await
         })
     }

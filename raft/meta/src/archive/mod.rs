@@ -38,7 +38,7 @@ pub const METADATA_MAX: u64 = 2 << 30;
 pub enum ArchiveError {
     #[error("the archive is not valid: {0}")]
     Invalid(String),
-    #[error("the tenant has more than {} GiB of metadata, the limit of an import", METADATA_MAX >> 30)]
+    #[error("the tenant's metadata exceeds the limit of {} GiB", METADATA_MAX >> 30)]
     TooLarge,
     #[error("the archive needs feature level {0}; upgrade this cluster first")]
     Newer(u32),

@@ -11,7 +11,7 @@
 use node_base::TenantId;
 
 use super::Stream;
-use crate::outcome::{Invalid, Refusal};
+use crate::outcome::{Expired, Invalid, Refusal};
 use crate::table;
 use crate::table::cluster::Clusters;
 use crate::tables::{Reader, TableError};
@@ -19,6 +19,8 @@ use crate::tables::{Reader, TableError};
 const VERSION: u8 = 1;
 const FIELDS: usize = 50;
 const SEAL: usize = 16;
+/// An incarnation is a log index until a restore or an import replaces it with a time.
+const RENEWED_MIN: u64 = 1 << 40;
 
 /// What a cursor says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +68,7 @@ pub(super) fn write(
 pub(super) fn read(
     tables: &dyn Reader,
     tenant: TenantId,
-    stream: Stream,
+    (stream, incarnation): (Stream, u64),
     text: &str,
 ) -> Result<Result<Position, Refusal>, TableError> {
     let wrong = |why: &str| Ok(Err(refusal(why)));
@@ -74,13 +76,20 @@ pub(super) fn read(
         return wrong("is not a valid cursor; use one returned by this server");
     };
     let (given, sealed) = bytes.split_at(FIELDS);
+    let number = |at: usize| given[at..at + 8].iter().fold(0, |n, byte| n << 8 | u64::from(*byte));
+    let position = Position { incarnation: number(34), last: number(42) };
+    // An imported tenant's clients have cursors that another cluster sealed.
+    if incarnation >= RENEWED_MIN
+        && position.incarnation < incarnation
+        && given == fields(tenant, stream, position)
+    {
+        return Ok(Err(Refusal::Expired(Expired::Cursor { history_replaced: true })));
+    }
     if blake3::Hash::from_bytes(padded(sealed))
         != blake3::Hash::from_bytes(padded(&seal(tables, given)?))
     {
         return wrong("is not a valid cursor; use one returned by this server");
     }
-    let number = |at: usize| given[at..at + 8].iter().fold(0, |n, byte| n << 8 | u64::from(*byte));
-    let position = Position { incarnation: number(34), last: number(42) };
     if given != fields(tenant, stream, position) {
         return wrong(
             "belongs to another feed; send it with the share_id that it was returned for",

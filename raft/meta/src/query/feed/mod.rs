@@ -197,7 +197,7 @@ fn start(
         Since::Now => return Ok(head.last),
         Since::Cursor(text) | Since::MaybeAhead(text) => text,
     };
-    let at = cursor::read(tables, viewer.tenant(), stream, text)??;
+    let at = cursor::read(tables, viewer.tenant(), (stream, head.incarnation), text)??;
     let history_replaced = at.incarnation != head.incarnation;
     if history_replaced || at.last < head.forgotten {
         return Err(Refusal::Expired(Expired::Cursor { history_replaced }).into());
