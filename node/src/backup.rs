@@ -1,7 +1,7 @@
 //! `scaidrived backup`.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::Args;
@@ -104,6 +104,13 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
         let started = world.now();
         let mut making = Making { order, world: world.clone(), hold: None, renewed: started };
         let made = match making.keys(&[]).await? {
+            // `--keep` would remove the backups that the schedule retains.
+            Some(BackupKeys { scheduled_location: Some(location), .. })
+                if is_same_directory(Path::new(&location), &order.to) =>
+            {
+                Err(Failure::new(Exit::Conflict, format!("{location} holds the scheduled backups"))
+                    .hint("use `scaidrived backup run`, or choose another directory"))
+            }
             Some(_) => Box::pin(making.run_encrypted()).await,
             None => Box::pin(making.run()).await,
         };
@@ -135,6 +142,10 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
         Err(Failure::new(Exit::Incomplete, message)
             .hint("everything else is backed up; bring back any missing nodes and drives"))
     })
+}
+
+fn is_same_directory(a: &Path, b: &Path) -> bool {
+    a.canonicalize().is_ok_and(|a| b.canonicalize().is_ok_and(|b| a == b))
 }
 
 fn tell(order: &Backup, report: &backup::Report, seconds: f64) -> Result<(), Failure> {
@@ -184,23 +195,42 @@ impl Making<'_> {
         }
     }
 
-    async fn run_encrypted(&mut self) -> Result<backup::Report, Failure> {
+    /// Returns the cluster's id, and its keys for the directory.
+    async fn repository_keys(&self) -> Result<(u128, Vec<RepositoryKey>), Failure> {
         let (failed, path) = (|error| backup_failure(&error), &self.order.to);
         let used = Repository::fingerprints(&Target::directory(&self.world, path)).await;
         let keys = self.keys(&used.map_err(|error| repository_failure(&error))?).await?;
-        let BackupKeys { cluster, keys } = keys.ok_or_else(|| failed(BackupError::Answer))?;
+        let BackupKeys { cluster, keys, .. } = keys.ok_or_else(|| failed(BackupError::Answer))?;
         let key = |(fingerprint, bytes)| RepositoryKey {
             fingerprint,
             secret: SecretKey::from_bytes(bytes),
         };
-        let keys = keys.into_iter().map(key).collect();
+        Ok((cluster, keys.into_iter().map(key).collect()))
+    }
+
+    /// Lets a root key that was added during the backup open it.
+    async fn store_keys(&self) -> Result<(), Failure> {
+        let (failed, (_, keys)) =
+            (|error| repository_failure(&error), self.repository_keys().await?);
+        let target = Target::directory(&self.world, &self.order.to);
+        Repository::open(target, keys).await.map_err(failed)?.store_keys().await.map_err(failed)
+    }
+
+    async fn run_encrypted(&mut self) -> Result<backup::Report, Failure> {
+        let (failed, path) = (|error| backup_failure(&error), &self.order.to);
+        let (cluster, keys) = self.repository_keys().await?;
         let mut backup =
             EncryptedBackup::begin(&self.world, path, cluster, keys).await.map_err(failed)?;
         if let Err(failure) = self.copy_encrypted(&mut backup.writer).await {
             backup.writer.abort().await;
             return Err(failure);
         }
-        backup.finish(self.order.keep).await.map_err(failed)
+        let report = backup.finish(self.order.keep).await.map_err(failed)?;
+        if let Err(failure) = self.store_keys().await {
+            let reason = failure.message();
+            warn(&format!("the backup needs the recovery key with which it began: {reason}"));
+        }
+        Ok(report)
     }
 
     async fn copy_encrypted(&mut self, writer: &mut SnapshotWriter) -> Result<(), Failure> {

@@ -130,10 +130,14 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
             }
             report.print()
         }
-        EncryptionCommand::Rotate { tenant, recovery_key_file, check, report, .. } => {
+        EncryptionCommand::Rotate { tenant, recovery_key_file, mut check, mut report, .. } => {
             let status = status(&report.at)?;
             if status.state == EncryptionState::Off {
-                return Err(not_enabled());
+                if recovery_key_file.is_none() || status.recovery_key_fingerprint.is_none() {
+                    return Err(not_enabled());
+                }
+                // A key for backups alone has no provider, and no content to convert.
+                (check.skip_node_check, report.wait) = (true, false);
             }
             match recovery_key_file {
                 Some(file) => set_root(&report.at, &check, "/encryption/rotate-root", &file)?,

@@ -8,6 +8,7 @@ use serde_json::Value;
 use tests::{Client, Ran, Server};
 
 use crate::cluster::{node, succeeded, three, wait};
+use crate::keys::{KEY_FILE, new_key, path_in};
 
 /// Runs `scaidrived backup`. `HOME` in a word stands for the directory above the node's data.
 fn backup(server: &Server, line: &str) -> Ran {
@@ -162,4 +163,39 @@ fn a_backup_outlives_its_node_and_restores_as_a_paused_cluster() {
     );
     succeeded(&backup(&restored, "resume"));
     wait("the due backup is made", || status(&restored)["runs"][0]["state"] == "succeeded");
+}
+
+#[test]
+fn the_newest_recovery_key_restores_a_backup_that_began_before_it() {
+    let home = tempfile::tempdir().expect("a directory");
+    let home = home.path();
+    let [target, second, third] = ["target", "2.key", "3.key"].map(|name| path_in(home, name));
+    let mut start = node(home, 1);
+    start.environment.push((KEY_FILE.into(), new_key(home, "provider.key")));
+    let server = start.ready();
+    let ann = Client::new(&server, "ann@example.com");
+    ann.json(&["share", "create", "Team"]);
+    upload(&ann, "a.bin");
+    fs::create_dir(&target).expect("writable");
+    let schedule = "schedule --to HOME/target --recovery-key-file HOME/1.key --rate 1KB";
+    succeeded(&backup(&server, schedule));
+    succeeded(&backup(&server, "pause"));
+    wait_for_progress(&server);
+    let rotated =
+        server.command(&["encryption", "rotate", "--root", "--recovery-key-file", &second]);
+    assert!(rotated.contains("Encryption: off"), "{rotated}");
+    succeeded(&backup(&server, "schedule --rate none"));
+    succeeded(&backup(&server, "status --wait"));
+    let copy = node(home, 2);
+    succeeded(&copy.form(&["restore", "--from", &target, "--recovery-key-file", &second]));
+
+    // The copy must not write backups that only the discarded key opens.
+    let (copy, schedule) = (copy.ready(), "schedule --to HOME/new --recovery-key-file HOME/2.key");
+    fs::create_dir(home.join("new")).expect("writable");
+    let fingerprint = succeeded(&backup(&copy, schedule))["recovery_key_fingerprint"].clone();
+    assert_eq!(fingerprint, status(&server)["recovery_key_fingerprint"]);
+
+    server.command(&["encryption", "enable", "--recovery-key-file", &third]);
+    assert_fails(&server, "--to HOME/new/../target --keep 1", 5, "holds the scheduled backups");
+    assert_eq!(stored(&server), [1]);
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use tests::{Bench, Client, Server};
 
 use crate::cluster::succeeded;
+use crate::keys::{KEY_FILE, new_key, path_in};
 
 type Files = BTreeMap<String, Vec<u8>>;
 
@@ -143,4 +144,43 @@ fn two_of_five_nodes_go_on_and_those_that_come_back_are_refused_until_they_follo
         assert_eq!(errors.find(|line| !is_loss(line)), None);
         assert!(!log.contains("panicked"), "{log}");
     }
+}
+
+#[test]
+fn an_encrypted_cluster_recovers_during_a_rotation_and_replaces_a_node() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let (key, recovery) = (new_key(home.path(), "key"), path_in(home.path(), "recovery"));
+    let settings = [
+        (KEY_FILE, key.as_str()),
+        ("SCAIDRIVE_UPKEEP_ROUND_MS", "100"),
+        ("SCAIDRIVE_UPKEEP_FREE_PERCENT", "0"),
+        // Chunks count as lost while the survivor is alone, until this search finds them again.
+        ("SCAIDRIVE_UPKEEP_ORPHAN_SECONDS", "1"),
+    ];
+    let mut bench = Bench::form_with_settings(home.path(), 3, &settings);
+    let wait_until_encrypted = |server: &Server| {
+        let status = || server.try_command(&["encryption", "status"]).output;
+        tests::wait("the conversion ends", || status().contains("Encryption: complete"));
+    };
+    bench.any().command(&["encryption", "enable", "--recovery-key-file", &recovery]);
+    wait_until_encrypted(bench.any());
+    let mut ann = Client::new(bench.any(), "ann@example.com");
+    ann.json(&["share", "create", "Team"]);
+    let files = fill(&ann);
+    bench.wait_until_whole();
+
+    // The conversion waits for a node that is down.
+    bench.kill(2);
+    let rotate = ["encryption", "rotate", "--all-tenants"];
+    tests::wait("the keys are rotated", || bench.any().try_command(&rotate).code == Some(0));
+    [0, 1].into_iter().for_each(|at| bench.kill(at));
+    let recover = ["recover", "--survivor", "--accept-loss"];
+    let recovered = succeeded(&bench.members[0].start.form(&recover));
+    bench.start(0);
+    let token = recovered["token"].as_str().expect("a token");
+    follow(&mut bench, 1, &["--accept-loss", "--token", token]);
+    let replacement = bench.join();
+    wait_until_encrypted(bench.server(replacement));
+    ann.turn_to(bench.server(replacement));
+    assert_eq!(read(&ann, &files).len(), files.len());
 }

@@ -61,6 +61,8 @@ pub struct KeysWanted {
 pub struct BackupKeys {
     pub cluster: u128,
     pub keys: Vec<(KeyFingerprint, [u8; 32])>,
+    /// Where scheduled backups are stored.
+    pub scheduled_location: Option<String>,
 }
 
 pub(super) async fn keys(
@@ -74,7 +76,9 @@ pub(super) async fn keys(
     }
     let keys = Targets::keys(&state.ops, wanted.fingerprints).await.map_err(OpError::from)?;
     let keys = keys.iter().map(|key| (key.fingerprint, *key.secret.expose())).collect();
-    Ok(Json(Some(BackupKeys { cluster: owner.cluster, keys })))
+    let schedule = state.ops.read_local(api_ops::meta::query::backup::schedule).await?;
+    let scheduled_location = schedule.map(|schedule| schedule.target.location);
+    Ok(Json(Some(BackupKeys { cluster: owner.cluster, keys, scheduled_location })))
 }
 
 pub(super) async fn hold(

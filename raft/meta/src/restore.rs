@@ -91,7 +91,8 @@ pub fn stored(
 }
 
 /// Makes the key that opened a backup the root key, if a rotation has made them differ. The other
-/// keys are then dropped: a restore encrypts every chunk again.
+/// keys are then dropped: a restore encrypts every chunk again. A cluster without encryption is
+/// left without a root key, so that no new backup needs a key that the operator has discarded.
 ///
 /// # Errors
 /// If the tables fail.
@@ -100,6 +101,9 @@ pub fn adopt_root(tables: &mut dyn Writer, fingerprint: KeyFingerprint) -> Resul
     let Some((version, row)) = other else { return Ok(()) };
     clear::<RootKeys>(tables)?;
     clear::<TenantKeys>(tables)?;
+    if !row.wrapped.is_external() {
+        return Ok(());
+    }
     table::put::<RootKeys>(tables, &(version,), &RootKey { fingerprint, ..row })
 }
 

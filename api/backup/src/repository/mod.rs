@@ -202,8 +202,18 @@ impl Repository {
     /// # Errors
     /// If the target cannot be written or has another owner, or there is no key.
     pub async fn begin(&self, owner: Owner, verification: Verification) -> Result<SnapshotWriter> {
-        let key = self.newest_key()?;
+        self.newest_key()?;
         claim(&self.target, owner).await?;
+        self.store_keys().await?;
+        Box::pin(SnapshotWriter::begin(self.clone(), owner, verification)).await
+    }
+
+    /// Makes the first key open the snapshots of all the others. The target must be claimed.
+    ///
+    /// # Errors
+    /// If the target cannot be written, or there is no key.
+    pub async fn store_keys(&self) -> Result<()> {
+        let key = self.newest_key()?;
         let stored = list_names(&self.target, KEYS).await?;
         // The newest key is stored too. That records its use, even if no snapshot is completed.
         for other in self.keys.iter() {
@@ -213,7 +223,7 @@ impl Repository {
                 self.write(KEYS, name, encode(&(other.fingerprint, other.secret.expose()))).await?;
             }
         }
-        Box::pin(SnapshotWriter::begin(self.clone(), owner, verification)).await
+        Ok(())
     }
 
     fn newest_key(&self) -> Result<&RepositoryKey> {

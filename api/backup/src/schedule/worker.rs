@@ -129,6 +129,8 @@ impl Attempt<'_> {
             Box::pin(self.write(&repository, verification)).await?;
         }
         self.report().await?;
+        // The root key may have been replaced during the run.
+        self.backups.targets.repository(&schedule.target).await?.store_keys().await?;
         if let lost @ 1.. = self.progress.lost_chunks {
             return Ok(give_up(format!(
                 "the backup lacks {lost} chunks that the cluster cannot read, so no older backup \

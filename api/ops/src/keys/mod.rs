@@ -118,13 +118,14 @@ impl<'a> KeyOps<'a> {
         let fingerprint = root.fingerprint();
         let status = self.ops.read_linearizable(query::keys::status).await?;
         let current = status.root.map(|(_, row)| row.fingerprint);
-        match (status.encryption.is_some(), is_rotation) {
+        let wrapped = match (status.encryption.is_some(), is_rotation) {
             (true, _) if current == Some(fingerprint) => return Ok(()),
             (true, false) => return Err(invalid("encryption", "it is already enabled")),
+            // The key protects only backups.
+            (false, true) if current.is_some() => Box::pin(self.wrap_as_secret(root)).await?,
             (false, true) => return Err(invalid("encryption", "it is not enabled")),
-            _ => {}
-        }
-        let wrapped = Box::pin(self.providers()?.wrap(root)).await?;
+            _ => Box::pin(self.providers()?.wrap(root)).await?,
+        };
         if matches!(wrapped, WrappedRoot::KeyFile { key, .. } if key == fingerprint) {
             return Err(invalid("recovery_key", "it must differ from encryption.key_file"));
         }

@@ -87,7 +87,7 @@ impl EncryptedBackup {
 /// The key with which a restore writes each tenant's chunks.
 struct RestoredKeys(BTreeMap<TenantId, (u32, SecretKey)>);
 
-/// Makes the recovery key the root key of the restored tables, wrapped by the new provider.
+/// Wraps the root key of the restored tables with the new provider.
 pub(super) async fn restore_keys(
     restoring: &Restoring,
     (root, wrapped): (SecretKey, WrappedRoot),
@@ -98,7 +98,6 @@ pub(super) async fn restore_keys(
     let failed = |error| TableError::Engine(Box::new(error));
     let recovery_key = root.clone();
     let rewrap = move |tables: &mut dyn Writer| {
-        raft_meta::restore::adopt_root(tables, recovery_key.fingerprint())?;
         raft_meta::keys::restore(tables, &recovery_key, wrapped.clone(), &seed).map_err(failed)?;
         Ok(())
     };

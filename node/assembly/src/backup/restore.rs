@@ -17,7 +17,7 @@ use chunkstore::{ChunkKey, NewChunk, PutError, Store};
 use node_base::{Levels, NodeId, Profile, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::Restoring;
-use raft_meta::restore::{Founding, Needed, cluster_of, refound, stored};
+use raft_meta::restore::{Founding, Needed, adopt_root, cluster_of, refound, stored};
 use raft_meta::{TableError, Writer};
 
 use super::encrypted::restore_keys;
@@ -98,6 +98,10 @@ pub async fn restore(
     let mut cursor = Cursor::default();
     while let Some(rows) = backup.next_rows(&mut cursor).await? {
         restoring.put(rows).await?;
+    }
+    if let Some(key) = &source.recovery_key {
+        let fingerprint = key.fingerprint();
+        restoring.change(move |tables| adopt_root(tables, fingerprint)).await?;
     }
     let keys = match root {
         Some(root) => Some(restore_keys(&restoring, root, cluster).await?),

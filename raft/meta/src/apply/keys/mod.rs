@@ -93,7 +93,7 @@ fn set_root(
             return Err(field::rule("recovery_key", rule).into());
         }
         (Some(((version,), old)), Some((fingerprint, sealed)))
-            if old.fingerprint == fingerprint && is_external =>
+            if old.fingerprint == fingerprint && is_external >= old.wrapped.is_external() =>
         {
             field::within("version", u64::from(version) + 1, 1, ROOTS_MAX.into())?;
             let old = RootKey { wrapped: WrappedRoot::Successor(sealed), ..old };
