@@ -157,10 +157,8 @@ fn a_backup_outlives_its_node_and_restores_as_a_paused_cluster() {
 
     // The first backup to a new target is due at once, so the end of the pause starts it.
     fs::create_dir(home.path().join("new")).expect("writable");
-    assert_eq!(
-        succeeded(&backup(&restored, "schedule --to HOME/new --rate none"))["runs"][0]["state"],
-        "failed"
-    );
+    let paused = succeeded(&backup(&restored, "schedule --to HOME/new --rate none"));
+    assert_eq!(paused["runs"][0]["state"], "failed");
     succeeded(&backup(&restored, "resume"));
     wait("the due backup is made", || status(&restored)["runs"][0]["state"] == "succeeded");
 }

@@ -3,7 +3,13 @@ import { mkdir, readFile, rename } from 'node:fs/promises';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, row, submit } from './support/forms';
 
-test('backups are set up, and a failure is shown', async ({ page, startNode, createUser }) => {
+test('backups are set up, and a failure is shown', async ({
+  page,
+  startNode,
+  createUser,
+  consoleErrors,
+}) => {
+  consoleErrors.allow(/422.*backups\/(schedule|snapshots)/);
   const target = test.info().outputPath('target');
   const admin = await createUser({ role: 'super_admin' }, await startNode());
   await admin.signIn(page, '/admin/backups');

@@ -69,7 +69,7 @@ impl Worker for BackupWorker {
                 Err(error) => attempt.failure(run.kind, &error),
             };
             if let JobReport::Failed { message, is_retryable } = &report {
-                tracing::warn!(job = %run.job, error = message, is_retryable, "a backup run failed");
+                tracing::warn!(job = %run.job, error = message, is_retryable, "backup run failed");
             }
             job.report(report).await
         })

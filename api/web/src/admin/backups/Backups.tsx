@@ -1,5 +1,13 @@
 import { useQuery } from '@tanstack/react-query';
-import { ArchiveRestore, DatabaseBackup, Pause, Pencil, Play, ShieldCheck, Trash2 } from 'lucide-react';
+import {
+  ArchiveRestore,
+  DatabaseBackup,
+  Pause,
+  Pencil,
+  Play,
+  ShieldCheck,
+  Trash2,
+} from 'lucide-react';
 
 import { api, type Schemas, unwrap } from '../../api/client';
 import { Button } from '../../components/Button';
@@ -76,7 +84,9 @@ function Schedule({ status, dialogs, schedule }: Props & { schedule: Schemas['Ba
       </div>
       {status.error && (
         <p className="notice notice-danger wrap-anywhere" role="alert">
-          {text.failed} <span lang="en">{status.error}</span>
+          <strong>{text.failed}</strong>
+          <br />
+          <span lang="en">{status.error}</span>
         </p>
       )}
       <Facts
@@ -119,12 +129,14 @@ function Snapshots({ status, dialogs }: Props) {
     queryFn: () => unwrap(api.GET(`${PATH}/snapshots`)),
   });
   const restore = (backup: number) =>
-    dialogs.open((onClose) => <RestoreDialog {...{ backup, onClose }} onStarted={(id) => openReport(dialogs, id)} />);
+    dialogs.open((onClose) => (
+      <RestoreDialog {...{ backup, onClose }} onStarted={(id) => openReport(dialogs, id)} />
+    ));
   const menu = ({ number: backup }: Snapshot) => (
     <RowMenu
       name={text.numbered(String(backup))}
       items={[
-{ label: backupRestoreText.open, icon: ArchiveRestore, onSelect: () => restore(backup) },
+        { label: backupRestoreText.open, icon: ArchiveRestore, onSelect: () => restore(backup) },
         {
           label: text.verifyNow,
           icon: ShieldCheck,
@@ -174,7 +186,7 @@ function Content(props: Props) {
       <Schedule {...props} schedule={schedule} />
       {current && <CurrentRun run={current} />}
       <Snapshots {...props} />
-<Restores dialogs={props.dialogs} />
+      <Restores dialogs={props.dialogs} />
       {runs.length > 0 && <History runs={runs} />}
     </div>
   );

@@ -63,10 +63,20 @@ export function History({ runs }: { runs: Run[] }) {
         columns={[
           { header: text.started, cell: (run) => <Time value={run.started_at} /> },
           { header: text.kind, cell: (run) => text.kinds[run.kind] },
-          { header: text.number, cell: (run) => run.backup },
+          { header: text.number, hideOnPhone: true, cell: (run) => run.backup },
           { header: formsText.status, cell: (run) => <Result run={run} /> },
-          { header: text.sent, align: 'end', cell: (run) => formatBytes(run.uploaded_bytes) },
-          { header: text.verified, align: 'end', cell: (run) => formatBytes(run.verified_bytes) },
+          {
+            header: text.sent,
+            hideOnPhone: true,
+            align: 'end',
+            cell: (run) => formatBytes(run.uploaded_bytes),
+          },
+          {
+            header: text.verified,
+            hideOnPhone: true,
+            align: 'end',
+            cell: (run) => formatBytes(run.verified_bytes),
+          },
         ]}
       />
     </Section>

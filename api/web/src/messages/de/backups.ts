@@ -40,8 +40,9 @@ export const backupsText = {
     none: 'Nichts',
   },
   rate: 'Limit pro Sekunde (optional)',
-  recoveryKey: 'Notfallschlüssel',
+  recoveryKey: 'Wiederherstellungsschlüssel',
   recoveryKeyHint:
+    'Dieses Formular zeigt bei jedem Öffnen einen neuen Schlüssel. ' +
     'Er wird nur einmal angezeigt. Geht der Cluster verloren, lässt sich ohne ihn keine ' +
     'Sicherung wiederherstellen.',
   downloadKey: 'Herunterladen',

@@ -38,6 +38,7 @@ export const backupsText = {
   rate: 'Limit per second (optional)',
   recoveryKey: 'Recovery key',
   recoveryKeyHint:
+    'Each time this form opens, it has a new key. ' +
     'It is shown only once. If the cluster is lost, no backup can be restored without it.',
   downloadKey: 'Download key',
   keySaved: 'I have saved this key outside the cluster',

@@ -38,8 +38,9 @@ export const backupsText = {
     none: 'Nada',
   },
   rate: 'Límite por segundo (opcional)',
-  recoveryKey: 'Clave de rescate',
+  recoveryKey: 'Clave de recuperación',
   recoveryKeyHint:
+    'Este formulario muestra una clave nueva cada vez que se abre. ' +
     'Solo se muestra una vez. Si se pierde el clúster, no se podrá restaurar ninguna copia ' +
     'sin ella.',
   downloadKey: 'Descargar clave',

@@ -38,8 +38,9 @@ export const backupsText = {
     none: 'Rien',
   },
   rate: 'Limite par seconde (facultatif)',
-  recoveryKey: 'Clé de secours',
+  recoveryKey: 'Clé de récupération',
   recoveryKeyHint:
+    'Ce formulaire présente une nouvelle clé à chaque ouverture. ' +
     'Elle n’est affichée qu’une fois. Si le cluster est perdu, aucune sauvegarde ne peut ' +
     'être restaurée sans elle.',
   downloadKey: 'Télécharger la clé',

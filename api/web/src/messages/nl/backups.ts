@@ -40,6 +40,7 @@ export const backupsText = {
   rate: 'Limiet per seconde (optioneel)',
   recoveryKey: 'Herstelsleutel',
   recoveryKeyHint:
+    'Dit formulier toont bij elke opening een nieuwe sleutel. ' +
     'Deze wordt maar één keer getoond. Als het cluster verloren gaat, kan zonder de sleutel' +
     ' geen back-up worden hersteld.',
   downloadKey: 'Sleutel downloaden',
