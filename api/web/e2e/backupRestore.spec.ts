@@ -10,6 +10,7 @@ test('a file is found in a backup and restored', async ({ page, startNode, creat
   await admin.putFiles({ 'reports/plan.txt': 'the plan', 'reports/notes.txt': 'notes' });
   const key = await admin.api<object>('GET', '/cluster/backups/new-recovery-key');
   await admin.api('PUT', '/cluster/backups/schedule', { target: { location }, ...key });
+  await admin.node.command(['backup', 'status', '--wait']);
 
   await admin.signIn(page, '/admin/backups');
   await choose(page, 'backup 1', 'Restore files');

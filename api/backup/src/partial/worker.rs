@@ -23,6 +23,9 @@ use crate::service::Backups;
 
 /// A batch ends once it has this much content, and this much is read from the target at a time.
 const BATCH_BYTES: u64 = 16 << 20;
+/// A batch also ends at this much metadata. That leaves room in a command for deleted groups, whose
+/// deny entries can fill the ACL of every item.
+const BATCH_METADATA_BYTES: usize = 256 << 10;
 const PRUNING_PAUSE: Duration = Duration::from_millis(250);
 
 pub(crate) struct RestoreWorker(pub(crate) Backups);
@@ -110,13 +113,16 @@ async fn next_batch(
     from: Cursor,
 ) -> Result<Batch> {
     let (mut batch, mut bytes) = (Batch { next: Some(from), ..Batch::default() }, 0);
+    let mut metadata_bytes = 0;
     while let Some(cursor) = batch.next
         && batch.actions.len() < ACTIONS_MAX
         && bytes < BATCH_BYTES
+        && metadata_bytes < BATCH_METADATA_BYTES
     {
         let (mut action, next) = backup.query(|tables| plan::at(tables, selection, cursor)).await?;
         bytes +=
             action.chunks_mut().into_iter().flatten().map(|it| u64::from(it.size)).sum::<u64>();
+        metadata_bytes += postcard::to_stdvec(&action).map_or(BATCH_METADATA_BYTES, |it| it.len());
         batch.actions.push(action);
         batch.next = next;
     }

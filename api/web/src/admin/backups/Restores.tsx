@@ -19,7 +19,8 @@ const REPORT_POLL_MS = 1000;
 const LIST_POLL_MS = 5000;
 const TONES = { queued: '', running: '', succeeded: 'success', failed: 'danger', cancelled: '' };
 
-const place = (share: string, path?: string | null) => (path === '/' ? share : share + (path ?? ''));
+const place = (share: string, path?: string | null) =>
+  path === '/' ? share : share + (path ?? '');
 
 function State({ restore: { job, failures } }: { restore: Restore }) {
   const [tone, label] =
@@ -32,7 +33,8 @@ function State({ restore: { job, failures } }: { restore: Restore }) {
 function Report({ restore }: { restore: Restore }) {
   const { job, issues, restored_share_name: share } = restore;
   const params = { path: { id: job.id } };
-  const stop = () => void runAction([RESTORES_KEY], api.POST('/api/v1/jobs/{id}/cancel', { params }));
+  const stop = () =>
+    void runAction([RESTORES_KEY], api.POST('/api/v1/jobs/{id}/cancel', { params }));
   return (
     <div className="stack">
       <div className="row" role="status">
@@ -41,14 +43,21 @@ function Report({ restore }: { restore: Restore }) {
         {!job.finished_at && <Button onClick={stop}>{text.stop}</Button>}
       </div>
       {!job.finished_at && (
-        <Meter kind="progress" label={formsText.status} value={job.progress.done} max={job.progress.total ?? 0} />
+        <Meter
+          kind="progress"
+          label={formsText.status}
+          value={job.progress.done}
+          max={job.progress.total ?? 0}
+        />
       )}
       {job.error && (
         <p className="notice notice-danger wrap-anywhere" lang="en">
           {job.error.message}
         </p>
       )}
-      {share && <p className="wrap-anywhere">{text.location(place(share, restore.restored_path))}</p>}
+      {share && (
+        <p className="wrap-anywhere">{text.location(place(share, restore.restored_path))}</p>
+      )}
       <Facts
         facts={[
           [text.folders, formatNumber(restore.folders)],
@@ -105,7 +114,9 @@ export function Restores({ dialogs }: { dialogs: Dialogs }) {
           { header: formsText.status, cell: (one) => <State restore={one} /> },
           {
             ...actionsColumn,
-            cell: (one) => <Button onClick={() => openReport(dialogs, one.job.id)}>{text.report}</Button>,
+            cell: (one) => (
+              <Button onClick={() => openReport(dialogs, one.job.id)}>{text.report}</Button>
+            ),
           },
         ]}
       />
