@@ -79,7 +79,8 @@ impl Cluster {
 
     /// Adds the tenant, whose administrator has a share and a second factor.
     fn add_blue(&self) -> (Client, String, Value) {
-        self.run("tenant add blue");
+        self.run("partner add acme");
+        self.run("tenant add blue --partner=acme");
         self.run("user add ann@blue.example --tenant=blue --role=tenant_admin");
         let password = self.run("user passwd ann@blue.example --tenant=blue")["password"].clone();
         let change = json!({"current_password": password, "new_password": PASSWORD});
@@ -101,6 +102,13 @@ impl Cluster {
         });
         assert!(!self.run("tenant list").to_string().contains("blue"));
         job
+    }
+
+    fn set_partner_status(&self, status: &str) {
+        let partners = self.run("partner list");
+        let acme = partners.as_array().expect("a list").iter().find(|it| it["name"] == "acme");
+        let request = format!("PATCH /admin/partners/{}", text(&acme.expect("added")["id"]));
+        call(&self.server, self.operator.token(), &request, &json!({"status": status}), 200);
     }
 
     fn restart(mut self) -> Self {
@@ -256,13 +264,13 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
     put(&ann, "Team:/late.txt", b"after the first export");
     let before = observe(&old, &scene);
     let chain = get(&old.server, ann.token(), "/enterprise/audit/verify", 200);
-    old.run("tenant suspend blue");
+    old.set_partner_status("suspended");
     let (second, imported) = (old.run(&export), new.run(&format!("tenant transfers --wait {job}")));
     let copied = [&first, &second, &imported].map(|it| it["copied_bytes"].as_u64().expect("bytes"));
     assert!(copied[0] > 1 << 20 && copied[1] < 10_000 && copied[2] < 10_000, "{copied:?}");
     assert_eq!(imported["notes"], json!(["Webhooks and SIEM sinks to enable: 1"]));
     old.assert_fails(DELETE, "hold");
-    old.run("tenant activate blue");
+    old.set_partner_status("active");
     call(&old.server, ann.token(), &format!("POST {}/release", scene.hold), &Value::Null, 200);
     old.run(DELETE);
     get(&old.server, "", &scene.link, 404);
@@ -328,6 +336,7 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     cluster.assert_fails(&EXPORT.replace("blue.key", "other.key"), "not the key of this archive");
     cluster.assert_fails(&EXPORT.replace("blue.key", "recovery.key"), "a key of its own");
     cluster.assert_fails(IMPORT, "already exists");
+    cluster.set_partner_status("suspended");
     cluster.run("backup --to ~/backup");
     cluster.run(DELETE);
 
@@ -343,10 +352,15 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
 
     let restore = "tenant import --from ~/backup --key-file ~/recovery.key";
     cluster.assert_fails(restore, "must be a tenant in the snapshot");
-    assert_eq!(cluster.run(&format!("{restore} blue"))["notes"], json!([]));
+    let suspended = "The tenant is suspended. Activate it to let its users sign in.";
+    assert_eq!(cluster.run(&format!("{restore} blue"))["notes"], json!([suspended]));
+    cluster.run("tenant activate blue");
     // The content must not depend on a cached key of the deleted tenant.
     let cluster = cluster.restart();
     assert!(fetch(&cluster.client(USERS[0]), "Team:/large.bin", "1") == large);
     sign_in_with_code(&cluster.server, USERS[0], &factor);
+    let token = cluster.token(USERS[0]);
+    cluster.run("tenant suspend blue");
+    get(&cluster.server, &token, "/shares", 403);
     cluster.check("restored");
 }

@@ -9,11 +9,12 @@ use raft_meta::command::transfer::{FinishExport, StartExport};
 use raft_meta::outcome::Noun;
 use raft_meta::query::directory;
 use raft_meta::query::transfer::TransferView;
-use raft_meta::table::people::Standing;
+use raft_meta::table::people::{Partners, Standing, Tenants};
 use raft_meta::table::transfer::TransferSummary;
-use raft_meta::{Refusal, archive};
+use raft_meta::{MemoryTables, Reader, Refusal, archive, table};
+use tokio::sync::Semaphore;
 
-use super::{Attempt, Transfers, note_unreadable, refusal, secrets_key};
+use super::{Attempt, Transfers, inherit_suspension, note_unreadable, refusal, secrets_key};
 use crate::error::Result;
 use crate::{BackupTarget, Repository, Retention, SnapshotWriter, Verification};
 
@@ -55,7 +56,11 @@ impl Transfers<'_> {
 }
 
 impl Attempt<'_> {
-    pub(super) async fn export(&mut self, target: &StoredTarget) -> Result<LeaseStatus> {
+    pub(super) async fn export(
+        &mut self,
+        target: &StoredTarget,
+        memory: &Semaphore,
+    ) -> Result<LeaseStatus> {
         let (ops, targets) = (&self.backups.ops, &self.backups.targets);
         let owner = targets.owner(Some(self.view.transfer.tenant)).await?;
         if !Repository::is_claimed(&targets.open(target).await?, owner).await? {
@@ -89,6 +94,10 @@ impl Attempt<'_> {
             }
         };
         let info = Box::pin(writer.finish()).await?;
+        // The operator may delete the tenant next, so the snapshot must pass the import's checks.
+        let permit = memory.acquire().await;
+        Box::pin(self.prepare(&self.repository.snapshot(Some(info.number)).await?)).await?;
+        drop(permit);
         let retention = Retention { last: SNAPSHOTS_KEPT, ..Retention::default() };
         if let Err(error) = Box::pin(self.repository.prune(owner, retention)).await {
             tracing::warn!(%error, "cannot remove old snapshots from a tenant archive");
@@ -122,15 +131,19 @@ impl Attempt<'_> {
         let (tenant, secrets) = (self.view.transfer.tenant, &self.backups.targets.secrets);
         let mut tables = self.job.ops.backup().copy_tables().await?;
         let row = tables.read(move |tables| directory::tenant(tables, tenant)).await?;
-        let row = row.ok_or_else(|| refusal("tenant", "the tenant has been deleted"))?;
+        let mut row = row.ok_or_else(|| refusal("tenant", "the tenant has been deleted"))?;
+        inherit_suspension(&mut row, &tables.read(|it| table::all::<Partners>(it, &())).await?);
+        let mut changed = MemoryTables::default();
+        table::put::<Tenants>(&mut changed, &(tenant,), &row)?;
         let (mut count, mut bytes, mut unreadable) = (0, 0, 0);
         for mut range in archive::ranges(tenant) {
             loop {
                 let mut rows;
                 (rows, range) =
                     tables.read(|it| Ok((archive::page(it, &mut range)?, range))).await?;
-                if rows.is_empty() {
-                    break;
+                let Some((key, value)) = rows.first_mut() else { break };
+                if let Some(new) = changed.get(key)? {
+                    *value = new;
                 }
                 count += rows.len() as u64;
                 bytes += rows.iter().map(|row| (row.0.len() + row.1.len()) as u64).sum::<u64>();

@@ -15,7 +15,7 @@ use raft_meta::query::transfer::TransferView;
 use raft_meta::table::chunk::Chunks;
 use raft_meta::table::cluster::Clusters;
 use raft_meta::table::job::StagingLayers;
-use raft_meta::table::people::{Standing, Tenant, Tenants};
+use raft_meta::table::people::{Partners, Standing, Tenant, Tenants};
 use raft_meta::table::sign_in::TenantSignIns;
 use raft_meta::table::transfer::{ImportOptions, TransferSummary};
 use raft_meta::table::{self, Table};
@@ -23,7 +23,7 @@ use raft_meta::{hidden, query};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
-use super::{Attempt, Transfers, note_unreadable, refusal, secrets_key};
+use super::{Attempt, Transfers, inherit_suspension, note_unreadable, refusal, secrets_key};
 use crate::error::Result;
 use crate::{BackupTarget, RepositoryError, Snapshot};
 
@@ -152,7 +152,7 @@ impl Attempt<'_> {
     }
 
     /// Reads and checks the tenant's rows, and seals their secrets for this cluster.
-    async fn prepare(&self, snapshot: &Snapshot) -> Result<PreparedTenant> {
+    pub(super) async fn prepare(&self, snapshot: &Snapshot) -> Result<PreparedTenant> {
         let (tenant, targets) = (self.view.transfer.tenant, &self.backups.targets);
         let cluster = read_table::<Clusters>(snapshot).await?.pop();
         let key = cluster.map_or_else(|| secrets_key(&self.key), |((), row)| row.cursor_key);
@@ -172,6 +172,7 @@ impl Attempt<'_> {
         let to =
             Destination { level, index: self.view.transfer.index, at: self.view.job.created_at };
         let mut prepared = targets.world.blocking(move || rows.prepare(to)).await?;
+        inherit_suspension(&mut prepared.row, &read_table::<Partners>(snapshot).await?);
         prepared.notes.extend(note_unreadable(unreadable));
         Ok(prepared)
     }

@@ -19,7 +19,9 @@ use raft_meta::command::transfer::{Cancel, EXPORT_JOB, IMPORT_JOB};
 use raft_meta::command::{JobReport, LeaseStatus};
 use raft_meta::outcome::{Invalid, Noun};
 use raft_meta::query::transfer::{self as query, TransferView};
+use raft_meta::table::Rows;
 use raft_meta::table::job::Progress;
+use raft_meta::table::people::{Partners, Standing, Tenant};
 use raft_meta::table::transfer::{ArchiveAccess, WrappedKey};
 use tokio::sync::Semaphore;
 
@@ -44,6 +46,13 @@ impl From<ArchiveError> for RepositoryError {
 /// Returns the key that seals a tenant's stored secrets inside an archive.
 fn secrets_key(key: &RepositoryKey) -> [u8; 32] {
     *key.secret.derive("tenant archive secrets", &[]).expose()
+}
+
+/// The partner stays behind, so its suspension becomes the tenant's own.
+fn inherit_suspension(tenant: &mut Tenant, partners: &Rows<Partners>) {
+    if partners.iter().any(|((id,), it)| *id == tenant.partner && it.standing != Standing::Active) {
+        tenant.standing = Standing::Suspended;
+    }
 }
 
 fn note_unreadable(secrets: u64) -> Option<String> {
@@ -149,8 +158,8 @@ impl Attempt<'_> {
 struct TransferWorker {
     backups: Backups,
     kind: &'static str,
-    /// One import at a time holds its rows in memory.
-    memory: Semaphore,
+    /// One job at a time holds its rows in memory.
+    memory: Arc<Semaphore>,
 }
 
 impl TransferWorker {
@@ -163,7 +172,7 @@ impl TransferWorker {
         let mut attempt = Attempt { backups, job, view, repository, key };
         match attempt.view.transfer.import {
             Some(options) => Box::pin(attempt.import(options.snapshot, &self.memory)).await,
-            None => Box::pin(attempt.export(&stored)).await,
+            None => Box::pin(attempt.export(&stored, &self.memory)).await,
         }
     }
 }
@@ -193,7 +202,9 @@ impl Worker for TransferWorker {
 }
 
 pub(crate) fn workers(backups: &Backups) -> [Arc<dyn Worker>; 2] {
+    let memory = Arc::new(Semaphore::new(1));
     [EXPORT_JOB, IMPORT_JOB].map(|kind| {
-        Arc::new(TransferWorker { backups: backups.clone(), kind, memory: Semaphore::new(1) }) as _
+        Arc::new(TransferWorker { backups: backups.clone(), kind, memory: Arc::clone(&memory) })
+            as _
     })
 }
