@@ -47,6 +47,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::KeepFirstLanguage => ("keep-first-language", "a user's language cannot be changed"),
         Bug::SkipConversion => ("skip-conversion", "the encryption job skips chunks"),
         Bug::KeepDeletedTenantRows => ("keep-tenant-rows", "a deleted tenant leaves rows behind"),
+        Bug::DropRestoredAcl => ("drop-restored-acl", "a restored item loses its ACL"),
+        Bug::DropImportedAcls => ("drop-imported-acls", "a tenant import leaves out the ACLs"),
         Bug::CompleteFailedBackup => {
             ("complete-failed-backup", "a failed backup counts as complete")
         }
@@ -84,7 +86,8 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::AcknowledgeBeforeSync | Bug::ResumeAsLeader | Bug::ReuseGeneration => {
             options.faults.crash_ms = Some(5_000);
         }
-        Bug::KeepDeletedTenantRows => options.workload.tenants = true,
+        Bug::DropRestoredAcl => options.workload.backups = true,
+        Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap => options.workload.links = true,
         Bug::PruneHeldVersion => options.workload.holds = true,

@@ -212,7 +212,8 @@ mod tests {
         #[test]
         fn a_key_is_read_as_people_save_it(bytes: [u8; 32], at in 0..86_usize, noise: Vec<u8>) {
             let text = SecretKey::from_bytes(bytes).to_text();
-            let edited = format!("\u{feff}# Note\r\n {}\r\n", text.to_lowercase().replace('-', " "));
+            let edited =
+                format!("\u{feff}# Note\r\n {}\r\n", text.to_lowercase().replace('-', " "));
             let wide: Vec<u8> = edited.encode_utf16().flat_map(u16::to_le_bytes).collect();
             for saved in [text.as_bytes(), edited.as_bytes(), &wide] {
                 prop_assert_eq!(*SecretKey::from_text(saved).unwrap().expose(), bytes);

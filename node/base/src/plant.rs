@@ -56,10 +56,14 @@ pub enum Bug {
     KeepDeletedTenantRows,
     /// A backup run that failed is recorded as complete.
     CompleteFailedBackup,
+    /// A file or folder that is restored from a backup loses its ACL.
+    DropRestoredAcl,
+    /// A tenant import leaves out the ACLs.
+    DropImportedAcls,
 }
 
 impl Bug {
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 26] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -84,6 +88,8 @@ impl Bug {
         Self::SkipConversion,
         Self::KeepDeletedTenantRows,
         Self::CompleteFailedBackup,
+        Self::DropRestoredAcl,
+        Self::DropImportedAcls,
     ];
 }
 

@@ -435,7 +435,7 @@ mod tests {
             write(&mut tables, false, |tables| set(tables, &rows[3])).expect("memory");
             set(&mut expected, &rows[3]).expect("memory");
             for (at, limit) in drains.into_iter().chain([(1, 99), (0, 99)]) {
-                write(&mut tables, false, |tables| drain(tables, jobs[at], &RawKey::default(), limit))
+                write(&mut tables, false, |it| drain(it, jobs[at], &RawKey::default(), limit))
                     .expect("memory");
                 prop_assert_eq!(observe(&tables, most), observe(&expected, most));
             }

@@ -6,6 +6,7 @@ use api_ops::jobs::{HeldJob, Worker};
 use api_ops::restore::BatchWriter;
 use api_ops::{OpError, Ops};
 use futures_util::future::BoxFuture;
+use node_base::plant::{self, Bug};
 use node_base::{Duration, Sha256, TenantId};
 use raft_meta::Refusal;
 use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
@@ -120,6 +121,11 @@ async fn next_batch(
         && metadata_bytes < BATCH_METADATA_BYTES
     {
         let (mut action, next) = backup.query(|tables| plan::at(tables, selection, cursor)).await?;
+        if plant::on(Bug::DropRestoredAcl)
+            && let Action::Item(item) = &mut action
+        {
+            item.entries.clear();
+        }
         bytes +=
             action.chunks_mut().into_iter().flatten().map(|it| u64::from(it.size)).sum::<u64>();
         metadata_bytes += postcard::to_stdvec(&action).map_or(BATCH_METADATA_BYTES, |it| it.len());

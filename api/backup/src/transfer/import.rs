@@ -5,6 +5,7 @@
 
 use api_ops::{Call, OpError};
 use node_base::crypto::SecretKey;
+use node_base::plant::{self, Bug};
 use node_base::{Duration, PartnerId, TenantId};
 use raft_meta::archive::{
     self, ArchiveError, Destination, KeyRange, PreparedTenant, RawRow, TenantRows,
@@ -234,9 +235,13 @@ impl Attempt<'_> {
             let encoded = postcard::to_extend(&checkpoint, Vec::new()).expect("a vector grows");
             self.report(summary.bytes, summary.bytes, encoded).await?;
             let mut range = (checkpoint.next_key, vec![u8::MAX]);
-            let rows = archive::page(&prepared.tables, &mut range)?;
+            let mut rows = archive::page(&prepared.tables, &mut range)?;
             if rows.is_empty() {
                 break;
+            }
+            if plant::on(Bug::DropImportedAcls) {
+                let (from, to) = archive::range_of::<table::acl::Lists>(&());
+                rows.retain(|(key, _)| !(&from..&to).contains(&key));
             }
             ops.propose_as_node(ImportRows { lease, rows }).await?;
             checkpoint.next_key = range.0;
