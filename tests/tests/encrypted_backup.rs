@@ -135,7 +135,7 @@ async fn a_killed_backup_to_garage_resumes_and_restores_from_the_bucket_and_reco
     let second = succeeded(&server.try_command(&["backup", "run", "--wait", "--json"]));
     for (name, run) in [("resumed", &first), ("second", &second)] {
         let (all, content, sent) = (&run["bytes"], &run["copied_bytes"], &run["uploaded_bytes"]);
-        println!("{name} backup of {all} bytes: {content} of content, {sent} with metadata");
+        eprintln!("{name} backup of {all} bytes: {content} of content, {sent} with metadata");
     }
     assert_eq!(number(&second, "copied_bytes"), number(&second, "bytes") - number(&first, "bytes"));
     assert!((300_000..400_000).contains(&number(&second, "uploaded_bytes")), "{second}");

@@ -223,5 +223,5 @@ fn a_sealed_vault_stops_transfers_but_not_repair_and_loses_nothing() {
     assert_eq!(bench.any().status()["cluster"]["lost_chunks"], 0);
     let stored: usize = results.iter().map(|load| load.stored.len()).sum();
     let refused: usize = results.iter().map(|load| load.refused).sum();
-    println!("{stored} uploads intact, {refused} refused, {repaired} shards repaired while sealed");
+    eprintln!("{stored} uploads intact, {refused} refused, {repaired} shards repaired");
 }
