@@ -14,7 +14,7 @@ use simulator_world::Chance;
 use crate::fault::Plan;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 11;
+pub(crate) const VERSION: u32 = 12;
 
 /// The number of a run, with the version of the options that it stands for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
