@@ -133,8 +133,14 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
       (query) => api.GET('/api/v1/admin/partners/{id}/tenants', { params: { path, query } }),
       (page) => page.tenants,
     );
-    const suspended = all.filter(({ status }) => status === 'suspended').map(({ name }) => name);
+    const { deletions } = await unwrap(api.GET('/api/v1/admin/tenant-deletions'));
+    const pending = deletions.filter((one) => !one.blocked_reason).map((one) => one.tenant_name);
+    const blocked = deletions.filter((one) => one.blocked_reason);
+    const kept = all.filter(({ id }) => !deletions.some((one) => one.tenant_id === id));
+    const suspended = kept.filter(({ status }) => status === 'suspended').map(({ name }) => name);
     return [
+      ...blocked.map((one) => danger(text.deletionBlocked(one.tenant_name), one.blocked_reason)),
+      counted(text.tenantsDeleted, pending),
       counted(text.tenantsSuspended, suspended),
       me.admin_role === 'partner_admin' && all.length <= 1 && setup(text.addTenants),
     ];

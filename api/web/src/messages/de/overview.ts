@@ -34,6 +34,9 @@ export const overviewText = {
   removalsHeld: 'Der Verzeichnisabgleich wartet darauf, dass Sie Löschungen bestätigen.',
   webhookFailing: (name: string) => `Der Webhook „${name}“ stellt seine Ereignisse nicht zu.`,
   jobsFailed: (count: number) => `${plural(count, 'Auftrag ist', 'Aufträge sind')} fehlgeschlagen.`,
+  tenantsDeleted: (count: number) =>
+    `${plural(count, 'Mandant wird', 'Mandanten werden')} endgültig gelöscht.`,
+  deletionBlocked: (name: string) => `Die Löschung von „${name}“ ist blockiert.`,
   tenantsSuspended: (count: number) =>
     `${plural(count, 'Mandant ist', 'Mandanten sind')} deaktiviert.`,
   addUsers: 'Fügen Sie Ihr Team hinzu oder importieren Sie es aus einem Verzeichnis.',

@@ -28,19 +28,19 @@ export const tenantTransferText = {
   exportTitle: (name: string) => `„${name}“ exportieren`,
   exportHint:
     'Schreibt Benutzer, Dateien, Berechtigungen und Audit-Protokoll in ein verschlüsseltes ' +
-    'Archiv. Für einen Umzug muss der Mandant vor dem letzten Export gesperrt werden.',
+    'Archiv. Für einen Umzug muss der Mandant vor dem letzten Export deaktiviert werden.',
   update: 'Früheren Export an diesem Ort aktualisieren',
   key: 'Exportschlüssel',
   newKeyHint: 'Ohne diesen Schlüssel ist das Archiv nicht lesbar. Er wird nur einmal angezeigt.',
   keyHint: 'Für die Sicherung eines Clusters gilt dessen Wiederherstellungsschlüssel.',
   import: 'Mandant importieren',
-  activate: 'Mandant aktivieren, falls er gesperrt war',
+  activate: 'Mandant aktivieren, falls er deaktiviert war',
   options: 'Importoptionen',
   newName: 'Neuer Name',
   tenantHint: 'Name oder ID, falls die Sicherung mehrere enthält.',
   snapshot: 'Nummer des Exports oder der Sicherung',
   snapshotHint: 'Standardmäßig die neueste.',
-  follow: 'Weiter kopieren, bis der gesperrte Mandant exportiert wird',
+  follow: 'Weiter kopieren, bis der deaktivierte Mandant exportiert wird',
   list: 'Exporte und Importe',
   size: 'Größe',
   directions: {

@@ -30,6 +30,9 @@ export const overviewText = {
   removalsHeld: 'The directory sync waits for you to confirm removals.',
   webhookFailing: (name: string) => `The webhook “${name}” does not deliver its events.`,
   jobsFailed: (count: number) => `${plural(count, 'job has', 'jobs have')} failed.`,
+  tenantsDeleted: (count: number) =>
+    `${plural(count, 'tenant', 'tenants')} will be permanently deleted.`,
+  deletionBlocked: (name: string) => `The deletion of “${name}” is blocked.`,
   tenantsSuspended: (count: number) => `${plural(count, 'tenant is', 'tenants are')} suspended.`,
 
   addUsers: 'Add your colleagues, or import them from a directory.',

@@ -34,6 +34,9 @@ export const overviewText = {
   removalsHeld: 'La sincronización del directorio espera que confirmes bajas.',
   webhookFailing: (name: string) => `El webhook «${name}» no entrega sus eventos.`,
   jobsFailed: (count: number) => `${plural(count, 'tarea fallida', 'tareas fallidas')}.`,
+  tenantsDeleted: (count: number) =>
+    `${plural(count, 'organización se eliminará', 'organizaciones se eliminarán')} definitivamente.`,
+  deletionBlocked: (name: string) => `La eliminación de «${name}» está bloqueada.`,
   tenantsSuspended: (count: number) =>
     `${plural(count, 'organización suspendida', 'organizaciones suspendidas')}.`,
 

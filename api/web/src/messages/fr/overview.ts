@@ -34,6 +34,9 @@ export const overviewText = {
   webhookFailing: (name: string) =>
     `Le webhook «\u00a0${name}\u00a0» ne transmet pas ses événements.`,
   jobsFailed: (count: number) => `${plural(count, 'tâche a', 'tâches ont')} échoué.`,
+  tenantsDeleted: (count: number) =>
+    `${plural(count, 'organisation', 'organisations')} en attente de suppression définitive.`,
+  deletionBlocked: (name: string) => `La suppression de «\u00a0${name}\u00a0» est bloquée.`,
   tenantsSuspended: (count: number) =>
     `${plural(count, 'organisation suspendue', 'organisations suspendues')}.`,
 

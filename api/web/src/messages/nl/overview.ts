@@ -33,6 +33,9 @@ export const overviewText = {
   removalsHeld: 'De directorysync wacht tot je verwijderingen bevestigt.',
   webhookFailing: (name: string) => `De webhook ‘${name}’ levert geen gebeurtenissen af.`,
   jobsFailed: (count: number) => `${plural(count, 'taak is', 'taken zijn')} mislukt.`,
+  tenantsDeleted: (count: number) =>
+    `${plural(count, 'organisatie wordt', 'organisaties worden')} definitief verwijderd.`,
+  deletionBlocked: (name: string) => `De verwijdering van ‘${name}’ is tegengehouden.`,
   tenantsSuspended: (count: number) =>
     `${plural(count, 'organisatie is', 'organisaties zijn')} geblokkeerd.`,
   addUsers: 'Voeg je collega’s toe of importeer ze uit een directory.',
