@@ -27,12 +27,12 @@ struct Node {
 
 impl Node {
     fn start(has_search: bool) -> Self {
-        let home = tempfile::tempdir().unwrap();
+        let home = tempfile::tempdir().expect("a folder");
         let key = home.path().join("encryption.key");
-        fs::write(&key, SecretKey::from_bytes([1; 32]).to_text()).unwrap();
+        fs::write(&key, SecretKey::from_bytes([1; 32]).to_text()).expect("a file");
         let mut start = crate::cluster::node(home.path(), 1);
         for (name, value) in [
-            ("ENCRYPTION_KEY_FILE", key.to_str().unwrap()),
+            ("ENCRYPTION_KEY_FILE", key.to_str().expect("UTF-8")),
             ("UPKEEP_ROUND_MS", "100"),
             // Only full packs have hint files.
             ("CHUNKS_PACK_BYTES", "1048576"),
@@ -42,8 +42,9 @@ impl Node {
         }
         let server = start.ready();
         let client = Client::new(&server, ADMIN);
-        let share = client.json(&["share", "create", "Team"])["id"].as_str().unwrap().to_owned();
-        Self { server, client, share, runtime: Runtime::new().unwrap(), home }
+        let share =
+            client.json(&["share", "create", "Team"])["id"].as_str().expect("an id").to_owned();
+        Self { server, client, share, runtime: Runtime::new().expect("a runtime"), home }
     }
 
     fn api(&self) -> Api {
@@ -51,7 +52,7 @@ impl Node {
     }
 
     fn call(&self, method: &str, path: &str, body: Option<Value>) -> Value {
-        self.runtime.block_on(self.api().send(method, path, "", body)).unwrap().1
+        self.runtime.block_on(self.api().send(method, path, "", body)).expect("a response").1
     }
 
     fn status(&self) -> Value {
@@ -64,7 +65,7 @@ impl Node {
             "encryption",
             "enable",
             "--recovery-key-file",
-            key.to_str().unwrap(),
+            key.to_str().expect("UTF-8"),
         ]);
     }
 
@@ -74,36 +75,43 @@ impl Node {
 
     /// Returns the number of bytes sent.
     fn put(&self, name: &str, content: &[u8]) -> u64 {
-        fs::write(self.client.path(name), content).unwrap();
-        self.client.json(&["put", name, &format!("Team:/{name}")])["sent_bytes"].as_u64().unwrap()
+        fs::write(self.client.path(name), content).expect("a file");
+        self.client.json(&["put", name, &format!("Team:/{name}")])["sent_bytes"]
+            .as_u64()
+            .expect("a size")
     }
 
     fn file_url(&self, name: &str) -> String {
         let item = self.call("GET", &format!("/shares/{}/items?path={name}", self.share), None);
-        format!("/files/{}", item["id"].as_str().unwrap())
+        format!("/files/{}", item["id"].as_str().expect("an id"))
     }
 
     fn read(&self, name: &str, query: &str) -> Vec<u8> {
         let url = format!("{}/content{query}", self.file_url(name));
-        self.runtime.block_on(async { self.api().get(&url).await.bytes().await }).unwrap().into()
+        self.runtime
+            .block_on(async { self.api().get(&url).await.bytes().await })
+            .expect("a body")
+            .into()
     }
 
     fn hashes(&self, name: &str) -> Vec<Sha256> {
         let manifest = self.call("GET", &format!("{}/manifest", self.file_url(name)), None);
-        let chunks = manifest["chunks"].as_array().unwrap().iter();
-        chunks.map(|chunk| chunk["sha256"].as_str().unwrap().parse().unwrap()).collect()
+        let chunks = manifest["chunks"].as_array().expect("a list").iter();
+        chunks
+            .map(|chunk| chunk["sha256"].as_str().expect("a string").parse().expect("a hash"))
+            .collect()
     }
 
     fn send_chunk(&self, session: &str, index: usize, content: &[u8]) {
         let url = format!("{}/api/v1{session}/chunks/{index}", self.server.url);
         let request = reqwest::Client::new().put(url).bearer_auth(self.client.token());
         let response = self.runtime.block_on(async { request.body(content.to_vec()).send().await });
-        assert_eq!(response.unwrap().status(), 200);
+        assert_eq!(response.expect("a response").status(), 200);
     }
 
     fn back_up(&self, name: &str) -> PathBuf {
         let to = self.home.path().join(name);
-        self.server.command(&["backup", "--to", to.to_str().unwrap()]);
+        self.server.command(&["backup", "--to", to.to_str().expect("UTF-8")]);
         to
     }
 }
@@ -139,7 +147,7 @@ fn leaks(path: &Path, hashes: &[Sha256]) -> BTreeSet<String> {
     let bytes = fs::read(path).unwrap_or_default();
     let (mut zstd, mut lz4) = (Vec::new(), Vec::new());
     for found in pattern([ZSTD_MAGIC.to_vec()]).find_iter(&bytes) {
-        let decoder = zstd::Decoder::with_buffer(&bytes[found.start()..]).unwrap();
+        let decoder = zstd::Decoder::with_buffer(&bytes[found.start()..]).expect("a decoder");
         // The start of a truncated frame counts too.
         let _ = decoder.single_frame().read_to_end(&mut zstd);
     }
@@ -165,7 +173,7 @@ fn leaks(path: &Path, hashes: &[Sha256]) -> BTreeSet<String> {
 fn pattern(needles: impl IntoIterator<Item = Vec<u8>>) -> regex::bytes::Regex {
     let escape = |needle: Vec<u8>| needle.iter().map(|byte| format!(r"\x{byte:02x}")).collect();
     let needles: Vec<String> = needles.into_iter().map(escape).collect();
-    regex::bytes::Regex::new(&format!("(?-u){}", needles.join("|"))).unwrap()
+    regex::bytes::Regex::new(&format!("(?-u){}", needles.join("|"))).expect("a pattern")
 }
 
 fn text(name: &str) -> Vec<u8> {
