@@ -10,9 +10,7 @@ use crate::outcome::{Failure, warn};
 use crate::output::print_line;
 use crate::settings::{self, Layers};
 use crate::socket::{At, GLOBAL_OPTIONS};
-use crate::{
-    backup, check, cluster, directory, input, manual, quota, recover, scrub, serve, status,
-};
+use crate::{check, cluster, directory, input, manual, quota, recover, scrub, serve, status};
 
 const NODE_OPTIONS: &str = "Node options";
 

@@ -1,7 +1,5 @@
 //! Commands of the job that encrypts existing chunks. It replaces them with `upkeep::Recode`.
 
-use serde::{Deserialize, Serialize};
-
 use super::commands;
 use crate::table::conversion::Stage;
 
