@@ -3,7 +3,7 @@
 
 use node_base::plant::Bug;
 
-use crate::options::{Options, Seed};
+use crate::options::{Options, Seed, Workload};
 use crate::run::{Found, Run};
 
 /// What people call a bug, and what it is.
@@ -106,7 +106,28 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::CompleteFailedBackup
         | Bug::SkipConversion => {}
     }
+    if matches!(bug, Bug::CompleteFailedBackup | Bug::DropRestoredAcl | Bug::DropImportedAcls) {
+        options = quiet(options);
+    }
     Run { bug: Some(bug), ..Run::of(options) }
+}
+
+/// One node without faults and with little other work, so that a chain of jobs reaches its end.
+fn quiet(drawn: Options) -> Options {
+    let workload = Workload {
+        uploaders: 0,
+        permitters: 0,
+        fillers: 0,
+        minglers: 0,
+        savers: 0,
+        signers: 0,
+        accounts: false,
+        pause_ms_max: 800,
+        file_bytes_max: 1_500_000,
+        ..drawn.workload
+    };
+    let (members, faults) = Default::default();
+    Options { nodes: 1, members, faults, workload, length_ms: 20_000, expires: false, ..drawn }
 }
 
 /// The first seed from `from` on that finds the bug, and how many were run.

@@ -21,6 +21,7 @@
 //! | [`accounts`] | races for account links and one-time codes; directory sync; off-boarding |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
+//! | [`transfers`] | exports a tenant, deletes it and imports it again; runs with [`tenants`] |
 //! | [`encryption`] | turns encryption on, rotates keys, hides the key file |
 //! | [`steward`] | makes and changes users, groups, quotas, tenants, and looks |
 //!
@@ -42,12 +43,14 @@ mod mingler;
 mod mover;
 mod permitter;
 pub(crate) mod replica;
+mod sample;
 mod saver;
 mod saves;
 mod signer;
 mod steward;
 mod syncer;
 mod tenants;
+mod transfers;
 mod uploader;
 mod visitor;
 

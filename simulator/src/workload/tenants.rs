@@ -18,11 +18,14 @@ pub(crate) async fn run(admin: Desk) {
     else {
         return;
     };
-    for _ in 0..3 {
-        if admin.actor().rest().await {
-            Box::pin(fill_and_delete(&admin, &partner)).await;
+    let deletions = async {
+        for _ in 0..3 {
+            if admin.actor().rest().await {
+                Box::pin(fill_and_delete(&admin, &partner)).await;
+            }
         }
-    }
+    };
+    join(Box::pin(deletions), Box::pin(super::transfers::run(&admin, &partner))).await;
 }
 
 fn upload(user: &Desk, share: &str) -> Request {

@@ -1,0 +1,98 @@
+//! Exports a tenant, deletes it, and imports it again.
+//!
+//! Simulated nodes share no storage, so a job may fail when another node takes it over.
+
+use std::path::Path;
+
+use api_types::v1::jobs::JobStatus;
+use api_types::v1::transfers::TenantTransferList;
+use http::Method;
+use node_base::NodeId;
+use node_base::crypto::SecretKey;
+use serde_json::{Value, json};
+
+use super::backups::{copy, create_directory, leader, on_disk, poll, send};
+use super::desk::Desk;
+use super::ground::Actor;
+use super::sample::Sample;
+use super::saver::order;
+use crate::client::sign_in_to;
+
+const KEY: SecretKey = SecretKey::from_bytes([60; 32]);
+const NAME: &str = "moving";
+const EXPORTED: &str = "/exported";
+const RECEIVED: &str = "/received";
+
+pub(super) async fn run(admin: &Desk, partner: &str) -> Option<()> {
+    let tenants = format!("/admin/partners/{partner}/tenants");
+    let tenant = admin.change(Method::POST, &tenants, &json!({"name": NAME})).await.text("id")?;
+    Box::pin(round_trip(admin, &tenant)).await;
+    // The final checks expect no unfinished job, and no content in other tenants.
+    let actor = admin.actor();
+    let list: Option<TenantTransferList> =
+        poll(actor, || send(actor, "GET", "/tenant-transfers")).await;
+    for transfer in list?.transfers.iter().filter(|it| !has_ended(it.state)) {
+        let path = format!("/tenant-transfers/{}", transfer.job_id);
+        poll(actor, || send::<Value>(actor, "DELETE", &path)).await;
+    }
+    delete(admin, &tenant).await;
+    Some(())
+}
+
+async fn round_trip(admin: &Desk, tenant: &str) -> Option<()> {
+    let (actor, cluster) = (admin.actor(), &admin.actor().client.cluster);
+    let sample = Box::pin(Sample::create(&user(actor, tenant).await)).await?;
+    let node = poll(actor, || async { leader(actor) }).await?;
+    create_directory(actor, node, EXPORTED.into()).await?;
+    let body = json!({"tenant_id": tenant, "target": {"location": EXPORTED}, "key": KEY.to_text()});
+    transfer(actor, || Some(node), "/tenant-exports", &body).await?;
+    let (machine, archive) = (cluster.machine(), Path::new("archive"));
+    on_disk(actor, node, move |disk| copy((disk, EXPORTED.as_ref()), (machine.disk(), archive)))
+        .await?;
+    delete(admin, tenant).await;
+    let is_purged = || async {
+        let deletions = admin.look("/admin/tenant-deletions").await.body;
+        (!deletions.to_string().contains(tenant)).then_some(())
+    };
+    poll(actor, is_purged).await?;
+    for node in cluster.nodes() {
+        let from = cluster.machine();
+        on_disk(actor, node, move |to| copy((from.disk(), archive), (to, RECEIVED.as_ref()))).await;
+    }
+    let body = json!({"target": {"location": RECEIVED}, "key": KEY.to_text()});
+    transfer(actor, || leader(actor), "/tenant-imports", &body).await?;
+    sample.check(&user(actor, tenant).await, &sample.share, "an import").await;
+    Some(())
+}
+
+async fn user(Actor { client, ground }: &Actor, tenant: &str) -> Desk {
+    let person = Box::pin(sign_in_to(&client.cluster, "user@moving.example", Some(tenant))).await;
+    Desk::new(Actor { client: client.of(&person), ground: ground.clone() })
+}
+
+async fn delete(admin: &Desk, tenant: &str) {
+    let body = json!({"confirm_name": NAME, "grace_days": 0});
+    admin.change(Method::PUT, &format!("/admin/tenants/{tenant}/deletion"), &body).await;
+}
+
+const fn has_ended(state: JobStatus) -> bool {
+    matches!(state, JobStatus::Succeeded | JobStatus::Failed | JobStatus::Cancelled)
+}
+
+/// Starts an export or import, and returns `Some` once it has succeeded.
+async fn transfer(
+    actor: &Actor,
+    node: impl Fn() -> Option<NodeId> + Sync,
+    path: &str,
+    body: &Value,
+) -> Option<()> {
+    let start = || async { order(actor, node()?, "POST", path, body.clone()).await };
+    let started: Value = serde_json::from_slice(&poll(actor, start).await?).ok()?;
+    let ended = || async {
+        let list: TenantTransferList = send(actor, "GET", "/tenant-transfers").await?;
+        list.transfers.into_iter().find(|it| started["job_id"] == it.job_id && has_ended(it.state))
+    };
+    let ended = poll(actor, ended).await?;
+    actor.client.cluster.note(format_args!("job of {path} {:?}: {:?}", ended.state, ended.error));
+    (ended.state == JobStatus::Succeeded).then_some(())
+}
