@@ -162,7 +162,7 @@ def options(binary, command, known):
     """The flags of a command of the binary, or nothing when it has none of this name."""
     if command not in known:
         ran = subprocess.run([binary, *command, "--help"], capture_output=True, text=True)
-        flags = set(re.findall(r"--[a-z][a-z-]*", ran.stdout))
+        flags = set(re.findall(r"--[a-z][a-z0-9-]*", ran.stdout))
         known[command] = flags if ran.returncode == 0 else None
     return known[command]
 
