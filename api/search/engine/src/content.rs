@@ -99,6 +99,8 @@ impl FileContent {
         call: &Call,
         file: FileId,
     ) -> Result<(Option<Self>, Numbered), OpError> {
+        // Content that is not converted yet could be read without the key.
+        ops.keys().check_available().await?;
         ops.query(call, move |tables, viewer| {
             let numbered = version::get(tables, viewer, file, Which::Current)?;
             Ok((Self::find(tables, viewer.tenant(), ItemId::File(file))?, numbered))
