@@ -37,6 +37,7 @@ pub use store::recode::RecodeError;
 pub use store::scrub::Scrubbed;
 pub use store::stats::{DriveStats, Stats};
 pub use store::told::Told;
+pub use store::unidentified::UnidentifiedShards;
 pub use store::verify::Verdict;
 pub use store::write::{NewChunk, StoredChunk};
 pub use transfers::{Transfer, Transfers};

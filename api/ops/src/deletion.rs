@@ -17,6 +17,7 @@ use crate::error::OpError;
 use crate::jobs::{HeldJob, Worker};
 use crate::loops::LoopMonitor;
 use crate::lost;
+use crate::wipe::wipe;
 
 /// How often the job looks whether garbage collection and the nodes have finished.
 const POLL: Duration = Duration::from_millis(250);
@@ -122,7 +123,7 @@ async fn run_pass(ops: &Ops, tenant: TenantId, pass: DrivePass) -> Result<(), St
         remove_shards(ops, tenant).await.map_err(|error| error.to_string())?
     };
     if pass == DrivePass::Wipe && !found_shards {
-        let left = ops.store.wipe(Selection::Tenant(tenant)).await.map_err(|it| it.to_string())?;
+        let left = wipe(ops, Selection::Tenant(tenant)).await.map_err(|it| it.to_string())?;
         if left > 0 {
             return Err(format!("{left} shards of {tenant} were written during the pass"));
         }

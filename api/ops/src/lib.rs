@@ -45,6 +45,7 @@ mod settings;
 mod state;
 mod upload;
 mod verify;
+mod wipe;
 mod write;
 
 pub use background::Background;

@@ -19,6 +19,7 @@ mod repair;
 pub(crate) mod scrub;
 pub(crate) mod stats;
 pub(crate) mod told;
+pub(crate) mod unidentified;
 pub(crate) mod verify;
 pub(crate) mod write;
 

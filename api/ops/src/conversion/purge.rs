@@ -14,6 +14,7 @@ use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops::LoopMonitor;
 use crate::recode;
+use crate::wipe::wipe;
 
 /// Shards that are listed together.
 const PAGE: usize = 1_000;
@@ -52,7 +53,7 @@ async fn round(ops: &Ops) -> Result<Duration, PurgeError> {
         // Replaced shards stay in the trash for as long as there is room for them.
         Stage::Converting if needs_space(ops).await? => {
             delete_replaced(ops).await?;
-            ops.store.wipe(old).await?;
+            wipe(ops, old).await?;
             return Ok(REST);
         }
         Stage::Finished if lost > 0 && ops.raft.status().leads => {
@@ -69,7 +70,7 @@ async fn round(ops: &Ops) -> Result<Duration, PurgeError> {
             ops.propose_as_node(Restart { started, stage }).await?;
             return Ok(Duration::ZERO);
         }
-        Stage::Wiping => drop(ops.store.wipe(old).await?),
+        Stage::Wiping => drop(wipe(ops, old).await?),
     }
     ops.propose_as_node(ReportStage { started, stage }).await?;
     Ok(Duration::ZERO)

@@ -296,3 +296,24 @@ fn a_wipe_removes_one_tenant_without_keys_and_keeps_a_pack_that_it_cannot_copy()
         assert_eq!(cluster.get(1, kept).await.unwrap(), noise(2, 500));
     });
 }
+
+#[test]
+fn a_shard_with_a_corrupt_header_blocks_a_wipe_only_if_its_chunk_is_recorded() {
+    simulate(6, async |sim| {
+        let cluster = Cluster::start(&sim, 1, 1).await;
+        let _keys = Keys::install(&cluster, Some(1));
+        let (damaged, intact) = (cluster.put(1, 1, 500).await, cluster.put(1, 2, 500).await);
+        let wipe = |store: Store| async move {
+            alter_shard(&store, 0, true);
+            assert_eq!(store.list(None, 10).await.unwrap().items.len(), 1);
+            for recorded in [Some(damaged), None] {
+                let mut shards = store.unidentified().await.unwrap();
+                recorded.into_iter().for_each(|key| shards.keep(key));
+                store.purge_unidentified(shards).await.unwrap();
+                assert_eq!(store.wipe(Selection::Plaintext).await.is_err(), recorded.is_some());
+            }
+        };
+        cluster.on(1, wipe).await;
+        assert_eq!(cluster.get(1, intact).await.unwrap(), noise(2, 500));
+    });
+}
