@@ -136,7 +136,7 @@ fn delegation(
             email,
             ..
         }) => of_user_change(tables, (tenant, *user), Some(email), None)?,
-        // A node holds the signing keys and can read every chunk. So does whoever chooses the
+        // A node holds the signing keys and can read every chunk. So does a user who sets the
         // target and the key of backups.
         Command::Cluster(ClusterCommand::AddJoinToken { .. })
         | Command::Backup(BackupCommand::SetSchedule { .. })

@@ -1,4 +1,4 @@
-//! Coding chunks anew: a record names another generation, with another profile or key.
+//! Re-encoding chunks: a record names another generation, with another profile or key.
 //!
 //! A chunk keeps the profile that the cluster had when it was written, until a node reads it and
 //! writes it again. The copy is a generation like any other: written under the node's lease, taken
