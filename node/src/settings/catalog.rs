@@ -84,8 +84,9 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("chunks.care_seconds", "Interval at which repair, scrub and compaction check for work."),
     entry(
         "egress.allow",
-        "Private networks that tenants' embedding providers may be in, such as \
-         [\"10.1.0.0/16\"]. Other loopback, link-local and private addresses are refused.",
+        "Private networks, such as [\"10.1.0.0/16\"], that nodes may reach for webhooks, SIEM \
+         sinks, connectors, directory sync, S3 buckets, embedding providers and tenants' identity \
+         providers. Other loopback, link-local and private addresses are refused.",
     ),
     entry("http.head_seconds", "Timeout for a request's headers, and for a TLS handshake."),
     entry("http.idle_seconds", "Time after which an idle connection is closed."),
@@ -267,7 +268,7 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("upkeep.round_ms", "Interval between rounds of background maintenance."),
     entry(
         "upkeep.rows_per_command",
-        "Maximum number of rows that one maintenance command or job step changes (400 at most for \
+        "Maximum number of rows that one maintenance command or job step changes (200 at most for \
          a job). A larger copy or move runs as a job.",
     ),
     entry(
