@@ -4,7 +4,7 @@ use super::Violation;
 use crate::history::AccountCount;
 
 const PROMISE: &str = "only its holder signs in to an account, and a successor gets its files";
-const PROMISED_IN: &str = "deploy/manual/admin/account-links.md and authentication.md";
+const PROMISED_IN: &str = "deploy/manual/admin/authentication.md";
 
 pub(super) fn check(counts: &[AccountCount]) -> Vec<Violation> {
     let violation = |AccountCount { user, what, found, allowed }: &AccountCount| Violation {
