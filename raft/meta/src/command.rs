@@ -34,6 +34,7 @@ pub mod people;
 pub mod permission;
 pub mod provisioning;
 pub mod quota;
+mod rules;
 pub mod save;
 pub mod second_factor;
 mod settings;
@@ -72,6 +73,7 @@ pub use upkeep::{Recoded, Upkeep};
 pub use upload::{Computed, Declared, Received, UploadCommand};
 pub use vectorization::VectorizationCommand;
 
+pub(crate) use rules::{DelegationRule, TenantRule};
 pub(crate) use typed::commands;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -133,8 +135,8 @@ impl Command {
         }
     }
 
-    /// Returns what the command's declaration says about its level, callers and output.
-    pub fn spec(&self) -> CommandSpec {
+    /// Returns what the command's declaration says about its level, callers, output and rules.
+    pub fn spec(&self) -> CommandSpec<'_> {
         match self {
             Self::People(command) => command.spec(),
             Self::Provisioning(command) => command.spec(),
@@ -178,6 +180,8 @@ impl Command {
                 level: FIRST_LEVEL,
                 callers: &[CallerKind::User],
                 is_output: |_| true,
+                delegation: DelegationRule::Nothing,
+                tenant: TenantRule::Caller,
             },
         }
     }

@@ -186,6 +186,8 @@ impl Fixture {
         let mut transaction = Transaction::new(&self.tables, RowCache::new(32));
         let outcome = apply(&mut transaction, self.index, proposal).expect("memory never fails");
         let (writes, _) = transaction.into_changes();
+        crate::apply::item::hooks::assert_declared(&self.tables, &proposal.command, &writes);
+        crate::recording::record(&self.tables, (self.index, proposal), &writes, &outcome);
         self.tables.change(writes).expect("memory never fails");
         outcome
     }

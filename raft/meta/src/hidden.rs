@@ -95,7 +95,7 @@ impl Filter<'_> {
                 skipped = match self.hidden_owner(key, value) {
                     Ok(None) => return visit(key, value),
                     Ok(Some(tenant)) => Ok(table::kind_of(key)
-                        .filter(|kind| matches!(owner::ownership(*kind), Some(Ownership::Prefix)))
+                        .filter(|kind| owner::ownership(*kind).is_some_and(Ownership::is_prefix))
                         .and_then(|kind| owner::range(kind, tenant))),
                     Err(error) => Err(error),
                 };

@@ -26,6 +26,8 @@ pub mod keys;
 pub mod outcome;
 mod overlay;
 pub mod query;
+#[cfg(test)]
+mod recording;
 pub mod recover;
 pub mod restore;
 pub mod secret;

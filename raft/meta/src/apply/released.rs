@@ -1,9 +1,12 @@
-//! Apply at feature level 1 is frozen: old logs are replayed, and during a rolling upgrade old and
-//! new nodes must write identical rows.
+//! Apply at a released feature level is frozen: old logs are replayed, and during a rolling upgrade
+//! old and new nodes must write identical rows.
 //!
-//! `golden/level-1.zst` holds command sequences from the unit tests of release 0.1.0, with what
-//! that release made of them. It is never regenerated. A failure here means that a stored type has
-//! changed, or that a new rule lacks its check of the level.
+//! `golden/level-N.zst` holds command sequences from unit tests, with what the release that
+//! introduced level N made of them. These files are never regenerated. A failure here means that a
+//! stored type has changed, or that a new rule lacks its check of the level.
+//!
+//! Level 1 is a list of [`Scenario`]. Later levels have the format of [`crate::recording`].
+//! The log of level 2 also has cases for the rules that level 3 changed, applied by release 0.2.0.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,9 +14,11 @@ use serde::Deserialize;
 
 use super::apply;
 use crate::caller::Proposal;
+use crate::recording::{self, Effect};
 use crate::table::people::Tenants;
 use crate::table::{self, Kind};
-use crate::tables::MemoryTables;
+use crate::tables::{MemoryTables, Writer};
+use crate::transaction::{RowCache, Transaction};
 
 #[derive(Deserialize)]
 struct Scenario {
@@ -77,4 +82,41 @@ fn released_logs_give_the_released_outcomes_and_rows() {
         covered.extend(released.into_keys());
     }
     assert!(covered.len() >= 70, "only {} tables are covered", covered.len());
+}
+
+fn replay(log: &[u8], level: u32, tables_min: usize) {
+    let (mut tables, mut name) = (MemoryTables::default(), String::new());
+    let mut covered = BTreeSet::new();
+    for entry in recording::decode(log) {
+        if let Some(test) = entry.starts {
+            (tables, name) = (MemoryTables::default(), test);
+        }
+        tables.change(entry.prepared).unwrap();
+        let proposal = Proposal::decode(&entry.proposal).unwrap();
+        assert_eq!(proposal.encode(), entry.proposal, "{name}");
+        assert!(proposal.level() <= level, "{name}: {proposal:?}");
+        let mut transaction = Transaction::new(&tables, RowCache::new(32));
+        let outcome = apply(&mut transaction, entry.index, &proposal).unwrap();
+        let (writes, _) = transaction.into_changes();
+        let kinds = writes.keys().filter_map(|key| table::definition(table::kind_of(key)?));
+        let written: BTreeSet<_> = kinds.map(|table| table.name).collect();
+        assert_eq!(
+            Effect::new(&tables, &writes, &outcome),
+            entry.effect,
+            "{name}: {proposal:?} gives {outcome:?} and writes {written:?}"
+        );
+        covered.extend(written);
+        tables.change(writes).unwrap();
+    }
+    assert!(covered.len() >= tables_min, "only {} tables are covered", covered.len());
+}
+
+#[test]
+fn logs_of_level_2_give_the_released_outcomes_and_rows() {
+    replay(include_bytes!("../../golden/level-2.zst"), 2, 130);
+}
+
+#[test]
+fn logs_of_level_3_give_the_released_outcomes_and_rows() {
+    replay(include_bytes!("../../golden/level-3.zst"), 3, 160);
 }

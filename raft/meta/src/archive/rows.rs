@@ -1,4 +1,4 @@
-//! The tables that an archive carries, and the rules for single rows.
+//! The key ranges that an archive carries, and the rules for single rows.
 
 use std::ops::ControlFlow;
 
@@ -11,7 +11,7 @@ use crate::secret::{self, SealedSecret};
 use crate::table::cluster::AgreedLevels;
 use crate::table::owner::owner_of;
 use crate::table::people::{AdminRole, Tenants, Users};
-use crate::table::{self, Key, Kind, Table};
+use crate::table::{self, ArchiveRule, Key, Table};
 use crate::tables::{Reader, TableError};
 
 /// A stored key and value.
@@ -25,66 +25,15 @@ const VALUE_BYTES_MAX: usize = 8 << 20;
 const PAGE_ROWS_MAX: usize = 1_000;
 const PAGE_BYTES_MAX: usize = 512 << 10;
 
-macro_rules! kinds {
-    ($($module:ident: $($table:ident)+;)*) => { &[$($(table::$module::$table::KIND,)+)*] };
+/// Returns the rule of the table that a stored key belongs to.
+fn rule_of(key: &[u8]) -> ArchiveRule {
+    let table = table::kind_of(key).and_then(table::definition);
+    table.map_or(ArchiveRule::Stays, |table| table.archive)
 }
-
-/// The tables that an export copies. Their keys start with the tenant.
-pub(super) const CARRIED: &[Kind] = kinds! {
-    account_link: AccountLinks PendingLinks SignInNames UsersBySignInName;
-    acl: Lists Listed Named;
-    audit: Events Chains ChainStarts AuditPolicies;
-    budget: Budgets BudgetUsages TenantRateLimits;
-    change: Changes TenantChanges ShareFeeds TenantFeeds Turns Arrivals;
-    chunk: Chunks;
-    compliance: LegalHolds HoldItems RetentionPolicies Bindings RuleSubjects RetiredRules
-        RuleRevisions RetentionRuns Exports;
-    conflict: Conflicts ShareConflicts ItemConflicts;
-    connector: Connectors ConnectorStates ConnectorRuns SyncRecords StaleRecords IdentityMappings
-        SourcePrincipals RunPaths;
-    content_rule: ContentRules;
-    credential: ServiceAccounts Credentials CredentialUses GroupClaims;
-    dav: FolderStamps ItemProperties MountNames;
-    derived: DerivedResults DerivedSources;
-    device: Devices DeviceCursors Preferences ShareDevices;
-    directory_sync: Directories DirectoryStates DirectoryUsers DirectoryGroups;
-    identity: Passwords PasswordEpochs;
-    item: Items Children Versions Manifests ManifestPages Extents Unverified;
-    link: Links LinkUsages LinkAccesses LinkGrants LinkAttempts LinkPolicies LinksByTarget
-        LinksByCreator LinkCounts;
-    lock: Locks;
-    offboarding: Offboardings FormerOwners;
-    people: Tenants Users UsersByEmail UsersBySubject Groups GroupsByName GroupMembers UserGroups
-        Favorites FavoredBy LeftUsers UserLanguages;
-    provisioning: UserProfiles UsersByUserName GroupProfiles ExternalIds EventClocks GroupAliases;
-    quota: Quotas;
-    save: NameHistories RestrictionOrigins Departures;
-    second_factor: SecondFactors SecondFactorTenants;
-    share: Shares Members PrincipalShares Invitations InvitationsByEmail;
-    sign_in: TenantSignIns;
-    vectorization: Providers Policies;
-    webhook: Webhooks WebhookCursors WebhookRetries WebhookDeliveries;
-};
-
-/// The tables that an import derives from the carried ones.
-pub(super) const REBUILT: &[Kind] = kinds! {
-    chunk: ShareChunks;
-    credential: CredentialsByDigest;
-    derived: DerivedByChunk;
-    item: Trash TrashByAge TrashedChildren Purges VersionsByAge;
-    link: LinkKeys;
-    listing: SortedChildren ChildGroups OwnedChildren ItemGroups;
-    lock: LocksDue;
-    quota: Usages;
-    restore: MergingConnectors;
-    save: NameHistoriesDue;
-    share: PurgedShares MemberExpiries;
-};
 
 /// Returns whether another tenant could have a row with this key.
 pub(super) fn is_lookup(key: &[u8]) -> bool {
-    let lookups = kinds! { credential: CredentialsByDigest; link: LinkKeys; };
-    table::kind_of(key).is_some_and(|kind| lookups.contains(&kind))
+    rule_of(key) == ArchiveRule::Lookup
 }
 
 /// Returns the range of a table's keys that start with `prefix`.
@@ -96,7 +45,8 @@ pub fn range_of<T: Table>(prefix: &impl Key) -> KeyRange {
 
 /// Returns the ranges that an archive of this tenant holds, in the order of their keys.
 pub fn ranges(tenant: TenantId) -> Vec<KeyRange> {
-    let own = CARRIED.iter().filter_map(|kind| table::owner::range(*kind, tenant));
+    let carried = table::definitions().filter(|table| table.archive == ArchiveRule::Carried);
+    let own = carried.filter_map(|table| table::owner::range(table.kind, tenant));
     let mut ranges: Vec<_> = own.chain([range_of::<AgreedLevels>(&())]).collect();
     ranges.sort();
     ranges
@@ -105,7 +55,7 @@ pub fn ranges(tenant: TenantId) -> Vec<KeyRange> {
 pub(super) fn is_carried(tenant: TenantId, key: &[u8]) -> bool {
     table::split_kind(key).is_some_and(|(kind, parts)| match kind {
         AgreedLevels::KIND => parts.is_empty(),
-        _ => CARRIED.contains(&kind) && parts.starts_with(&tenant.to_bytes()),
+        _ => rule_of(key) == ArchiveRule::Carried && parts.starts_with(&tenant.to_bytes()),
     })
 }
 
@@ -135,14 +85,14 @@ pub(crate) fn check_importable(
     key: &[u8],
     value: &[u8],
 ) -> Result<Result<(), Refusal>, TableError> {
-    let is_listed = |kind| CARRIED.contains(&kind) || REBUILT.contains(&kind);
     let is_operator =
         |(_, user): table::KeyedRow<Users>| user.admin_role > Some(AdminRole::TenantAdmin);
     let problem = if key.len() > KEY_BYTES_MAX || value.len() > VALUE_BYTES_MAX {
         "a row is too large"
     } else if table::check(key, value).is_err() {
         "a row cannot be decoded"
-    } else if !table::kind_of(key).is_some_and(|kind| kind != Tenants::KIND && is_listed(kind))
+    } else if table::kind_of(key) == Some(Tenants::KIND)
+        || rule_of(key) == ArchiveRule::Stays
         || owner_of(cluster, key, value)? != Some(tenant)
     {
         "a row does not belong to the tenant"

@@ -3,7 +3,6 @@ use node_base::{Duration, FolderId, Generation, LEVELS, NodeId, Sha256, TenantId
 use proptest::prelude::{ProptestConfig, proptest};
 use proptest::test_runner::RngSeed;
 
-use super::rows::{CARRIED, REBUILT};
 use super::{ArchiveError, Destination, PreparedTenant, RawRow, TenantRows, range_of};
 use crate::backup_target::StoredTarget;
 use crate::command::transfer::{Cancel, FinishImport, ImportChunks, ImportRows, StartImport};
@@ -21,7 +20,6 @@ use crate::table::cluster::AgreedLevels;
 use crate::table::item::{Body, Children, Item, ItemId, Items, Versions};
 use crate::table::job::StagingLayers;
 use crate::table::link::{LinkKeys, LinkKind, LinkSecrets};
-use crate::table::owner::{Ownership, ownership};
 use crate::table::people::{AdminRole, Users};
 use crate::table::sign_in::{TenantSignIn, TenantSignIns};
 use crate::table::transfer::{ArchiveAccess, ImportOptions, Transfers, WrappedKey};
@@ -134,45 +132,6 @@ impl Cluster {
 fn assert_refused<T>(result: Result<T, impl ToString>, expected: &str) {
     let message = result.err().map(|error| error.to_string()).unwrap_or_default();
     assert!(message.contains(expected), "expected '{expected}', got '{message}'");
-}
-
-#[test]
-fn every_table_of_a_tenant_is_carried_rebuilt_or_known_to_stay() {
-    let stays = table::definitions()
-        .filter(|table| !matches!(ownership(table.kind), Some(Ownership::Cluster | Ownership::Job)))
-        .filter(|table| !CARRIED.contains(&table.kind) && !REBUILT.contains(&table.kind));
-    let names: String = stays.map(|table| format!("{}\n", table.name)).collect();
-    expect_test::expect![[r#"
-        sweeps
-        uploads
-        wants
-        writers
-        uploads_due
-        dropped
-        open_uploads
-        condemned
-        reaped
-        coded
-        lost
-        outcomes
-        outcomes_by_age
-        answers
-        grants
-        mail_queue
-        mail_allowances
-        multipart_uploads
-        upload_parts
-        multipart_due
-        jobs
-        tenant_jobs
-        subtree_locks
-        expiry_cursors
-        tenant_keys
-        tenant_rotations
-        partial_restores
-    "#]]
-    .assert_eq(&names);
-    assert!(CARRIED.iter().all(|kind| matches!(ownership(*kind), Some(Ownership::Prefix))));
 }
 
 #[test]

@@ -14,6 +14,6 @@ commands! {
             resource: Option<String>,
             arguments: String,
             result: String,
-        } -> (), level 2, by User;
+        } -> (), level 2, by User, delegates Nothing, tenant Caller;
     }
 }

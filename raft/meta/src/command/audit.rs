@@ -10,19 +10,20 @@ use crate::table::audit::{Category, EventActor, Severity};
 commands! {
     pub enum AuditCommand in Command::Audit {
         /// Appends events that a node has buffered. Repeating its latest batch has no effect.
-        RecordBatch { batch: u128, events: Vec<BufferedEvent> } -> (), level 2, by Node;
+        RecordBatch { batch: u128, events: Vec<BufferedEvent> } -> (), level 2, by Node,
+            delegates Nothing, tenant Loaded;
         /// `NoteAttempt` with the client's address.
         NoteSignIn {
             tenant: TenantId,
             user: UserId,
             succeeded: bool,
             client: ClientInfo,
-        } -> (), level 2, by Node;
+        } -> (), level 2, by Node, delegates Nothing, tenant Loaded;
         /// `None` keeps a value.
         Configure {
             retention_days: Option<Option<u32>>,
             records_reads: Option<bool>,
-        } -> (), level 2, by User;
+        } -> (), level 2, by User, delegates Nothing, tenant Caller;
     }
 }
 

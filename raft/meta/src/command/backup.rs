@@ -14,15 +14,18 @@ pub const PARTIAL_RESTORE_JOB: &str = "backup_restore";
 commands! {
     pub enum BackupCommand in Command::Backup {
         /// A new location replaces the current run with a backup to that location.
-        SetSchedule { target: StoredTarget, policy: BackupPolicy } -> (), level 3, by User | Node;
-        SetPaused { is_paused: bool } -> (), level 3, by User | Node;
+        SetSchedule { target: StoredTarget, policy: BackupPolicy } -> (), level 3, by User | Node,
+            delegates Cluster, tenant Unaffected;
+        SetPaused { is_paused: bool } -> (), level 3, by User | Node,
+            delegates Nothing, tenant Unaffected;
         /// Also cancels the current run.
-        RemoveSchedule {} -> (), level 3, by User | Node;
+        RemoveSchedule {} -> (), level 3, by User | Node, delegates Nothing, tenant Unaffected;
         /// Refused with `AlreadyExists` while another run is unfinished.
-        StartRun { kind: RunKind } -> JobId, level 3, by User | Node;
-        CancelRun {} -> (), level 3, by User | Node;
+        StartRun { kind: RunKind } -> JobId, level 3, by User | Node,
+            delegates Nothing, tenant Unaffected;
+        CancelRun {} -> (), level 3, by User | Node, delegates Nothing, tenant Unaffected;
         /// Also holds garbage collection for a backup, until its snapshot is stored.
         ReportProgress { lease: JobLease, progress: Box<RunProgress> }
-            -> LeaseStatus, level 3, by Node;
+            -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Unaffected;
     }
 }

@@ -11,15 +11,16 @@ commands! {
     pub enum BudgetCommand in Command::Budget {
         /// Creates or changes a budget. A threshold that is `None` keeps its value.
         Set { key: BudgetKey, limit: u64, warning_thresholds: [Option<u8>; 3] }
-            -> (), level 2, by User;
+            -> (), level 2, by User, delegates Nothing, tenant Loaded;
         /// Removes the target's budgets that match, with their history.
         Remove { target: QuotaTarget, kind: Option<BudgetKind>, period: Option<Period> }
-            -> (), level 2, by User;
+            -> (), level 2, by User, delegates Nothing, tenant Loaded;
         /// Adds what a node has already allowed, then charges `request` if it fits. Returns the
         /// number of requests granted.
         Charge { reports: Vec<UsageReport>, request: Option<BudgetRequest> }
-            -> u32, level 2, by Node;
-        SetRateLimits { limits: RateLimits } -> (), level 2, by User;
+            -> u32, level 2, by Node, delegates Nothing, tenant Loaded;
+        SetRateLimits { limits: RateLimits } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
     }
 }
 

@@ -10,7 +10,8 @@ use crate::table::restore::Integration;
 commands! {
     pub enum ClusterCommand in Command::Cluster {
         /// Lets so many nodes join for so long, where they know the secret that has this hash.
-        AddJoinToken { secret: Sha256, seconds: u32, uses: u32 } -> (), level 1, by User | Node;
+        AddJoinToken { secret: Sha256, seconds: u32, uses: u32 } -> (), level 1, by User | Node,
+            delegates Cluster, tenant Unaffected;
         /// What [`Enter`] was before nodes said what runs on them. It stands in old
         /// logs.
         Join {
@@ -19,22 +20,28 @@ commands! {
             wish: Option<NodeId>,
             address: String,
             zone: String,
-        } -> Result<NodeId, JoinRefusal>, level 1, by Node;
+        } -> Result<NodeId, JoinRefusal>, level 1, by Node, delegates Nothing, tenant Unaffected;
         /// Promotes, demotes or removes a node.
-        SetSeat { node: NodeId, seat: Seat } -> (), level 1, by User | Node;
+        SetSeat { node: NodeId, seat: Seat } -> (), level 1, by User | Node,
+            delegates Nothing, tenant Unaffected;
         /// A node has been down for too long to count on its drives, or is back.
-        SetOut { node: NodeId, is_out: bool } -> (), level 1, by Node;
+        SetOut { node: NodeId, is_out: bool } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// These are all drives of the node that says so.
-        StateDrives { drives: Vec<Drive> } -> (), level 1, by Node;
+        StateDrives { drives: Vec<Drive> } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// The drives of the node that says so have nothing left that only maps before this epoch
         /// lead to. A map that nobody needs is retired.
-        Settle { epoch: Epoch } -> (), level 1, by Node;
+        Settle { epoch: Epoch } -> (), level 1, by Node, delegates Nothing, tenant Unaffected;
         /// Makes this the authority that certifies nodes, where there is none.
-        SetAuthority { certificate: Vec<u8>, key: Vec<u8> } -> (), level 1, by Node;
+        SetAuthority { certificate: Vec<u8>, key: Vec<u8> } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Removes a node, unless a map that is not yet retired leads to its drives.
-        RemoveDrained { node: NodeId } -> (), level 1, by User | Node;
+        RemoveDrained { node: NodeId } -> (), level 1, by User | Node,
+            delegates Nothing, tenant Unaffected;
         /// Lets repair be this fast on each node; as fast as it can, where nothing is said.
-        SetRepairRate { bytes_per_second: Option<u64> } -> (), level 1, by User | Node;
+        SetRepairRate { bytes_per_second: Option<u64> } -> (), level 1, by User | Node,
+            delegates Nothing, tenant Unaffected;
         /// A node asks to join, through one that is of the cluster. Repeated with the same nonce,
         /// the answer is the same. It gets the number it wishes for, where nobody ever had it; the
         /// next one without a wish.
@@ -45,15 +52,19 @@ commands! {
             address: String,
             zone: String,
             release: Release,
-        } -> Result<NodeId, JoinRefusal>, level 1, by Node;
+        } -> Result<NodeId, JoinRefusal>, level 1, by Node, delegates Nothing, tenant Unaffected;
         /// This runs on the node that says so.
-        StateRelease { release: Release } -> (), level 1, by Node;
+        StateRelease { release: Release } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Nothing is agreed on by a node any more that was removed: what runs on it holds no level
         /// back.
-        ForgetRelease { node: NodeId } -> (), level 1, by Node;
+        ForgetRelease { node: NodeId } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Ends the pause that a restore put on these integrations.
-        Resume { integrations: Vec<Integration> } -> (), level 3, by User | Node;
+        Resume { integrations: Vec<Integration> } -> (), level 3, by User | Node,
+            delegates Nothing, tenant Unaffected;
         /// A complete backup was made at this time.
-        RecordBackup { at: Timestamp } -> (), level 3, by Node;
+        RecordBackup { at: Timestamp } -> (), level 3, by Node,
+            delegates Nothing, tenant Unaffected;
     }
 }

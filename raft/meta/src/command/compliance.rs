@@ -14,35 +14,42 @@ pub const RETENTION_JOB: &str = "retention";
 commands! {
     /// A restore needs the right to manage the share. All others need a tenant administrator.
     pub enum ComplianceCommand in Command::Compliance {
-        CreateHold { name: String, description: String } -> LegalHoldId, level 2, by User;
+        CreateHold { name: String, description: String } -> LegalHoldId, level 2, by User,
+            delegates Nothing, tenant Caller;
         UpdateHold { id: LegalHoldId, name: Option<String>, description: Option<String> }
-            -> (), level 2, by User;
+            -> (), level 2, by User, delegates Nothing, tenant Caller;
         /// Ends a hold. Its record stays.
-        ReleaseHold { id: LegalHoldId } -> (), level 2, by User;
+        ReleaseHold { id: LegalHoldId } -> (), level 2, by User, delegates Nothing, tenant Caller;
         /// Deletes the record of a hold that is released or has no items.
-        DeleteHold { id: LegalHoldId } -> (), level 2, by User;
+        DeleteHold { id: LegalHoldId } -> (), level 2, by User, delegates Nothing, tenant Caller;
         AddHoldItem {
             hold: LegalHoldId,
             subject: Subject,
             include: Option<String>,
             exclude: Option<String>,
-        } -> HoldItemId, level 2, by User;
-        RemoveHoldItem { hold: LegalHoldId, item: HoldItemId } -> (), level 2, by User;
+        } -> HoldItemId, level 2, by User, delegates Nothing, tenant Caller;
+        RemoveHoldItem { hold: LegalHoldId, item: HoldItemId } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Creates a policy, or replaces the one with this id and [mark](crate::table::mark).
         PutPolicy {
             replaces: Option<(RetentionPolicyId, u64)>,
             name: String,
             description: String,
             terms: RetentionTerms,
-        } -> RetentionPolicyId, level 2, by User;
-        DeletePolicy { id: RetentionPolicyId } -> (), level 2, by User;
+        } -> RetentionPolicyId, level 2, by User,
+            delegates WriteContent if terms.retention_days.is_some(), tenant Caller;
+        DeletePolicy { id: RetentionPolicyId } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Starts the retention job ahead of its schedule, or starts the running one over.
-        RunRetention {} -> JobId, level 2, by User;
-        CreateExport { hold: LegalHoldId, contents: ExportContents } -> ExportId, level 2, by User;
+        RunRetention {} -> JobId, level 2, by User, delegates Nothing, tenant Caller;
+        CreateExport { hold: LegalHoldId, contents: ExportContents } -> ExportId, level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Writes the audit event for a download.
-        RecordExportDownload { id: ExportId, part: u32 } -> (), level 2, by User;
-        DeleteExport { id: ExportId } -> (), level 2, by User;
-        StartRestore { target: Target, at: Timestamp } -> JobId, level 2, by User;
-        UndoRestore { job: JobId } -> JobId, level 2, by User;
+        RecordExportDownload { id: ExportId, part: u32 } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
+        DeleteExport { id: ExportId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        StartRestore { target: Target, at: Timestamp } -> JobId, level 2, by User,
+            delegates Nothing, tenant Caller;
+        UndoRestore { job: JobId } -> JobId, level 2, by User, delegates Nothing, tenant Caller;
     }
 }

@@ -26,24 +26,30 @@ pub const PRINCIPALS_MAX: usize = 2_000;
 
 commands! {
     pub enum ConnectorCommand in Command::Connector {
-        Create { row: Box<Connector> } -> ConnectorId, level 2, by User;
+        Create { row: Box<Connector> } -> ConnectorId, level 2, by User,
+            delegates WriteContent, tenant Caller;
         /// `base` is the [mark](crate::table::mark) of the row that the caller read.
-        Update { id: ConnectorId, base: u64, row: Box<Connector> } -> (), level 2, by User;
-        Delete { id: ConnectorId } -> (), level 2, by User;
-        SetPaused { id: ConnectorId, is_paused: bool } -> (), level 2, by User;
-        SetMappings { id: ConnectorId, mappings: Vec<IdentityMapping> } -> (), level 2, by User;
+        Update { id: ConnectorId, base: u64, row: Box<Connector> } -> (), level 2, by User,
+            delegates WriteContent, tenant Caller;
+        Delete { id: ConnectorId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        SetPaused { id: ConnectorId, is_paused: bool } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
+        SetMappings { id: ConnectorId, mappings: Vec<IdentityMapping> } -> (), level 2, by User,
+            delegates WriteContent, tenant Caller;
         /// Fails with `AlreadyExists` while a run is in progress.
         StartRun { tenant: TenantId, id: ConnectorId, mode: RunMode }
-            -> JobId, level 2, by User | Node;
+            -> JobId, level 2, by User | Node, delegates Nothing, tenant Loaded;
         /// Applies each change on its own, as the connector's account.
         ApplyChanges { run: RunLease, changes: Vec<ConnectorChange> }
-            -> ChangeResults, level 2, by Node;
+            -> ChangeResults, level 2, by Node, delegates Nothing, tenant Loaded;
         ReportRun { run: RunLease, report: RunReport, end: Option<RunEnd> }
-            -> (), level 2, by Node;
+            -> (), level 2, by Node, delegates Nothing, tenant Loaded;
         /// Deletes records that no connector uses any more, and returns how many rows it touched.
-        DeleteStaleRecords { limit: u32 } -> u32, level 2, by Node;
+        DeleteStaleRecords { limit: u32 } -> u32, level 2, by Node,
+            delegates Nothing, tenant Loaded;
         /// Stores a run's lists, sorted by kind, before it reports its end.
-        ReportRunPaths { run: RunLease, lists: Vec<PathList> } -> (), level 3, by Node;
+        ReportRunPaths { run: RunLease, lists: Vec<PathList> } -> (), level 3, by Node,
+            delegates Nothing, tenant Loaded;
     }
 }
 

@@ -13,25 +13,33 @@ commands! {
             name: String,
             scopes: Scopes,
             external: Option<ExternalIdentity>,
-        } -> UserId, level 2, by User;
+        } -> UserId, level 2, by User,
+            delegates NewAccount(*scopes, external.as_ref()), tenant Caller;
         UpdateServiceAccount {
             account: UserId,
             name: Option<String>,
             scopes: Option<Scopes>,
             external: Option<Option<ExternalIdentity>>,
-        } -> UserId, level 2, by User;
-        DeleteServiceAccount { account: UserId } -> (), level 2, by User;
-        CreateApiKey { account: UserId, new: NewCredential } -> CredentialId, level 2, by User;
-        CreateAppPassword { new: NewCredential } -> CredentialId, level 2, by User;
+        } -> UserId, level 2, by User,
+            delegates AccountChange(*account, *scopes, external.as_ref().and_then(Option::as_ref)),
+            tenant Caller;
+        DeleteServiceAccount { account: UserId } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
+        CreateApiKey { account: UserId, new: NewCredential } -> CredentialId, level 2, by User,
+            delegates ApiKey(*account, new), tenant Caller;
+        CreateAppPassword { new: NewCredential } -> CredentialId, level 2, by User,
+            delegates Nothing, tenant Caller;
         /// For the owner, an administrator, or a call made with the credential itself.
-        RevokeCredential { owner: UserId, id: CredentialId } -> (), level 2, by User;
-        RecordCredentialUse { key: CredentialKey } -> (), level 2, by Node;
+        RevokeCredential { owner: UserId, id: CredentialId } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
+        RecordCredentialUse { key: CredentialKey } -> (), level 2, by Node,
+            delegates Nothing, tenant Loaded;
         /// Makes a user's memberships follow the group names in a token.
         ApplyGroupClaim {
             tenant: TenantId,
             user: UserId,
             claim: ClaimedGroups,
-        } -> (), level 2, by Node;
+        } -> (), level 2, by Node, delegates Nothing, tenant Loaded;
     }
 }
 

@@ -12,7 +12,8 @@ use crate::table::dav::{ClientChecksum, PropertyName};
 commands! {
     pub enum DavCommand in Command::Dav {
         /// Applies all changes or none. Requires WRITE.
-        SetProperties { target: Target, patch: PropertyPatch } -> (), level 2, by User;
+        SetProperties { target: Target, patch: PropertyPatch } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Makes the content of `source` the next version of `target`, which keeps its id, history
         /// and permissions. A precondition applies to `source`.
         Overwrite {
@@ -22,19 +23,20 @@ commands! {
             /// Also moves the target to this folder and name, and leaves a copy of its previous
             /// content where it was.
             move_back: Option<(ParentRef, String)>,
-        } -> ItemView, level 2, by User;
+        } -> ItemView, level 2, by User, delegates Nothing, tenant Caller;
         /// Starts a multipart upload. One of the same name is discarded.
-        StartMultipart { upload: String } -> (), level 2, by User;
+        StartMultipart { upload: String } -> (), level 2, by User, delegates Nothing, tenant Caller;
         /// Adds or replaces a part, whose chunks are already written.
         PutPart {
             upload: String,
             part: String,
             chunks: Vec<NewChunk>,
-        } -> RedundantCopies, level 2, by User;
+        } -> RedundantCopies, level 2, by User, delegates Nothing, tenant Caller;
         /// Discards one part, or the upload with all its parts.
-        DiscardMultipart { upload: String, part: Option<String> } -> (), level 2, by User;
+        DiscardMultipart { upload: String, part: Option<String> } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Stores the folder names that the caller's shares have now, so that they stay the same.
-        StoreMountNames {} -> (), level 3, by User;
+        StoreMountNames {} -> (), level 3, by User, delegates Nothing, tenant Caller;
     }
 }
 

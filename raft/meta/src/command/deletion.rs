@@ -14,15 +14,19 @@ pub const GRACE_DAYS_MAX: u32 = 3_650;
 commands! {
     pub enum DeletionCommand in Command::Deletion {
         /// Suspends the tenant and schedules its purge, or reschedules it. `name` confirms it.
-        Request { tenant: TenantId, name: String, grace_days: u32 } -> (), level 3, by User | Node;
-        Cancel { tenant: TenantId } -> (), level 3, by User | Node;
+        Request { tenant: TenantId, name: String, grace_days: u32 } -> (), level 3, by User | Node,
+            delegates Nothing, tenant Loaded;
+        Cancel { tenant: TenantId } -> (), level 3, by User | Node,
+            delegates Nothing, tenant Loaded;
         /// Visits about `rows` rows for the tenant's purge, if it is due and not waiting.
-        Advance { lease: JobLease, tenant: TenantId, rows: u32 } -> LeaseStatus, level 3, by Node;
+        Advance { lease: JobLease, tenant: TenantId, rows: u32 } -> LeaseStatus, level 3, by Node,
+            delegates Nothing, tenant Lifecycle;
         /// Ensures that these uncommitted writes of a purged tenant are never committed, not even
         /// after an import of the same tenant, so that their shards can be deleted.
-        Abandon { tenant: TenantId, generations: Vec<Generation> } -> (), level 3, by Node;
+        Abandon { tenant: TenantId, generations: Vec<Generation> } -> (), level 3, by Node,
+            delegates Nothing, tenant Lifecycle;
         /// The calling node has made this pass over its drives.
         ReportDrives { tenant: TenantId, pass: DrivePass, found_shards: bool }
-            -> (), level 3, by Node;
+            -> (), level 3, by Node, delegates Nothing, tenant Lifecycle;
     }
 }

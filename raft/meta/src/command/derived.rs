@@ -14,9 +14,10 @@ commands! {
             tenant: TenantId,
             targets: Vec<DerivedTarget>,
             seconds: u32,
-        } -> (), level 2, by Node;
+        } -> (), level 2, by Node, delegates Nothing, tenant Required(Some(*tenant));
         /// Appends to results. A part that does not continue its result is discarded.
-        Append { tenant: TenantId, parts: Vec<DerivedPart> } -> RedundantCopies, level 2, by Node;
+        Append { tenant: TenantId, parts: Vec<DerivedPart> } -> RedundantCopies, level 2, by Node,
+            delegates Nothing, tenant Required(Some(*tenant));
     }
 }
 

@@ -14,16 +14,17 @@ commands! {
     pub enum DirectorySyncCommand in Command::DirectorySync {
         /// Cancels a running sync. Without `password`, keeps the one for the same server.
         Configure { settings: Box<DirectorySettings>, password: Option<SealedSecret> }
-            -> (), level 3, by User;
+            -> (), level 3, by User, delegates Administrator, tenant Caller;
         /// Users and groups stay, without their links to the directory.
-        Remove {} -> (), level 3, by User;
-        Request { mode: SyncMode } -> (), level 3, by User;
+        Remove {} -> (), level 3, by User, delegates Nothing, tenant Caller;
+        Request { mode: SyncMode } -> (), level 3, by User, delegates Nothing, tenant Caller;
         /// Starts the sync that is due, replacing a running one. Returns its number.
-        Begin { tenant: TenantId } -> u64, level 3, by Node;
+        Begin { tenant: TenantId } -> u64, level 3, by Node, delegates Nothing, tenant Loaded;
         /// A change that breaks a rule is skipped and reported.
-        Apply { tenant: TenantId, run: u64, changes: Vec<Change> } -> (), level 3, by Node;
+        Apply { tenant: TenantId, run: u64, changes: Vec<Change> } -> (), level 3, by Node,
+            delegates Nothing, tenant Loaded;
         Finish { tenant: TenantId, run: u64, result: Result<ReadSummary, SyncFailure> }
-            -> (), level 3, by Node;
+            -> (), level 3, by Node, delegates Nothing, tenant Loaded;
     }
 }
 

@@ -9,29 +9,36 @@ commands! {
     /// What the built-in issuer keeps.
     pub enum IdentityCommand in Command::Identity {
         /// An operator resets a password. From level 3, this revokes the app passwords too.
-        SetPassword { tenant: TenantId, user: UserId, phc: String } -> (), level 1, by Node;
+        SetPassword { tenant: TenantId, user: UserId, phc: String } -> (), level 1, by Node,
+            delegates Nothing, tenant Loaded;
         /// A wrong or right attempt to sign in.
-        NoteAttempt { tenant: TenantId, user: UserId, succeeded: bool } -> (), level 1, by Node;
-        AddSigningKey { kid: String, key: SigningKey } -> (), level 1, by Node;
+        NoteAttempt { tenant: TenantId, user: UserId, succeeded: bool } -> (), level 1, by Node,
+            delegates Nothing, tenant Loaded;
+        AddSigningKey { kid: String, key: SigningKey } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Withdrawn, it is gone, and with it all that it signed.
-        RetireSigningKey { kid: String, withdraw: bool } -> (), level 1, by Node;
-        AddGrant { secret: Sha256, grant: Grant } -> (), level 1, by Node;
+        RetireSigningKey { kid: String, withdraw: bool } -> (), level 1, by Node,
+            delegates Nothing, tenant Unaffected;
+        AddGrant { secret: Sha256, grant: Grant } -> (), level 1, by Node,
+            delegates Nothing, tenant Required(grant.user.map(|(tenant, _)| tenant));
         /// A person agreed to, or declined, the device that shows this user code.
         AnswerDevice {
             user_code: String,
             user: Option<(TenantId, UserId)>,
-        } -> (), level 1, by Node;
+        } -> (), level 1, by Node,
+            delegates Nothing, tenant Required(user.map(|(tenant, _)| tenant));
         /// Trades a code, a refresh token or an agreed device code in; it is used up then. A
         /// refresh token is replaced by `replacement`.
         TakeGrant {
             secret: Sha256,
             client_id: String,
             replacement: Option<Sha256>,
-        } -> Option<Grant>, level 1, by Node;
-        RevokeGrant { secret: Sha256 } -> (), level 1, by Node;
+        } -> Option<Grant>, level 1, by Node, delegates Nothing, tenant Loaded;
+        RevokeGrant { secret: Sha256 } -> (), level 1, by Node, delegates Nothing, tenant Loaded;
         /// Sets the caller's own password. The proposer has checked the current one.
-        ChangePassword { phc: String } -> (), level 3, by User;
+        ChangePassword { phc: String } -> (), level 3, by User, delegates Nothing, tenant Caller;
         /// Approves a device for the user of a browser session, unless that session has ended.
-        ApproveDevice { user_code: String, session: Sha256 } -> (), level 3, by Node;
+        ApproveDevice { user_code: String, session: Sha256 } -> (), level 3, by Node,
+            delegates Nothing, tenant Loaded;
     }
 }

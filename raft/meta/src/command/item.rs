@@ -11,42 +11,47 @@ use crate::table::item::{ItemId, Parent};
 commands! {
     /// Folders and files. Names come as the caller wrote them and are judged by the share's policy.
     pub enum ItemCommand in Command::Item {
-        CreateFolder { place: ParentRef, name: String } -> ItemView, level 1, by User | Link;
+        CreateFolder { place: ParentRef, name: String } -> ItemView, level 1, by User | Link,
+            delegates Nothing, tenant Caller;
         /// A file that came in one request: the chunks are written already.
-        CommitFile { file: NewFile } -> CommitOutput, level 1, by User | Link;
+        CommitFile { file: NewFile } -> CommitOutput, level 1, by User | Link,
+            delegates Nothing, tenant Caller;
         /// Many of them, each judged on its own. Paths are relative to the place; folders that are
         /// missing on the way are made.
         CommitFiles {
             place: ParentRef,
             files: Vec<BatchFile>,
-        } -> BatchOutput, level 1, by User | Link;
+        } -> BatchOutput, level 1, by User | Link, delegates Nothing, tenant Caller;
         Update {
             item: ItemId,
             name: Option<String>,
             client_modified_at: Option<Option<Timestamp>>,
             executable: Option<bool>,
             restore: bool,
-        } -> ItemView, level 1, by User | Link;
+        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller;
         Move {
             item: ItemId,
             to: ParentRef,
             name: Option<String>,
-        } -> ItemView, level 1, by User | Link;
+        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller;
         /// At most a bounded number of items in one command; above that it is refused with a
         /// sentence.
         Copy {
             item: ItemId,
             to: ParentRef,
             name: Option<String>,
-        } -> ItemView, level 1, by User | Link;
+        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller;
         /// To the trash.
-        Delete { item: ItemId } -> (), level 1, by User | Link;
+        Delete { item: ItemId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller;
         /// Out of the trash.
-        Restore { item: ItemId } -> ItemView, level 1, by User | Link;
+        Restore { item: ItemId } -> ItemView, level 1, by User | Link,
+            delegates Nothing, tenant Caller;
         /// For good, from the trash or at once.
-        Purge { item: ItemId } -> (), level 1, by User | Link;
-        RestoreVersion { file: FileId, number: u32 } -> ItemView, level 1, by User | Link;
-        DeleteVersion { file: FileId, number: u32 } -> (), level 1, by User | Link;
+        Purge { item: ItemId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller;
+        RestoreVersion { file: FileId, number: u32 } -> ItemView, level 1, by User | Link,
+            delegates Nothing, tenant Caller;
+        DeleteVersion { file: FileId, number: u32 } -> (), level 1, by User | Link,
+            delegates Nothing, tenant Caller;
     }
 }
 

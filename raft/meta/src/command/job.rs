@@ -23,10 +23,10 @@ commands! {
             rows: u32,
             /// The idempotency key to release if the job does not succeed.
             remember: Option<Remember>,
-        } -> SubtreeOutput, level 2, by User;
+        } -> SubtreeOutput, level 2, by User, delegates Nothing, tenant Caller;
         /// Starts a system job, or returns the unfinished one of this kind and tenant.
         Start { kind: String, tenant: Option<TenantId>, checkpoint: Vec<u8> }
-            -> JobId, level 2, by Node;
+            -> JobId, level 2, by Node, delegates Nothing, tenant Required(*tenant);
         /// Takes the lease and returns its fence.
         Claim {
             job: JobId,
@@ -34,15 +34,17 @@ commands! {
             /// backoff lasts. Log time stands still after a clock was ahead, and this allows the
             /// takeover regardless.
             stalled_at: Option<u64>,
-        } -> u64, level 2, by Node;
+        } -> u64, level 2, by Node, delegates Nothing, tenant Loaded;
         /// Does about `rows` rows of the work of a job that runs inside apply.
-        Step { lease: JobLease, rows: u32 } -> LeaseStatus, level 2, by Node;
+        Step { lease: JobLease, rows: u32 } -> LeaseStatus, level 2, by Node,
+            delegates Nothing, tenant Loaded;
         /// Records what a holder did outside apply.
-        Report { lease: JobLease, report: JobReport } -> LeaseStatus, level 2, by Node;
-        Cancel { job: JobId } -> (), level 2, by User;
+        Report { lease: JobLease, report: JobReport } -> LeaseStatus, level 2, by Node,
+            delegates Nothing, tenant Loaded;
+        Cancel { job: JobId } -> (), level 2, by User, delegates Nothing, tenant Caller;
         /// Ends a user's access, and starts the job that hands their data to the successor.
         Offboard { user: UserId, successor: UserId, revokes_links: bool }
-            -> JobId, level 3, by User;
+            -> JobId, level 3, by User, delegates Nothing, tenant Caller;
     }
 }
 

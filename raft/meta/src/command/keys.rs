@@ -15,16 +15,19 @@ commands! {
             wrapped: WrappedRoot,
             /// The current root key, wrapped by the new one.
             previous: Option<(KeyFingerprint, Vec<u8>)>,
-        } -> (), level 3, by User | Node;
+        } -> (), level 3, by User | Node, delegates Cluster, tenant Loaded;
         /// Replaces the wrapping of the current root key.
-        Rewrap { fingerprint: KeyFingerprint, wrapped: WrappedRoot } -> (), level 3, by Node;
+        Rewrap { fingerprint: KeyFingerprint, wrapped: WrappedRoot } -> (), level 3, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Retires the key of one tenant, or of all.
-        RotateTenantKeys { tenant: Option<TenantId> } -> (), level 3, by User | Node;
+        RotateTenantKeys { tenant: Option<TenantId> } -> (), level 3, by User | Node,
+            delegates Nothing, tenant Loaded;
         /// Does nothing if the tenant has a current key, or if `version` or `root` is outdated.
         AddTenantKey { tenant: TenantId, version: u32, root: u32, sealed: Vec<u8> }
-            -> (), level 3, by Node;
+            -> (), level 3, by Node, delegates Nothing, tenant Loaded;
         /// Asks every node to unwrap a key and report the result.
-        Probe { fingerprint: KeyFingerprint, wrapped: WrappedRoot } -> (), level 3, by Node;
-        Report { report: KeyReport } -> (), level 3, by Node;
+        Probe { fingerprint: KeyFingerprint, wrapped: WrappedRoot } -> (), level 3, by Node,
+            delegates Nothing, tenant Unaffected;
+        Report { report: KeyReport } -> (), level 3, by Node, delegates Nothing, tenant Unaffected;
     }
 }

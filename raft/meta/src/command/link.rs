@@ -16,44 +16,50 @@ commands! {
             kind: LinkKind,
             secrets: LinkSecrets,
             settings: Box<LinkChange>,
-        } -> LinkId, level 2, by User;
+        } -> LinkId, level 2, by User, delegates Nothing, tenant Caller;
         Update {
             link: LinkId,
             change: Box<LinkChange>,
             /// Replaces the link's key if the password changes.
             signing_key: [u8; 32],
-        } -> LinkId, level 2, by User;
-        Regenerate { link: LinkId, secrets: LinkSecrets } -> LinkId, level 2, by User;
-        Revoke { link: LinkId } -> (), level 2, by User;
+        } -> LinkId, level 2, by User, delegates Nothing, tenant Caller;
+        Regenerate { link: LinkId, secrets: LinkSecrets } -> LinkId, level 2, by User,
+            delegates Nothing, tenant Caller;
+        Revoke { link: LinkId } -> (), level 2, by User, delegates Nothing, tenant Caller;
         /// Updates the caller's tenant and its link policy together.
         UpdateTenantPolicy {
             display_name: Option<String>,
             settings: TenantSettingsChange,
             password_required: Option<bool>,
             max_lifetime_days: Option<Option<u32>>,
-        } -> TenantId, level 2, by User;
+        } -> TenantId, level 2, by User, delegates Nothing, tenant Caller;
         /// Records a checked credential. A throttled client is refused whether or not it failed.
         RecordAttempt {
             client: String,
             failure: Option<LinkRefusal>,
-        } -> (), level 2, by Link;
+        } -> (), level 2, by Link, delegates Nothing, tenant Caller;
         /// Mails a one-time code to the visitor's address, and voids earlier ones.
-        IssueCode { client: String, code: String, digest: Sha256 } -> (), level 2, by Link;
-        RedeemCode { client: String, digest: Sha256 } -> VisitOutcome, level 2, by Link;
+        IssueCode { client: String, code: String, digest: Sha256 } -> (), level 2, by Link,
+            delegates Nothing, tenant Caller;
+        RedeemCode { client: String, digest: Sha256 } -> VisitOutcome, level 2, by Link,
+            delegates Nothing, tenant Caller;
         /// Counts a request against the link's limits, and logs it.
         Count {
             session: Option<SessionId>,
             action: Action,
             path: Option<String>,
             download: Option<DownloadCharge>,
-        } -> (), level 2, by Link;
+        } -> (), level 2, by Link, delegates Nothing, tenant Caller;
         /// Gives a session back the bytes of an interrupted response that were not sent.
-        Refund { session: SessionId, version: VersionId, bytes: u64 } -> (), level 2, by Link;
+        Refund { session: SessionId, version: VersionId, bytes: u64 } -> (), level 2, by Link,
+            delegates Nothing, tenant Caller;
         /// Appends requests that changed nothing to the access logs.
-        Log { entries: Vec<(TenantId, LinkId, Access)> } -> (), level 2, by Node;
+        Log { entries: Vec<(TenantId, LinkId, Access)> } -> (), level 2, by Node,
+            delegates Nothing, tenant Loaded;
         /// Removes expired grants, revokes a link whose item or creator is gone, and deletes one
         /// that was revoked long ago.
-        Sweep { tenant: TenantId, link: LinkId, limit: u32 } -> u32, level 2, by Node;
+        Sweep { tenant: TenantId, link: LinkId, limit: u32 } -> u32, level 2, by Node,
+            delegates Nothing, tenant Loaded;
     }
 }
 

@@ -9,11 +9,14 @@ use crate::table::mail::{Mail, MailKey};
 commands! {
     pub enum MailCommand in Command::Mail {
         /// Records whether the proposing node can send mail.
-        SetSender { is_configured: bool } -> (), level 2, by Node;
+        SetSender { is_configured: bool } -> (), level 2, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Returns the number of messages queued: 0 without a sender or over the allowance.
-        Enqueue { tenant: TenantId, mail: Mail } -> u32, level 2, by Node;
+        Enqueue { tenant: TenantId, mail: Mail } -> u32, level 2, by Node,
+            delegates Nothing, tenant Required(Some(*tenant));
         /// Records the result of one attempt. Repeating it has no effect.
-        Settle { key: MailKey, result: DeliveryResult } -> (), level 2, by Node;
+        Settle { key: MailKey, result: DeliveryResult } -> (), level 2, by Node,
+            delegates Nothing, tenant Loaded;
     }
 }
 

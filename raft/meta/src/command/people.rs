@@ -14,24 +14,26 @@ pub const LINKS_MAX: usize = 100;
 commands! {
     /// Partners, tenants, users, groups.
     pub enum People in Command::People {
-        CreatePartner { name: String, display_name: String } -> PartnerId, level 1, by User | Node;
+        CreatePartner { name: String, display_name: String } -> PartnerId, level 1, by User | Node,
+            delegates Nothing, tenant Unaffected;
         UpdatePartner {
             partner: PartnerId,
             display_name: Option<String>,
             standing: Option<Standing>,
-        } -> PartnerId, level 1, by User | Node;
+        } -> PartnerId, level 1, by User | Node, delegates Nothing, tenant Unaffected;
         CreateTenant {
             partner: PartnerId,
             name: String,
             display_name: String,
-        } -> TenantId, level 1, by User | Node;
+        } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Lifecycle;
         UpdateTenant {
             tenant: TenantId,
             display_name: Option<String>,
             standing: Option<Standing>,
             settings: Option<TenantSettingsChange>,
-        } -> TenantId, level 1, by User | Node;
-        CreateUser { user: NewUser } -> UserId, level 1, by User | Node;
+        } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Loaded;
+        CreateUser { user: NewUser } -> UserId, level 1, by User | Node,
+            delegates Administrator if user.admin_role.is_some(), tenant Loaded;
         /// First sight of a subject in a token: makes the user and the personal share, or answers
         /// the user that is there and notes the sign-in. The address must be verified: it is
         /// believed.
@@ -41,38 +43,48 @@ commands! {
             subject: String,
             email: String,
             name: String,
-        } -> UserId, level 1, by Node;
+        } -> UserId, level 1, by Node, delegates Nothing, tenant Loaded;
         UpdateUser {
             user: UserId,
             display_name: Option<String>,
             email: Option<String>,
             /// `Some(None)` takes the role away. `SuperAdmin` is taken from a node alone.
             admin_role: Option<Option<AdminRole>>,
-        } -> UserId, level 1, by User | Node;
-        SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node;
-        DeleteUser { user: UserId } -> (), level 1, by User | Node;
-        CreateGroup { name: String, description: String } -> GroupId, level 1, by User;
+        } -> UserId, level 1, by User | Node,
+            delegates UserChange(Some(*user), email.as_deref(), admin_role.flatten()),
+            tenant Loaded;
+        SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node,
+            delegates Nothing, tenant Loaded;
+        DeleteUser { user: UserId } -> (), level 1, by User | Node,
+            delegates Nothing, tenant Loaded;
+        CreateGroup { name: String, description: String } -> GroupId, level 1, by User,
+            delegates Nothing, tenant Caller;
         UpdateGroup {
             group: GroupId,
             name: Option<String>,
             description: Option<String>,
-        } -> GroupId, level 1, by User;
-        DeleteGroup { group: GroupId } -> (), level 1, by User;
-        AddToGroup { group: GroupId, user: UserId } -> (), level 1, by User;
-        RemoveFromGroup { group: GroupId, user: UserId } -> (), level 1, by User;
-        SetFavorite { target: Target, favorite: bool } -> (), level 1, by User;
+        } -> GroupId, level 1, by User, delegates Nothing, tenant Caller;
+        DeleteGroup { group: GroupId } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        AddToGroup { group: GroupId, user: UserId } -> (), level 1, by User,
+            delegates Nothing, tenant Caller;
+        RemoveFromGroup { group: GroupId, user: UserId } -> (), level 1, by User,
+            delegates Nothing, tenant Caller;
+        SetFavorite { target: Target, favorite: bool } -> (), level 1, by User,
+            delegates Nothing, tenant Caller;
         /// An administrator sets another user's password, given as an argon2id hash in PHC format.
-        ResetPassword { user: UserId, phc: String } -> (), level 2, by User;
+        ResetPassword { user: UserId, phc: String } -> (), level 2, by User,
+            delegates SignInAs(*user), tenant Caller;
         /// A partner administrator creates the administrator of a tenant that has none.
         CreateAdministrator {
             tenant: TenantId,
             email: String,
             display_name: String,
             phc: Option<String>,
-        } -> UserId, level 2, by User;
+        } -> UserId, level 2, by User, delegates Administrator, tenant Loaded;
         /// Finds, claims or creates the account of a verified token, and updates its name and
         /// address. Replaces `Provision`.
-        SignIn { tenant: TenantId, claims: IdentityClaims } -> UserId, level 3, by Node;
+        SignIn { tenant: TenantId, claims: IdentityClaims } -> UserId, level 3, by Node,
+            delegates Nothing, tenant Loaded;
         /// Links an account to `subject`, or to the next subject that signs in with its address.
         LinkAccount {
             user: UserId,
@@ -80,7 +92,7 @@ commands! {
             subject: Option<String>,
             /// The highest role that the provider may sign in.
             role_max: AdminRole,
-        } -> (), level 3, by User | Node;
+        } -> (), level 3, by User | Node, delegates SignInAs(*user), tenant Loaded;
         /// Links accounts by address, and returns how many. Skips those that cannot be linked, and
         /// roles above `TenantAdmin`.
         LinkAccounts {
@@ -88,10 +100,12 @@ commands! {
             issuer: String,
             /// Includes accounts that are linked to this issuer.
             relink: bool,
-        } -> u32, level 3, by User | Node;
-        CancelPendingLink { user: UserId } -> (), level 3, by User | Node;
+        } -> u32, level 3, by User | Node, delegates Administrator, tenant Loaded;
+        CancelPendingLink { user: UserId } -> (), level 3, by User | Node,
+            delegates Nothing, tenant Loaded;
         /// Replaces the caller's language tags.
-        SetLanguage { chosen: Option<String>, browser: Option<String> } -> (), level 3, by User;
+        SetLanguage { chosen: Option<String>, browser: Option<String> } -> (), level 3, by User,
+            delegates Nothing, tenant Caller;
     }
 }
 

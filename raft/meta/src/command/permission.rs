@@ -16,18 +16,20 @@ commands! {
             effect: Effect,
             permissions: PermissionSet,
             applies_to: AppliesTo,
-        } -> AceId, level 1, by User;
-        RemoveEntries { target: Target, which: EntryFilter } -> (), level 1, by User;
+        } -> AceId, level 1, by User, delegates Nothing, tenant Caller;
+        RemoveEntries { target: Target, which: EntryFilter } -> (), level 1, by User,
+            delegates Nothing, tenant Caller;
         SetInheritance {
             target: Target,
             inherit: bool,
             copy_inherited: bool,
             keep_caller: bool,
-        } -> (), level 1, by User;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller;
         /// Of an item to a user, or of a share to a user or group.
-        TransferOwnership { target: Target, new_owner: Principal } -> (), level 1, by User;
+        TransferOwnership { target: Target, new_owner: Principal } -> (), level 1, by User,
+            delegates WriteContent, tenant Caller;
         /// Things were read that only the caller's stored role lets pass: it is recorded.
-        NotePasses { passes: Vec<Pass> } -> (), level 1, by User;
+        NotePasses { passes: Vec<Pass> } -> (), level 1, by User, delegates Nothing, tenant Caller;
     }
 }
 

@@ -19,7 +19,8 @@ commands! {
             display_name: String,
             is_active: Option<bool>,
             profile: UserProfile,
-        } -> UserId, level 2, by User;
+        } -> UserId, level 2, by User,
+            delegates UserChange(existing.map(|(user, _)| user), Some(email), None), tenant Caller;
         /// Creates or changes a group. Skips unknown users and changes that are already in effect.
         SaveGroup {
             existing: Option<GroupId>,
@@ -27,7 +28,7 @@ commands! {
             external_id: Option<Option<String>>,
             add: Vec<UserId>,
             remove: Vec<UserId>,
-        } -> GroupId, level 2, by User;
+        } -> GroupId, level 2, by User, delegates Nothing, tenant Caller;
         /// Applies an event whose signature the node has verified. Returns 1, or 0 if the event is
         /// outdated or concerns an unknown resource.
         ApplyEvent {
@@ -35,7 +36,7 @@ commands! {
             issuer: String,
             at: Timestamp,
             event: DirectoryEvent,
-        } -> u32, level 2, by Node;
+        } -> u32, level 2, by Node, delegates Nothing, tenant Loaded;
     }
 }
 

@@ -12,12 +12,13 @@ commands! {
             warning_thresholds: [u8; 3],
             grace_period_days: u32,
             grace_extra_percent: u32,
-        } -> (), level 1, by User | Node;
-        Remove { target: QuotaTarget } -> (), level 1, by User | Node;
+        } -> (), level 1, by User | Node, delegates Nothing, tenant Loaded;
+        Remove { target: QuotaTarget } -> (), level 1, by User | Node,
+            delegates Nothing, tenant Loaded;
         SetExempt {
             target: QuotaTarget,
             exempt: bool,
             reason: Option<String>,
-        } -> (), level 1, by User;
+        } -> (), level 1, by User, delegates Nothing, tenant Loaded;
     }
 }

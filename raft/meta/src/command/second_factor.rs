@@ -11,16 +11,21 @@ use crate::secret::SealedSecret;
 commands! {
     pub enum SecondFactorCommand in Command::SecondFactor {
         /// A right password that still needs a code. Refused while passwords are throttled.
-        AcceptPassword { user: (TenantId, UserId) } -> (), level 3, by Node;
-        UseCode { attempt: CodeAttempt, proof: CodeProof } -> CodeVerdict, level 3, by Node;
-        Enroll { attempt: CodeAttempt, new: NewFactor } -> (), level 3, by Node;
+        AcceptPassword { user: (TenantId, UserId) } -> (), level 3, by Node,
+            delegates Nothing, tenant Loaded;
+        UseCode { attempt: CodeAttempt, proof: CodeProof } -> CodeVerdict, level 3, by Node,
+            delegates Nothing, tenant Loaded;
+        Enroll { attempt: CodeAttempt, new: NewFactor } -> (), level 3, by Node,
+            delegates Nothing, tenant Loaded;
         /// The proposer has checked the caller's password and a code.
-        ReplaceRecoveryCodes { digests: Vec<Sha256> } -> (), level 3, by User;
+        ReplaceRecoveryCodes { digests: Vec<Sha256> } -> (), level 3, by User,
+            delegates Nothing, tenant Caller;
         /// The proposer has checked the caller's password and a code.
-        Disable {} -> (), level 3, by User;
+        Disable {} -> (), level 3, by User, delegates Nothing, tenant Caller;
         /// An administrator or operator removes another user's second factor.
-        Reset { user: UserId } -> (), level 3, by User | Node;
-        SetPolicy { is_required: bool } -> (), level 3, by User;
+        Reset { user: UserId } -> (), level 3, by User | Node,
+            delegates SignInAs(*user), tenant Loaded;
+        SetPolicy { is_required: bool } -> (), level 3, by User, delegates Nothing, tenant Caller;
     }
 }
 

@@ -11,8 +11,9 @@ commands! {
         SetProvider {
             tenant: TenantId,
             provider: Option<Box<TenantProvider>>,
-        } -> (), level 3, by User;
+        } -> (), level 3, by User, delegates Administrator if provider.is_some(), tenant Loaded;
         /// Replaces the domains. Only a super administrator may.
-        SetDomains { tenant: TenantId, domains: Vec<String> } -> (), level 3, by User;
+        SetDomains { tenant: TenantId, domains: Vec<String> } -> (), level 3, by User,
+            delegates Nothing, tenant Loaded;
     }
 }

@@ -17,30 +17,30 @@ commands! {
             name: String,
             platform: String,
             client_version: String,
-        } -> DeviceId, level 1, by User;
-        RemoveDevice { device: DeviceId } -> (), level 1, by User;
+        } -> DeviceId, level 1, by User, delegates Nothing, tenant Caller;
+        RemoveDevice { device: DeviceId } -> (), level 1, by User, delegates Nothing, tenant Caller;
         SetPreference {
             device: DeviceId,
             share: ShareId,
             preference: Preference,
-        } -> (), level 1, by User;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller;
         /// A device says how far it has come.
         Acknowledge {
             device: DeviceId,
             share: ShareId,
             incarnation: u64,
             position: u64,
-        } -> (), level 1, by User;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller;
         Apply {
             device: DeviceId,
             share: ShareId,
             strategy: Option<ConflictStrategy>,
             changes: Vec<SyncChange>,
-        } -> SyncOutput, level 1, by User;
+        } -> SyncOutput, level 1, by User, delegates Nothing, tenant Caller;
         ResolveConflict {
             conflict: ConflictId,
             strategy: ConflictStrategy,
-        } -> ConflictId, level 1, by User;
+        } -> ConflictId, level 1, by User, delegates Nothing, tenant Caller;
     }
 }
 

@@ -14,7 +14,7 @@ commands! {
     /// All but the starts can be repeated without effect.
     pub enum TransferCommand in Command::Transfer {
         StartExport { tenant: TenantId, access: Box<ArchiveAccess> }
-            -> JobId, level 3, by User | Node;
+            -> JobId, level 3, by User | Node, delegates Administrator, tenant Loaded;
         StartImport {
             tenant: TenantId,
             name: String,
@@ -22,17 +22,19 @@ commands! {
             domains: Vec<String>,
             options: ImportOptions,
             access: Box<ArchiveAccess>,
-        } -> JobId, level 3, by User | Node;
+        } -> JobId, level 3, by User | Node, delegates Administrator, tenant Lifecycle;
         /// For the admin socket. Users cancel the job.
-        Cancel { job: JobId } -> (), level 3, by Node;
+        Cancel { job: JobId } -> (), level 3, by Node, delegates Nothing, tenant Lifecycle;
         /// Records written chunks, each with one reference until its row is imported.
-        ImportChunks { lease: JobLease, chunks: Vec<NewChunk> } -> LeaseStatus, level 3, by Node;
+        ImportChunks { lease: JobLease, chunks: Vec<NewChunk> } -> LeaseStatus, level 3, by Node,
+            delegates Nothing, tenant Lifecycle;
         /// Stores rows of a [`PreparedTenant`](crate::archive::PreparedTenant).
-        ImportRows { lease: JobLease, rows: Vec<RawRow> } -> LeaseStatus, level 3, by Node;
+        ImportRows { lease: JobLease, rows: Vec<RawRow> } -> LeaseStatus, level 3, by Node,
+            delegates Nothing, tenant Lifecycle;
         /// Makes the tenant visible.
         FinishImport { lease: JobLease, row: Box<Tenant>, summary: TransferSummary }
-            -> LeaseStatus, level 3, by Node;
+            -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Lifecycle;
         FinishExport { lease: JobLease, summary: TransferSummary }
-            -> LeaseStatus, level 3, by Node;
+            -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
     }
 }

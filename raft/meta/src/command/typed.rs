@@ -1,6 +1,6 @@
-//! Declares commands together with their output type, feature level and permitted callers.
+//! Declares commands together with their output type, feature level, callers and rules.
 
-use super::{Command, CommandOutput};
+use super::{Command, CommandOutput, DelegationRule, TenantRule};
 use crate::outcome::Answer;
 
 /// A command whose output type is known at compile time.
@@ -31,27 +31,45 @@ pub enum CallerKind {
 
 /// What every command declares besides its fields.
 #[derive(Debug, Clone, Copy)]
-pub struct CommandSpec {
+pub struct CommandSpec<'a> {
     /// The feature level that all nodes must support before the command enters the log.
     pub level: u32,
     /// The kinds of caller that may propose it. Apply checks their permissions as well.
     pub callers: &'static [CallerKind],
     /// Returns whether an answer converts to the declared output type.
     pub is_output: fn(Answer) -> bool,
+    pub(crate) delegation: DelegationRule<'a>,
+    pub(crate) tenant: TenantRule,
 }
 
-/// Declares a family of commands, each as `Name { fields } -> Output, level N, by User | Node;`.
+/// Declares a family of commands:
+///
+/// ```text
+/// Name { fields } -> Output, level N, by User | Node, delegates Nothing, tenant Loaded;
+/// ```
+///
+/// `delegates` names a [`DelegationRule`], optionally followed by `if CONDITION`, and `tenant` a
+/// [`TenantRule`]. Their expressions see the fields by reference. No clause has a default.
 ///
 /// Generates the enum that the log stores and apply matches on, and a [`TypedCommand`] struct per
-/// variant for callers to propose. Nothing has a default, so a new command cannot reach older nodes
-/// or the wrong kind of caller by omission.
+/// variant for callers to propose.
 macro_rules! commands {
+    (@caller Node Caller) => {
+        compile_error!("a node has no tenant: choose another `tenant` rule than `Caller`")
+    };
+    (@caller $caller:ident $tenant:ident) => { $crate::command::CallerKind::$caller };
+    (@delegation $rule:expr) => { $rule };
+    (@delegation $rule:expr, $condition:expr) => {
+        if $condition { $rule } else { $crate::command::DelegationRule::Nothing }
+    };
     (
         $(#[$family_doc:meta])*
         pub enum $family:ident in Command::$wrapper:ident {$(
             $(#[$doc:meta])*
             $name:ident { $($(#[$field_doc:meta])* $field:ident: $kind:ty),* $(,)? }
-                -> $output:ty, level $level:literal, by $($caller:ident)|+;
+                -> $output:ty, level $level:literal, by $($caller:ident)|+,
+                delegates $delegation:ident $(($($granted:expr),+))? $(if $condition:expr)?,
+                tenant $tenant:ident $(($tenant_id:expr))?;
         )*}
     ) => {
         $(#[$family_doc])*
@@ -62,11 +80,18 @@ macro_rules! commands {
         )*}
 
         impl $family {
-            pub(crate) fn spec(&self) -> $crate::command::CommandSpec {
+            #[allow(unused_variables, reason = "most rules use no field")]
+            pub(crate) fn spec(&self) -> $crate::command::CommandSpec<'_> {
                 match self {$(
-                    Self::$name { .. } => $crate::command::CommandSpec {
+                    Self::$name { $($field),* } => $crate::command::CommandSpec {
                         level: $level,
-                        callers: &[$($crate::command::CallerKind::$caller),+],
+                        callers: &[$($crate::command::commands!(@caller $caller $tenant)),+],
+                        delegation: $crate::command::commands!(
+                            @delegation
+                            $crate::command::DelegationRule::$delegation $(($($granted),+))?
+                            $(, $condition)?
+                        ),
+                        tenant: $crate::command::TenantRule::$tenant $(($tenant_id))?,
                         is_output: |answer| {
                             <$output as $crate::command::CommandOutput>::from_answer(answer)
                                 .is_some()

@@ -17,23 +17,25 @@ commands! {
             tenant_display_name: String,
             /// 256 secret random bits: what cursors are sealed with.
             cursor_key: [u8; 32],
-        } -> TenantId, level 1, by Node;
+        } -> TenantId, level 1, by Node, delegates Nothing, tenant Lifecycle;
         /// A node has started: its old lease is closed, a new one opened.
-        StartNode { node: NodeId, address: String, zone: String } -> u64, level 1, by Node;
+        StartNode { node: NodeId, address: String, zone: String } -> u64, level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// The node opens another lease; the one it names is closed.
-        RotateLease { node: NodeId, close: Option<u64> } -> u64, level 1, by Node;
+        RotateLease { node: NodeId, close: Option<u64> } -> u64, level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// Expires sessions, outcomes, grants, memberships' effects and trash, at most `limit` of
         /// each.
-        Expire { limit: u32 } -> u32, level 1, by Node;
+        Expire { limit: u32 } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
         /// Releases rows of purged subtrees, dropped manifests and old versions, at most `limit`
         /// rows.
-        Release { limit: u32 } -> u32, level 1, by Node;
+        Release { limit: u32 } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
         /// Removes from the tables condemned chunks that still nobody needs and that were condemned
         /// before this log index, at most `limit`.
-        Reap { before: u64, limit: u32 } -> u32, level 1, by Node;
+        Reap { before: u64, limit: u32 } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
         /// The drives of the node that says so have deleted what was reaped up to this log index.
         /// What all nodes have deleted is forgotten.
-        ForgetReaped { up_to: u64 } -> u32, level 1, by Node;
+        ForgetReaped { up_to: u64 } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
         /// A version's checksum, computed from its bytes.
         SetChecksum {
             tenant: TenantId,
@@ -41,12 +43,14 @@ commands! {
             number: u32,
             version: VersionId,
             sha256: Sha256,
-        } -> u32, level 1, by Node;
+        } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
         /// Chunks that were coded anew: each record takes the new copy, if it is still as it was.
-        Recode { tenant: TenantId, chunks: Vec<Recoded> } -> RedundantCopies, level 1, by Node;
+        Recode { tenant: TenantId, chunks: Vec<Recoded> } -> RedundantCopies, level 1, by Node,
+            delegates Nothing, tenant Loaded;
         /// Holds the reaping of what is condemned from now on, for so many seconds of log time; or
         /// goes on holding what it names. No seconds end it.
-        Hold { hold: Option<u64>, seconds: u32 } -> u64, level 1, by Node;
+        Hold { hold: Option<u64>, seconds: u32 } -> u64, level 1, by Node,
+            delegates Nothing, tenant Unaffected;
         /// What a caller was told of the outcome remembered under this key. The first to be kept
         /// stays.
         KeepAnswer {
@@ -54,13 +58,13 @@ commands! {
             user: UserId,
             key: String,
             answer: KeptAnswer,
-        } -> Option<KeptAnswer>, level 1, by Node;
+        } -> Option<KeptAnswer>, level 1, by Node, delegates Nothing, tenant Loaded;
         /// These copies of chunks cannot be read any more, or can after all.
         StateLost {
             tenant: TenantId,
             chunks: Vec<(Sha256, Generation)>,
             are_lost: bool,
-        } -> u32, level 1, by Node;
+        } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
     }
 }
 

@@ -10,11 +10,17 @@ use crate::table::vectorization::{Policy, Provider};
 
 commands! {
     pub enum VectorizationCommand in Command::Vectorization {
-        CreateProvider { row: Box<Provider> } -> ProviderId, level 2, by User;
-        UpdateProvider { id: ProviderId, base: u64, row: Box<Provider> } -> (), level 2, by User;
-        DeleteProvider { id: ProviderId } -> (), level 2, by User;
-        CreatePolicy { row: Box<Policy> } -> VectorPolicyId, level 2, by User;
-        UpdatePolicy { id: VectorPolicyId, base: u64, row: Box<Policy> } -> (), level 2, by User;
-        DeletePolicy { id: VectorPolicyId } -> (), level 2, by User;
+        CreateProvider { row: Box<Provider> } -> ProviderId, level 2, by User,
+            delegates ReadContent, tenant Caller;
+        UpdateProvider { id: ProviderId, base: u64, row: Box<Provider> } -> (), level 2, by User,
+            delegates ReadContent, tenant Caller;
+        DeleteProvider { id: ProviderId } -> (), level 2, by User,
+            delegates ReadContent, tenant Caller;
+        CreatePolicy { row: Box<Policy> } -> VectorPolicyId, level 2, by User,
+            delegates ReadContent, tenant Caller;
+        UpdatePolicy { id: VectorPolicyId, base: u64, row: Box<Policy> } -> (), level 2, by User,
+            delegates ReadContent, tenant Caller;
+        DeletePolicy { id: VectorPolicyId } -> (), level 2, by User,
+            delegates ReadContent, tenant Caller;
     }
 }

@@ -8,14 +8,18 @@ use crate::table::webhook::{Attempt, Retry, Webhook, WebhookKey};
 commands! {
     pub enum WebhookCommand in Command::Webhook {
         /// The destination receives the events that follow its creation.
-        Create { row: Box<Webhook> } -> WebhookId, level 2, by User;
+        Create { row: Box<Webhook> } -> WebhookId, level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Refused unless the stored row has the mark `base`.
-        Update { id: WebhookId, base: u64, row: Box<Webhook> } -> (), level 2, by User;
-        Delete { id: WebhookId } -> (), level 2, by User;
+        Update { id: WebhookId, base: u64, row: Box<Webhook> } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
+        Delete { id: WebhookId } -> (), level 2, by User, delegates Nothing, tenant Caller;
         /// Makes all retries due. With `from`, also sends the events from that number on again.
-        Resume { id: WebhookId, from: Option<u64> } -> (), level 2, by User;
+        Resume { id: WebhookId, from: Option<u64> } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Adds a test to the delivery log.
-        LogTest { id: WebhookId, attempt: Attempt } -> (), level 2, by User;
+        LogTest { id: WebhookId, attempt: Attempt } -> (), level 2, by User,
+            delegates Nothing, tenant Caller;
         /// Records a round of attempts. Has no effect unless `round` is the cursor's.
         Settle {
             key: WebhookKey,
@@ -25,6 +29,6 @@ commands! {
             attempts: Vec<(Attempt, Option<Retry>)>,
             /// Retries whose events are no longer kept or no longer selected.
             obsolete: Vec<(u64, Retry)>,
-        } -> (), level 2, by Node;
+        } -> (), level 2, by Node, delegates Nothing, tenant Loaded;
     }
 }

@@ -11,14 +11,14 @@ tables! {
     /// A row overrides every other entry of `UsersBySubject` for its user. An account that was
     /// linked below feature level 3 has only such an entry.
     AccountLinks(325, "account_links"): (TenantId, UserId) => AccountLink,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
     PendingLinks(326, "pending_account_links"): (TenantId, UserId) => PendingLink,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
     /// The principal name that a directory gives a user, in lower case.
     SignInNames(328, "sign_in_names"): (TenantId, UserId) => String,
-        where child_of Users[0, 1];
+        owner Tenant, archive Carried, where child_of Users[0, 1];
     UsersBySignInName(329, "users_by_sign_in_name"): (TenantId, String, UserId) => (),
-        where child_of SignInNames[0, 2];
+        owner Tenant, archive Carried, where child_of SignInNames[0, 2];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

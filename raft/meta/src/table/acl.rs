@@ -12,14 +12,17 @@ use super::tables;
 tables! {
     /// An item's own entries; no row where it has none.
     Lists(40, "lists"): (TenantId, Target) => Vec<Entry>,
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore BuiltIn,
         where child_of Items[0, 1], child_of Shares[0, 1];
     /// The items of a share that have entries of their own or do not inherit: who must look closer
     /// than at the root looks at these.
     Listed(41, "listed"): (TenantId, ShareId, ItemId) => (),
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore BuiltIn,
         where child_of Shares[0, 1], child_of Items[0, 2];
     /// The lists that name somebody. They go with the row of their item, which may be marked for
     /// removal long before: who reads looks twice.
     Named(42, "named"): (TenantId, Trustee, Target) => (),
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore BuiltIn,
         where child_of Items[0, 2], child_of Shares[0, 2];
 }
 
@@ -31,6 +34,8 @@ pub enum Target {
 }
 
 impl Part for Target {
+    const NAMES_ITEM: bool = true;
+
     fn write(&self, bytes: &mut Vec<u8>) {
         match self {
             Self::Share(share) => {

@@ -8,20 +8,23 @@ use crate::format::{Encoded, Format, FormatError, Initial, Upgrade, Upgraded};
 
 tables! {
     /// By the tenant's own count of events.
-    Events(110, "events"): (TenantId, u64) => Event, in Upgraded<Event>;
-    Chains(111, "chains"): (TenantId,) => Chain;
-    Outcomes(112, "outcomes"): (TenantId, UserId, String) => Remembered;
+    Events(110, "events"): (TenantId, u64) => Event, in Upgraded<Event>,
+        owner Tenant, archive Carried;
+    Chains(111, "chains"): (TenantId,) => Chain, owner Tenant, archive Carried;
+    Outcomes(112, "outcomes"): (TenantId, UserId, String) => Remembered,
+        owner Tenant, archive Stays;
     /// When outcomes may be forgotten.
-    OutcomesByAge(113, "outcomes_by_age"): (Timestamp, TenantId, UserId, String) => ();
+    OutcomesByAge(113, "outcomes_by_age"): (Timestamp, TenantId, UserId, String) => (),
+        owner Row(|key, ()| key.1), archive Stays;
     /// What a caller was told of an outcome, where that says more than the outcome does. It goes
     /// when the outcome under the same key goes.
     Answers(114, "answers"): (TenantId, UserId, String) => KeptAnswer,
-        where child_of Outcomes[0, 1, 2];
+        owner Tenant, archive Stays, where child_of Outcomes[0, 1, 2];
     /// The last event that has expired, from which the chain continues.
-    ChainStarts(213, "chain_starts"): (TenantId,) => Chain;
-    AuditPolicies(214, "audit_policies"): (TenantId,) => AuditPolicy;
+    ChainStarts(213, "chain_starts"): (TenantId,) => Chain, owner Tenant, archive Carried;
+    AuditPolicies(214, "audit_policies"): (TenantId,) => AuditPolicy, owner Tenant, archive Carried;
     /// The id of each node's latest batch of buffered events.
-    AuditBatches(215, "audit_batches"): (u64,) => u128;
+    AuditBatches(215, "audit_batches"): (u64,) => u128, owner Cluster, archive Stays;
 }
 
 /// What a tenant records, and for how long.

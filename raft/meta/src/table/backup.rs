@@ -8,10 +8,10 @@ use super::tables;
 use crate::backup_target::StoredTarget;
 
 tables! {
-    BackupSchedules(540, "backup_schedules"): () => BackupSchedule;
+    BackupSchedules(540, "backup_schedules"): () => BackupSchedule, owner Cluster, archive Stays;
     /// By the log index of the start, which also identifies the run's hold on garbage collection.
     /// Only the newest run can be unfinished.
-    BackupRuns(541, "backup_runs"): (u64,) => BackupRun;
+    BackupRuns(541, "backup_runs"): (u64,) => BackupRun, owner Cluster, archive Stays;
 }
 
 pub const DAY_MINUTES: u32 = 24 * 60;

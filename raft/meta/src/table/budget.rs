@@ -11,11 +11,14 @@ use super::quota::QuotaTarget;
 use super::tables;
 
 tables! {
-    Budgets(150, "budgets"): (QuotaTarget, BudgetKind, Period) => Budget;
+    Budgets(150, "budgets"): (QuotaTarget, BudgetKind, Period) => Budget,
+        owner QuotaTarget, archive Carried;
     /// By the start of the period. A period without use has no row.
-    BudgetUsages(151, "budget_usages"): (QuotaTarget, BudgetKind, Period, Timestamp) => BudgetUsage;
+    BudgetUsages(151, "budget_usages"): (QuotaTarget, BudgetKind, Period, Timestamp) => BudgetUsage,
+        owner QuotaTarget, archive Carried;
     /// A tenant without a row has the default limits.
-    TenantRateLimits(152, "tenant_rate_limits"): (TenantId,) => RateLimits;
+    TenantRateLimits(152, "tenant_rate_limits"): (TenantId,) => RateLimits,
+        owner Tenant, archive Carried;
 }
 
 /// Identifies a budget. A target has at most one per kind and period.

@@ -12,18 +12,21 @@ use super::share::Shares;
 use super::tables;
 
 tables! {
-    Changes(50, "changes"): (TenantId, ShareId, u64) => Change;
+    Changes(50, "changes"): (TenantId, ShareId, u64) => Change, owner Tenant, archive Carried;
     /// The tenant's order over the changes of all its shares.
-    TenantChanges(51, "tenant_changes"): (TenantId, u64) => (ShareId, u64);
+    TenantChanges(51, "tenant_changes"): (TenantId, u64) => (ShareId, u64),
+        owner Tenant, archive Carried;
     ShareFeeds(52, "share_feeds"): (TenantId, ShareId) => Feed,
-        where deleted_with Shares[0, 1];
-    TenantFeeds(53, "tenant_feeds"): (TenantId,) => Feed;
+        owner Tenant, archive Carried, where deleted_with Shares[0, 1];
+    TenantFeeds(53, "tenant_feeds"): (TenantId,) => Feed, owner Tenant, archive Carried;
     /// The last changes by which something, and what lies in it, may have come into or out of sight
     /// for somebody.
-    Turns(54, "turns"): (TenantId, ShareId, Target) => Turned;
+    Turns(54, "turns"): (TenantId, ShareId, Target) => Turned,
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore BuiltIn;
     /// What came from another share, by itself or within a folder: the number of the row that
     /// brought it.
     Arrivals(55, "arrivals"): (TenantId, ItemId) => u64,
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing,
         where deleted_with Items[0, 1];
 }
 

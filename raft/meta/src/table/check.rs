@@ -1,11 +1,9 @@
 //! The list of all tables, and the check that a stored row decodes.
 
-use super::parent::Relation;
 use super::{
-    Key, Kind, Table, acl, audit, change, chunk, cluster, conflict, decode_key, derived, device,
-    identity, item, job, kind_of, listing, people, quota, share, upload, vectorization,
+    Kind, TableInfo, acl, audit, change, chunk, cluster, conflict, derived, device, identity, item,
+    job, kind_of, listing, people, quota, share, upload, vectorization,
 };
-use crate::format::{Format, FormatError};
 use crate::tables::TableError;
 
 /// The tables of every module.
@@ -91,33 +89,6 @@ static BY_KIND: [TableInfo; TABLE_COUNT] = {
     }
     sorted
 };
-
-/// A table's definition without its types.
-#[derive(Debug, Clone, Copy)]
-pub struct TableInfo {
-    pub kind: Kind,
-    pub name: &'static str,
-    pub(super) starts_with_tenant: bool,
-    pub(super) parents: &'static [Relation],
-    pub(super) check_key: fn(&[u8]) -> Result<(), FormatError>,
-    check_row: fn(&[u8]) -> Result<(), FormatError>,
-}
-
-impl TableInfo {
-    pub(super) const fn of<T: Table>(parents: &'static [Relation]) -> Self {
-        let (check_key, check_row) = (check_key::<T::Key>, check_row::<T::Format>);
-        let starts_with_tenant = T::Key::STARTS_WITH_TENANT;
-        Self { kind: T::KIND, name: T::NAME, starts_with_tenant, parents, check_key, check_row }
-    }
-}
-
-fn check_key<K: Key>(key: &[u8]) -> Result<(), FormatError> {
-    decode_key::<K>(key).map(drop)
-}
-
-fn check_row<F: Format>(value: &[u8]) -> Result<(), FormatError> {
-    F::decode(value).map(drop)
-}
 
 /// Returns all tables, ordered by kind.
 pub fn definitions() -> impl Iterator<Item = &'static TableInfo> {

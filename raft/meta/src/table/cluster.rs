@@ -6,21 +6,21 @@ use serde::{Deserialize, Serialize};
 use super::tables;
 
 tables! {
-    Clusters(130, "cluster"): () => Cluster;
+    Clusters(130, "cluster"): () => Cluster, owner Cluster, archive Stays;
     /// All maps that are not yet retired, by epoch.
-    Maps(131, "maps"): (u64,) => ClusterMap;
+    Maps(131, "maps"): (u64,) => ClusterMap, owner Cluster, archive Stays;
     /// Every node there ever was: a number is never given twice.
-    Nodes(132, "nodes"): (u64,) => Node;
+    Nodes(132, "nodes"): (u64,) => Node, owner Cluster, archive Stays;
     /// What lets nodes join, by the hash of its secret.
-    JoinTokens(133, "join_tokens"): (Sha256,) => JoinToken;
+    JoinTokens(133, "join_tokens"): (Sha256,) => JoinToken, owner Cluster, archive Stays;
     /// The one that certifies nodes; none where nobody asks who a node is.
-    Authorities(134, "authority"): () => Authority;
+    Authorities(134, "authority"): () => Authority, owner Cluster, archive Stays;
     /// The level that all nodes know; none before a node has said what it knows.
-    AgreedLevels(135, "agreed_level"): () => u32;
+    AgreedLevels(135, "agreed_level"): () => u32, owner Cluster, archive Stays;
     /// What runs on each node, as it said at its last start; of some before, nothing is known.
-    Releases(136, "releases"): (u64,) => Release;
+    Releases(136, "releases"): (u64,) => Release, owner Cluster, archive Stays;
     /// How fast repair may be; none where it may be as fast as it can.
-    RepairRates(137, "repair_rate"): () => RepairRate;
+    RepairRates(137, "repair_rate"): () => RepairRate, owner Cluster, archive Stays;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,30 +13,39 @@ use super::tables;
 use crate::caller::UserCaller;
 
 tables! {
-    LegalHolds(235, "legal_holds"): (TenantId, LegalHoldId) => LegalHold;
+    LegalHolds(235, "legal_holds"): (TenantId, LegalHoldId) => LegalHold,
+        owner Tenant, archive Carried;
     HoldItems(236, "hold_items"): (TenantId, LegalHoldId, HoldItemId) => HoldItem,
-        where deleted_with LegalHolds[0, 1];
-    RetentionPolicies(237, "retention_policies"): (TenantId, RetentionPolicyId) => RetentionPolicy;
+        owner Tenant, archive Carried, where deleted_with LegalHolds[0, 1];
+    RetentionPolicies(237, "retention_policies"): (TenantId, RetentionPolicyId) => RetentionPolicy,
+        owner Tenant, archive Carried;
     /// The rules that apply to the files of a subject.
-    Bindings(238, "rule_bindings"): (TenantId, Subject, RuleId) => Binding;
+    Bindings(238, "rule_bindings"): (TenantId, Subject, RuleId) => Binding,
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing;
     /// The reverse index of [`Bindings`].
     RuleSubjects(239, "rule_subjects"): (TenantId, RuleId, Subject) => (),
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing,
         where child_of Bindings[0, 2, 1];
     /// Rules that have ended. Their bindings have no effect and are deleted in bounded steps.
-    RetiredRules(240, "retired_rules"): (TenantId, RuleId) => ();
+    RetiredRules(240, "retired_rules"): (TenantId, RuleId) => (), owner Tenant, archive Carried;
     /// The log index at which a tenant's rules last changed. A tenant without bindings has no row,
     /// so that every check costs it one lookup.
-    RuleRevisions(241, "rule_revisions"): (TenantId,) => u64;
+    RuleRevisions(241, "rule_revisions"): (TenantId,) => u64, owner Tenant, archive Carried;
     /// How far expiry has come past protected trash (0) and versions (1) in a share.
-    ExpiryCursors(242, "expiry_cursors"): (TenantId, ShareId, u8) => ExpiryCursor;
+    ExpiryCursors(242, "expiry_cursors"): (TenantId, ShareId, u8) => ExpiryCursor,
+        owner Tenant, archive Stays;
     /// One row per tenant with a retention policy that has an action.
-    RetentionRuns(243, "retention_runs"): (TenantId,) => RetentionRun;
-    Exports(244, "ediscovery_exports"): (TenantId, ExportId) => Export;
+    RetentionRuns(243, "retention_runs"): (TenantId,) => RetentionRun,
+        owner Tenant, archive Carried;
+    Exports(244, "ediscovery_exports"): (TenantId, ExportId) => Export,
+        owner Tenant, archive Carried;
     /// Kept as long as the job, oldest first.
-    Restores(245, "restores"): (JobId,) => Restore;
+    Restores(245, "restores"): (JobId,) => Restore, owner Job, archive Stays;
     /// What the change feed says about each item that changed after a restore's point in time.
-    RestoreHistories(246, "restore_histories"): (JobId, ItemId) => PastState;
-    RestoreTasks(247, "restore_tasks"): (JobId, ItemId) => RestoreTask;
+    RestoreHistories(246, "restore_histories"): (JobId, ItemId) => PastState,
+        owner Job, archive Stays, on copy Nothing, move Nothing, restore Nothing;
+    RestoreTasks(247, "restore_tasks"): (JobId, ItemId) => RestoreTask,
+        owner Job, archive Stays, on copy Nothing, move Nothing, restore Nothing;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,6 +115,8 @@ impl From<Principal> for Subject {
 }
 
 impl Part for Subject {
+    const NAMES_ITEM: bool = true;
+
     fn write(&self, bytes: &mut Vec<u8>) {
         let (kind, id) = match self {
             Self::Tenant => (0, [0; 16]),

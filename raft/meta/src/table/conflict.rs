@@ -6,13 +6,15 @@ use serde::{Deserialize, Serialize};
 use super::item::{ItemId, Version};
 use super::share::{ConflictStrategy, Shares};
 use super::tables;
+use crate::apply::item::relocate::move_conflicts;
 
 tables! {
-    Conflicts(100, "conflicts"): (TenantId, ConflictId) => Conflict;
+    Conflicts(100, "conflicts"): (TenantId, ConflictId) => Conflict, owner Tenant, archive Carried;
     ShareConflicts(101, "share_conflicts"): (TenantId, ShareId, ConflictId) => (),
-        where child_of Shares[0, 1], child_of Conflicts[0, 2];
+        owner Tenant, archive Carried, where child_of Shares[0, 1], child_of Conflicts[0, 2];
     /// By what they are about, so that they go along with it. A row outlives the item.
     ItemConflicts(102, "item_conflicts"): (TenantId, ItemId, ConflictId) => (),
+        owner Tenant, archive Carried, on copy Nothing, move Run(move_conflicts), restore Nothing,
         where child_of Conflicts[0, 2];
 }
 

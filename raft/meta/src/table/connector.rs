@@ -12,23 +12,27 @@ use super::tables;
 use crate::secret::SealedSecret;
 
 tables! {
-    Connectors(183, "connectors"): (TenantId, ConnectorId) => Connector;
+    Connectors(183, "connectors"): (TenantId, ConnectorId) => Connector,
+        owner Tenant, archive Carried;
     ConnectorStates(184, "connector_states"): (TenantId, ConnectorId) => ConnectorState,
-        where deleted_with Connectors[0, 1];
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
     /// By number, oldest first.
     ConnectorRuns(185, "connector_runs"): (TenantId, ConnectorId, u64) => Run,
-        where deleted_with Connectors[0, 1];
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
     /// By [`ConnectorState::generation`] and item.
-    SyncRecords(186, "connector_records"): (TenantId, ConnectorId, u32, ItemId) => SyncRecord;
+    SyncRecords(186, "connector_records"): (TenantId, ConnectorId, u32, ItemId) => SyncRecord,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing;
     /// Generations of records that wait to be deleted.
-    StaleRecords(187, "stale_connector_records"): (TenantId, ConnectorId, u32) => ();
+    StaleRecords(187, "stale_connector_records"): (TenantId, ConnectorId, u32) => (),
+        owner Tenant, archive Carried;
     IdentityMappings(188, "identity_mappings"): (TenantId, ConnectorId) => Vec<IdentityMapping>,
-        where deleted_with Connectors[0, 1];
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
     /// The principals that the last complete run found in the source's permissions.
     SourcePrincipals(189, "source_principals"): (TenantId, ConnectorId) => Vec<SourcePrincipal>,
-        where deleted_with Connectors[0, 1];
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
     /// By the number of the run. A run with nothing to list has no row.
     RunPaths(315, "connector_run_paths"): (TenantId, ConnectorId, u64) => Vec<PathList>,
+        owner Tenant, archive Carried,
         where deleted_with Connectors[0, 1], child_of ConnectorRuns[0, 1, 2];
 }
 

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::tables;
 
 tables! {
-    ContentRules(216, "content_rules"): (TenantId, ContentRuleId) => ContentRule;
+    ContentRules(216, "content_rules"): (TenantId, ContentRuleId) => ContentRule,
+        owner Tenant, archive Carried;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ use super::tables;
 
 tables! {
     /// Absent until encryption is turned on.
-    Conversions(530, "conversion"): () => Conversion;
+    Conversions(530, "conversion"): () => Conversion, owner Cluster, archive Stays;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

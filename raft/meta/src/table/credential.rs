@@ -10,15 +10,16 @@ use crate::caller::Scopes;
 tables! {
     /// The name, status and quota of an account are those of its user.
     ServiceAccounts(153, "service_accounts"): (TenantId, UserId) => ServiceAccount,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
     Credentials(154, "credentials"): CredentialKey => Credential,
-        where child_of Users[0, 1];
-    CredentialsByDigest(155, "credentials_by_digest"): (Sha256,) => CredentialKey;
+        owner Tenant, archive Carried, where child_of Users[0, 1];
+    CredentialsByDigest(155, "credentials_by_digest"): (Sha256,) => CredentialKey,
+        owner Row(|_, row| row.0), archive Lookup;
     /// Apart from [`Credentials`], so that recording a use invalidates no cache.
     CredentialUses(156, "credential_uses"): CredentialKey => Timestamp,
-        where deleted_with Credentials[0, 1, 2];
+        owner Tenant, archive Carried, where deleted_with Credentials[0, 1, 2];
     GroupClaims(157, "group_claims"): (TenantId, UserId) => GroupClaim,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
 }
 
 /// A credential with its tenant and owner.

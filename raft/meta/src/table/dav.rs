@@ -11,6 +11,7 @@ use super::item::{ChunkRef, Items};
 use super::people::Users;
 use super::share::Shares;
 use super::tables;
+use crate::apply::dav::{copy_properties, restore_properties};
 
 /// The most dead properties on one file or folder.
 pub const PROPERTIES_MAX: usize = 128;
@@ -30,19 +31,25 @@ pub const MULTIPART_IDLE_MAX: Duration = node_base::limits::UPLOAD_IDLE_MAX;
 tables! {
     /// The last change anywhere below a folder. Without a row, there was none at level 2.
     FolderStamps(172, "folder_stamps"): (TenantId, FolderId) => FolderStamp,
+        owner Tenant, archive Carried, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where deleted_with Items[0, 1];
     ItemProperties(173, "item_properties"): (TenantId, Target) => Properties,
+        owner Tenant, archive Carried,
+        on copy Run(copy_properties), move Nothing, restore Run(restore_properties),
         where deleted_with Items[0, 1], deleted_with Shares[0, 1];
     /// By the name that the client chose.
-    MultipartUploads(174, "multipart_uploads"): (TenantId, UserId, String) => MultipartUpload;
-    UploadParts(175, "upload_parts"): (TenantId, UploadId, String) => UploadPart;
+    MultipartUploads(174, "multipart_uploads"): (TenantId, UserId, String) => MultipartUpload,
+        owner Tenant, archive Stays;
+    UploadParts(175, "upload_parts"): (TenantId, UploadId, String) => UploadPart,
+        owner Tenant, archive Stays;
     /// When to check an upload next: to expire it, or to release the parts of one that has ended.
-    MultipartDue(176, "multipart_due"): (Timestamp, TenantId, UploadId) => (UserId, String);
+    MultipartDue(176, "multipart_due"): (Timestamp, TenantId, UploadId) => (UserId, String),
+        owner Row(|key, _| key.1), archive Stays;
     /// The folders under which a user's clients know their shares (feature level 3).
     MountNames(177, "mount_names"): (TenantId, UserId) => BTreeMap<ShareId, MountName>,
-        where child_of Users[0, 1];
+        owner Tenant, archive Carried, where child_of Users[0, 1];
     /// When the cluster left level 2, at which folder names were not stored.
-    MountNamesSince(178, "mount_names_since"): () => Timestamp;
+    MountNamesSince(178, "mount_names_since"): () => Timestamp, owner Cluster, archive Stays;
 }
 
 /// A share's folder name for one user. It is kept until the share is renamed or purged, also while

@@ -10,7 +10,8 @@ use super::tables;
 
 tables! {
     /// The purge deletes this row last.
-    TenantDeletions(570, "tenant_deletions"): (TenantId,) => TenantDeletion;
+    TenantDeletions(570, "tenant_deletions"): (TenantId,) => TenantDeletion,
+        owner Cluster, archive Stays;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -21,12 +21,13 @@ pub const FAILURE_KEPT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 tables! {
     /// By source id and kind, such as `text/pdf/1`.
     DerivedResults(180, "derived_results"): (TenantId, Sha256, String) => DerivedResult,
-        where child_of DerivedSources[0, 1];
+        owner Tenant, archive Carried, where child_of DerivedSources[0, 1];
     /// The distinct chunks of each source that has results.
-    DerivedSources(181, "derived_sources"): (TenantId, Sha256) => Vec<Sha256>;
+    DerivedSources(181, "derived_sources"): (TenantId, Sha256) => Vec<Sha256>,
+        owner Tenant, archive Carried;
     /// The same by chunk, then source id.
     DerivedByChunk(182, "derived_by_chunk"): (TenantId, Sha256, Sha256) => (),
-        where child_of DerivedSources[0, 2];
+        owner Tenant, archive Rebuilt, where child_of DerivedSources[0, 2];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

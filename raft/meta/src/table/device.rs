@@ -9,14 +9,14 @@ use super::tables;
 
 tables! {
     Devices(90, "devices"): (TenantId, UserId, DeviceId) => Device,
-        where child_of Users[0, 1];
+        owner Tenant, archive Carried, where child_of Users[0, 1];
     DeviceCursors(91, "device_cursors"): (TenantId, UserId, DeviceId, ShareId) => DeviceCursor,
-        where child_of Devices[0, 1, 2], child_of Shares[0, 3];
+        owner Tenant, archive Carried, where child_of Devices[0, 1, 2], child_of Shares[0, 3];
     Preferences(92, "preferences"): (TenantId, UserId, DeviceId, ShareId) => Preference,
-        where child_of Devices[0, 1, 2], child_of Shares[0, 3];
+        owner Tenant, archive Carried, where child_of Devices[0, 1, 2], child_of Shares[0, 3];
     /// The devices that have a cursor or a preference of a share.
     ShareDevices(93, "share_devices"): (TenantId, ShareId, UserId, DeviceId) => (),
-        where child_of Shares[0, 1], child_of Devices[0, 2, 3];
+        owner Tenant, archive Carried, where child_of Shares[0, 1], child_of Devices[0, 2, 3];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,14 +8,14 @@ use super::tables;
 use crate::secret::SealedSecret;
 
 tables! {
-    Directories(345, "directories"): (TenantId,) => Directory;
+    Directories(345, "directories"): (TenantId,) => Directory, owner Tenant, archive Carried;
     DirectoryStates(346, "directory_states"): (TenantId,) => SyncState,
-        where child_of Directories[0];
+        owner Tenant, archive Carried, where child_of Directories[0];
     /// Like a user's row, it outlives the user's deletion, so that a leaver is not recreated.
     DirectoryUsers(347, "directory_users"): (TenantId, UserId) => UserLink,
-        where child_of Directories[0];
+        owner Tenant, archive Carried, where child_of Directories[0];
     DirectoryGroups(348, "directory_groups"): (TenantId, GroupId) => EntryIds,
-        where deleted_with Groups[0, 1], child_of Directories[0];
+        owner Tenant, archive Carried, where deleted_with Groups[0, 1], child_of Directories[0];
 }
 
 /// Problems that a report lists. It counts the rest.

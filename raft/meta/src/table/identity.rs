@@ -8,15 +8,17 @@ use super::tables;
 
 tables! {
     Passwords(120, "passwords"): (TenantId, UserId) => Password,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
     /// How often a user's password was replaced; no row means 0. Tokens carry the number, and
     /// end when it grows. Apart from [`Passwords`], so that a failed sign-in invalidates no cache.
     PasswordEpochs(103, "password_epochs"): (TenantId, UserId) => u64,
-        where deleted_with Users[0, 1];
-    SigningKeys(121, "signing_keys"): (String,) => SigningKey;
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
+    SigningKeys(121, "signing_keys"): (String,) => SigningKey, owner Cluster, archive Stays;
     /// By the SHA-256 of the secret that the client holds: the tables never hold the secret.
-    Grants(122, "grants"): (Sha256,) => Grant;
-    GrantsByAge(123, "grants_by_age"): (Timestamp, Sha256) => ();
+    Grants(122, "grants"): (Sha256,) => Grant,
+        owner Row(|_, row| row.user.map(|user| user.0)), archive Stays;
+    /// Holds only digests, and tolerates a missing grant, so no tenant owns it.
+    GrantsByAge(123, "grants_by_age"): (Timestamp, Sha256) => (), owner Cluster, archive Stays;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

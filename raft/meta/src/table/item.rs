@@ -10,42 +10,52 @@ use super::share::Shares;
 use super::tables;
 
 tables! {
-    Items(30, "items"): (TenantId, ItemId) => Item;
+    Items(30, "items"): (TenantId, ItemId) => Item,
+        owner Tenant, archive Carried, on copy BuiltIn, move BuiltIn, restore BuiltIn;
     /// What lies in a folder, by folded name: the order of a listing, and what keeps siblings
     /// apart. Trashed items are not in it.
     Children(31, "children"): (TenantId, ShareId, Parent, String) => Child,
+        owner Tenant, archive Carried, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Shares[0, 1];
     /// By number, oldest first.
     Versions(32, "versions"): (TenantId, FileId, u32) => Version,
+        owner Tenant, archive Carried, on copy BuiltIn, move Nothing, restore BuiltIn,
         where child_of Items[0, 1];
     /// What was itself deleted, not what lies below it.
     Trash(33, "trash"): (TenantId, ShareId, ItemId) => Trashed,
+        owner Tenant, archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing,
         where child_of Shares[0, 1], child_of Items[0, 2];
     /// Subtrees being removed for good, a bounded number of rows a command.
     Purges(34, "purges"): (TenantId, ItemId) => (),
+        owner Tenant, archive Rebuilt, on copy Nothing, move Nothing, restore Nothing,
         where child_of Items[0, 1];
     /// Manifests too long for a version's row, shared by reference count.
-    Manifests(35, "manifests"): (TenantId, UploadId) => Manifest;
+    Manifests(35, "manifests"): (TenantId, UploadId) => Manifest, owner Tenant, archive Carried;
     ManifestPages(36, "manifest_pages"): (TenantId, UploadId, u32) => ManifestPage,
-        where child_of Manifests[0, 1];
+        owner Tenant, archive Carried, where child_of Manifests[0, 1];
     /// Children that are in the trash, by the folder they were in: `include_deleted` lists them.
     TrashedChildren(37, "trashed_children"): (TenantId, ShareId, Parent, ItemId) => (),
+        owner Tenant, archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing,
         where child_of Shares[0, 1], child_of Items[0, 3];
     /// How far a folder's content reaches below it, so that a move need not look at all of it. It
     /// grows with what is put there and may err high; no row for a folder that was always empty.
     Extents(38, "extents"): (TenantId, FolderId) => Extent,
+        owner Tenant, archive Carried, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where deleted_with Items[0, 1];
     /// What is in the trash, oldest first.
     TrashByAge(39, "trash_by_age"): (TenantId, ShareId, Timestamp, ItemId) => (),
+        owner Tenant, archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing,
         where child_of Shares[0, 1], child_of Items[0, 3];
     /// Versions that are not current, by when they ceased to be.
     VersionsByAge(45, "versions_by_age"): (TenantId, ShareId, Timestamp, FileId, u32) => (),
+        owner Tenant, archive Rebuilt, on copy Nothing, move BuiltIn, restore BuiltIn,
         where child_of Shares[0, 1], child_of Versions[0, 3, 4];
     /// Versions whose checksum is still to be computed or compared. A row may outlive its version:
     /// whoever looks then drops it.
-    Unverified(47, "unverified"): (TenantId, FileId, u32) => ();
+    Unverified(47, "unverified"): (TenantId, FileId, u32) => (),
+        owner Tenant, archive Carried, on copy BuiltIn, move Nothing, restore BuiltIn;
     /// Where a kind of upkeep that goes round all shares will go on.
-    Sweeps(46, "sweeps"): (u8,) => (TenantId, ShareId);
+    Sweeps(46, "sweeps"): (u8,) => (TenantId, ShareId), owner Row(|_, row| row.0), archive Stays;
 }
 
 /// The longest way down from a folder.
@@ -65,6 +75,8 @@ pub enum ItemId {
 }
 
 impl Part for ItemId {
+    const NAMES_ITEM: bool = true;
+
     fn write(&self, bytes: &mut Vec<u8>) {
         match self {
             Self::Folder(folder) => (bytes.push(0), bytes.extend(folder.to_bytes())),
@@ -85,6 +97,8 @@ impl Part for ItemId {
 pub type Parent = Option<FolderId>;
 
 impl Part for Parent {
+    const NAMES_ITEM: bool = true;
+
     fn write(&self, bytes: &mut Vec<u8>) {
         // No folder has the id zero: an id starts with the time it was made.
         bytes.extend(self.map_or([0; 16], FolderId::to_bytes));

@@ -14,22 +14,25 @@ use crate::outcome::{ItemView, Refusal};
 
 tables! {
     /// Oldest first: an id starts with its creation time.
-    Jobs(200, "jobs"): (JobId,) => Job;
+    Jobs(200, "jobs"): (JobId,) => Job, owner Row(|_, row| row.tenant), archive Stays;
     /// Jobs that need a holder: unfinished ones, and finished ones that are still cleaning up.
-    ActiveJobs(201, "active_jobs"): (JobId,) => ();
+    ActiveJobs(201, "active_jobs"): (JobId,) => (), owner Job, archive Stays;
     /// A tenant's jobs, with the user who started each.
-    TenantJobs(202, "tenant_jobs"): (TenantId, JobId) => Option<UserId>;
+    TenantJobs(202, "tenant_jobs"): (TenantId, JobId) => Option<UserId>,
+        owner Tenant, archive Stays;
     /// Jobs that are no longer active, by the time at which their rows are deleted.
-    JobsByExpiry(203, "jobs_by_expiry"): (Timestamp, JobId) => JobState;
-    SubtreeJobs(204, "subtree_jobs"): (JobId,) => SubtreeJob;
+    JobsByExpiry(203, "jobs_by_expiry"): (Timestamp, JobId) => JobState, owner Job, archive Stays;
+    SubtreeJobs(204, "subtree_jobs"): (JobId,) => SubtreeJob, owner Job, archive Stays;
     /// Items that are read-only, with all their descendants, while a job works on them.
-    SubtreeLocks(205, "subtree_locks"): (TenantId, ItemId, JobId) => ShareId;
+    SubtreeLocks(205, "subtree_locks"): (TenantId, ItemId, JobId) => ShareId,
+        owner Tenant, archive Stays, on copy BuiltIn, move BuiltIn, restore Nothing;
     /// See [`crate::staging`].
-    StagingLayers(206, "staging_layers"): (JobId,) => LayerState;
+    StagingLayers(206, "staging_layers"): (JobId,) => LayerState, owner Job, archive Stays;
     /// A staged row of another table: its encoded value, or `None` for a deletion.
-    StagedRows(207, "staged_rows"): (JobId, RawKey) => Option<Vec<u8>>;
+    StagedRows(207, "staged_rows"): (JobId, RawKey) => Option<Vec<u8>>, owner Job, archive Stays;
     /// Contents to which a job holds references, one row per step.
-    StagedReferences(208, "staged_references"): (JobId, u64) => Vec<Content>;
+    StagedReferences(208, "staged_references"): (JobId, u64) => Vec<Content>,
+        owner Job, archive Stays;
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

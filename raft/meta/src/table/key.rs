@@ -43,6 +43,8 @@ impl<'a> KeyReader<'a> {
 /// One part of a key.
 pub trait Part: Sized {
     const IS_TENANT: bool = false;
+    /// Whether it can name a file or a folder.
+    const NAMES_ITEM: bool = false;
     fn write(&self, bytes: &mut Vec<u8>);
     fn read(reader: &mut KeyReader<'_>) -> Option<Self>;
 }
@@ -50,13 +52,15 @@ pub trait Part: Sized {
 /// A whole key, or the first parts of one.
 pub trait Key: Sized {
     const STARTS_WITH_TENANT: bool = false;
+    const NAMES_ITEM: bool = false;
     fn write(&self, bytes: &mut Vec<u8>);
     fn read(reader: &mut KeyReader<'_>) -> Option<Self>;
 }
 
 macro_rules! ids_are_parts {
-    ($($id:ty),*) => {$(
+    ($($id:ty $(: $flag:ident)?),*) => {$(
         impl Part for $id {
+            $(const $flag: bool = true;)?
             fn write(&self, bytes: &mut Vec<u8>) {
                 bytes.extend(self.to_bytes());
             }
@@ -76,8 +80,8 @@ ids_are_parts!(
     node_base::WebhookId,
     node_base::ContentRuleId,
     node_base::ExportId,
-    FileId,
-    FolderId,
+    FileId: NAMES_ITEM,
+    FolderId: NAMES_ITEM,
     node_base::HoldItemId,
     node_base::LegalHoldId,
     node_base::RetentionPolicyId,
@@ -91,21 +95,12 @@ ids_are_parts!(
     ProviderId,
     QuotaId,
     ShareId,
+    TenantId: IS_TENANT,
     UploadId,
     UserId,
     VectorPolicyId,
     VersionId
 );
-
-impl Part for TenantId {
-    const IS_TENANT: bool = true;
-    fn write(&self, bytes: &mut Vec<u8>) {
-        bytes.extend(self.to_bytes());
-    }
-    fn read(reader: &mut KeyReader<'_>) -> Option<Self> {
-        reader.array().map(Self::from_bytes)
-    }
-}
 
 macro_rules! numbers_are_parts {
     ($($number:ty),*) => {$(
@@ -182,6 +177,7 @@ macro_rules! tuples_are_keys {
     ($($part:ident $at:tt),*) => {
         impl<$($part: Part),*> Key for ($($part,)*) {
             const STARTS_WITH_TENANT: bool = A::IS_TENANT;
+            const NAMES_ITEM: bool = $($part::NAMES_ITEM)||*;
             fn write(&self, bytes: &mut Vec<u8>) {
                 $(self.$at.write(bytes);)*
             }

@@ -17,17 +17,17 @@ use crate::secret::SealedSecret;
 
 tables! {
     /// By version, from 1.
-    RootKeys(520, "root_keys"): (u32,) => RootKey;
+    RootKeys(520, "root_keys"): (u32,) => RootKey, owner Cluster, archive Stays;
     /// Present once encryption is enabled.
-    Encryptions(521, "encryption"): () => Encryption;
+    Encryptions(521, "encryption"): () => Encryption, owner Cluster, archive Stays;
     /// By version, from 1. A tenant's first write after a rotation adds one.
-    TenantKeys(522, "tenant_keys"): (TenantId, u32) => TenantKey;
+    TenantKeys(522, "tenant_keys"): (TenantId, u32) => TenantKey, owner Tenant, archive Stays;
     /// The log index of the last rotation of this tenant alone.
-    TenantRotations(523, "tenant_rotations"): (TenantId,) => u64;
+    TenantRotations(523, "tenant_rotations"): (TenantId,) => u64, owner Tenant, archive Stays;
     /// By node.
-    KeyReports(524, "key_reports"): (u64,) => KeyReport;
+    KeyReports(524, "key_reports"): (u64,) => KeyReport, owner Cluster, archive Stays;
     /// A throwaway key that every node tries to unwrap before a provider is relied on.
-    KeyProbes(525, "key_probe"): () => RootKey;
+    KeyProbes(525, "key_probe"): () => RootKey, owner Cluster, archive Stays;
 }
 
 /// Whether nodes cache rows of this kind.

@@ -9,28 +9,30 @@ use super::acl::Target;
 use super::tables;
 
 tables! {
-    Links(140, "links"): (TenantId, LinkId) => Link;
+    Links(140, "links"): (TenantId, LinkId) => Link, owner Tenant, archive Carried;
     /// The digests of tokens and short codes. A lookup by digest takes no longer for a near miss.
-    LinkKeys(141, "link_keys"): (Sha256,) => (TenantId, LinkId);
+    LinkKeys(141, "link_keys"): (Sha256,) => (TenantId, LinkId),
+        owner Row(|_, row| row.0), archive Lookup;
     /// Apart from the link, so that visits do not change its `ETag`.
     LinkUsages(142, "link_usages"): (TenantId, LinkId) => LinkUsage,
-        where deleted_with Links[0, 1];
+        owner Tenant, archive Carried, where deleted_with Links[0, 1];
     /// By [`Access::series`] and a running number.
     LinkAccesses(143, "link_accesses"): (TenantId, LinkId, u8, u64) => Access,
-        where child_of Links[0, 1];
+        owner Tenant, archive Carried, where child_of Links[0, 1];
     /// What a session, by expiry and id, was already counted for: the bytes of a version that it
     /// may still read, or under [`view_grant`] that it counted as a view.
     LinkGrants(144, "link_grants"): (TenantId, LinkId, Timestamp, u64, VersionId) => u64,
-        where child_of Links[0, 1];
+        owner Tenant, archive Carried, where child_of Links[0, 1];
     LinkAttempts(145, "link_attempts"): (TenantId, LinkId) => Attempts,
-        where child_of Links[0, 1];
-    LinkPolicies(146, "link_policies"): (TenantId,) => LinkPolicy;
+        owner Tenant, archive Carried, where child_of Links[0, 1];
+    LinkPolicies(146, "link_policies"): (TenantId,) => LinkPolicy, owner Tenant, archive Carried;
     LinksByTarget(147, "links_by_target"): (TenantId, Target, LinkId) => (),
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
         where child_of Links[0, 2];
     LinksByCreator(148, "links_by_creator"): (TenantId, UserId, LinkId) => (),
-        where child_of Links[0, 2];
+        owner Tenant, archive Carried, where child_of Links[0, 2];
     /// How many of a user's links are not revoked.
-    LinkCounts(149, "link_counts"): (TenantId, UserId) => u32;
+    LinkCounts(149, "link_counts"): (TenantId, UserId) => u32, owner Tenant, archive Carried;
 }
 
 /// Returns the id, which no version has, under which [`LinkGrants`] records a session's view.

@@ -19,18 +19,22 @@ use crate::tables::{Reader, TableError};
 
 tables! {
     /// How far the backfill has come. Without a row, no item is indexed.
-    ListingBackfill(220, "listing_backfill"): () => Backfill;
+    ListingBackfill(220, "listing_backfill"): () => Backfill, owner Cluster, archive Stays;
     /// The row says whether the child has permissions of its own.
     SortedChildren(221, "sorted_children"): (TenantId, Target, Section, Sort, Position) => bool,
+        owner Tenant, archive Rebuilt, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Items[0, 1], child_of Shares[0, 1];
     /// The children of a folder, grouped by the digest of their own ACL.
     ChildGroups(222, "child_groups"): (TenantId, Target, Section, Sha256) => ChildGroup,
+        owner Tenant, archive Rebuilt, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Items[0, 1], child_of Shares[0, 1];
     /// How many children of a group each user owns.
     OwnedChildren(223, "owned_children"): (TenantId, Target, Section, Sha256, UserId) => u64,
+        owner Tenant, archive Rebuilt, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Items[0, 1], child_of Shares[0, 1];
     /// The group that an item with permissions of its own is counted in.
     ItemGroups(224, "item_groups"): (TenantId, ItemId) => Sha256,
+        owner Tenant, archive Rebuilt, on copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Items[0, 1];
 }
 

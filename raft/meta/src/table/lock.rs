@@ -8,9 +8,11 @@ use super::tables;
 
 tables! {
     /// A row may outlive its expiry or its item, so readers check both.
-    Locks(195, "locks"): (TenantId, ShareId, Target, LockId) => FileLock;
+    Locks(195, "locks"): (TenantId, ShareId, Target, LockId) => FileLock,
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing;
     /// Locks by expiry time.
-    LocksDue(196, "locks_due"): (Timestamp, TenantId, ShareId, Target, LockId) => ();
+    LocksDue(196, "locks_due"): (Timestamp, TenantId, ShareId, Target, LockId) => (),
+        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing;
 }
 
 /// The longest time for which a lock is granted or refreshed.

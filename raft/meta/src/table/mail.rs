@@ -12,12 +12,14 @@ use crate::outcome::QuotaLevel;
 
 tables! {
     /// The nodes that have an SMTP server configured.
-    MailSenders(160, "mail_senders"): (u64,) => ();
+    MailSenders(160, "mail_senders"): (u64,) => (), owner Cluster, archive Stays;
     /// By the time of the next attempt, then by sequence number.
-    MailQueue(161, "mail_queue"): (Timestamp, u64) => QueuedMail;
+    MailQueue(161, "mail_queue"): (Timestamp, u64) => QueuedMail,
+        owner Row(|_, row| row.tenant), archive Stays;
     /// By [`MailContent::class`], so that one kind of message cannot crowd out another.
-    MailAllowances(162, "mail_allowances"): (TenantId, u8) => MailAllowance;
-    MailCounters(163, "mail_counters"): () => MailTotals;
+    MailAllowances(162, "mail_allowances"): (TenantId, u8) => MailAllowance,
+        owner Tenant, archive Stays;
+    MailCounters(163, "mail_counters"): () => MailTotals, owner Cluster, archive Stays;
 }
 
 /// The key of a queued message. It changes with every attempt.

@@ -55,6 +55,7 @@ pub mod upload;
 pub mod vectorization;
 pub mod webhook;
 
+mod declaration;
 mod key;
 mod kind;
 mod parent;
@@ -63,7 +64,9 @@ mod raw;
 use std::borrow::Cow;
 use std::ops::ControlFlow;
 
-pub use check::{TableInfo, check, definition, definitions};
+pub use check::{check, definition, definitions};
+pub use declaration::TableInfo;
+pub(crate) use declaration::{ArchiveRule, tables};
 pub use key::{Key, KeyReader, Part};
 pub use kind::{Kind, kind_of, split_kind};
 pub(crate) use parent::{delete_children, orphans};
@@ -290,42 +293,3 @@ pub(crate) fn some<T: Table>(
 ) -> Result<Vec<T::Key>, TableError> {
     first_keys(tables, T::NAME, encode_key(T::KIND, prefix), limit)
 }
-
-/// Declares a module's tables: `Name(kind, "name"): Key => Row;`. A row type that has more than
-/// one version names its format: `Key => Row, in Upgraded<Row>;`.
-///
-/// Parents follow, each with the positions of the key parts that form the parent's key:
-/// `Key => Row, where deleted_with Items[0, 1], child_of Users[0, 2];`. The recount reports a row
-/// whose parent is gone. With `deleted_with`, [`delete_children`] also deletes it.
-///
-/// Also defines the module's `TABLES`, which is reported as dead code until `check.rs` lists it.
-macro_rules! tables {
-    (@format $row:ty) => { $crate::format::Initial<$row> };
-    (@format $row:ty, $format:ty) => { $format };
-    ($(
-        $(#[$doc:meta])*
-        $table:ident($kind:literal, $name:literal): $key:ty => $row:ty $(, in $format:ty)?
-            $(, where $($clause:ident $parent:ty [$($at:tt),+]),+)?;
-    )*) => {
-        $(
-            $(#[$doc])*
-            #[derive(Debug)]
-            pub struct $table;
-
-            impl $crate::table::Table for $table {
-                const KIND: $crate::table::Kind = $kind;
-                const NAME: &'static str = $name;
-                type Key = $key;
-                type Row = $row;
-                type Format = $crate::table::tables!(@format $row $(, $format)?);
-            }
-        )*
-
-        pub(super) const TABLES: &[$crate::table::TableInfo] = &[$(
-            $crate::table::TableInfo::of::<$table>(&[
-                $($($crate::table::parent::relation!($table $clause $parent [$($at),+])),+)?
-            ])
-        ),*];
-    };
-}
-pub(crate) use tables;

@@ -12,9 +12,11 @@ use crate::caller::UserCaller;
 tables! {
     /// A user's latest off-boarding. Like the user's row, it outlives the user's deletion. Only an
     /// administrator who activates the user removes it.
-    Offboardings(365, "offboardings"): (TenantId, UserId) => Offboarding;
+    Offboardings(365, "offboardings"): (TenantId, UserId) => Offboarding,
+        owner Tenant, archive Carried;
     /// The leavers who owned a file or share. A legal hold on one of them covers it.
     FormerOwners(366, "former_owners"): (TenantId, Target) => Vec<UserId>,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
         where deleted_with Items[0, 1], deleted_with Shares[0, 1];
 }
 

@@ -12,7 +12,8 @@ const ISSUES_MAX: usize = 200;
 
 tables! {
     /// The state and report of each restore. A row expires with its job.
-    PartialRestores(550, "partial_restores"): (TenantId, JobId) => PartialRestore;
+    PartialRestores(550, "partial_restores"): (TenantId, JobId) => PartialRestore,
+        owner Tenant, archive Stays;
 }
 
 /// What is restored, with the ids and names that it has in the backup.

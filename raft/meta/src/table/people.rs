@@ -9,31 +9,34 @@ use super::share::Shares;
 use super::tables;
 
 tables! {
-    Partners(1, "partners"): (PartnerId,) => Partner;
-    Tenants(2, "tenants"): (TenantId,) => Tenant;
-    Users(3, "users"): (TenantId, UserId) => User;
+    Partners(1, "partners"): (PartnerId,) => Partner, owner Cluster, archive Stays;
+    Tenants(2, "tenants"): (TenantId,) => Tenant, owner Tenant, archive Carried;
+    Users(3, "users"): (TenantId, UserId) => User, owner Tenant, archive Carried;
     /// By e-mail address, folded to lower case.
-    UsersByEmail(4, "users_by_email"): (TenantId, String) => UserId;
+    UsersByEmail(4, "users_by_email"): (TenantId, String) => UserId, owner Tenant, archive Carried;
     /// By issuer and the issuer's `sub`.
-    UsersBySubject(5, "users_by_subject"): (TenantId, String, String) => UserId;
-    Groups(6, "groups"): (TenantId, GroupId) => Group;
+    UsersBySubject(5, "users_by_subject"): (TenantId, String, String) => UserId,
+        owner Tenant, archive Carried;
+    Groups(6, "groups"): (TenantId, GroupId) => Group, owner Tenant, archive Carried;
     /// By name, folded.
-    GroupsByName(7, "groups_by_name"): (TenantId, String) => GroupId;
+    GroupsByName(7, "groups_by_name"): (TenantId, String) => GroupId, owner Tenant, archive Carried;
     GroupMembers(8, "group_members"): (TenantId, GroupId, UserId) => (),
-        where child_of Groups[0, 1], child_of Users[0, 2];
+        owner Tenant, archive Carried, where child_of Groups[0, 1], child_of Users[0, 2];
     /// The same the other way round.
     UserGroups(9, "user_groups"): (TenantId, UserId, GroupId) => (),
-        where child_of Users[0, 1], child_of Groups[0, 2];
+        owner Tenant, archive Carried, where child_of Users[0, 1], child_of Groups[0, 2];
     Favorites(10, "favorites"): (TenantId, UserId, super::acl::Target) => Timestamp,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
         where child_of Users[0, 1], child_of Items[0, 2], child_of Shares[0, 2];
     /// The same the other way round.
     FavoredBy(11, "favored_by"): (TenantId, super::acl::Target, UserId) => (),
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
         where child_of Favorites[0, 2, 1];
     /// Users who were deleted, as long as devices of theirs are known or lists name them. Who
     /// deletes a user writes a row here; upkeep does the rest.
-    LeftUsers(12, "left_users"): (TenantId, UserId) => ();
+    LeftUsers(12, "left_users"): (TenantId, UserId) => (), owner Tenant, archive Carried;
     UserLanguages(169, "user_languages"): (TenantId, UserId) => UserLanguage,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
 }
 
 /// Language tags, such as `de`.

@@ -8,18 +8,21 @@ use super::tables;
 
 tables! {
     UserProfiles(164, "user_profiles"): (TenantId, UserId) => UserProfile,
-        where child_of Users[0, 1];
+        owner Tenant, archive Carried, where child_of Users[0, 1];
     /// By the user name of the profile, in lower case.
-    UsersByUserName(165, "users_by_user_name"): (TenantId, String) => UserId;
+    UsersByUserName(165, "users_by_user_name"): (TenantId, String) => UserId,
+        owner Tenant, archive Carried;
     GroupProfiles(166, "group_profiles"): (TenantId, GroupId) => GroupProfile,
-        where child_of Groups[0, 1];
+        owner Tenant, archive Carried, where child_of Groups[0, 1];
     /// By the provider's id, which need not be unique.
-    ExternalIds(167, "external_ids"): (TenantId, String, Principal) => ();
+    ExternalIds(167, "external_ids"): (TenantId, String, Principal) => (),
+        owner Tenant, archive Carried;
     /// By the provider's id of a user or group, or of both for a membership.
-    EventClocks(168, "directory_event_clocks"): (TenantId, String) => EventClock;
+    EventClocks(168, "directory_event_clocks"): (TenantId, String) => EventClock,
+        owner Tenant, archive Carried;
     /// Groups that have a numbered name, because the provider gave theirs to another group too.
     GroupAliases(327, "group_aliases"): (TenantId, GroupId) => GroupAlias,
-        where deleted_with Groups[0, 1];
+        owner Tenant, archive Carried, where deleted_with Groups[0, 1];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,8 +7,8 @@ use super::key::{KeyReader, Part};
 use super::tables;
 
 tables! {
-    Quotas(80, "quotas"): (QuotaTarget,) => Quota;
-    Usages(81, "usages"): (QuotaTarget,) => Usage;
+    Quotas(80, "quotas"): (QuotaTarget,) => Quota, owner QuotaTarget, archive Carried;
+    Usages(81, "usages"): (QuotaTarget,) => Usage, owner QuotaTarget, archive Rebuilt;
 }
 
 /// Whose bytes are counted. Tenant first, so that a tenant's rows are one range; a partner's stand

@@ -11,14 +11,15 @@ use super::tables;
 
 tables! {
     /// The id of each restore in this cluster's past, by the log time at which it began.
-    Restores(310, "restores"): (Timestamp,) => u64;
+    Restores(310, "restores"): (Timestamp,) => u64, owner Cluster, archive Stays;
     /// Absent if nothing is paused.
-    PausedIntegrations(311, "paused_integrations"): () => Vec<Integration>;
+    PausedIntegrations(311, "paused_integrations"): () => Vec<Integration>,
+        owner Cluster, archive Stays;
     /// Connectors that have not completed a run since the restore.
     MergingConnectors(312, "merging_connectors"): (TenantId, ConnectorId) => (),
-        where deleted_with Connectors[0, 1];
+        owner Tenant, archive Rebuilt, where deleted_with Connectors[0, 1];
     /// The time of the last complete backup.
-    LastBackup(313, "last_backup"): () => Timestamp;
+    LastBackup(313, "last_backup"): () => Timestamp, owner Cluster, archive Stays;
 }
 
 /// A kind of work that acts on another system. A restore pauses each of them.

@@ -9,9 +9,10 @@ use crate::secret::SealedSecret;
 
 tables! {
     SecondFactors(355, "second_factors"): (TenantId, UserId) => SecondFactor,
-        where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
     /// The tenants in which a password alone signs no user in.
-    SecondFactorTenants(356, "second_factor_tenants"): (TenantId,) => ();
+    SecondFactorTenants(356, "second_factor_tenants"): (TenantId,) => (),
+        owner Tenant, archive Carried;
 }
 
 /// The number of recovery codes in a set.

@@ -8,23 +8,25 @@ use super::people::Principal;
 use super::tables;
 
 tables! {
-    Shares(20, "shares"): (TenantId, ShareId) => Share;
+    Shares(20, "shares"): (TenantId, ShareId) => Share, owner Tenant, archive Carried;
     Members(21, "members"): (TenantId, ShareId, Principal) => Member,
-        where child_of Shares[0, 1];
+        owner Tenant, archive Carried, where child_of Shares[0, 1];
     /// The same the other way round.
     PrincipalShares(22, "principal_shares"): (TenantId, Principal, ShareId) => (),
-        where child_of Members[0, 2, 1];
+        owner Tenant, archive Carried, where child_of Members[0, 2, 1];
     Invitations(23, "invitations"): (TenantId, ShareId, InvitationId) => Invitation,
-        where child_of Shares[0, 1];
+        owner Tenant, archive Carried, where child_of Shares[0, 1];
     /// By the invited address, folded to lower case.
-    InvitationsByEmail(24, "invitations_by_email"): (TenantId, String, InvitationId) => ShareId;
+    InvitationsByEmail(24, "invitations_by_email"): (TenantId, String, InvitationId) => ShareId,
+        owner Tenant, archive Carried;
     /// Shares that are being removed for good, a bounded number of rows a command. Who sets
     /// [`Share::purging`] writes a row here; upkeep does the rest.
     PurgedShares(25, "purged_shares"): (TenantId, ShareId) => (),
-        where child_of Shares[0, 1];
+        owner Tenant, archive Rebuilt, where child_of Shares[0, 1];
     /// Memberships by expiry time, until the expiry is in the change feed (feature level 2).
-    MemberExpiries(26, "member_expiries"): (Timestamp, TenantId, ShareId, Principal) => Role;
-    ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill;
+    MemberExpiries(26, "member_expiries"): (Timestamp, TenantId, ShareId, Principal) => Role,
+        owner Row(|key, _| key.1), archive Rebuilt;
+    ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill, owner Cluster, archive Stays;
 }
 
 /// Progress of adding the memberships written at feature level 1 to [`MemberExpiries`].

@@ -12,7 +12,7 @@ use crate::secret::SealedSecret;
 tables! {
     /// A tenant with neither domains nor a provider has no row.
     TenantSignIns(335, "tenant_sign_ins"): (TenantId,) => TenantSignIn,
-        where child_of Tenants[0];
+        owner Tenant, archive Carried, where child_of Tenants[0];
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use crate::secret::SealedSecret;
 
 tables! {
     /// Kept as long as the job.
-    Transfers(560, "tenant_transfers"): (JobId,) => Transfer;
+    Transfers(560, "tenant_transfers"): (JobId,) => Transfer, owner Cluster, archive Stays;
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -10,21 +10,22 @@ use super::item::{Manifests, Parent};
 use super::tables;
 
 tables! {
-    Uploads(60, "uploads"): (TenantId, UploadId) => Upload;
+    Uploads(60, "uploads"): (TenantId, UploadId) => Upload, owner Tenant, archive Stays;
     /// Chunks that a session named and that have not arrived.
-    Wants(61, "wants"): (TenantId, UploadId, Sha256) => Want;
+    Wants(61, "wants"): (TenantId, UploadId, Sha256) => Want, owner Tenant, archive Stays;
     /// Write ids that are open, by their agreed number. A number that is not here is closed.
-    Writers(62, "writers"): (u64,) => Writer;
+    Writers(62, "writers"): (u64,) => Writer, owner Row(|_, row| row.tenant()), archive Stays;
     /// When a session is to be looked at next: to expire it, or to forget one that has ended. It
     /// may have been active meanwhile; then the row moves on.
-    UploadsDue(63, "uploads_due"): (Timestamp, TenantId, UploadId) => ();
+    UploadsDue(63, "uploads_due"): (Timestamp, TenantId, UploadId) => (),
+        owner Row(|key, ()| key.1), archive Stays;
     /// Manifests that nobody holds any more, with the wants of a session that gave up: to be
     /// released page by page.
     Dropped(64, "dropped"): (TenantId, UploadId) => (),
-        where child_of Manifests[0, 1];
+        owner Tenant, archive Stays, where child_of Manifests[0, 1];
     /// A user's sessions that are open, and what they may come to: no quota counts them yet.
     OpenUploads(65, "open_uploads"): (TenantId, UserId, UploadId) => Promised,
-        where child_of Uploads[0, 2];
+        owner Tenant, archive Stays, where child_of Uploads[0, 2];
 }
 
 /// Bytes that a session may add, and whose they would be.
@@ -120,4 +121,13 @@ pub enum Writer {
         node: NodeId,
         opened_at: Timestamp,
     },
+}
+
+impl Writer {
+    fn tenant(&self) -> Option<TenantId> {
+        match self {
+            Self::Upload(tenant, _) => Some(*tenant),
+            Self::Lease { .. } => None,
+        }
+    }
 }

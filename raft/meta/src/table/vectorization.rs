@@ -7,8 +7,10 @@ use super::tables;
 use crate::secret::SealedSecret;
 
 tables! {
-    Providers(170, "embedding_providers"): (TenantId, ProviderId) => Provider;
-    Policies(171, "embedding_policies"): (TenantId, VectorPolicyId) => Policy;
+    Providers(170, "embedding_providers"): (TenantId, ProviderId) => Provider,
+        owner Tenant, archive Carried;
+    Policies(171, "embedding_policies"): (TenantId, VectorPolicyId) => Policy,
+        owner Tenant, archive Carried;
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

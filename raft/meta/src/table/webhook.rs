@@ -19,15 +19,15 @@ pub const RETRIES_MAX: u32 = 2_000;
 pub const DELIVERIES_KEPT: u64 = 1_000;
 
 tables! {
-    Webhooks(209, "webhooks"): (TenantId, WebhookId) => Webhook;
+    Webhooks(209, "webhooks"): (TenantId, WebhookId) => Webhook, owner Tenant, archive Carried;
     WebhookCursors(210, "webhook_cursors"): (TenantId, WebhookId) => Cursor,
-        where deleted_with Webhooks[0, 1];
+        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
     /// By failed attempts, the time of the last one, and event number.
     WebhookRetries(211, "webhook_retries"): (TenantId, WebhookId, u8, Timestamp, u64) => (),
-        where deleted_with Webhooks[0, 1];
+        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
     /// By the destination's own count of attempts, from 0.
     WebhookDeliveries(212, "webhook_deliveries"): (TenantId, WebhookId, u64) => Delivery,
-        where deleted_with Webhooks[0, 1];
+        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
 }
 
 pub type WebhookKey = (TenantId, WebhookId);

@@ -1,7 +1,7 @@
 //! A credential grants no more than it has.
 //!
 //! Some administrative commands create a credential, give someone a role, or reach file content
-//! without passing the permission evaluator. This module lists them, with what each one grants.
+//! without passing the permission evaluator. Each declares that as its [`DelegationRule`].
 
 #[cfg(test)]
 mod tests;
@@ -11,22 +11,14 @@ use node_base::{TenantId, Timestamp, UserId};
 use crate::apply::people::field;
 use crate::apply::{Step, Stop};
 use crate::caller::{Caller, Scope, Scopes, UserCaller};
-use crate::command::backup::BackupCommand;
-use crate::command::compliance::ComplianceCommand;
-use crate::command::connector::ConnectorCommand;
-use crate::command::content_rule::ContentRuleCommand;
-use crate::command::credential::CredentialCommand;
-use crate::command::directory_sync::DirectorySyncCommand;
-use crate::command::keys::KeyCommand;
-use crate::command::provisioning::ProvisioningCommand;
-use crate::command::second_factor::SecondFactorCommand;
-use crate::command::sign_in::SignInCommand;
-use crate::command::{ClusterCommand, Command, People, PermissionCommand};
+use crate::command::{Command, DelegationRule};
 use crate::outcome::Refusal;
 use crate::query::account_link::is_unclaimed;
 use crate::query::credential::may_provision;
 use crate::table;
-use crate::table::credential::{Credentials, CredentialsByDigest, ServiceAccounts};
+use crate::table::credential::{
+    Credentials, CredentialsByDigest, ExternalIdentity, ServiceAccounts,
+};
 use crate::table::people::{AdminRole, Users};
 use crate::tables::{Reader, TableError};
 
@@ -115,53 +107,34 @@ fn delegation(
     tenant: TenantId,
     command: &Command,
 ) -> Result<Option<Delegation>, TableError> {
-    Ok(match command {
-        Command::Credential(command) => of_account(tables, tenant, command)?,
-        Command::People(People::ResetPassword { user, .. } | People::LinkAccount { user, .. })
-        | Command::SecondFactor(SecondFactorCommand::Reset { user }) => {
-            let row = table::get::<Users>(tables, &(tenant, *user))?;
+    Ok(match command.spec().delegation {
+        DelegationRule::Nothing | DelegationRule::UserChange(None, ..) => None,
+        DelegationRule::SignInAs(user) => {
+            let row = table::get::<Users>(tables, &(tenant, user))?;
             row.map(|row| Delegation::sign_in(row.admin_role))
         }
-        Command::People(People::CreateUser { user }) => user.admin_role.map(|_| administrator()),
-        Command::People(People::CreateAdministrator { .. } | People::LinkAccounts { .. })
-        | Command::DirectorySync(DirectorySyncCommand::Configure { .. })
-        | Command::SignIn(SignInCommand::SetProvider { provider: Some(_), .. }) => {
-            Some(administrator())
+        DelegationRule::Administrator => Some(administrator()),
+        DelegationRule::UserChange(Some(user), email, role) => {
+            of_user_change(tables, (tenant, user), email, role)?
         }
-        Command::People(People::UpdateUser { user, email, admin_role, .. }) => {
-            of_user_change(tables, (tenant, *user), email.as_deref(), admin_role.flatten())?
-        }
-        Command::Provisioning(ProvisioningCommand::SaveUser {
-            existing: Some((user, _)),
-            email,
-            ..
-        }) => of_user_change(tables, (tenant, *user), Some(email), None)?,
-        // A node holds the signing keys and can read every chunk. So does a user who sets the
-        // target and the key of backups.
-        Command::Cluster(ClusterCommand::AddJoinToken { .. })
-        | Command::Backup(BackupCommand::SetSchedule { .. })
-        | Command::Key(KeyCommand::SetRoot { .. }) => {
+        DelegationRule::Cluster => {
             let scopes = vec![Scope::AdminAll, Scope::FilesWrite];
             Some(Delegation { scopes, role: None, lifetime: Lifetime::Unlimited })
         }
-        // An archive holds a tenant's files and credentials.
-        Command::Transfer(_) => Some(administrator()),
-        // Embedding providers receive the text of files, and content rules report what it matches.
-        Command::Vectorization(_)
-        | Command::ContentRule(
-            ContentRuleCommand::Create { .. } | ContentRuleCommand::Update { .. },
-        ) => Some(Delegation::content(Scope::FilesRead)),
-        Command::Permission(PermissionCommand::TransferOwnership { .. })
-        | Command::PartialRestore(_)
-        | Command::Connector(
-            ConnectorCommand::Create { .. }
-            | ConnectorCommand::Update { .. }
-            | ConnectorCommand::SetMappings { .. },
-        ) => Some(Delegation::content(Scope::FilesWrite)),
-        Command::Compliance(ComplianceCommand::PutPolicy { terms, .. }) => {
-            terms.retention_days.map(|_| Delegation::content(Scope::FilesWrite))
+        DelegationRule::ReadContent => Some(Delegation::content(Scope::FilesRead)),
+        DelegationRule::WriteContent => Some(Delegation::content(Scope::FilesWrite)),
+        DelegationRule::NewAccount(scopes, external) => {
+            of_account(scopes, external.map_or(Lifetime::NoCredential, |_| Lifetime::Unlimited))
         }
-        _ => None,
+        DelegationRule::AccountChange(account, scopes, external) => {
+            of_account_change(tables, (tenant, account), scopes, external)?
+        }
+        DelegationRule::ApiKey(account, new) => {
+            table::get::<ServiceAccounts>(tables, &(tenant, account))?.and_then(|account| {
+                let scopes = new.scopes.unwrap_or(Scopes::ALL).capped_by(account.scopes);
+                of_account(scopes, Lifetime::Key(new.expires_at))
+            })
+        }
     })
 }
 
@@ -185,44 +158,27 @@ fn of_user_change(
     Ok((role > row.admin_role).then(administrator))
 }
 
-fn of_account(
+fn of_account_change(
     tables: &dyn Reader,
-    tenant: TenantId,
-    command: &CredentialCommand,
+    account: (TenantId, UserId),
+    scopes: Option<Scopes>,
+    external: Option<&ExternalIdentity>,
 ) -> Result<Option<Delegation>, TableError> {
-    let load = |account: &UserId| table::get::<ServiceAccounts>(tables, &(tenant, *account));
-    let (scopes, lifetime) = match command {
-        CredentialCommand::CreateServiceAccount { scopes, external, .. } => {
-            (*scopes, external.as_ref().map_or(Lifetime::NoCredential, |_| Lifetime::Unlimited))
-        }
-        CredentialCommand::UpdateServiceAccount { account, scopes, external, .. } => {
-            let Some(old) = load(account)? else { return Ok(None) };
-            let scopes = scopes.unwrap_or(old.scopes);
-            let is_new_identity = match external {
-                Some(Some(new)) => {
-                    !table::has::<CredentialsByDigest>(tables, &(new.digest(tenant),))?
-                }
-                Some(None) | None => false,
-            };
-            if !is_new_identity && old.scopes.includes(scopes) {
-                return Ok(None);
-            }
-            // All scopes count, not only the added ones: `tenant:admin` widens `files:read`.
-            (scopes, Lifetime::Unlimited)
-        }
-        CredentialCommand::CreateApiKey { account, new } => {
-            let Some(account) = load(account)? else { return Ok(None) };
-            let scopes = new.scopes.unwrap_or(Scopes::ALL).capped_by(account.scopes);
-            (scopes, Lifetime::Key(new.expires_at))
-        }
-        // An app password requires a sign-in that has its scopes.
-        CredentialCommand::CreateAppPassword { .. }
-        | CredentialCommand::DeleteServiceAccount { .. }
-        | CredentialCommand::RevokeCredential { .. }
-        | CredentialCommand::RecordCredentialUse { .. }
-        | CredentialCommand::ApplyGroupClaim { .. } => return Ok(None),
+    let Some(old) = table::get::<ServiceAccounts>(tables, &account)? else { return Ok(None) };
+    let scopes = scopes.unwrap_or(old.scopes);
+    let is_new_identity = match external {
+        Some(new) => !table::has::<CredentialsByDigest>(tables, &(new.digest(account.0),))?,
+        None => false,
     };
+    if !is_new_identity && old.scopes.includes(scopes) {
+        return Ok(None);
+    }
+    // All scopes count, not only the added ones: `tenant:admin` widens `files:read`.
+    Ok(of_account(scopes, Lifetime::Unlimited))
+}
+
+fn of_account(scopes: Scopes, lifetime: Lifetime) -> Option<Delegation> {
     // No account can have these scopes, which the command itself reports.
     let is_valid = !scopes.contains(Scope::PartnerAdmin);
-    Ok(is_valid.then(|| Delegation { scopes: scopes.iter().collect(), role: None, lifetime }))
+    is_valid.then(|| Delegation { scopes: scopes.iter().collect(), role: None, lifetime })
 }

@@ -13,6 +13,7 @@ use super::{Step, Stop};
 use crate::access;
 use crate::chain::Chain;
 use crate::command::dav::{DavCommand, PropertyPatch};
+use crate::command::partial_restore::SavedItem;
 use crate::outcome::{Answer, Invalid, Refusal};
 use crate::table;
 use crate::table::acl::Target;
@@ -96,6 +97,17 @@ pub(crate) fn copy_properties(
         Some(row) => table::put::<ItemProperties>(step.tables, &(tenant, Target::Item(to)), &row),
         None => Ok(()),
     }
+}
+
+/// Gives a restored item the properties that it has in the backup.
+pub(crate) fn restore_properties(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    saved: &SavedItem,
+    id: ItemId,
+) -> Result<(), TableError> {
+    let Some(properties) = &saved.properties else { return Ok(()) };
+    table::put::<ItemProperties>(step.tables, &(tenant, Target::Item(id)), properties)
 }
 
 fn set_properties(step: &mut Step<'_>, target: Target, patch: &PropertyPatch) -> Result<(), Stop> {

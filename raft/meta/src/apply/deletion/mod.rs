@@ -15,8 +15,7 @@ use super::people::{field, tenant};
 use super::{Step, Stop, job};
 use crate::caller::Caller;
 use crate::command::deletion::{DeletionCommand, GRACE_DAYS_DEFAULT, GRACE_DAYS_MAX};
-use crate::command::mail::MailCommand;
-use crate::command::{Command, DerivedCommand, IdentityCommand, JobCommand};
+use crate::command::{Command, TenantRule};
 use crate::outcome::{Answer, Noun, Refusal};
 use crate::query::compliance::coverage::Coverage;
 use crate::table::audit::Category;
@@ -68,23 +67,14 @@ pub(super) fn is_gone(step: &Step<'_>, tenant: TenantId) -> Result<bool, TableEr
     Ok(!table::has::<Tenants>(step.reader(), &(tenant,))? && step.level()? >= 3)
 }
 
-/// Rejects a node's late command for a deleted tenant. Listed here are the commands that create
-/// rows without first loading one of the tenant's.
+/// Rejects a node's late command for a deleted tenant.
 pub(super) fn require_tenant(step: &Step<'_>, command: &Command) -> Result<(), Stop> {
-    let tenant = match command {
-        Command::Derived(
-            DerivedCommand::Claim { tenant, .. } | DerivedCommand::Append { tenant, .. },
-        )
-        | Command::Mail(MailCommand::Enqueue { tenant, .. }) => Some(*tenant),
-        Command::Job(JobCommand::Start { tenant, .. }) => *tenant,
-        Command::Identity(IdentityCommand::AddGrant { grant, .. }) => grant.user.map(|it| it.0),
-        Command::Identity(IdentityCommand::AnswerDevice { user, .. }) => user.map(|it| it.0),
-        _ => None,
-    };
-    match tenant {
-        Some(tenant) if is_gone(step, tenant)? => Err(Refusal::NotFound(Noun::Tenant).into()),
-        _ => Ok(()),
+    if let TenantRule::Required(Some(tenant)) = command.spec().tenant
+        && is_gone(step, tenant)?
+    {
+        return Err(Refusal::NotFound(Noun::Tenant).into());
     }
+    Ok(())
 }
 
 fn new_deletion(name: &str, partner: PartnerId, now: Timestamp) -> TenantDeletion {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use node_base::{FileId, FolderId, Name, Permission};
 
 use super::commit::{bytes, current};
+use super::hooks;
 use super::place::{
     bottom, change, folder_of, list, list_new, live, name as named, new_item, parent_of, policy,
     record, require_free, require_room, save, target, text as id_text,
@@ -85,7 +86,7 @@ pub(crate) fn attach(
     let mut row = new_item(step, &transfer.target, transfer.name.clone(), Body::Folder)?;
     save(step, tenant, copy, &mut row)?;
     list(step, tenant, copy, &row, policy(&transfer.target))?;
-    crate::apply::dav::copy_properties(step, tenant, source, copy)?;
+    hooks::declared(|it| it.on_copy).try_for_each(|run| run(step, tenant, source, copy))?;
     conclude(step, source, (copy, &row), Delta { folders: sum.folders + 1, ..sum })
 }
 
@@ -167,7 +168,7 @@ impl<'a> Copying<'a> {
         }
         save(step, tenant, copy, &mut item)?;
         list_new(step, tenant, copy, &item, policy(self.folder))?;
-        crate::apply::dav::copy_properties(step, tenant, id, copy)?;
+        hooks::declared(|it| it.on_copy).try_for_each(|run| run(step, tenant, id, copy))?;
         Ok((copy, item))
     }
 

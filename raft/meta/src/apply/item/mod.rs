@@ -6,6 +6,7 @@ pub(crate) mod commit;
 pub(crate) mod copy;
 pub(crate) mod create;
 mod depth;
+pub(crate) mod hooks;
 pub(crate) mod index;
 pub(crate) mod place;
 pub(crate) mod purge;

@@ -11,7 +11,7 @@ use super::place::{
     record_change, require_free, require_room, save, target, touch, undiscard, unlist,
 };
 use super::subtree::{Descendants, too_many};
-use super::{trash, version};
+use super::{hooks, trash, version};
 use crate::access;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, feed, lock, permission};
@@ -260,7 +260,7 @@ impl<'a> Moving<'a> {
         Ok(())
     }
 
-    /// Changes the share of the item, its ACL and its conflicts.
+    /// Changes the share of the item and its ACL, and runs the tables' hooks.
     fn take(&mut self, step: &mut Step<'_>, id: ItemId, item: &mut Item) -> Result<(), Stop> {
         let (from, to) = self.shares();
         if item.has_own_entries || !item.inherits {
@@ -279,28 +279,7 @@ impl<'a> Moving<'a> {
             ItemId::File(_) => sum.files += 1,
             ItemId::Folder(_) => sum.folders += 1,
         }
-        self.take_conflicts(step, id)
-    }
-
-    /// Conflicts follow their item, since the old share may be deleted before they are resolved.
-    fn take_conflicts(&mut self, step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
-        let (tenant, (from, to)) = (self.tenant, self.shares());
-        let keys = table::some::<ItemConflicts>(step.reader(), &(tenant, id), CHUNKS_MAX + 1)?;
-        for (_, _, conflict) in keys {
-            let row = table::get::<Conflicts>(step.reader(), &(tenant, conflict))?;
-            let mut row = row.ok_or(TableError::Invariant("an item's conflict is not there"))?;
-            row.share = to;
-            self.count(1)?;
-            if let Some(version) = &row.content {
-                self.take_content(version.content.clone())?;
-                let sum = self.sums.entry(row.user).or_default();
-                sum.bytes = sum.bytes.saturating_add(bytes(version.size));
-            }
-            table::put::<Conflicts>(step.tables, &(tenant, conflict), &row)?;
-            table::delete::<ShareConflicts>(step.tables, &(tenant, from, conflict))?;
-            table::put::<ShareConflicts>(step.tables, &(tenant, to, conflict), &())?;
-        }
-        Ok(())
+        hooks::declared(|it| it.on_move).try_for_each(|run| run(step, self, id))
     }
 
     fn all_versions(&mut self, step: &mut Step<'_>, id: ItemId, item: &Item) -> Result<(), Stop> {
@@ -345,4 +324,29 @@ impl<'a> Moving<'a> {
         }
         Ok(())
     }
+}
+
+/// Conflicts follow their item, since the old share may be deleted before they are resolved.
+pub(crate) fn move_conflicts(
+    step: &mut Step<'_>,
+    moving: &mut Moving<'_>,
+    id: ItemId,
+) -> Result<(), Stop> {
+    let (tenant, (from, to)) = (moving.tenant, moving.shares());
+    let keys = table::some::<ItemConflicts>(step.reader(), &(tenant, id), CHUNKS_MAX + 1)?;
+    for (_, _, conflict) in keys {
+        let row = table::get::<Conflicts>(step.reader(), &(tenant, conflict))?;
+        let mut row = row.ok_or(TableError::Invariant("an item's conflict is not there"))?;
+        row.share = to;
+        moving.count(1)?;
+        if let Some(version) = &row.content {
+            moving.take_content(version.content.clone())?;
+            let sum = moving.sums.entry(row.user).or_default();
+            sum.bytes = sum.bytes.saturating_add(bytes(version.size));
+        }
+        table::put::<Conflicts>(step.tables, &(tenant, conflict), &row)?;
+        table::delete::<ShareConflicts>(step.tables, &(tenant, from, conflict))?;
+        table::put::<ShareConflicts>(step.tables, &(tenant, to, conflict), &())?;
+    }
+    Ok(())
 }

@@ -4,7 +4,7 @@ use node_base::{FileId, Name, ShareId, TenantId, UploadId, limits};
 
 use super::commit::{bytes, current};
 use super::place::{change, holder, list_new, parent_of, policy, record, require_room};
-use super::{depth, index, version};
+use super::{depth, hooks, index, version};
 use crate::apply::permission::restored;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, feed};
@@ -14,9 +14,7 @@ use crate::command::partial_restore::{SavedItem, SavedVersion};
 use crate::outcome::{Invalid, Noun, Refusal};
 use crate::query::partial_restore::name_marks;
 use crate::table;
-use crate::table::acl::Target;
 use crate::table::change::ChangeKind;
-use crate::table::dav::ItemProperties;
 use crate::table::item::{
     Body, ChunkRef, Content, Item, ItemId, ItemState, Items, Manifest, ManifestPage, ManifestPages,
     Manifests, Version, Versions,
@@ -56,9 +54,7 @@ pub(crate) fn create(
     index::insert(step, tenant, id, &item)?;
     list_new(step, tenant, id, &item, policy(&chain))?;
     quota::charge(step, tenant, share, item.owner, delta)?;
-    if let Some(properties) = &saved.properties {
-        table::put::<ItemProperties>(step.tables, &(tenant, Target::Item(id)), properties)?;
-    }
+    hooks::declared(|it| it.on_restore).try_for_each(|run| run(step, tenant, saved, id))?;
     let created = change(id, &item, ChangeKind::Created);
     chain.items.insert(0, (id, item));
     let issue = restored::store(step, tenant, &chain, &saved.entries, saved.inherited.as_deref())?;

@@ -28,11 +28,6 @@ pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, Tabl
     crate::staging::read(tables, |tables| compare(tables, tenant))
 }
 
-/// Recounts a [hidden](crate::hidden) tenant, which [`recount`] skips as incomplete.
-pub fn recount_hidden(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
-    compare(crate::hidden::unfiltered(tables), tenant)
-}
-
 fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
     let mut books = Books::default();
     bytes::manifests(tables, tenant, &mut books)?;
