@@ -1,6 +1,7 @@
 //! Handlers for connectors. Each kind has its own routes, which share the code in this file.
 
 mod fields;
+mod handlers;
 mod mappings;
 mod reach;
 mod run_details;
