@@ -3,138 +3,192 @@
 //! It stands in the data directory, so that who may open it is for the operating system to say; no
 //! token is asked for. Requests and answers are JSON, refusals those of the public API.
 //!
-//! | call | body | answer |
-//! |---|---|---|
-//! | `GET /status` | | [`Status`] |
-//! | `POST /token` | [`TokenOrder`] | [`Token`] |
-//! | `GET /users` | `?tenant=` | `{users: [`[`Person`]`]}` |
-//! | `POST /users` | [`NewPerson`] | [`MadePerson`] |
-//! | `POST /users/passwd` | [`NewPassword`] | [`SetPassword`] |
-//! | `POST /users/reset-second-factor` | `{user, tenant}` | [`Person`] |
-//! | `POST /users/role` | [`NewRole`] | [`Person`] |
-//! | `POST /users/link` | user, tenant, link | [`AccountLink`] |
-//! | `POST /users/link-all` | tenant, link | [`LinkedAccounts`] |
-//! | `POST /identity/check` | an identity at a provider | findings about its user and role |
-//! | `GET /tenants` | | `{tenants: [`[`TenantLine`]`]}` |
-//! | `POST /tenants` | [`NewTenant`] | [`Made`] |
-//! | `GET /tenants/deletions` | | [`TenantDeletionList`] |
-//! | `POST /tenants/deletions` | tenant, and a request unless it cancels | [`Made`] |
-//! | `POST /tenants/status` | `{tenant, is_active}` | [`Made`] |
-//! | `POST /tenant-exports`, `/tenant-imports` | as in the public API | [`TenantTransfer`] |
-//! | `GET /tenant-transfers` | | [`TenantTransferList`] |
-//! | `GET`, `DELETE /tenant-transfers/{id}` | | [`TenantTransfer`] |
-//! | `GET /partners` | | `{partners: [`[`PartnerLine`]`]}` |
-//! | `POST /partners` | [`NewPartner`] | [`Made`] |
-//! | `POST /cluster/join-token` | [`TokenWish`] | [`JoinToken`] |
-//! | `POST /cluster/seat` | [`SeatOrder`] | the same |
-//! | `POST /cluster/repair-rate` | [`RepairOrder`] | the same |
-//! | `POST /cluster/resume` | `{integrations: […]}` | [`PausedIntegrations`] |
-//! | `POST /quotas/show` | kind, name, tenant | [`QuotaList`] |
-//! | `POST /quotas/set`, `/quotas/remove` | a target, and a limit to set | [`QuotaLine`] |
-//! | `POST /scrub` | [`ScrubOrder`] | [`ScrubStep`]; asked again until nothing is left |
-//! | `POST /backup/hold` | [`HoldOrder`] | [`Held`] |
-//! | `POST /backup/keys` | [`KeysWanted`] | [`BackupKeys`], or `null` without encryption |
-//! | `GET /backup/tables` | | bytes, see `raft`'s copy of the tables |
-//! | `POST /backup/chunks` | [`ChunksWanted`] | bytes: length, chunk, length, chunk… |
-//! | `/backups…` | as `/api/v1/cluster/backups…` | the same |
-//! | `GET /encryption` | | [`EncryptionStatus`] |
-//! | `POST /encryption/check` | `{all_nodes}` | [`KeyCheck`] |
-//! | `POST /encryption/enable`, `…/rotate-root`, `…/rewrap` | `{recovery_key}` | `null` |
-//! | `POST /encryption/rotate` | `{tenant}` | `null` |
-//! | `POST /keys/rotate` | `?withdraw=` | [`Made`]: signs by a new key from now on; `true` ends |
-//! | | | all tokens of the old ones |
+//! [`endpoints`] declares every request. All of them run with the authority of the operator.
 //!
 //! A tenant or partner is named by its id or its name; the tenant made at the first start is taken
 //! where none is named. A user is named by the e-mail address or the id.
 
 mod account_links;
 mod backup;
-pub(crate) mod backup_restores;
-pub(crate) mod backup_schedule;
-pub(crate) mod cluster;
-pub(crate) mod deletion;
-pub mod health;
+mod cluster;
+mod deletion;
+pub mod endpoints;
 mod identity;
 mod keys;
 mod order;
 mod people;
 mod quota;
-pub(crate) mod resume;
 mod scrub;
-pub(crate) mod status;
-pub(crate) mod transfers;
+mod transfers;
 
+use api_http::error::ApiError;
+use api_http::extract::JsonBody;
 use api_http::layer;
 use api_http::request::AdminCall;
+use api_ops::Authority::Operator;
+use api_ops::meta::command::backup::{CancelRun, RemoveSchedule, SetPaused};
+use axum::extract::{Path, State};
+use axum::handler::Handler;
 use axum::middleware::from_fn_with_state;
-use axum::routing::{get, post};
+use axum::routing::on;
 use axum::{Extension, Router};
 
+use self::endpoints::{Endpoint, Input};
+use crate::admin::{backup_restores, backup_schedule, resume, status};
 use crate::state::ApiState;
 
+pub use account_links::{LinkAllRequest, LinkRequest};
 pub use api_ops::meta::table::restore::Integration;
-pub use api_types::v1::account_links::{AccountLink, LinkedAccounts};
+pub use api_types::v1::account_links::{AccountLink, LinkAccount, LinkAccounts, LinkedAccounts};
 pub use api_types::v1::backup_restores::{
-    BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
+    BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
+    StartBackupRestore,
 };
 pub use api_types::v1::backups::{
-    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus,
+    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, BackupVerification,
+    PatchBackupSchedule, RecoveryKeyText, StartBackupRun,
 };
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
 pub use api_types::v1::jobs::JobStatus;
-pub use api_types::v1::restore::PausedIntegrations;
+pub use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 pub use api_types::v1::tenant_deletions::{
-    TenantDeletion, TenantDeletionList, TenantDeletionState,
+    DeleteTenant, TenantDeletion, TenantDeletionList, TenantDeletionState,
 };
-pub use api_types::v1::transfers::{TenantTransfer, TenantTransferList, TransferDirection};
+pub use api_types::v1::transfers::{
+    StartTenantExport, StartTenantImport, TenantTransfer, TenantTransferList, TransferDirection,
+};
+pub use api_types::v1::users::AdminRole;
 pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
-pub use cluster::{ClusterLine, JoinToken, NodeLine, RepairOrder, SeatOrder, TokenWish};
-pub use keys::KeyCheck;
-pub use order::{Token, TokenOrder};
+pub use cluster::{JoinToken, RepairOrder, SeatOrder, TokenWish};
+pub use deletion::DeletionChange;
+pub use keys::{KeyCheck, KeyRequest};
+pub use order::{Rotation, Token, TokenOrder};
 pub use people::{
-    Made, MadePerson, NewPartner, NewPassword, NewPerson, NewRole, NewTenant, PartnerLine,
-    Partners, Person, SetPassword, TenantLine, Tenants, Users,
+    InTenant, Made, MadePerson, NamedUser, NewPartner, NewPassword, NewPerson, NewRole, NewTenant,
+    PartnerLine, Partners, Person, SetPassword, TenantLine, Tenants, Users,
 };
-pub use quota::{QuotaLine, QuotaList};
+pub use quota::{QuotaLine, QuotaList, QuotaSelector, SetQuota};
 pub use scrub::{ScrubOrder, ScrubStep};
-pub use status::{DriveLine, JobTotals, LoopLine, Member, Status};
+pub use transfers::NewStatus;
+
+pub use crate::admin::cluster::{ClusterLine, NodeLine};
+pub use crate::admin::health;
+pub use crate::admin::status::{DriveLine, JobTotals, LoopLine, Member, Status};
 
 /// The routes of the private socket; binding it is the binary's.
 pub fn router(state: ApiState) -> Router {
     Router::new()
-        .route("/status", get(status::status))
-        .route("/token", post(order::token))
-        .route("/users", get(people::list_users).post(people::add_user))
-        .route("/users/passwd", post(people::set_password))
-        .route("/users/reset-second-factor", post(people::reset_second_factor))
-        .route("/users/role", post(people::set_role))
-        .route("/users/link", post(account_links::link))
-        .route("/users/link-all", post(account_links::link_all))
-        .route("/identity/check", post(identity::check_account))
-        .route("/tenants", get(people::list_tenants).post(people::add_tenant))
-        .route("/tenants/deletions", get(deletion::list).post(deletion::change))
-        .route("/partners", get(people::list_partners).post(people::add_partner))
-        .route("/cluster/join-token", post(cluster::join_token))
-        .route("/cluster/seat", post(cluster::set_seat))
-        .route("/cluster/repair-rate", post(cluster::set_repair_rate))
-        .route("/cluster/resume", post(resume::resume))
-        .route("/quotas/show", post(quota::show))
-        .route("/quotas/set", post(quota::set))
-        .route("/quotas/remove", post(quota::remove))
-        .route("/scrub", post(scrub::scrub))
-        .route("/backups/entries", post(backup_restores::browse))
-        .route("/backups/restores", post(backup_restores::start))
-        .route("/backups/restores/{id}", get(backup_restores::get))
-        .route("/backup/hold", post(backup::hold))
-        .route("/backup/keys", post(backup::keys))
-        .route("/backup/tables", get(backup::tables))
-        .route("/backup/chunks", post(backup::chunks))
-        .route("/keys/rotate", post(order::rotate))
-        .merge(keys::routes())
-        .merge(backup_schedule::routes())
-        .merge(transfers::routes())
+        .merge(directory_routes().0)
+        .merge(tenant_routes().0)
+        .merge(cluster_routes().0)
+        .merge(backup_routes().0)
         .layer(from_fn_with_state(layer::LayerState::json(&state), layer::around))
         .layer(Extension(AdminCall))
         .with_state(state)
+}
+
+/// A router that accepts a handler only if it has the types of its endpoint.
+struct Routes(Router<ApiState>);
+
+impl Routes {
+    fn serve<I: Input, O, H, F, T: 'static>(self, endpoint: Endpoint<I, O>, handler: H) -> Self
+    where
+        H: FnOnce(State<ApiState>, I) -> F + Handler<T, ApiState>,
+        F: Future<Output = Result<O, ApiError>>,
+    {
+        Self(self.0.route(endpoint.path(), on(endpoint.method_filter(), handler)))
+    }
+}
+
+fn directory_routes() -> Routes {
+    Routes(Router::new())
+        .serve(endpoints::CREATE_TOKEN, order::token)
+        .serve(endpoints::ROTATE_SIGNING_KEY, order::rotate)
+        .serve(endpoints::LIST_USERS, people::list_users)
+        .serve(endpoints::ADD_USER, people::add_user)
+        .serve(endpoints::SET_PASSWORD, people::set_password)
+        .serve(endpoints::RESET_SECOND_FACTOR, people::reset_second_factor)
+        .serve(endpoints::SET_ROLE, people::set_role)
+        .serve(endpoints::LINK_ACCOUNT, account_links::link)
+        .serve(endpoints::LINK_ALL_ACCOUNTS, account_links::link_all)
+        .serve(endpoints::CHECK_IDENTITY, identity::check_account)
+        .serve(endpoints::LIST_PARTNERS, people::list_partners)
+        .serve(endpoints::ADD_PARTNER, people::add_partner)
+        .serve(endpoints::SHOW_QUOTAS, quota::show)
+        .serve(endpoints::SET_QUOTA, quota::set)
+        .serve(endpoints::REMOVE_QUOTA, quota::remove)
+}
+
+fn tenant_routes() -> Routes {
+    Routes(Router::new())
+        .serve(endpoints::LIST_TENANTS, people::list_tenants)
+        .serve(endpoints::ADD_TENANT, people::add_tenant)
+        .serve(endpoints::SET_TENANT_STATUS, transfers::set_status)
+        .serve(endpoints::LIST_DELETIONS, deletion::list)
+        .serve(endpoints::CHANGE_DELETION, deletion::change)
+        .serve(endpoints::EXPORT_TENANT, transfers::export)
+        .serve(endpoints::IMPORT_TENANT, transfers::import)
+        .serve(endpoints::LIST_TRANSFERS, transfers::list)
+        .serve(endpoints::GET_TRANSFER, transfers::show)
+        .serve(endpoints::CANCEL_TRANSFER, transfers::cancel)
+}
+
+fn cluster_routes() -> Routes {
+    Routes(Router::new())
+        .serve(endpoints::STATUS, |State(state), ()| async move { status::status(&state).await })
+        .serve(endpoints::CREATE_JOIN_TOKEN, cluster::join_token)
+        .serve(endpoints::SET_SEAT, cluster::set_seat)
+        .serve(endpoints::SET_REPAIR_RATE, cluster::set_repair_rate)
+        .serve(endpoints::RESUME, |State(state), JsonBody(body)| async move {
+            resume::resume_as(&state, Operator, &body).await
+        })
+        .serve(endpoints::SCRUB, scrub::scrub)
+        .serve(endpoints::ENCRYPTION_STATUS, keys::status)
+        .serve(endpoints::CHECK_KEYS, keys::check)
+        .serve(endpoints::ENABLE_ENCRYPTION, keys::enable)
+        .serve(endpoints::ROTATE_TENANT_KEYS, keys::rotate)
+        .serve(endpoints::ROTATE_ROOT_KEY, keys::rotate_root)
+        .serve(endpoints::REWRAP_ROOT_KEY, keys::rewrap)
+}
+
+fn backup_routes() -> Routes {
+    Routes(Router::new())
+        .serve(endpoints::BACKUP_HOLD, backup::hold)
+        .serve(endpoints::BACKUP_KEYS, backup::keys)
+        .serve(endpoints::BACKUP_TABLES, backup::tables)
+        .serve(endpoints::BACKUP_CHUNKS, backup::chunks)
+        .serve(endpoints::BACKUP_STATUS, |State(state), ()| {
+            backup_schedule::status(state, Operator)
+        })
+        .serve(endpoints::SET_SCHEDULE, |State(state), JsonBody(body)| {
+            backup_schedule::set(state, Operator, body)
+        })
+        .serve(
+            endpoints::PAUSE_SCHEDULE,
+            |State(state), JsonBody(PatchBackupSchedule { paused })| {
+                backup_schedule::change(state, Operator, SetPaused { is_paused: paused })
+            },
+        )
+        .serve(endpoints::REMOVE_SCHEDULE, |State(state), ()| {
+            backup_schedule::change(state, Operator, RemoveSchedule {})
+        })
+        .serve(endpoints::START_BACKUP_RUN, |State(state), JsonBody(body)| {
+            backup_schedule::start(state, Operator, body)
+        })
+        .serve(endpoints::CANCEL_BACKUP_RUN, |State(state), ()| {
+            backup_schedule::change(state, Operator, CancelRun {})
+        })
+        .serve(endpoints::LIST_BACKUPS, |State(state), ()| {
+            backup_schedule::snapshots(state, Operator)
+        })
+        .serve(endpoints::BROWSE_BACKUP, |State(state), JsonBody(body)| async move {
+            backup_restores::browse_as(&state, Operator, body).await
+        })
+        .serve(endpoints::START_RESTORE, |State(state), JsonBody(body)| async move {
+            backup_restores::start_as(&state, Operator, body).await
+        })
+        .serve(endpoints::GET_RESTORE, |State(state), Path(id)| async move {
+            backup_restores::get_as(&state, Operator, &id).await
+        })
 }

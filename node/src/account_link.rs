@@ -1,8 +1,9 @@
 //! The command that links existing accounts to an identity provider.
 
 use clap::Args;
-use node_assembly::socket::{AccountLink, LinkedAccounts};
-use serde_json::json;
+use node_assembly::socket::{
+    LinkAccount, LinkAccounts, LinkAllRequest, LinkRequest, LinkedAccounts, endpoints,
+};
 
 use crate::outcome::Failure;
 use crate::output::{print_json, print_line};
@@ -41,9 +42,10 @@ struct BulkArgs {
 
 pub(crate) fn link(args: &LinkArgs, tenant: Option<&str>, at: &At) -> Result<(), Failure> {
     let Some(email) = &args.email else { return link_all(args, tenant, at) };
-    let link = (!args.cancel).then(|| json!({ "issuer": args.issuer, "subject": args.subject }));
-    let request = json!({ "tenant": tenant, "user": email, "link": link });
-    let link: AccountLink = at.ask("POST", "/users/link", Some(request))?;
+    let link = (!args.cancel)
+        .then(|| LinkAccount { issuer: args.issuer.clone(), subject: args.subject.clone() });
+    let request = LinkRequest { tenant: tenant.map(str::to_owned), user: email.clone(), link };
+    let link = at.ask(endpoints::LINK_ACCOUNT, &request)?;
     if at.json {
         return print_json(&link);
     }
@@ -56,9 +58,9 @@ pub(crate) fn link(args: &LinkArgs, tenant: Option<&str>, at: &At) -> Result<(),
 
 fn link_all(args: &LinkArgs, tenant: Option<&str>, at: &At) -> Result<(), Failure> {
     let BulkArgs { relink, dry_run, .. } = args.bulk;
-    let link = json!({ "issuer": args.issuer, "relink": relink, "dry_run": dry_run });
-    let request = json!({ "tenant": tenant, "link": link });
-    let result: LinkedAccounts = at.ask("POST", "/users/link-all", Some(request))?;
+    let link = LinkAccounts { issuer: args.issuer.clone(), relink, dry_run };
+    let request = LinkAllRequest { tenant: tenant.map(str::to_owned), link };
+    let result = at.ask(endpoints::LINK_ALL_ACCOUNTS, &request)?;
     if at.json {
         return print_json(&result);
     }

@@ -9,7 +9,7 @@ use node_assembly::backup::{
     self, BackupError, EncryptedBackup, Needed, Repository, RepositoryError, RepositoryKey,
     SnapshotWriter, Target, Writing, parse_chunks,
 };
-use node_assembly::socket::{BackupKeys, Held};
+use node_assembly::socket::{BackupKeys, ChunksWanted, HoldOrder, KeysWanted, endpoints};
 use node_base::Duration;
 use node_base::crypto::{KeyFingerprint, SecretKey};
 use node_os::RealWorld;
@@ -130,7 +130,7 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
         }
         if report.lost_chunks == 0 {
             // The backup itself is complete even if the node cannot record it.
-            if let Err(failure) = order.at.ask_now::<()>("POST", "/backup/done", None).await {
+            if let Err(failure) = order.at.ask_now(endpoints::BACKUP_DONE, &()).await {
                 warn(&format!("cannot record the backup's time: {}", failure.message()));
             }
             return Ok(());
@@ -187,8 +187,8 @@ struct Making<'a> {
 impl Making<'_> {
     /// Returns `None` if the cluster is not encrypted.
     async fn keys(&self, fingerprints: &[KeyFingerprint]) -> Result<Option<BackupKeys>, Failure> {
-        let body = json!({ "fingerprints": fingerprints });
-        match self.order.at.ask_now("POST", "/backup/keys", Some(body)).await {
+        let body = KeysWanted { fingerprints: fingerprints.to_vec() };
+        match self.order.at.ask_now(endpoints::BACKUP_KEYS, &body).await {
             // The node runs a release without encryption.
             Err(failure) if failure.is_not_found() => Ok(None),
             keys => keys,
@@ -237,7 +237,7 @@ impl Making<'_> {
         let failed = |error| repository_failure(&error);
         self.hold(HELD_SECONDS).await?;
         let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
-        let download = self.order.at.download("/backup/tables", sender);
+        let download = self.order.at.download(endpoints::BACKUP_TABLES, sender);
         let store = async {
             while let Some(bytes) = receiver.recv().await {
                 self.keep_holding().await?;
@@ -280,7 +280,7 @@ impl Making<'_> {
         }
         self.hold(HELD_SECONDS).await?;
         let mut tables = |bytes: &[u8]| writing.tables(bytes).map_err(failed);
-        self.order.at.stream("GET", "/backup/tables", None, &mut tables).await?;
+        self.order.at.stream(endpoints::BACKUP_TABLES, &(), &mut tables).await?;
         let mut wanted = writing.tables_done().map_err(failed)?;
         let all = wanted.iter().map(|chunk| u64::from(chunk.size)).sum();
         let mut progress = Progress::new(&self.world, "copied", all);
@@ -298,8 +298,8 @@ impl Making<'_> {
 
     /// Begins to hold, or goes on.
     async fn hold(&mut self, seconds: u32) -> Result<(), Failure> {
-        let body = json!({ "hold": self.hold, "seconds": seconds });
-        let held: Held = self.order.at.ask_now("POST", "/backup/hold", Some(body)).await?;
+        let body = HoldOrder { hold: self.hold, seconds };
+        let held = self.order.at.ask_now(endpoints::BACKUP_HOLD, &body).await?;
         self.hold = Some(held.hold);
         self.renewed = self.world.now();
         Ok(())
@@ -334,7 +334,7 @@ impl Making<'_> {
     async fn fetch(&self, group: &[Needed]) -> Result<Bytes, Failure> {
         let Some(first) = group.first() else { return Ok(Bytes::new()) };
         let hashes: Vec<String> = group.iter().map(|chunk| chunk.hash.to_string()).collect();
-        let body = json!({ "tenant": first.tenant.to_string(), "hashes": hashes });
+        let body = ChunksWanted { tenant: first.tenant.to_string(), hashes };
         let mut tries = TRIES;
         loop {
             let mut answer = Vec::new();
@@ -343,7 +343,7 @@ impl Making<'_> {
                 Ok(())
             };
             let at = &self.order.at;
-            match at.stream("POST", "/backup/chunks", Some(body.clone()), &mut take).await {
+            match at.stream(endpoints::BACKUP_CHUNKS, &body, &mut take).await {
                 Ok(()) => return Ok(Bytes::from(answer)),
                 Err(failure) if failure.is_passing() && tries > 0 => tries -= 1,
                 Err(failure) => return Err(failure),

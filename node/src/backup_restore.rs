@@ -2,11 +2,11 @@
 
 use clap::Args;
 use node_assembly::socket::{
-    BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind, JobStatus,
+    BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
+    JobStatus, StartBackupRestore, endpoints,
 };
 use node_base::{Duration, limits};
 use node_os::RealWorld;
-use serde_json::{Value, json};
 
 use crate::cluster::runtime;
 use crate::outcome::{Exit, Failure};
@@ -36,18 +36,23 @@ pub(crate) struct LocationArgs {
 }
 
 impl LocationArgs {
-    fn body(&self) -> Value {
-        let Self { share, path, tenant, backup, .. } = self;
-        json!({ "share": share, "path": path, "tenant": tenant, "backup": backup })
+    fn query(&self) -> BackupEntriesQuery {
+        BackupEntriesQuery {
+            backup: self.backup,
+            tenant: self.tenant.clone(),
+            share: self.share.clone(),
+            path: self.path.clone(),
+            limit: Some(limits::PAGE_MAX),
+            offset: None,
+        }
     }
 }
 
 pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
-    let (mut body, mut list) = (args.body(), BackupEntryList { entries: Vec::new(), total: 1 });
-    body["limit"] = limits::PAGE_MAX.into();
+    let (mut body, mut list) = (args.query(), BackupEntryList { entries: Vec::new(), total: 1 });
     while (list.entries.len() as u64) < list.total {
-        body["offset"] = list.entries.len().into();
-        let page: BackupEntryList = args.at.ask("POST", "/backups/entries", Some(body.clone()))?;
+        body.offset = Some(list.entries.len() as u32);
+        let page = args.at.ask(endpoints::BROWSE_BACKUP, &body)?;
         list.entries.extend(page.entries);
         list.total = page.total;
     }
@@ -68,7 +73,10 @@ pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
 
 pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
     let at = &args.at;
-    let restore = follow(at, at.ask("POST", "/backups/restores", Some(args.body()))?)?;
+    let BackupEntriesQuery { backup, tenant, share, path, .. } = args.query();
+    let share = share.expect("clap requires a share for a restore");
+    let request = StartBackupRestore { backup, tenant, share, path };
+    let restore = follow(at, at.ask(endpoints::START_RESTORE, &request)?)?;
     if at.json {
         print_json(&restore)?;
     } else {
@@ -87,7 +95,7 @@ pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
 
 /// Shows a restore's progress until it ends.
 fn follow(at: &At, mut restore: BackupRestore) -> Result<BackupRestore, Failure> {
-    let (runtime, path) = (runtime()?, format!("/backups/restores/{}", restore.job.id));
+    let (runtime, job) = (runtime()?, restore.job.id.clone());
     block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         let mut progress = Progress::counting(&world, "restored", 0);
@@ -99,7 +107,7 @@ fn follow(at: &At, mut restore: BackupRestore) -> Result<BackupRestore, Failure>
                 shown = Some(error);
             }
             world.sleep(POLL).await;
-            match at.ask_now("GET", &path, None).await {
+            match at.ask_now(endpoints::GET_RESTORE, &job).await {
                 Ok(now) => (restore, failures) = (now, 0),
                 Err(error) if error.is_passing() && failures < POLL_FAILURES_MAX => failures += 1,
                 Err(error) => return Err(error.hint("the restore continues; the console shows it")),

@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use node_assembly::socket::{
-    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, JobStatus,
+    BackupRun, BackupRunKind, BackupSchedule, BackupStatus, BackupVerification, JobStatus,
+    PatchBackupSchedule, RecoveryKeyText, StartBackupRun, endpoints,
 };
 use node_base::{Duration, Timestamp};
 use node_os::RealWorld;
-use serde_json::{Value, json};
 
 use crate::backup_restore::{self, LocationArgs};
 use crate::backup_target::S3Args;
-use crate::cluster::runtime;
+use crate::cluster::{Rate, runtime};
 use crate::outcome::{Exit, Failure};
 use crate::output::{
     count, json_name, note, print_json, print_line, print_lines, print_rows, size, table, time,
@@ -145,7 +145,7 @@ pub(crate) struct ScheduleArgs {
     recovery_key_file: Option<PathBuf>,
     /// Time between backups, such as 6h or 7d [default: 1d]
     #[arg(long, value_name = "DURATION", value_parser = minutes)]
-    every: Option<u64>,
+    every: Option<u32>,
     /// Time of day, in UTC [default: 02:00]
     #[arg(long = "at", value_name = "HH:MM")]
     time_of_day: Option<String>,
@@ -163,67 +163,67 @@ pub(crate) struct ScheduleArgs {
     keep_monthly: Option<u32>,
     /// Bandwidth limit per second, such as 50MiB, or `none` [default: none]
     #[arg(long, value_name = "SIZE", value_parser = rate)]
-    rate: Option<Value>,
+    rate: Option<Rate>,
     /// How much stored content each backup reads back and checks [default: rolling]
-    #[arg(long, value_name = "MODE", value_parser = ["none", "rolling", "full"])]
-    verify: Option<String>,
+    #[arg(long, value_name = "MODE")]
+    #[arg(value_parser = input::variant_parser::<BackupVerification>(&["none", "rolling", "full"]))]
+    verify: Option<BackupVerification>,
     #[command(flatten)]
     s3: S3Args,
     #[command(flatten)]
     at: At,
 }
 
-fn minutes(text: &str) -> Result<u64, String> {
+fn minutes(text: &str) -> Result<u32, String> {
     let seconds = input::duration(text)?;
-    let minutes = seconds.is_multiple_of(60).then_some(seconds / 60);
+    let minutes = u32::try_from(seconds / 60).ok().filter(|_| seconds.is_multiple_of(60));
     minutes.ok_or_else(|| "expected minutes, hours or days, such as 30m, 6h or 7d".to_owned())
 }
 
-fn rate(text: &str) -> Result<Value, String> {
-    if text == "none" { Ok(Value::Null) } else { input::bytes(text).map(Value::from) }
+fn rate(text: &str) -> Result<Rate, String> {
+    if text == "none" { Ok(Rate(None)) } else { input::bytes(text).map(Some).map(Rate) }
 }
 
 fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
-    let send = |at: &At, method, path, body| show(at, &at.ask(method, path, body)?);
-    let pause = |at, paused: bool| {
-        send(at, "PATCH", "/backups/schedule", Some(json!({ "paused": paused })))
+    let pause = |at: &At, paused| {
+        show(at, &at.ask(endpoints::PAUSE_SCHEDULE, &PatchBackupSchedule { paused })?)
     };
     match command {
         ScheduleCommand::Schedule(args) => {
-            send(&args.at, "PUT", "/backups/schedule", Some(schedule(args)?))
+            show(&args.at, &args.at.ask(endpoints::SET_SCHEDULE, &schedule(args)?)?)
         }
         ScheduleCommand::Status(WaitArgs { wait, at }) => {
-            let status: BackupStatus = at.ask("GET", "/backups", None)?;
+            let status = at.ask(endpoints::BACKUP_STATUS, &())?;
             let Some(run) = status.runs.first().filter(|_| *wait) else { return show(at, &status) };
             let run = follow(at, run.clone())?;
-            send(at, "GET", "/backups", None)?;
+            show(at, &at.ask(endpoints::BACKUP_STATUS, &())?)?;
             check(&run)
         }
         ScheduleCommand::Browse(args) => backup_restore::browse(args),
         ScheduleCommand::Restore(args) => backup_restore::restore(args),
         ScheduleCommand::List(at) => list(at),
-        ScheduleCommand::Run(args) => start(args, json!({ "kind": "backup" })),
-        ScheduleCommand::Verify { backup, args } => {
-            start(args, json!({ "kind": "verify", "backup": backup }))
+        ScheduleCommand::Run(args) => {
+            start(args, &StartBackupRun { kind: BackupRunKind::Backup, backup: None })
         }
-        ScheduleCommand::Cancel(at) => send(at, "POST", "/backups/cancel", None),
+        ScheduleCommand::Verify { backup, args } => {
+            start(args, &StartBackupRun { kind: BackupRunKind::Verify, backup: *backup })
+        }
+        ScheduleCommand::Cancel(at) => show(at, &at.ask(endpoints::CANCEL_BACKUP_RUN, &())?),
         ScheduleCommand::Pause(at) => pause(at, true),
         ScheduleCommand::Resume(at) => pause(at, false),
-        ScheduleCommand::Unschedule(at) => send(at, "DELETE", "/backups/schedule", None),
+        ScheduleCommand::Unschedule(at) => show(at, &at.ask(endpoints::REMOVE_SCHEDULE, &())?),
     }
 }
 
 /// Returns the saved schedule with the options applied.
-fn schedule(args: &ScheduleArgs) -> Result<Value, Failure> {
-    let status: BackupStatus = args.at.ask("GET", "/backups", None)?;
-    let mut body = json!(status.schedule);
-    match &args.to {
-        Some(location) => body["target"] = json!(args.s3.target(location)?),
-        None if body.is_null() || args.s3 != S3Args::default() => {
-            return Err(Failure::new(Exit::Usage, "give the backup location with --to"));
-        }
-        None => {}
-    }
+fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
+    let status = args.at.ask(endpoints::BACKUP_STATUS, &())?;
+    let old = status.schedule.as_ref();
+    let target = match (&args.to, old) {
+        (Some(location), _) => args.s3.target(location)?,
+        (None, Some(old)) if args.s3 == S3Args::default() => old.target.clone(),
+        (None, _) => return Err(Failure::new(Exit::Usage, "give the backup location with --to")),
+    };
     let key = match (&args.recovery_key_file, status.recovery_key_fingerprint) {
         (Some(path), None) => {
             let key = key_file::create(path, &args.at.data_dirs()?, key_file::RECOVERY)?;
@@ -244,26 +244,22 @@ fn schedule(args: &ScheduleArgs) -> Result<Value, Failure> {
         }
         (None, Some(_)) => None,
     };
-    for (field, value) in [
-        ("recovery_key", key.map(|key| key.to_text().into())),
-        ("interval_minutes", args.every.map(Value::from)),
-        ("time_of_day", args.time_of_day.clone().map(Value::from)),
-        ("keep_last", args.keep.map(Value::from)),
-        ("keep_daily", args.keep_daily.map(Value::from)),
-        ("keep_weekly", args.keep_weekly.map(Value::from)),
-        ("keep_monthly", args.keep_monthly.map(Value::from)),
-        ("bytes_per_second_max", args.rate.clone()),
-        ("verification", args.verify.clone().map(Value::from)),
-    ] {
-        if let Some(value) = value {
-            body[field] = value;
-        }
-    }
-    Ok(body)
+    Ok(BackupSchedule {
+        target,
+        interval_minutes: args.every.or_else(|| old?.interval_minutes),
+        time_of_day: args.time_of_day.clone().or_else(|| old?.time_of_day.clone()),
+        keep_last: args.keep.or_else(|| old?.keep_last),
+        keep_daily: args.keep_daily.or_else(|| old?.keep_daily),
+        keep_weekly: args.keep_weekly.or_else(|| old?.keep_weekly),
+        keep_monthly: args.keep_monthly.or_else(|| old?.keep_monthly),
+        bytes_per_second_max: args.rate.map_or_else(|| old?.bytes_per_second_max, |rate| rate.0),
+        verification: args.verify.or_else(|| old?.verification),
+        recovery_key: key.map(|key| RecoveryKeyText(key.to_text())),
+    })
 }
 
-fn start(WaitArgs { wait, at }: &WaitArgs, body: Value) -> Result<(), Failure> {
-    let mut run: BackupRun = at.ask("POST", "/backups/runs", Some(body))?;
+fn start(WaitArgs { wait, at }: &WaitArgs, request: &StartBackupRun) -> Result<(), Failure> {
+    let mut run = at.ask(endpoints::START_BACKUP_RUN, request)?;
     if *wait {
         run = follow(at, run)?;
     }
@@ -292,7 +288,7 @@ fn follow(at: &At, mut run: BackupRun) -> Result<BackupRun, Failure> {
                 shown = Some(error);
             }
             world.sleep(POLL).await;
-            match at.ask_now::<BackupStatus>("GET", "/backups", None).await {
+            match at.ask_now(endpoints::BACKUP_STATUS, &()).await {
                 Err(failure) if failure.is_passing() && failures < POLL_FAILURES_MAX => {
                     failures += 1;
                 }
@@ -389,7 +385,7 @@ fn run_table(runs: &[BackupRun]) -> Vec<String> {
 }
 
 fn list(at: &At) -> Result<(), Failure> {
-    let list: BackupSnapshotList = at.ask("GET", "/backups/snapshots", None)?;
+    let list = at.ask(endpoints::LIST_BACKUPS, &())?;
     if at.json {
         return print_json(&list);
     }

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use node_assembly::socket::health::Problem;
-use node_assembly::socket::{JoinToken, NodeSeat, Status};
-use node_assembly::{Addresses, JoinError, JoinSettings, Node, Settings};
+use node_assembly::socket::{NodeSeat, RepairOrder, SeatOrder, TokenWish, endpoints};
+use node_assembly::{Addresses, Authority, JoinError, JoinSettings, Node, Settings};
 use node_base::{Duration, NodeId};
 use node_os::RealWorld;
 use node_world::{OpenMode, World};
@@ -89,7 +89,7 @@ pub(crate) struct RepairRateArgs {
 
 /// Bytes per second; `None` for no limit.
 #[derive(Debug, Clone, Copy)]
-struct Rate(Option<u64>);
+pub(crate) struct Rate(pub(crate) Option<u64>);
 
 fn rate(text: &str) -> Result<Rate, String> {
     if text.eq_ignore_ascii_case("none") {
@@ -147,7 +147,7 @@ pub(crate) fn init(settings: &Settings, flags: &str, as_json: bool) -> Result<()
         let node = Node::start(world, &founded, addresses, release())
             .await
             .map_err(|error| start_failure(&error))?;
-        let token = node.ops().cluster().invite(24 * 3_600, 1).await;
+        let token = node.ops().cluster().invite(Authority::Operator, 24 * 3_600, 1).await;
         let first = node.first_sign_in.clone();
         let stopped = node.stop().await;
         let token =
@@ -240,13 +240,14 @@ pub(crate) fn not_joined(error: &JoinError) -> Failure {
 }
 
 pub(crate) fn join_token(args: &JoinTokenArgs) -> Result<(), Failure> {
-    let request = json!({ "seconds": args.ttl, "uses": args.uses });
-    let token: JoinToken = args.at.ask("POST", "/cluster/join-token", Some(request))?;
+    let seconds = u32::try_from(args.ttl).expect("a duration is at most 30 days");
+    let request = TokenWish { seconds: Some(seconds), uses: Some(args.uses) };
+    let token = args.at.ask(endpoints::CREATE_JOIN_TOKEN, &request)?;
     if args.at.json { print_json(&token) } else { print_line(&token.token) }
 }
 
 fn set_seat(at: &At, node: u64, seat: NodeSeat, force: bool) -> Result<Value, Failure> {
-    at.ask("POST", "/cluster/seat", Some(json!({ "node": node, "seat": seat, "force": force })))
+    at.ask(endpoints::SET_SEAT.untyped(), &SeatOrder { node, seat, force })
 }
 
 fn done(at: &At, answer: &Value, text: &str) -> Result<(), Failure> {
@@ -294,7 +295,7 @@ async fn until_drained(world: &World, at: &At, node: u64) -> Result<(), Failure>
     let mut progress = Progress::counting(world, "shards moved:", 0);
     let mut reported = BTreeSet::new();
     loop {
-        let nodes = at.ask_now::<Status>("GET", "/status", None).await?.cluster.nodes;
+        let nodes = at.ask_now(endpoints::STATUS, &()).await?.cluster.nodes;
         let Some(line) = nodes.iter().find(|line| line.node == node) else { return Ok(()) };
         if line.shown.seat != NodeSeat::Drains {
             let message = format!("the drain was cancelled: node {node} was promoted or demoted");
@@ -318,11 +319,11 @@ async fn until_drained(world: &World, at: &At, node: u64) -> Result<(), Failure>
 pub(crate) fn repair_rate(RepairRateArgs { rate, at }: &RepairRateArgs) -> Result<(), Failure> {
     let limit = match *rate {
         Some(Rate(rate)) => {
-            let request = json!({ "bytes_per_second": rate });
-            at.ask::<Value>("POST", "/cluster/repair-rate", Some(request))?;
+            let request = RepairOrder { bytes_per_second: rate };
+            at.ask(endpoints::SET_REPAIR_RATE, &request)?;
             rate
         }
-        None => at.ask::<Status>("GET", "/status", None)?.cluster.repair_rate,
+        None => at.ask(endpoints::STATUS, &())?.cluster.repair_rate,
     };
     let text = match limit {
         Some(rate) => format!("Repair is limited to {}/s per node.", size(rate)),

@@ -2,20 +2,20 @@
 
 use clap::{Args, Subcommand};
 use node_assembly::socket::{
-    Made, MadePerson, Partners, Person, SetPassword, Tenants, Token, Users,
+    AdminRole, InTenant, NamedUser, NewPartner, NewPassword, NewPerson, NewRole, NewTenant,
+    Partners, Person, Rotation, Tenants, TokenOrder, Users, endpoints,
 };
 use serde::Serialize;
-use serde_json::json;
 
 use crate::account_link::{self, LinkArgs};
-use crate::input::duration;
+use crate::input::{duration, variant_parser};
 use crate::outcome::{Exit, Failure};
 use crate::output::{is_terminal, json_name, note, print_json, print_line, print_rows};
 use crate::socket::At;
 
 const ROLES: [&str; 3] = ["tenant_admin", "partner_admin", "super_admin"];
 
-#[derive(Debug, Args, Serialize)]
+#[derive(Debug, Args)]
 pub(crate) struct TenantFlag {
     /// The tenant, by name or id [default: the cluster's first tenant]
     #[arg(long, value_name = "TENANT")]
@@ -62,8 +62,8 @@ pub(crate) enum UserCommand {
         #[arg(long)]
         name: Option<String>,
         /// Administrator role [default: none]
-        #[arg(long, value_parser = ROLES)]
-        role: Option<String>,
+        #[arg(long, value_parser = variant_parser::<AdminRole>(&ROLES))]
+        role: Option<AdminRole>,
         /// Read the password from standard input instead of generating one
         #[arg(long)]
         password_stdin: bool,
@@ -86,8 +86,8 @@ pub(crate) enum UserCommand {
         /// The user's e-mail address or id
         email: String,
         /// The new role; omit it to remove the current one
-        #[arg(value_parser = ROLES)]
-        role: Option<String>,
+        #[arg(value_parser = variant_parser::<AdminRole>(&ROLES))]
+        role: Option<AdminRole>,
         #[command(flatten)]
         within: TenantFlag,
         #[command(flatten)]
@@ -172,20 +172,19 @@ pub(crate) enum PartnerCommand {
 }
 
 pub(crate) fn token(args: &TokenArgs) -> Result<(), Failure> {
-    let request = json!({
-        "user": args.user,
-        "tenant": args.within.tenant,
-        "scope": args.scope,
-        "ttl_seconds": args.ttl,
-        "create": args.create,
-    });
-    let token: Token = args.at.ask("POST", "/token", Some(request))?;
+    let request = TokenOrder {
+        user: args.user.clone(),
+        tenant: args.within.tenant.clone(),
+        scope: args.scope.clone(),
+        ttl_seconds: Some(args.ttl),
+        create: args.create,
+    };
+    let token = args.at.ask(endpoints::CREATE_TOKEN, &request)?;
     if args.at.json { print_json(&token) } else { print_line(&token.access_token) }
 }
 
 pub(crate) fn rotate_keys(args: &RotateKeysArgs) -> Result<(), Failure> {
-    let path = format!("/keys/rotate?withdraw={}", args.withdraw);
-    let key: Made = args.at.ask("POST", &path, None)?;
+    let key = args.at.ask(endpoints::ROTATE_SIGNING_KEY, &Rotation { withdraw: args.withdraw })?;
     let old = if args.withdraw { "are revoked" } else { "stay valid until they expire" };
     let done = format!("Created a new signing key. Existing tokens {old}.");
     report(&args.at, &key, &done, &[("Key id", Some(&key.id))])
@@ -194,14 +193,14 @@ pub(crate) fn rotate_keys(args: &RotateKeysArgs) -> Result<(), Failure> {
 pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
     match command {
         UserCommand::Add { email, name, role, password_stdin, within, at } => {
-            let request = json!({
-                "tenant": within.tenant,
-                "email": email,
-                "name": name,
-                "admin_role": role,
-                "password": password(*password_stdin)?,
-            });
-            let user: MadePerson = at.ask("POST", "/users", Some(request))?;
+            let request = NewPerson {
+                tenant: within.tenant.clone(),
+                email: email.clone(),
+                name: name.clone(),
+                admin_role: *role,
+                password: password(*password_stdin)?,
+            };
+            let user = at.ask(endpoints::ADD_USER, &request)?;
             let fields = [("Id", Some(&user.id)), ("Password", user.password.as_ref())];
             report(at, &user, &format!("Created the user {}.", email.trim()), &fields)
         }
@@ -210,22 +209,25 @@ pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
             account_link::link(args, within.tenant.as_deref(), at)
         }
         UserCommand::Role { email, role, within, at } => {
-            let request = json!({ "tenant": within.tenant, "user": email, "admin_role": role });
-            let user: Person = at.ask("POST", "/users/role", Some(request))?;
+            let request =
+                NewRole { tenant: within.tenant.clone(), user: email.clone(), admin_role: *role };
+            let user = at.ask(endpoints::SET_ROLE, &request)?;
+            let role = role.as_ref().map(json_name);
             let done = if role.is_some() { "Set the role." } else { "Removed the role." };
             let fields =
                 [("Id", Some(&user.id)), ("E-mail", Some(&user.email)), ("Role", role.as_ref())];
             report(at, &user, done, &fields)
         }
         UserCommand::ResetSecondFactor { email, within, at } => {
-            let request = json!({ "tenant": within.tenant, "user": email });
-            let user: Person = at.ask("POST", "/users/reset-second-factor", Some(request))?;
+            let request = NamedUser { tenant: within.tenant.clone(), user: email.clone() };
+            let user = at.ask(endpoints::RESET_SECOND_FACTOR, &request)?;
             report(at, &user, &format!("Reset the two-step verification of {}.", user.email), &[])
         }
         UserCommand::Passwd { email, password_stdin, within, at } => {
             let password = password(*password_stdin)?;
-            let request = json!({ "tenant": within.tenant, "user": email, "password": password });
-            let set: SetPassword = at.ask("POST", "/users/passwd", Some(request))?;
+            let request =
+                NewPassword { tenant: within.tenant.clone(), user: email.clone(), password };
+            let set = at.ask(endpoints::SET_PASSWORD, &request)?;
             let done = format!("Changed the password of {}.", email.trim());
             report(at, &set, &done, &[("Password", set.password.as_ref())])
         }
@@ -233,9 +235,8 @@ pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
 }
 
 fn list_users(within: &TenantFlag, at: &At) -> Result<(), Failure> {
-    let query = serde_urlencoded::to_string(within);
-    let query = query.map_err(|error| Failure::because("invalid tenant name", &error))?;
-    let Users { users } = at.ask("GET", &format!("/users?{query}"), None)?;
+    let Users { users } =
+        at.ask(endpoints::LIST_USERS, &InTenant { tenant: within.tenant.clone() })?;
     if at.json {
         return print_json(&users);
     }
@@ -245,7 +246,7 @@ fn list_users(within: &TenantFlag, at: &At) -> Result<(), Failure> {
     };
     print_rows(&["ID", "E-MAIL", "STATUS", "ROLE"], &users.iter().map(row).collect::<Vec<_>>())?;
     if within.tenant.is_none() {
-        let Tenants { tenants } = at.ask("GET", "/tenants", None)?;
+        let Tenants { tenants } = at.ask(endpoints::LIST_TENANTS, &())?;
         if tenants.len() > 1 {
             let all = tenants.len();
             note(&format!("Listed only the first of {all} tenants. Use --tenant for another."));
@@ -257,18 +258,19 @@ fn list_users(within: &TenantFlag, at: &At) -> Result<(), Failure> {
 pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
     match command {
         TenantCommand::Add { name, partner, at } => {
-            let request = json!({ "name": name, "partner": partner });
-            let made: Made = at.ask("POST", "/tenants", Some(request))?;
+            let request =
+                NewTenant { name: name.clone(), display_name: None, partner: partner.clone() };
+            let made = at.ask(endpoints::ADD_TENANT, &request)?;
             report(at, &made, &format!("Created the tenant {name}."), &[("Id", Some(&made.id))])
         }
         TenantCommand::Deletion(command) => crate::tenant_deletion::run(command),
         TenantCommand::Transfer(command) => crate::transfer::run(command),
         TenantCommand::List { at } => {
-            let Tenants { tenants } = at.ask("GET", "/tenants", None)?;
+            let Tenants { tenants } = at.ask(endpoints::LIST_TENANTS, &())?;
             if at.json {
                 return print_json(&tenants);
             }
-            let Partners { partners } = at.ask("GET", "/partners", None)?;
+            let Partners { partners } = at.ask(endpoints::LIST_PARTNERS, &())?;
             let rows = tenants.into_iter().map(|tenant| {
                 let partner = partners.iter().find(|partner| partner.id == tenant.partner_id);
                 let partner = partner.map_or(tenant.partner_id, |partner| partner.name.clone());
@@ -282,11 +284,12 @@ pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
 pub(crate) fn partner(command: &PartnerCommand) -> Result<(), Failure> {
     match command {
         PartnerCommand::Add { name, at } => {
-            let made: Made = at.ask("POST", "/partners", Some(json!({ "name": name })))?;
+            let request = NewPartner { name: name.clone(), display_name: None };
+            let made = at.ask(endpoints::ADD_PARTNER, &request)?;
             report(at, &made, &format!("Created the partner {name}."), &[("Id", Some(&made.id))])
         }
         PartnerCommand::List { at } => {
-            let Partners { partners } = at.ask("GET", "/partners", None)?;
+            let Partners { partners } = at.ask(endpoints::LIST_PARTNERS, &())?;
             if at.json {
                 return print_json(&partners);
             }

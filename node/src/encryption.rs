@@ -3,10 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args, Subcommand};
-use node_assembly::socket::{EncryptionState, EncryptionStatus, KeyCheck};
+use node_assembly::socket::{EncryptionState, EncryptionStatus, KeyCheck, KeyRequest, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
-use serde_json::json;
 
 use crate::input::path_parser;
 use crate::key_file;
@@ -115,7 +114,7 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
         EncryptionCommand::Enable { recovery_key_file: file, check, report } => {
             let status = status(&report.at)?;
             if status.state == EncryptionState::Off {
-                set_root(&report.at, &check, "/encryption/enable", &file)?;
+                set_root(&report.at, &check, endpoints::ENABLE_ENCRYPTION, &file)?;
             } else if verify(&status, &file).is_err() {
                 let message = "encryption is already enabled, with a different recovery key";
                 let hint = "to replace that key, use `scaidrived encryption rotate --root`";
@@ -140,10 +139,10 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
                 (check.skip_node_check, report.wait) = (true, false);
             }
             match recovery_key_file {
-                Some(file) => set_root(&report.at, &check, "/encryption/rotate-root", &file)?,
+                Some(file) => set_root(&report.at, &check, endpoints::ROTATE_ROOT_KEY, &file)?,
                 None => {
-                    let request = Some(json!({ "tenant": tenant }));
-                    report.at.ask::<()>("POST", "/encryption/rotate", request)?;
+                    let request = KeyRequest { tenant, ..KeyRequest::default() };
+                    report.at.ask(endpoints::ROTATE_TENANT_KEYS, &request)?;
                 }
             }
             report.print()
@@ -153,8 +152,9 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
             if status(&at)?.state != EncryptionState::Off {
                 check.run(&at)?;
             }
-            let request = json!({ "recovery_key": key.map(|key| key.to_text()) });
-            at.ask::<()>("POST", "/encryption/rewrap", Some(request))?;
+            let request =
+                KeyRequest { recovery_key: key.map(|key| key.to_text()), ..KeyRequest::default() };
+            at.ask(endpoints::REWRAP_ROOT_KEY, &request)?;
             match at.json {
                 true => print_json(&status(&at)?),
                 false => print_line("Rewrapped the root key. The recovery key is unchanged."),
@@ -182,7 +182,7 @@ fn new_key(file: &Path) -> Result<(), Failure> {
 }
 
 fn status(at: &At) -> Result<EncryptionStatus, Failure> {
-    at.ask("GET", "/encryption", None)
+    at.ask(endpoints::ENCRYPTION_STATUS, &())
 }
 
 fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {
@@ -196,7 +196,12 @@ fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {
     Err(Failure::new(Exit::Failed, message))
 }
 
-fn set_root(at: &At, check: &CheckArgs, route: &str, file: &Path) -> Result<(), Failure> {
+fn set_root(
+    at: &At,
+    check: &CheckArgs,
+    endpoint: endpoints::JsonEndpoint<KeyRequest, ()>,
+    file: &Path,
+) -> Result<(), Failure> {
     let previous = status(at)?.recovery_key_fingerprint;
     let checked = check.run(at)?;
     let key = key_file::create(file, &checked.data_dirs, key_file::RECOVERY)?;
@@ -204,12 +209,11 @@ fn set_root(at: &At, check: &CheckArgs, route: &str, file: &Path) -> Result<(), 
         let message = format!("{} holds the current recovery key", file.display());
         return Err(Failure::new(Exit::Conflict, message).hint("keep it, and name a new file"));
     }
-    at.ask::<()>("POST", route, Some(json!({ "recovery_key": key.to_text() }))).map_err(
-        |failure| match failure.is_passing() {
-            true => failure.hint("keep the recovery key file, and repeat the command with it"),
-            false => failure,
-        },
-    )?;
+    let request = KeyRequest { recovery_key: Some(key.to_text()), ..KeyRequest::default() };
+    at.ask(endpoint, &request).map_err(|failure| match failure.is_passing() {
+        true => failure.hint("keep the recovery key file, and repeat the command with it"),
+        false => failure,
+    })?;
     note(&format!(
         "The recovery key is in {}. Move it to a safe place away from the cluster: you need it to \
          restore a backup, or if the key file or Vault key is lost.",
@@ -229,7 +233,8 @@ fn set_root(at: &At, check: &CheckArgs, route: &str, file: &Path) -> Result<(), 
 
 impl CheckArgs {
     fn run(&self, at: &At) -> Result<KeyCheck, Failure> {
-        at.ask("POST", "/encryption/check", Some(json!({ "all_nodes": !self.skip_node_check })))
+        let request = KeyRequest { all_nodes: !self.skip_node_check, ..KeyRequest::default() };
+        at.ask(endpoints::CHECK_KEYS, &request)
     }
 }
 

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use axum::Router;
 use axum::http::StatusCode;
-use axum::routing::post;
+use axum::routing::on;
+use node_assembly::socket::endpoints;
 use node_assembly::{Node, ProcessStats};
 use node_world::{OpenMode, World};
 
@@ -43,7 +44,8 @@ pub(crate) fn attach(world: &World, node: &Node, home: &Path) -> Router {
             StatusCode::INTERNAL_SERVER_ERROR
         })
     };
-    Router::new().route("/backup/done", post(record))
+    let endpoint = endpoints::BACKUP_DONE;
+    Router::new().route(endpoint.path(), on(endpoint.method_filter(), record))
 }
 
 fn save(world: &World, path: PathBuf, seconds: i64) -> io::Result<()> {

@@ -4,6 +4,7 @@ use std::io::{BufRead, Read};
 use std::path::PathBuf;
 
 use clap::Args;
+use node_assembly::socket::endpoints;
 use node_assembly::{
     ClientSecret, Finding, FindingStatus, Settings, TrialSignIn, Unverified, check_provider,
 };
@@ -63,8 +64,8 @@ fn sign_in(
     let read = std::io::stdin().lock().take(URL_BYTES_MAX).read_line(&mut redirect);
     read.map_err(|error| format!("cannot read the address: {error}"))?;
     let identity = block_on(runtime, Box::pin(trial.finish(&redirect, findings)))?;
-    let account = At::new(home(settings)).ask("POST", "/identity/check", Some(json!(identity)));
-    let account: Vec<(FindingStatus, String)> = account.unwrap_or_else(|failure| {
+    let account = At::new(home(settings)).ask(endpoints::CHECK_IDENTITY, &identity);
+    let account = account.unwrap_or_else(|failure| {
         vec![(FindingStatus::Warning, format!("not looked up: {}", failure.message()))]
     });
     let rows = ["user", "role"].into_iter().zip(account);

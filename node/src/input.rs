@@ -4,7 +4,8 @@ use std::io::Read;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 
-use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
+use serde::de::DeserializeOwned;
 
 use crate::address::has_host_and_port;
 
@@ -66,6 +67,15 @@ fn expand_home(path: &Path, home: Option<PathBuf>) -> Result<PathBuf, String> {
             .ok_or_else(|| "cannot expand ~ because HOME is not set; give a full path".to_owned()),
         _ => Ok(path.to_owned()),
     }
+}
+
+/// The parser of an argument whose values are the JSON names of an enum's variants.
+pub(crate) fn variant_parser<T>(names: &'static [&'static str]) -> impl TypedValueParser<Value = T>
+where
+    T: DeserializeOwned + Clone + Send + Sync + 'static,
+{
+    PossibleValuesParser::new(names.iter().copied())
+        .try_map(|name| serde_json::from_value::<T>(name.into()))
 }
 
 /// Parses an address to listen on. A host name is resolved, with IPv4 preferred.

@@ -4,19 +4,7 @@ use std::error::Error;
 use std::io::Write;
 use std::process::ExitCode;
 
-/// The documented exit codes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Exit {
-    Failed = 1,
-    Usage = 2,
-    NotAllowed = 3,
-    NotFound = 4,
-    Conflict = 5,
-    Unavailable = 6,
-    Quota = 7,
-    /// It is done, but for chunks that are lost.
-    Incomplete = 8,
-}
+pub(crate) use node_cli::Exit;
 
 /// Why a command failed, and what to do about it.
 #[derive(Debug)]
@@ -77,17 +65,4 @@ impl Failure {
 pub(crate) fn warn(text: &str) {
     // Nobody hears it if standard error is closed.
     let _ = writeln!(std::io::stderr().lock(), "warning: {text}");
-}
-
-/// The exit code for a status that a running node answered with.
-pub(crate) fn exit_of(status: u16) -> Exit {
-    match status {
-        401 | 403 => Exit::NotAllowed,
-        404 | 410 => Exit::NotFound,
-        409 | 412 => Exit::Conflict,
-        400 | 422 => Exit::Usage,
-        429 | 502..=504 => Exit::Unavailable,
-        507 => Exit::Quota,
-        _ => Exit::Failed,
-    }
 }

@@ -51,17 +51,10 @@ pub(crate) fn print_rows(headings: &[&str], rows: &[Vec<String>]) -> Result<(), 
 
 /// Aligns rows under their headings.
 pub(crate) fn table(headings: &[&str], rows: &[Vec<String>]) -> Vec<String> {
-    let mut all: Vec<Vec<String>> = vec![headings.iter().map(|&text| text.to_owned()).collect()];
-    all.extend(rows.iter().map(|row| row.iter().map(|cell| printable(cell)).collect()));
-    let width = |column: usize| {
-        all.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max()
-    };
-    let widths: Vec<usize> = (0..headings.len()).map(|column| width(column).unwrap_or(0)).collect();
-    let line = |row: &Vec<String>| {
-        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    all.iter().map(line).collect()
+    let headings: Vec<String> = headings.iter().map(|&text| text.to_owned()).collect();
+    let rows: Vec<Vec<String>> =
+        rows.iter().map(|row| row.iter().map(|cell| printable(cell)).collect()).collect();
+    node_cli::align_columns(&headings, &rows, &[], |cell| cell.chars().count())
 }
 
 /// Replaces control characters, so that a name chosen by a user cannot drive the terminal.

@@ -1,9 +1,8 @@
 //! `scaidrived quota`: shows, sets and removes storage limits.
 
 use clap::{Args, Subcommand, ValueEnum};
-use node_assembly::socket::{QuotaLine, QuotaList};
+use node_assembly::socket::{QuotaLine, QuotaList, QuotaSelector, SetQuota, endpoints};
 use serde::Serialize;
-use serde_json::json;
 
 use crate::directory::TenantFlag;
 use crate::input::bytes;
@@ -79,16 +78,24 @@ pub(crate) enum QuotaCommand {
 }
 
 impl Target {
-    fn json(&self) -> serde_json::Value {
-        json!({ "kind": self.kind, "name": self.name, "tenant": self.within.tenant })
+    fn selector(&self) -> QuotaSelector {
+        QuotaSelector {
+            kind: Some(json_name(&self.kind)),
+            name: Some(self.name.clone()),
+            tenant: self.within.tenant.clone(),
+        }
     }
 }
 
 pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
     match command {
         QuotaCommand::Show { kind, name, tenant, at } => {
-            let request = json!({ "kind": kind, "name": name, "tenant": tenant });
-            let QuotaList { quotas } = at.ask("POST", "/quotas/show", Some(request))?;
+            let request = QuotaSelector {
+                kind: kind.as_ref().map(json_name),
+                name: name.clone(),
+                tenant: tenant.clone(),
+            };
+            let QuotaList { quotas } = at.ask(endpoints::SHOW_QUOTAS, &request)?;
             if at.json {
                 return print_json(&quotas);
             }
@@ -101,9 +108,8 @@ pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
         }
         QuotaCommand::Set { target, size, soft, hard, at } => {
             let is_soft = (*soft || *hard).then_some(*soft);
-            let request =
-                json!({ "target": target.json(), "limit_bytes": size, "is_soft": is_soft });
-            let quota: QuotaLine = at.ask("POST", "/quotas/set", Some(request))?;
+            let request = SetQuota { target: target.selector(), limit_bytes: *size, is_soft };
+            let quota = at.ask(endpoints::SET_QUOTA, &request)?;
             if at.json {
                 return print_json(&quota);
             }
@@ -113,7 +119,7 @@ pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
             print_line(&format!("Set the quota of {kind} {name} to {limit}. {used} is used{over}."))
         }
         QuotaCommand::Remove { target, at } => {
-            let quota: QuotaLine = at.ask("POST", "/quotas/remove", Some(target.json()))?;
+            let quota = at.ask(endpoints::REMOVE_QUOTA, &target.selector())?;
             if at.json {
                 return print_json(&quota);
             }

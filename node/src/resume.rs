@@ -2,7 +2,7 @@
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use node_assembly::socket::{Integration, PausedIntegrations};
+use node_assembly::socket::{Integration, ResumeIntegrations, endpoints};
 use serde_json::json;
 
 use crate::outcome::Failure;
@@ -23,8 +23,8 @@ fn kinds() -> PossibleValuesParser {
 }
 
 pub(crate) fn run(ResumeArgs { kinds, at }: &ResumeArgs) -> Result<(), Failure> {
-    let request = json!({ "integrations": kinds });
-    let left: PausedIntegrations = at.ask("POST", "/cluster/resume", Some(request))?;
+    let request = ResumeIntegrations { integrations: kinds.clone() };
+    let left = at.ask(endpoints::RESUME, &request)?;
     if at.json {
         print_json(&json!(left))
     } else if left.paused.is_empty() {

@@ -1,6 +1,6 @@
 //! `scaidrived scrub`: verifies all data on a running node's drives and repairs corrupt shards.
 
-use node_assembly::socket::ScrubStep;
+use node_assembly::socket::{ScrubOrder, ScrubStep, endpoints};
 use node_os::RealWorld;
 use serde_json::json;
 
@@ -18,8 +18,8 @@ pub(crate) fn run(at: &At) -> Result<(), Failure> {
         let started = world.now();
         let (mut progress, mut is_first) = (Progress::new(&world, "read", 0), true);
         let result = loop {
-            let body = json!({ "anew": std::mem::take(&mut is_first) });
-            let step: ScrubStep = at.ask_now("POST", "/scrub", Some(body)).await?;
+            let body = ScrubOrder { anew: std::mem::take(&mut is_first) };
+            let step = at.ask_now(endpoints::SCRUB, &body).await?;
             progress.show_of(step.read_bytes, step.read_bytes + step.left_bytes);
             if step.left_bytes == 0 {
                 progress.end();

@@ -3,19 +3,22 @@
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 
+use axum::Json;
+use axum::response::Response;
 use bytes::Bytes;
 use clap::Args;
 use futures_util::TryFutureExt;
 use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper_util::rt::TokioIo;
-use node_assembly::socket::KeyCheck;
+use node_assembly::socket::endpoints::{Endpoint, Input};
+use node_assembly::socket::{KeyRequest, endpoints};
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::mpsc::Sender;
 
 use crate::input::path_parser;
-use crate::outcome::{Exit, Failure, exit_of};
+use crate::outcome::{Exit, Failure};
 use crate::output::shell_word;
 use crate::runtime::block_on;
 use crate::serve::SOCKET;
@@ -72,30 +75,27 @@ impl At {
 
     /// Returns all data directories of the running node.
     pub(crate) fn data_dirs(&self) -> Result<Vec<PathBuf>, Failure> {
-        let check: KeyCheck = self.ask("POST", "/encryption/check", Some(json!({})))?;
-        Ok(check.data_dirs)
+        Ok(self.ask(endpoints::CHECK_KEYS, &KeyRequest::default())?.data_dirs)
     }
 
     /// Asks the running node.
-    pub(crate) fn ask<T: DeserializeOwned>(
+    pub(crate) fn ask<I: Input, T: DeserializeOwned>(
         &self,
-        method: &str,
-        path: &str,
-        body: Option<Value>,
+        endpoint: Endpoint<I, Json<T>>,
+        request: &I::Value,
     ) -> Result<T, Failure> {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()
             .map_err(|error| Failure::because("cannot start the runtime", &error))?;
-        block_on(&runtime, self.ask_now(method, path, body))
+        block_on(&runtime, self.ask_now(endpoint, request))
     }
 
     /// The same within a runtime.
-    pub(crate) async fn ask_now<T: DeserializeOwned>(
+    pub(crate) async fn ask_now<I: Input, T: DeserializeOwned>(
         &self,
-        method: &str,
-        path: &str,
-        body: Option<Value>,
+        endpoint: Endpoint<I, Json<T>>,
+        request: &I::Value,
     ) -> Result<T, Failure> {
         let mut bytes = Vec::new();
         let mut take = |part: &[u8]| {
@@ -105,38 +105,48 @@ impl At {
             }
             Ok(())
         };
-        self.stream(method, path, body, &mut take).await?;
+        self.stream(endpoint, request, &mut take).await?;
         serde_json::from_slice(&bytes).map_err(|error| unreadable(&error))
     }
 
     /// Asks the running node, and takes its answer piece by piece.
-    pub(crate) async fn stream(
+    pub(crate) async fn stream<I: Input, O>(
         &self,
-        method: &str,
-        path: &str,
-        body: Option<Value>,
+        endpoint: Endpoint<I, O>,
+        request: &I::Value,
         take: Take<'_>,
     ) -> Result<(), Failure> {
         let take = |bytes: Bytes| std::future::ready(take(&bytes));
-        exchange(&self.data_dir.join(SOCKET), method, path, body, take).await
+        exchange(&self.data_dir.join(SOCKET), encode(endpoint, request)?, take).await
     }
 
-    /// Passes the response to a GET request into a channel, as fast as the receiver takes it.
-    pub(crate) async fn download(&self, path: &str, sender: Sender<Bytes>) -> Result<(), Failure> {
+    /// Passes a response into a channel, as fast as the receiver takes it.
+    pub(crate) async fn download(
+        &self,
+        endpoint: Endpoint<(), Response>,
+        sender: Sender<Bytes>,
+    ) -> Result<(), Failure> {
         let closed = |_| Failure::new(Exit::Failed, "the download was cancelled");
         let take = |bytes| sender.send(bytes).map_err(closed);
-        exchange(&self.data_dir.join(SOCKET), "GET", path, None, take).await
+        exchange(&self.data_dir.join(SOCKET), encode(endpoint, &())?, take).await
     }
 }
 
 /// Takes the next bytes of an answer.
 type Take<'a> = &'a mut (dyn FnMut(&[u8]) -> Result<(), Failure> + Send);
 
+fn encode<I: Input, O>(
+    endpoint: Endpoint<I, O>,
+    value: &I::Value,
+) -> Result<Request<Bytes>, Failure> {
+    endpoint
+        .request(value)
+        .map_err(|error| Failure::because("the request to the node failed", &*error))
+}
+
 async fn exchange<F: Future<Output = Result<(), Failure>>>(
     socket: &Path,
-    method: &str,
-    path: &str,
-    body: Option<Value>,
+    request: Request<Bytes>,
     mut take: impl FnMut(Bytes) -> F,
 ) -> Result<(), Failure> {
     let stream = tokio::net::UnixStream::connect(socket).await.map_err(|error| {
@@ -154,16 +164,8 @@ async fn exchange<F: Future<Output = Result<(), Failure>>>(
     };
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
-    let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
-    let request = Request::builder()
-        .method(method)
-        .uri(path)
-        .header("host", "node")
-        .header("content-type", "application/json")
-        .body(Full::new(body))
-        .map_err(|error| Failure::because("the request to the node failed", &error))?;
     let exchange = async {
-        let response = sender.send_request(request).await.map_err(broken)?;
+        let response = sender.send_request(request.map(Full::new)).await.map_err(broken)?;
         let status = response.status().as_u16();
         let mut body = response.into_body();
         let mut refusal = Vec::new();
@@ -202,5 +204,5 @@ async fn exchange<F: Future<Output = Result<(), Failure>>>(
         }
         _ => format!("the node responded with HTTP status {status}"),
     };
-    Err(Failure::new(exit_of(status), message))
+    Err(Failure::new(Exit::from_http_status(status), message))
 }

@@ -2,7 +2,8 @@
 
 use clap::{Args, Subcommand};
 use node_assembly::socket::{
-    Made, TenantDeletion, TenantDeletionList, TenantDeletionState, Tenants,
+    DeleteTenant, DeletionChange, Made, TenantDeletion, TenantDeletionList, TenantDeletionState,
+    Tenants, endpoints,
 };
 use node_base::Duration;
 use node_os::RealWorld;
@@ -15,7 +16,6 @@ use crate::output::{count, json_name, note, print_json, print_line, print_rows, 
 use crate::runtime::block_on;
 use crate::socket::At;
 
-const PATH: &str = "/tenants/deletions";
 const POLL: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Subcommand)]
@@ -63,14 +63,15 @@ pub(crate) fn run(command: &DeletionCommand) -> Result<(), Failure> {
             block_on(&runtime, async { delete(&RealWorld::client(runtime.handle()), args).await })
         }
         DeletionCommand::CancelDeletion { tenant, at } => {
-            let made: Made = at.ask("POST", PATH, Some(json!({ "tenant": tenant })))?;
+            let cancel = DeletionChange { tenant: tenant.clone(), request: None };
+            let made = at.ask(endpoints::CHANGE_DELETION, &cancel)?;
             match at.json {
                 true => print_json(&made),
                 false => print_line(&format!("The tenant {tenant} will not be deleted.")),
             }
         }
         DeletionCommand::Deletions { at } => {
-            let TenantDeletionList { deletions } = at.ask("GET", PATH, None)?;
+            let TenantDeletionList { deletions } = at.ask(endpoints::LIST_DELETIONS, &())?;
             if at.json {
                 return print_json(&deletions);
             }
@@ -106,12 +107,12 @@ async fn delete(world: &World, args: &DeleteArgs) -> Result<(), Failure> {
     if *wait && *grace_days != Some(0) {
         return Err(Failure::new(Exit::Usage, "--wait needs --grace-days 0"));
     }
-    let request = json!({ "confirm_name": confirm, "grace_days": grace_days });
-    let body = json!({ "tenant": tenant, "request": request });
-    let Made { id } = at.ask_now("POST", PATH, Some(body)).await?;
+    let request = DeleteTenant { confirm_name: confirm.clone(), grace_days: *grace_days };
+    let body = DeletionChange { tenant: tenant.clone(), request: Some(request) };
+    let Made { id } = at.ask_now(endpoints::CHANGE_DELETION, &body).await?;
     let mut reported = TenantDeletionState::Scheduled;
     loop {
-        let TenantDeletionList { deletions } = at.ask_now("GET", PATH, None).await?;
+        let TenantDeletionList { deletions } = at.ask_now(endpoints::LIST_DELETIONS, &()).await?;
         let Some(deletion) = deletions.iter().find(|it| it.tenant_id == id) else { break };
         match &deletion.blocked_reason {
             Some(reason) => return Err(Failure::new(Exit::NotAllowed, reason.clone())),
@@ -124,7 +125,7 @@ async fn delete(world: &World, args: &DeleteArgs) -> Result<(), Failure> {
         }
         world.sleep(POLL).await;
     }
-    let Tenants { tenants } = at.ask_now("GET", "/tenants", None).await?;
+    let Tenants { tenants } = at.ask_now(endpoints::LIST_TENANTS, &()).await?;
     if tenants.iter().any(|other| other.id == id) {
         return Err(Failure::new(Exit::Conflict, "the deletion was cancelled"));
     }

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use node_assembly::socket::{
-    JobStatus, Made, TenantTransfer, TenantTransferList, TransferDirection,
+    JobStatus, NewStatus, StartTenantExport, StartTenantImport, TenantTransfer, TenantTransferList,
+    TransferDirection, endpoints,
 };
 use node_base::{Duration, JobId};
 use node_os::RealWorld;
-use serde_json::json;
 
 use crate::backup_target::S3Args;
 use crate::cluster::runtime;
@@ -124,15 +124,15 @@ pub(crate) fn run(command: &TransferCommand) -> Result<(), Failure> {
         TransferCommand::Import(args) => import(args),
         TransferCommand::Transfers { wait: Some(job), at, .. } => wait(at, &job.to_string()),
         TransferCommand::Transfers { cancel: Some(job), at, .. } => {
-            report(at, &at.ask("DELETE", &format!("/tenant-transfers/{job}"), None)?)
+            report(at, &at.ask(endpoints::CANCEL_TRANSFER, &job.to_string())?)
         }
         TransferCommand::Transfers { at, .. } => list(at),
     }
 }
 
 fn set_status(TenantArgs { tenant, at }: &TenantArgs, is_active: bool) -> Result<(), Failure> {
-    let request = json!({ "tenant": tenant, "is_active": is_active });
-    let changed: Made = at.ask("POST", "/tenants/status", Some(request))?;
+    let request = NewStatus { tenant: tenant.clone(), is_active };
+    let changed = at.ask(endpoints::SET_TENANT_STATUS, &request)?;
     let status = if is_active { "active" } else { "suspended" };
     if at.json { print_json(&changed) } else { print_line(&format!("{tenant} is {status}.")) }
 }
@@ -142,35 +142,35 @@ fn export(
 ) -> Result<(), Failure> {
     let target = s3.target(to)?;
     let key = key_file::create(key_file, &at.data_dirs()?, "ScaiDrive export key")?.to_text();
-    let request = json!({ "tenant_id": tenant, "target": target, "key": key });
-    let started: TenantTransfer = at.ask("POST", "/tenant-exports", Some(request))?;
+    let request = StartTenantExport { tenant_id: tenant.clone(), target, key };
+    let started = at.ask(endpoints::EXPORT_TENANT, &request)?;
     note(&format!("Keep {}: the archive cannot be read without it.", key_file.display()));
     if *no_wait { report(at, &started) } else { wait(at, &started.job_id) }
 }
 
 fn import(args: &ImportArgs) -> Result<(), Failure> {
-    let request = json!({
-        "target": args.s3.target(&args.from)?,
-        "key": key_file::read(&args.key_file)?.to_text(),
-        "tenant": args.tenant,
-        "snapshot": args.snapshot,
-        "partner_id": args.partner,
-        "name": args.name,
-        "activate": args.activate,
-        "follow": args.follow,
-    });
-    let started: TenantTransfer = args.at.ask("POST", "/tenant-imports", Some(request))?;
+    let request = StartTenantImport {
+        target: args.s3.target(&args.from)?,
+        key: key_file::read(&args.key_file)?.to_text(),
+        tenant: args.tenant.clone(),
+        snapshot: args.snapshot,
+        partner_id: args.partner.clone(),
+        name: args.name.clone(),
+        activate: args.activate,
+        follow: args.follow,
+    };
+    let started = args.at.ask(endpoints::IMPORT_TENANT, &request)?;
     if args.no_wait { report(&args.at, &started) } else { wait(&args.at, &started.job_id) }
 }
 
 fn wait(at: &At, job: &str) -> Result<(), Failure> {
-    let (runtime, path) = (runtime()?, format!("/tenant-transfers/{job}"));
+    let runtime = runtime()?;
     let again = format!("wait again with `scaidrived tenant transfers --wait {job}{}`", at.typed());
     let transfer = block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         let (mut progress, mut shown) = (Progress::new(&world, "copied", 0), None);
         loop {
-            let transfer: TenantTransfer = match at.ask_now("GET", &path, None).await {
+            let transfer = match at.ask_now(endpoints::GET_TRANSFER, job).await {
                 Err(failure) if failure.is_passing() => return Err(failure.hint(again)),
                 response => response?,
             };
@@ -220,7 +220,7 @@ fn report(at: &At, transfer: &TenantTransfer) -> Result<(), Failure> {
 }
 
 fn list(at: &At) -> Result<(), Failure> {
-    let TenantTransferList { transfers } = at.ask("GET", "/tenant-transfers", None)?;
+    let TenantTransferList { transfers } = at.ask(endpoints::LIST_TRANSFERS, &())?;
     if at.json {
         return print_json(&transfers);
     }

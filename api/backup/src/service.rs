@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use api_egress::EgressPolicy;
 use api_ops::secrets::Secrets;
-use api_ops::{Call, OpError, Ops};
+use api_ops::{Authority, OpError, Ops};
 use api_types::v1::backup_target::BackupTarget;
 use node_world::Disk;
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::outcome::Invalid;
 use raft_meta::table::backup::BackupSchedule;
-use raft_meta::{Refusal, TypedCommand, query};
+use raft_meta::{Refusal, query};
 
 use crate::error::RepositoryError;
 use crate::repository::Repository;
@@ -21,8 +21,6 @@ use crate::targets::Targets;
 const DEPTH_MAX: usize = 16;
 
 /// The backups of a cluster. Cheap to clone.
-///
-/// A `call` of `None` stands for the node's own command line.
 #[derive(Clone)]
 pub struct Backups {
     pub ops: Ops,
@@ -36,26 +34,16 @@ impl Backups {
 
     /// # Errors
     /// If the caller is no super administrator.
-    pub async fn authorize(&self, call: Option<&Call>) -> Result<(), OpError> {
-        let Some(call) = call else { return Ok(()) };
+    pub async fn authorize(&self, authority: Authority<'_>) -> Result<(), OpError> {
+        let call = match authority {
+            Authority::User(call) => call,
+            Authority::Operator => return Ok(()),
+        };
         let check = self.ops.query(call, |tables, viewer| {
             query::people::require_partner_admin(tables, viewer, None)??;
             Ok(())
         });
         check.await
-    }
-
-    /// # Errors
-    /// If apply rejects the command or it cannot be committed.
-    pub async fn propose<C: TypedCommand>(
-        &self,
-        call: Option<&Call>,
-        command: C,
-    ) -> Result<C::Output, OpError> {
-        match call {
-            Some(call) => self.ops.propose(call, command).await,
-            None => self.ops.propose_as_node(command).await,
-        }
     }
 
     /// Validates a target and encrypts its secret.

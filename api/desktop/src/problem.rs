@@ -39,7 +39,7 @@ impl From<Failure> for Problem {
             (_, Exit::NotAllowed) => ProblemCode::Forbidden,
             (_, Exit::NotFound) => ProblemCode::NotFound,
             (_, Exit::Unavailable) => ProblemCode::Offline,
-            (_, Exit::Failed | Exit::Quota) => ProblemCode::Failed,
+            (_, Exit::Failed | Exit::Quota | Exit::Incomplete) => ProblemCode::Failed,
         };
         Self::new(code, failure.line()).with_hint(failure.plain_hint())
     }

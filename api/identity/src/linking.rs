@@ -1,12 +1,12 @@
 //! Links existing accounts to an identity provider, for the REST API and the node's socket.
 
 use api_http::error::ApiError;
-use api_ops::meta::command::{TypedCommand, people};
+use api_ops::meta::command::people;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::account_link::{self, LinkStatus};
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::{Scope, query};
-use api_ops::{Call, OpError};
+use api_ops::{Authority, Call, OpError};
 use api_types::v1::account_links::{
     AccountLink, AccountLinkSummary, LinkAccount, LinkAccounts, LinkedAccounts,
 };
@@ -18,33 +18,28 @@ use crate::state::IdentityState;
 pub struct Linking<'a> {
     state: &'a IdentityState,
     tenant: TenantId,
-    /// `None` for the node's operator.
-    call: Option<Call>,
+    authority: Authority<'a>,
 }
 
 impl<'a> Linking<'a> {
     pub fn as_operator(state: &'a IdentityState, tenant: TenantId) -> Self {
-        Self { state, tenant, call: None }
+        Self { state, tenant, authority: Authority::Operator }
     }
 
     /// Acts as the caller.
     ///
     /// # Errors
     /// 403 unless the caller administers the tenant.
-    pub async fn as_administrator(state: &'a IdentityState, call: Call) -> Result<Self, ApiError> {
+    pub async fn as_administrator(
+        state: &'a IdentityState,
+        call: &'a Call,
+    ) -> Result<Self, ApiError> {
         let plain = Call::new(call.actor.clone());
         let is_allowed = state.ops.query(&plain, |_, viewer| {
             Ok(viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?)
         });
         is_allowed.await?;
-        Ok(Self { state, tenant: call.tenant(), call: Some(call) })
-    }
-
-    async fn propose<C: TypedCommand + Send>(&self, command: C) -> Result<C::Output, OpError> {
-        match &self.call {
-            Some(call) => self.state.ops.propose(call, command).await,
-            None => self.state.ops.propose_as_node(command).await,
-        }
+        Ok(Self { state, tenant: call.tenant(), authority: Authority::User(call) })
     }
 
     async fn statuses(&self, only: Option<UserId>) -> Result<Vec<LinkStatus>, OpError> {
@@ -108,18 +103,29 @@ impl<'a> Linking<'a> {
         let (issuer, role_max) = self.provider(request.issuer.as_deref()).await?;
         let command = people::LinkAccount { user, issuer, subject: request.subject, role_max };
         let taken = "Another account is linked to this subject. Delete or relink it first.";
-        self.propose(command).await.map_err(ApiError::if_exists(taken))?;
+        self.state
+            .ops
+            .propose_as(self.authority, command)
+            .await
+            .map_err(ApiError::if_exists(taken))?;
         self.get(user).await
     }
 
     pub async fn cancel(&self, user: UserId) -> Result<(), ApiError> {
-        Ok(self.propose(people::CancelPendingLink { user }).await?)
+        Ok(self.state.ops.propose_as(self.authority, people::CancelPendingLink { user }).await?)
     }
 
     /// Commits in batches. Repeating it after a failure is safe.
-    pub async fn link_all(mut self, request: LinkAccounts) -> Result<LinkedAccounts, ApiError> {
+    pub async fn link_all(self, request: LinkAccounts) -> Result<LinkedAccounts, ApiError> {
         // One idempotency key cannot stand for several commands.
-        self.call = self.call.map(|call| Call::new(call.actor));
+        let plain;
+        let unkeyed = match self.authority {
+            Authority::User(call) => {
+                plain = Call::new(call.actor.clone());
+                Authority::User(&plain)
+            }
+            Authority::Operator => Authority::Operator,
+        };
         let (issuer, _) = self.provider(request.issuer.as_deref()).await?;
         let mut result = LinkedAccounts { issuer, ..LinkedAccounts::default() };
         let mut users = Vec::new();
@@ -138,7 +144,7 @@ impl<'a> Linking<'a> {
         for batch in users.chunks(people::LINKS_MAX) {
             let (users, issuer) = (batch.to_vec(), result.issuer.clone());
             let command = people::LinkAccounts { users, issuer, relink: request.relink };
-            result.pending += u64::from(self.propose(command).await?);
+            result.pending += u64::from(self.state.ops.propose_as(unkeyed, command).await?);
         }
         Ok(result)
     }

@@ -13,7 +13,8 @@ use raft_meta::query::{chunk, restore};
 use raft_meta::table::restore::Integration;
 use raft_meta::{Refusal, command};
 
-use crate::call::{Call, Ops};
+use crate::authority::Authority;
+use crate::call::Ops;
 use crate::error::OpError;
 
 /// How often a chunk is looked up that cannot be read as its record says.
@@ -80,20 +81,17 @@ impl BackupOps<'_> {
         self.ops.read_local(restore::paused).await
     }
 
-    /// Resumes integrations as the caller, or without one as this node. Returns those still paused.
+    /// Resumes integrations, and returns those still paused.
     ///
     /// # Errors
     /// If the caller is no super administrator.
     pub async fn resume(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         integrations: Vec<Integration>,
     ) -> Result<Vec<Integration>, OpError> {
         let resume = command::cluster::Resume { integrations };
-        match call {
-            Some(call) => self.ops.propose(call, resume).await?,
-            None => self.ops.propose_as_node(resume).await?,
-        }
+        self.ops.propose_as(authority, resume).await?;
         self.ops.read_linearizable(restore::paused).await
     }
 

@@ -11,7 +11,8 @@ use raft_meta::table::cluster::{
 };
 use raft_meta::{Reader, TableError, command, table};
 
-use crate::call::{Call, Ops};
+use crate::authority::Authority;
+use crate::call::Ops;
 use crate::error::OpError;
 use crate::recode;
 
@@ -35,49 +36,36 @@ impl ClusterOps<'_> {
     /// Makes a token with which so many nodes can join within so many seconds of log time. The
     /// cluster keeps its hash alone: it cannot be told again. Where nodes have to prove who they
     /// are, the SHA-256 of the cluster's authority follows: by it the node that joins knows the
-    /// cluster.
+    /// cluster. A repeated idempotency key returns the same token.
     ///
     /// # Errors
     /// The refusal of a number that is too large, or why nothing could be agreed.
-    pub async fn invite(self, seconds: u32, uses: u32) -> Result<String, OpError> {
-        self.invite_by(None, seconds, uses).await
-    }
-
-    /// The same for an administrator of all. Under an idempotency key it is the same token again.
-    ///
-    /// # Errors
-    /// As above.
-    pub async fn invite_for(self, call: &Call, seconds: u32, uses: u32) -> Result<String, OpError> {
-        self.invite_by(Some(call), seconds, uses).await
-    }
-
-    async fn invite_by(
+    pub async fn invite(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         seconds: u32,
         uses: u32,
     ) -> Result<String, OpError> {
-        let token = format!("join_{}", self.join_secret(call).await?);
+        let token = format!("join_{}", self.join_secret(authority).await?);
         let secret = sha256(token.as_bytes());
         let add = command::cluster::AddJoinToken { secret, seconds, uses };
         let mut known_by = String::new();
         if self.ops.world.net().credentials().is_some() {
-            let authority = |tables: &dyn Reader| table::get::<Authorities>(tables, &());
-            let authority =
-                self.ops.read_linearizable(authority).await?.ok_or(OpError::unavailable())?;
-            known_by = format!(".{}", sha256(&authority.certificate));
+            let read = |tables: &dyn Reader| table::get::<Authorities>(tables, &());
+            let ca = self.ops.read_linearizable(read).await?.ok_or(OpError::unavailable())?;
+            known_by = format!(".{}", sha256(&ca.certificate));
         }
-        match call {
-            Some(call) => self.ops.propose(call, add).await?,
-            None => self.ops.propose_as_node(add).await?,
-        }
+        self.ops.propose_as(authority, add).await?;
         Ok(token + &known_by)
     }
 
     /// Random; under an idempotency key what nobody but the cluster could make of that key, so that
     /// the token can be told again though it is kept nowhere.
-    async fn join_secret(self, call: Option<&Call>) -> Result<Sha256, OpError> {
-        let keyed = call.and_then(|call| Some((call.actor.as_user()?, call.remember.as_ref()?)));
+    async fn join_secret(self, authority: Authority<'_>) -> Result<Sha256, OpError> {
+        let keyed = match authority {
+            Authority::User(call) => call.actor.as_user().zip(call.remember.as_ref()),
+            Authority::Operator => None,
+        };
         let Some((caller, remember)) = keyed else {
             let mut secret = [0; 32];
             self.ops.world.fill_random(&mut secret);

@@ -9,6 +9,7 @@
 //! applied; checks here only refuse early, before content is transferred.
 
 pub mod audit;
+mod authority;
 mod background;
 mod backup;
 mod call;
@@ -30,6 +31,7 @@ pub mod keys;
 mod lease;
 pub mod limits;
 pub mod links;
+mod lookup;
 pub mod loops;
 mod lost;
 pub mod mail;
@@ -48,6 +50,7 @@ mod verify;
 mod wipe;
 mod write;
 
+pub use authority::Authority;
 pub use background::Background;
 pub use backup::{BackupOps, Copied};
 pub use call::{Call, CallState, Ops, OpsParts};
@@ -60,6 +63,7 @@ pub use derived::{Derived, NewPart, ResultState};
 pub use error::OpError;
 pub use follow::{FeedOps, From as FollowFrom, WaitStats, Walking};
 pub use lease::Lease;
+pub use lookup::LookupOps;
 pub use quota_admin::{QuotaOps, QuotaReport};
 pub use repeat::StoredResponse;
 pub use settings::BackgroundSettings;

@@ -6,28 +6,30 @@ use api_identity::linking::Linking;
 use api_types::v1::account_links::{AccountLink, LinkAccount, LinkAccounts, LinkedAccounts};
 use axum::Json;
 use axum::extract::State;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::people;
 use crate::state::ApiState;
 
-#[derive(Debug, Deserialize)]
-pub(super) struct OneRequest {
-    tenant: Option<String>,
-    user: String,
+/// Links one account to an identity provider.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LinkRequest {
+    pub tenant: Option<String>,
+    pub user: String,
     /// `None` cancels the pending link.
-    link: Option<LinkAccount>,
+    pub link: Option<LinkAccount>,
 }
 
-#[derive(Debug, Deserialize)]
-pub(super) struct AllRequest {
-    tenant: Option<String>,
-    link: LinkAccounts,
+/// Links all accounts of a tenant.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct LinkAllRequest {
+    pub tenant: Option<String>,
+    pub link: LinkAccounts,
 }
 
 pub(super) async fn link(
     State(state): State<ApiState>,
-    JsonBody(request): JsonBody<OneRequest>,
+    JsonBody(request): JsonBody<LinkRequest>,
 ) -> Result<Json<AccountLink>, ApiError> {
     let user = people::find_named(&state, request.tenant, &request.user).await?;
     let linking = Linking::as_operator(&state, user.tenant);
@@ -40,7 +42,7 @@ pub(super) async fn link(
 
 pub(super) async fn link_all(
     State(state): State<ApiState>,
-    JsonBody(request): JsonBody<AllRequest>,
+    JsonBody(request): JsonBody<LinkAllRequest>,
 ) -> Result<Json<LinkedAccounts>, ApiError> {
     let tenant = people::tenant(&state, request.tenant).await?;
     Ok(Json(Linking::as_operator(&state, tenant).link_all(request.link).await?))

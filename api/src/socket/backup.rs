@@ -93,7 +93,7 @@ fn bytes(body: Body) -> Response {
 }
 
 /// The tables of one moment, as they are stored in a backup.
-pub(super) async fn tables(State(state): State<ApiState>) -> Result<Response, ApiError> {
+pub(super) async fn tables(State(state): State<ApiState>, (): ()) -> Result<Response, ApiError> {
     let moment = state.ops.backup().copy_tables().await?;
     let parts = stream::try_unfold(moment, |mut moment: Moment| async move {
         Ok::<_, api_ops::meta::TableError>(moment.next().await?.map(|part| (part, moment)))

@@ -4,12 +4,11 @@ use std::path::PathBuf;
 
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
-use api_ops::OpError;
+use api_ops::{Authority, OpError};
 use api_types::v1::encryption::EncryptionStatus;
 use api_types::v1::error::ErrorCode;
+use axum::Json;
 use axum::extract::State;
-use axum::routing::{get, post};
-use axum::{Json, Router};
 use node_base::crypto::SecretKey;
 use serde::{Deserialize, Serialize};
 
@@ -22,25 +21,16 @@ pub struct KeyCheck {
     pub are_credentials_protected: bool,
 }
 
-#[derive(Default, Deserialize)]
+/// The arguments of the encryption endpoints. Each endpoint reads one field.
+#[derive(Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-struct KeyRequest {
-    recovery_key: Option<String>,
-    tenant: Option<String>,
-    all_nodes: bool,
+pub struct KeyRequest {
+    pub recovery_key: Option<String>,
+    pub tenant: Option<String>,
+    pub all_nodes: bool,
 }
 
 type Reply<T> = Result<Json<T>, ApiError>;
-
-pub(super) fn routes() -> Router<ApiState> {
-    Router::new()
-        .route("/encryption", get(status))
-        .route("/encryption/check", post(check))
-        .route("/encryption/enable", post(enable))
-        .route("/encryption/rotate", post(rotate))
-        .route("/encryption/rotate-root", post(rotate_root))
-        .route("/encryption/rewrap", post(rewrap))
-}
 
 /// Unlike a client of the public API, the operator learns why a provider fails.
 fn with_reason(error: OpError) -> ApiError {
@@ -55,11 +45,11 @@ fn parse(text: &str) -> Result<SecretKey, ApiError> {
         .map_err(|error| ApiError::invalid("body", &["recovery_key"], error.to_string()))
 }
 
-async fn status(State(state): State<ApiState>) -> Reply<EncryptionStatus> {
+pub(super) async fn status(State(state): State<ApiState>, (): ()) -> Reply<EncryptionStatus> {
     Ok(Json(state.ops.read_linearizable(crate::present::encryption::status).await?))
 }
 
-async fn check(
+pub(super) async fn check(
     State(state): State<ApiState>,
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<KeyCheck> {
@@ -72,7 +62,7 @@ async fn check(
     Ok(Json(KeyCheck { data_dirs: data_dirs.collect(), are_credentials_protected }))
 }
 
-async fn enable(
+pub(super) async fn enable(
     State(state): State<ApiState>,
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<()> {
@@ -80,7 +70,7 @@ async fn enable(
     state.ops.keys().enable(&root).await.map(Json).map_err(with_reason)
 }
 
-async fn rotate(
+pub(super) async fn rotate(
     State(state): State<ApiState>,
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<()> {
@@ -88,10 +78,10 @@ async fn rotate(
         None => None,
         named => Some(super::people::tenant(&state, named).await?),
     };
-    Ok(Json(state.ops.keys().rotate(None, tenant).await?))
+    Ok(Json(state.ops.keys().rotate(Authority::Operator, tenant).await?))
 }
 
-async fn rotate_root(
+pub(super) async fn rotate_root(
     State(state): State<ApiState>,
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<()> {
@@ -99,7 +89,7 @@ async fn rotate_root(
     state.ops.keys().rotate_root(&root).await.map(Json).map_err(with_reason)
 }
 
-async fn rewrap(
+pub(super) async fn rewrap(
     State(state): State<ApiState>,
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<()> {

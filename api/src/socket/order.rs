@@ -82,10 +82,11 @@ pub(super) async fn token(
     }))
 }
 
-#[derive(Debug, Default, Deserialize)]
+/// Replaces the signing key. `withdraw` also revokes the tokens of the old keys.
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Rotation {
-    withdraw: bool,
+pub struct Rotation {
+    pub withdraw: bool,
 }
 
 pub(super) async fn rotate(

@@ -7,8 +7,8 @@ use api_ops::OpError;
 use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::directory;
-use api_ops::meta::table::people::{ProvisioningSource, User, UserStatus};
-use api_ops::meta::{Reader, Refusal, TableError};
+use api_ops::meta::table::people::{ProvisioningSource, User};
+use api_ops::meta::{Reader, Refusal};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::users::AdminRole;
@@ -160,35 +160,23 @@ impl Found {
     }
 }
 
-/// The tenant of this id or name; without one, that of the first start.
-fn tenant_of(tables: &dyn Reader, named: Option<&str>) -> Result<Option<TenantId>, TableError> {
-    let Some(named) = named else { return directory::first_tenant(tables) };
-    let mut tenants = directory::tenants(tables)?.into_iter();
-    let same = |name: &str| name.to_lowercase() == named.to_lowercase();
-    Ok(tenants.find(|(id, row)| id.to_string() == named || same(&row.name)).map(|(id, _)| id))
-}
-
-/// A user of a tenant, by address or id, unless it was deleted.
-fn user_of(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    named: &str,
-) -> Result<Option<Found>, TableError> {
-    let id = match named.parse::<UserId>() {
-        Ok(id) => Some(id),
-        Err(_) => directory::user_by_email(tables, tenant, &named.trim().to_lowercase())?,
-    };
-    let Some(id) = id else { return Ok(None) };
-    let row = directory::user(tables, tenant, id)?;
-    let live = row.filter(|row| row.status != UserStatus::Deleted);
-    Ok(live.map(|row| Found { tenant, id, row }))
-}
-
 pub(super) async fn tenant(state: &ApiState, named: Option<String>) -> Result<TenantId, ApiError> {
-    let missing = named.as_deref().map(|name| unknown("tenant", name));
-    let found =
-        state.ops.read_linearizable(move |tables| tenant_of(tables, named.as_deref())).await?;
-    found.ok_or_else(|| missing.unwrap_or_else(|| ApiError::not_found(Noun::Tenant)))
+    let found = state.ops.lookup().tenant(named.as_deref()).await?;
+    found.ok_or_else(|| match named {
+        Some(name) => unknown("tenant", &name),
+        None => ApiError::not_found(Noun::Tenant),
+    })
+}
+
+pub(super) async fn partner(
+    state: &ApiState,
+    named: Option<String>,
+) -> Result<PartnerId, ApiError> {
+    let found = state.ops.lookup().partner(named.as_deref()).await?;
+    found.ok_or_else(|| match named {
+        Some(name) => unknown("partner", &name),
+        None => ApiError::not_found(Noun::Partner),
+    })
 }
 
 /// The error for a tenant or partner that does not exist.
@@ -217,8 +205,8 @@ fn duplicate(error: OpError, kind: &str, name: &str) -> ApiError {
 }
 
 async fn find(state: &ApiState, tenant: TenantId, named: &str) -> Result<Option<Found>, OpError> {
-    let named = named.to_owned();
-    state.ops.read_linearizable(move |tables| user_of(tables, tenant, &named)).await
+    let found = state.ops.lookup().user(tenant, named).await?;
+    Ok(found.map(|(id, row)| Found { tenant, id, row }))
 }
 
 pub(super) async fn find_named(
@@ -290,10 +278,11 @@ async fn chosen(
     Ok((phc, made_up))
 }
 
-#[derive(Debug, Default, Deserialize)]
+/// Selects a tenant.
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct InTenant {
-    tenant: Option<String>,
+pub struct InTenant {
+    pub tenant: Option<String>,
 }
 
 pub(super) async fn list_users(
@@ -331,11 +320,12 @@ pub(super) async fn set_password(
     Ok(Json(SetPassword { password }))
 }
 
-#[derive(Deserialize)]
+/// Selects a user.
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct NamedUser {
-    user: String,
-    tenant: Option<String>,
+pub struct NamedUser {
+    pub user: String,
+    pub tenant: Option<String>,
 }
 
 pub(super) async fn reset_second_factor(
@@ -364,7 +354,10 @@ pub(super) async fn set_role(
     Ok(Json(again.ok_or_else(|| ApiError::not_found(Noun::User))?.line()))
 }
 
-pub(super) async fn list_tenants(State(state): State<ApiState>) -> Result<Json<Tenants>, ApiError> {
+pub(super) async fn list_tenants(
+    State(state): State<ApiState>,
+    (): (),
+) -> Result<Json<Tenants>, ApiError> {
     let list = |tables: &dyn Reader| directory::tenants(tables);
     let tenants =
         state.ops.read_linearizable(list).await?.into_iter().map(|(id, row)| TenantLine {
@@ -389,28 +382,9 @@ pub(super) async fn add_tenant(
     Ok(Json(Made { id: id.to_string() }))
 }
 
-pub(super) async fn partner(
-    state: &ApiState,
-    named: Option<String>,
-) -> Result<PartnerId, ApiError> {
-    let missing = named.as_deref().map(|name| unknown("partner", name));
-    let look = move |tables: &dyn Reader| {
-        let Some(named) = named else {
-            let first = tenant_of(tables, None)?;
-            let row = first.map(|first| directory::tenant(tables, first)).transpose()?;
-            return Ok(row.flatten().map(|row| row.partner));
-        };
-        let all = directory::partners(tables)?;
-        let same = |row: &str| row.to_lowercase() == named.to_lowercase();
-        let found = all.into_iter().find(|(id, row)| id.to_string() == named || same(&row.name));
-        Ok(found.map(|(id, _)| id))
-    };
-    let found = state.ops.read_linearizable(look).await?;
-    found.ok_or_else(|| missing.unwrap_or_else(|| ApiError::not_found(Noun::Partner)))
-}
-
 pub(super) async fn list_partners(
     State(state): State<ApiState>,
+    (): (),
 ) -> Result<Json<Partners>, ApiError> {
     let list = |tables: &dyn Reader| directory::partners(tables);
     let partners =

@@ -18,22 +18,23 @@ use crate::state::ApiState;
 const NODE_QUOTA_LEVEL: u32 = 2;
 
 /// Selects quotas. Without a name, the other fields filter the list of all quotas.
-#[derive(Debug, Clone, Default, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct Selector {
+pub struct QuotaSelector {
     /// `partner`, `tenant`, `group`, `user` or `share`.
-    kind: Option<String>,
-    name: Option<String>,
-    tenant: Option<String>,
+    pub kind: Option<String>,
+    pub name: Option<String>,
+    pub tenant: Option<String>,
 }
 
-#[derive(Debug, Deserialize)]
+/// A new limit for one target.
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct SetRequest {
-    target: Selector,
-    limit_bytes: u64,
+pub struct SetQuota {
+    pub target: QuotaSelector,
+    pub limit_bytes: u64,
     /// Absent: unchanged, or hard for a new quota.
-    is_soft: Option<bool>,
+    pub is_soft: Option<bool>,
 }
 
 /// A partner, tenant, group, user or share, with its usage and quota.
@@ -71,7 +72,7 @@ fn line(QuotaReport { kind, id, name, tenant, quota, used_bytes, .. }: QuotaRepo
 }
 
 /// Finds the one target that a selector names.
-async fn find(state: &ApiState, selector: &Selector) -> Result<QuotaReport, ApiError> {
+async fn find(state: &ApiState, selector: &QuotaSelector) -> Result<QuotaReport, ApiError> {
     let (Some(kind), Some(name)) = (&selector.kind, &selector.name) else {
         return Err(ApiError::invalid("body", &[], "A kind and a name are required."));
     };
@@ -100,7 +101,7 @@ async fn require_level(state: &ApiState) -> Result<(), ApiError> {
 
 pub(super) async fn show(
     State(state): State<ApiState>,
-    JsonBody(selector): JsonBody<Selector>,
+    JsonBody(selector): JsonBody<QuotaSelector>,
 ) -> Result<Json<QuotaList>, ApiError> {
     if selector.name.is_some() {
         return Ok(Json(QuotaList { quotas: vec![line(find(&state, &selector).await?)] }));
@@ -116,7 +117,7 @@ pub(super) async fn show(
 
 pub(super) async fn set(
     State(state): State<ApiState>,
-    JsonBody(request): JsonBody<SetRequest>,
+    JsonBody(request): JsonBody<SetQuota>,
 ) -> Result<Json<QuotaLine>, ApiError> {
     let QuotaReport { target, quota, .. } = find(&state, &request.target).await?;
     require_level(&state).await?;
@@ -137,7 +138,7 @@ pub(super) async fn set(
 
 pub(super) async fn remove(
     State(state): State<ApiState>,
-    JsonBody(selector): JsonBody<Selector>,
+    JsonBody(selector): JsonBody<QuotaSelector>,
 ) -> Result<Json<QuotaLine>, ApiError> {
     let found = find(&state, &selector).await?;
     if found.quota.is_none() {

@@ -1,5 +1,6 @@
 //! What `scaidrived scrub` asks: to read some of this node's bytes now.
 
+use api_http::error::ApiError;
 use api_http::extract::JsonBody;
 use axum::Json;
 use axum::extract::State;
@@ -28,15 +29,15 @@ pub struct ScrubStep {
 pub(super) async fn scrub(
     State(state): State<ApiState>,
     JsonBody(order): JsonBody<ScrubOrder>,
-) -> Json<ScrubStep> {
+) -> Result<Json<ScrubStep>, ApiError> {
     let scrubbed = state.ops.scrub(order.anew).await;
     let report = scrubbed.report;
-    Json(ScrubStep {
+    Ok(Json(ScrubStep {
         read_bytes: report.read_bytes,
         left_bytes: scrubbed.left_bytes,
         unread_shards: report.unread_shards,
         mended_chunks: report.mended_chunks,
         lost_chunks: report.lost_chunks,
         postponed_chunks: report.postponed_chunks,
-    })
+    }))
 }

@@ -32,7 +32,7 @@ async fn count_account_links(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<AccountLinkSummary>, ApiError> {
-    Ok(Json(Linking::as_administrator(&state, call).await?.summary().await?))
+    Ok(Json(Linking::as_administrator(&state, &call).await?.summary().await?))
 }
 
 /// Link all accounts to a provider
@@ -46,7 +46,7 @@ async fn link_accounts(
     Authenticated(call): Authenticated,
     JsonBody(request): JsonBody<LinkAccounts>,
 ) -> Result<Json<LinkedAccounts>, ApiError> {
-    Ok(Json(Linking::as_administrator(&state, call).await?.link_all(request).await?))
+    Ok(Json(Linking::as_administrator(&state, &call).await?.link_all(request).await?))
 }
 
 /// Get an account's link to a provider
@@ -57,7 +57,7 @@ async fn get_account_link(
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<AccountLink>, ApiError> {
-    let linking = Linking::as_administrator(&state, call).await?;
+    let linking = Linking::as_administrator(&state, &call).await?;
     Ok(Json(linking.get(path_id(&id, Noun::User)?).await?))
 }
 
@@ -73,7 +73,7 @@ async fn link_account(
     Path(id): Path<String>,
     AuthenticatedJson(call, request): AuthenticatedJson<LinkAccount>,
 ) -> Result<Json<AccountLink>, ApiError> {
-    let linking = Linking::as_administrator(&state, call).await?;
+    let linking = Linking::as_administrator(&state, &call).await?;
     Ok(Json(linking.link(path_id(&id, Noun::User)?, request).await?))
 }
 
@@ -85,7 +85,7 @@ async fn cancel_account_link(
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
-    let linking = Linking::as_administrator(&state, call).await?;
+    let linking = Linking::as_administrator(&state, &call).await?;
     linking.cancel(path_id(&id, Noun::User)?).await?;
     Ok(Done)
 }

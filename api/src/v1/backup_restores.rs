@@ -5,6 +5,7 @@ use api_http::error::ApiError;
 use api_http::extract::{Query, bounds};
 use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::Authority;
 use api_types::v1::PageQuery;
 use api_types::v1::backup_restores::{
     BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreList, StartBackupRestore,
@@ -16,8 +17,8 @@ use node_base::limits;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::admin::backup_restores::{browse_as, get_as, start_as};
 use crate::present::backup_restore as present;
-use crate::socket::backup_restores::{browse_as, get_as, start_as};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -41,7 +42,7 @@ async fn browse(
     Authenticated(call): Authenticated,
     Query(query): Query<BackupEntriesQuery>,
 ) -> Result<Json<BackupEntryList>, ApiError> {
-    browse_as(&api, Some(&call), query).await
+    browse_as(&api, Authority::User(&call), query).await
 }
 
 /// Restore a share, folder or file from a backup
@@ -57,7 +58,7 @@ async fn start(
     State(api): State<ApiState>,
     AuthenticatedJson(call, request): AuthenticatedJson<StartBackupRestore>,
 ) -> Result<(StatusCode, Json<BackupRestore>), ApiError> {
-    Ok((StatusCode::ACCEPTED, start_as(&api, Some(&call), request).await?))
+    Ok((StatusCode::ACCEPTED, start_as(&api, Authority::User(&call), request).await?))
 }
 
 /// List restores from backups
@@ -73,7 +74,7 @@ async fn list(
     Authenticated(call): Authenticated,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<BackupRestoreList>, ApiError> {
-    let restores = Restores::authorize(&api.backups, Some(&call)).await?;
+    let restores = Restores::authorize(&api.backups, Authority::User(&call)).await?;
     let page = restores.list(bounds(query.limit, query.offset, limits::PAGE_MAX)?).await?;
     let restores = page.items.into_iter().map(present::restore).collect();
     Ok(Json(BackupRestoreList { restores, total: page.total }))
@@ -92,5 +93,5 @@ async fn get(
     Authenticated(call): Authenticated,
     Path(id): Path<String>,
 ) -> Result<Json<BackupRestore>, ApiError> {
-    get_as(&api, Some(&call), &id).await
+    get_as(&api, Authority::User(&call), &id).await
 }

@@ -4,6 +4,7 @@ use api_http::answer::Done;
 use api_http::error::ApiError;
 use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::Authority;
 use api_ops::meta::command::backup::{CancelRun, RemoveSchedule, SetPaused};
 use api_types::v1::backups::{
     BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus, NewRecoveryKey,
@@ -17,7 +18,7 @@ use node_base::crypto::SecretKey;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::socket::backup_schedule::{change, set, snapshots, start, status};
+use crate::admin::backup_schedule::{change, set, snapshots, start, status};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -37,7 +38,7 @@ async fn get_backups(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    status(state, Some(call)).await
+    status(state, Authority::User(&call)).await
 }
 
 /// Generate a recovery key
@@ -49,7 +50,7 @@ async fn generate_recovery_key(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<impl IntoResponse, ApiError> {
-    state.backups.authorize(Some(&call)).await?;
+    state.backups.authorize(Authority::User(&call)).await?;
     let mut bytes = [0; 32];
     state.world.fill_random(&mut bytes);
     let recovery_key = RecoveryKeyText(SecretKey::from_bytes(bytes).to_text());
@@ -67,7 +68,7 @@ async fn set_backup_schedule(
     State(state): State<ApiState>,
     AuthenticatedJson(call, schedule): AuthenticatedJson<BackupSchedule>,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    set(state, Some(call), schedule).await
+    set(state, Authority::User(&call), schedule).await
 }
 
 /// Pause or resume scheduled backups
@@ -80,7 +81,7 @@ async fn patch_backup_schedule(
     State(state): State<ApiState>,
     AuthenticatedJson(call, patch): AuthenticatedJson<PatchBackupSchedule>,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    change(state, Some(call), SetPaused { is_paused: patch.paused }).await
+    change(state, Authority::User(&call), SetPaused { is_paused: patch.paused }).await
 }
 
 /// Remove the backup schedule
@@ -92,7 +93,7 @@ async fn delete_backup_schedule(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
-    change(state, Some(call), RemoveSchedule {}).await.map(|_| Done)
+    change(state, Authority::User(&call), RemoveSchedule {}).await.map(|_| Done)
 }
 
 /// Start a backup or a verification
@@ -104,7 +105,7 @@ async fn start_backup_run(
     State(state): State<ApiState>,
     AuthenticatedJson(call, request): AuthenticatedJson<StartBackupRun>,
 ) -> Result<(StatusCode, Json<BackupRun>), ApiError> {
-    Ok((StatusCode::ACCEPTED, start(state, Some(call), request).await?))
+    Ok((StatusCode::ACCEPTED, start(state, Authority::User(&call), request).await?))
 }
 
 /// Cancel the current backup or verification
@@ -116,7 +117,7 @@ async fn cancel_backup_run(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    change(state, Some(call), CancelRun {}).await
+    change(state, Authority::User(&call), CancelRun {}).await
 }
 
 /// List the backups in the target
@@ -126,5 +127,5 @@ async fn list_backup_snapshots(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<BackupSnapshotList>, ApiError> {
-    snapshots(state, Some(call)).await
+    snapshots(state, Authority::User(&call)).await
 }

@@ -12,7 +12,7 @@ use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::{directory, people, restore};
 use api_ops::meta::table::cluster::Seat;
 use api_ops::meta::{Reader, Refusal, command};
-use api_ops::{Call, ClusterStatus as Told, OpError};
+use api_ops::{Authority, Call, ClusterStatus as Told, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::cluster::{
     AdmitNodes, ClusterHealth, ClusterLayout, ClusterStatus, GarbageStatus, JoinTicket, Node,
@@ -25,10 +25,10 @@ use node_base::{NodeId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::admin::cluster::{SECONDS, USES, explain_seat_error};
+use crate::admin::health::{HealthReport, assess};
+use crate::admin::resume;
 use crate::present::cluster as present;
-use crate::socket::cluster::{SECONDS, USES, explain_seat_error};
-use crate::socket::health::{HealthReport, assess};
-use crate::socket::resume;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -171,7 +171,7 @@ async fn admit_nodes(
     AuthenticatedJson(call, wish): AuthenticatedJson<AdmitNodes>,
 ) -> Result<CreatedAs<Json<JoinTicket>>, ApiError> {
     let (seconds, uses) = (wish.expires_in_seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
-    let token = state.ops.cluster().invite_for(&call, seconds, uses).await;
+    let token = state.ops.cluster().invite(Authority::User(&call), seconds, uses).await;
     let token = token.map_err(|error| of_body(error, ["seconds", "expires_in_seconds"]))?;
     let via = state.ops.cluster().addresses().await?;
     Ok(CreatedAs(Json(JoinTicket { token, expires_in_seconds: seconds, uses, via })))
@@ -216,7 +216,7 @@ async fn get_health(
     Authenticated(call): Authenticated,
 ) -> Result<Json<HealthReport>, ApiError> {
     require_super_admin(&state, &call).await?;
-    let Json(status) = crate::socket::status::status(State(state)).await?;
+    let Json(status) = crate::admin::status::status(&state).await?;
     Ok(Json(assess(&status, "")))
 }
 
@@ -352,5 +352,5 @@ async fn resume_integrations(
     AuthenticatedJson(call, request): AuthenticatedJson<ResumeIntegrations>,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
     require_super_admin(&state, &call).await?;
-    resume::resume_as(&state, Some(&call), &request).await
+    resume::resume_as(&state, Authority::User(&call), &request).await
 }

@@ -5,6 +5,7 @@ use api_http::error::ApiError;
 use api_http::extract::{self, path_id};
 use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::Authority;
 use api_ops::meta::outcome::Noun;
 use api_types::v1::transfers::{
     StartTenantExport, StartTenantImport, TenantExportKey, TenantTransfer, TenantTransferList,
@@ -17,7 +18,7 @@ use node_base::crypto::SecretKey;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::socket::transfers::{TransferResponse, export_as, import_as, present};
+use crate::admin::transfers::{TransferResponse, export_as, import_as, present};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -38,7 +39,7 @@ async fn generate_tenant_export_key(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<impl IntoResponse, ApiError> {
-    state.backups.authorize(Some(&call)).await?;
+    state.backups.authorize(Authority::User(&call)).await?;
     let mut bytes = [0; 32];
     state.ops.world.fill_random(&mut bytes);
     let key = SecretKey::from_bytes(bytes).to_text();
@@ -56,9 +57,9 @@ async fn export_tenant(
     State(state): State<ApiState>,
     AuthenticatedJson(call, body): AuthenticatedJson<StartTenantExport>,
 ) -> Result<(StatusCode, Json<TenantTransfer>), ApiError> {
-    state.backups.authorize(Some(&call)).await?;
+    state.backups.authorize(Authority::User(&call)).await?;
     let tenant = extract::id("body", "tenant_id", &body.tenant_id)?;
-    Ok((StatusCode::ACCEPTED, export_as(&state, Some(&call), tenant, body).await?))
+    Ok((StatusCode::ACCEPTED, export_as(&state, Authority::User(&call), tenant, body).await?))
 }
 
 /// Import a tenant
@@ -72,9 +73,15 @@ async fn import_tenant(
     State(state): State<ApiState>,
     AuthenticatedJson(call, body): AuthenticatedJson<StartTenantImport>,
 ) -> Result<(StatusCode, Json<TenantTransfer>), ApiError> {
-    state.backups.authorize(Some(&call)).await?;
-    let partner = body.partner_id.as_ref().map(|id| extract::id("body", "partner_id", id));
-    Ok((StatusCode::ACCEPTED, import_as(&state, Some(&call), partner.transpose()?, body).await?))
+    state.backups.authorize(Authority::User(&call)).await?;
+    let partner = match &body.partner_id {
+        Some(id) => extract::id("body", "partner_id", id)?,
+        None => {
+            let default = state.ops.lookup().partner(None).await?;
+            default.ok_or_else(|| ApiError::not_found(Noun::Partner))?
+        }
+    };
+    Ok((StatusCode::ACCEPTED, import_as(&state, Authority::User(&call), partner, body).await?))
 }
 
 /// List exports and imports of tenants
@@ -86,7 +93,7 @@ async fn list_tenant_transfers(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<TenantTransferList>, ApiError> {
-    let views = Transfers(&state.backups).list(Some(&call)).await?;
+    let views = Transfers(&state.backups).list(Authority::User(&call)).await?;
     Ok(Json(TenantTransferList { transfers: views.into_iter().map(present).collect() }))
 }
 
@@ -101,6 +108,8 @@ async fn get_tenant_transfer(
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
 ) -> TransferResponse {
-    state.backups.authorize(Some(&call)).await?;
-    Ok(Json(present(Transfers(&state.backups).get(None, path_id(&id, Noun::Job)?).await?)))
+    let authority = Authority::User(&call);
+    // A caller without the role gets 403 even for a malformed id.
+    state.backups.authorize(authority).await?;
+    Ok(Json(present(Transfers(&state.backups).get(authority, path_id(&id, Noun::Job)?).await?)))
 }

@@ -6,18 +6,7 @@ use std::path::Path;
 
 use api_client::{CallError, Refusal, TlsProblem};
 use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
-
-/// How the process ends. The numbers are part of the manual.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Exit {
-    Failed = 1,
-    Usage = 2,
-    NotAllowed = 3,
-    NotFound = 4,
-    Conflict = 5,
-    Unavailable = 6,
-    Quota = 7,
-}
+pub use node_cli::Exit;
 
 /// The hint for an exceeded quota. Deleting a file does not free any space by itself.
 pub(crate) const QUOTA_HINT: &str = "the trash and old versions count too (see scaidrive quota); \
@@ -228,13 +217,9 @@ pub(crate) fn exit_of_item(code: ErrorCode) -> Exit {
 
 fn exit_of_refusal(code: Option<ErrorCode>, status: u16) -> Exit {
     match (code, status) {
-        (Some(ErrorCode::QuotaExceeded | ErrorCode::BudgetExceeded), _) | (_, 507) => Exit::Quota,
-        (_, 401 | 403) => Exit::NotAllowed,
-        (_, 404 | 410) => Exit::NotFound,
-        (_, 409 | 412) => Exit::Conflict,
-        (_, 400 | 422) => Exit::Usage,
-        (_, 423 | 429 | 502..=504) => Exit::Unavailable,
-        _ => Exit::Failed,
+        (Some(ErrorCode::QuotaExceeded | ErrorCode::BudgetExceeded), _) => Exit::Quota,
+        (_, 423) => Exit::Unavailable,
+        _ => Exit::from_http_status(status),
     }
 }
 

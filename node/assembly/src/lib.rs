@@ -47,7 +47,7 @@ pub use api_http::serve::{ServeSettings, serve};
 pub use api_identity::auth::{ClientSecret, Finding, FindingStatus, TrialSignIn, check_provider};
 pub use api_identity::token::Unverified;
 pub use api_ops::mail::{DeliveryError, MailTransport, Mailer, OutgoingMail};
-pub use api_ops::{Call, OpError, Ops};
+pub use api_ops::{Authority, Call, OpError, Ops};
 pub use api_transit::parse_url as parse_vault_url;
 pub use axum::{Router, body::Body};
 pub use chunkstore::Selection as ShardSelection;

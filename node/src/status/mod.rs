@@ -5,8 +5,8 @@ mod render;
 mod tests;
 
 use clap::Args;
-use node_assembly::socket::Status;
 use node_assembly::socket::health::{HealthReport, Problem, assess};
+use node_assembly::socket::{Status, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
 use node_world::World;
@@ -60,7 +60,7 @@ async fn poll(world: &World, args: &StatusArgs) -> Result<(Value, Status, Health
     loop {
         let waited = world.now().since(started).as_secs();
         let keeps_waiting = args.wait && args.timeout.is_none_or(|timeout| waited < timeout);
-        let progress = match args.at.ask_now::<Value>("GET", "/status", None).await {
+        let progress = match args.at.ask_now(endpoints::STATUS.untyped(), &()).await {
             Ok(document) => {
                 let status: Status = parse(document.clone())?;
                 let health = assess(&status, &args.at.typed());

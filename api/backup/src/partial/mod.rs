@@ -5,7 +5,7 @@
 mod tables;
 mod worker;
 
-use api_ops::{Call, OpError};
+use api_ops::{Authority, OpError};
 use node_base::JobId;
 use raft_meta::Refusal;
 use raft_meta::command::partial_restore::StartRestore;
@@ -19,10 +19,10 @@ use crate::service::Backups;
 use tables::BackupTables;
 pub(crate) use worker::RestoreWorker;
 
-/// The operations on restores, for a super administrator or the admin socket.
+/// The operations on restores, for a super administrator or the operator.
 pub struct Restores<'a> {
     backups: &'a Backups,
-    call: Option<&'a Call>,
+    authority: Authority<'a>,
 }
 
 async fn open(backups: &Backups, number: Option<u32>) -> Result<BackupTables> {
@@ -33,9 +33,12 @@ async fn open(backups: &Backups, number: Option<u32>) -> Result<BackupTables> {
 impl<'a> Restores<'a> {
     /// # Errors
     /// If the caller is not a super administrator.
-    pub async fn authorize(backups: &'a Backups, call: Option<&'a Call>) -> Result<Self, OpError> {
-        backups.authorize(call).await?;
-        Ok(Self { backups, call })
+    pub async fn authorize(
+        backups: &'a Backups,
+        authority: Authority<'a>,
+    ) -> Result<Self, OpError> {
+        backups.authorize(authority).await?;
+        Ok(Self { backups, authority })
     }
 
     /// Lists a page of a location in a backup, by default in the newest.
@@ -65,7 +68,7 @@ impl<'a> Restores<'a> {
         let selection = backup.query(|tables| browse::select(tables, location)).await?;
         let info = backup.snapshot.info();
         let start = StartRestore { snapshot: info.number, backup_at: info.at, selection };
-        self.get(self.backups.propose(self.call, start).await?).await
+        self.get(self.backups.ops.propose_as(self.authority, start).await?).await
     }
 
     /// Returns a restore with its report.

@@ -5,7 +5,7 @@
 
 mod worker;
 
-use api_ops::{Call, OpError};
+use api_ops::{Authority, Call, OpError};
 use api_types::v1::backup_target::BackupTarget;
 use node_base::Timestamp;
 use node_base::crypto::{KeyFingerprint, SecretKey};
@@ -44,8 +44,8 @@ fn read_status(tables: &dyn Reader) -> Result<ScheduleStatus, TableError> {
 impl Backups {
     /// # Errors
     /// If the caller is no super administrator.
-    pub async fn status(&self, call: Option<&Call>) -> Result<ScheduleStatus, OpError> {
-        self.authorize(call).await?;
+    pub async fn status(&self, authority: Authority<'_>) -> Result<ScheduleStatus, OpError> {
+        self.authorize(authority).await?;
         self.ops.read_linearizable(read_status).await
     }
 
@@ -55,12 +55,13 @@ impl Backups {
     /// If the caller is no super administrator, a value is invalid, or the target fails the test.
     pub async fn set_schedule(
         &self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         target: &BackupTarget,
         policy: BackupPolicy,
         recovery_key: Option<SecretKey>,
     ) -> Result<(), OpError> {
-        let ScheduleStatus { schedule: old, recovery_key: root, .. } = self.status(call).await?;
+        let ScheduleStatus { schedule: old, recovery_key: root, .. } =
+            self.status(authority).await?;
         policy.check()?;
         let agreed = self.ops.read_local(query::level::agreed).await?;
         if agreed < 3 {
@@ -94,10 +95,17 @@ impl Backups {
         Box::pin(Repository::probe(&opened, self.targets.owner(None).await?)).await?;
         if let Some(key) = recovery_key.filter(|_| root.is_none()) {
             // The request's idempotency key belongs to the second command.
-            let call = call.map(|call| Call::new(call.actor.clone()));
-            Box::pin(self.ops.keys().create_backup_root(call.as_ref(), key)).await?;
+            let plain;
+            let unkeyed = match authority {
+                Authority::User(call) => {
+                    plain = Call::new(call.actor.clone());
+                    Authority::User(&plain)
+                }
+                Authority::Operator => Authority::Operator,
+            };
+            Box::pin(self.ops.keys().create_backup_root(unkeyed, key)).await?;
         }
-        self.propose(call, SetSchedule { target, policy }).await
+        self.ops.propose_as(authority, SetSchedule { target, policy }).await
     }
 
     /// Returns an explanation if this node does not find the cluster's claim in the target.

@@ -1,6 +1,6 @@
 //! Writes one snapshot of a tenant. A repeated attempt reuses the content in the archive.
 
-use api_ops::{Call, OpError};
+use api_ops::{Authority, OpError};
 use node_base::crypto::SecretKey;
 use node_base::{Duration, TenantId};
 use raft_meta::backup_target::StoredTarget;
@@ -31,13 +31,13 @@ impl Transfers<'_> {
     /// If the target cannot be written, or holds anything but this tenant's archive for this key.
     pub async fn export(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         tenant: TenantId,
         target: &BackupTarget,
         key: &SecretKey,
     ) -> Result<TransferView, OpError> {
         let (ops, targets) = (&self.0.ops, &self.0.targets);
-        self.0.authorize(call).await?;
+        self.0.authorize(authority).await?;
         let row = ops.read_linearizable(move |tables| directory::tenant(tables, tenant)).await?;
         row.ok_or(Refusal::NotFound(Noun::Tenant))?;
         if ops.keys().root_by_fingerprint(key.fingerprint()).await?.is_some() {
@@ -51,7 +51,7 @@ impl Transfers<'_> {
             let rule = "is not the key of this archive; use that key, or an empty location";
             return Err(refusal("key", rule).into());
         }
-        self.get(None, self.0.propose(call, StartExport { tenant, access }).await?).await
+        self.view(self.0.ops.propose_as(authority, StartExport { tenant, access }).await?).await
     }
 }
 

@@ -3,7 +3,7 @@
 //!
 //! The checkpoint is empty until the rows begin. It then names the snapshot and the next key.
 
-use api_ops::{Call, OpError};
+use api_ops::{Authority, OpError};
 use node_base::crypto::SecretKey;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, PartnerId, TenantId};
@@ -97,10 +97,10 @@ impl Transfers<'_> {
     /// If the archive cannot be read, or the tenant's id, name or domain is in use.
     pub async fn import(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         request: ImportRequest,
     ) -> Result<TransferView, OpError> {
-        self.0.authorize(call).await?;
+        self.0.authorize(authority).await?;
         let ImportRequest { partner, activates, follows, .. } = request;
         if follows && request.snapshot.is_some() {
             return Err(refusal("snapshot", "cannot be combined with follow").into());
@@ -114,7 +114,7 @@ impl Transfers<'_> {
         let options = ImportOptions { partner, snapshot, activates };
         let (name, domains) = (request.name.unwrap_or(row.name), domains.collect());
         let start = StartImport { tenant, name, domains, options, access };
-        self.get(None, self.0.propose(call, start).await?).await
+        self.view(self.0.ops.propose_as(authority, start).await?).await
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::secrets::UnsealError;
-use api_ops::{Call, OpError};
+use api_ops::{Authority, OpError};
 use futures_util::future::BoxFuture;
 use node_base::JobId;
 use node_base::crypto::{KeyFingerprint, SecretKey};
@@ -60,33 +60,40 @@ fn note_unreadable(secrets: u64) -> Option<String> {
     (secrets > 0).then(|| format!("{text}: {secrets}"))
 }
 
-/// Exports and imports. A `call` must be a super administrator's; `None` is the admin socket.
+/// Exports and imports, for a super administrator or the operator.
 #[derive(Clone, Copy)]
 pub struct Transfers<'a>(pub &'a Backups);
 
 impl Transfers<'_> {
     /// # Errors
     /// If there is no such transfer.
-    pub async fn get(self, call: Option<&Call>, id: JobId) -> Result<TransferView, OpError> {
-        self.0.authorize(call).await?;
+    pub async fn get(self, authority: Authority<'_>, id: JobId) -> Result<TransferView, OpError> {
+        self.0.authorize(authority).await?;
+        self.view(id).await
+    }
+
+    async fn view(self, id: JobId) -> Result<TransferView, OpError> {
         let view = self.0.ops.read_linearizable(move |tables| query::get(tables, id)).await?;
         Ok(view.ok_or(Refusal::NotFound(Noun::Job))?)
     }
 
     /// # Errors
     /// If the cluster is unavailable.
-    pub async fn list(self, call: Option<&Call>) -> Result<Vec<TransferView>, OpError> {
-        self.0.authorize(call).await?;
+    pub async fn list(self, authority: Authority<'_>) -> Result<Vec<TransferView>, OpError> {
+        self.0.authorize(authority).await?;
         self.0.ops.read_linearizable(query::list).await
     }
 
-    /// Cancels a transfer for the admin socket.
-    ///
     /// # Errors
     /// If there is no such transfer.
-    pub async fn cancel(self, job: JobId) -> Result<TransferView, OpError> {
-        self.0.ops.propose_as_node(Cancel { job }).await?;
-        self.get(None, job).await
+    pub async fn cancel(
+        self,
+        authority: Authority<'_>,
+        job: JobId,
+    ) -> Result<TransferView, OpError> {
+        self.0.authorize(authority).await?;
+        self.0.ops.propose_as(authority, Cancel { job }).await?;
+        self.view(job).await
     }
 
     async fn seal(self, target: &BackupTarget, key: &SecretKey) -> Result<Box<ArchiveAccess>> {
@@ -165,7 +172,7 @@ struct TransferWorker {
 impl TransferWorker {
     async fn attempt(&self, job: &HeldJob) -> Result<LeaseStatus> {
         let backups = &self.backups;
-        let view = Transfers(backups).get(None, job.lease.job).await?;
+        let view = Transfers(backups).view(job.lease.job).await?;
         let Some(access) = &view.transfer.access else { return Ok(LeaseStatus::Released) };
         let (repository, key) = Transfers(backups).open(access).await?;
         let stored = access.target.clone();

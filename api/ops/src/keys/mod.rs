@@ -16,7 +16,8 @@ pub use self::provider::{EncryptionSettings, KeyError, KeyProviders, Transit, re
 pub use raft_meta::query::keys::KeyStatus;
 
 use self::cache::KeyState;
-use crate::call::{Call, Ops};
+use crate::authority::Authority;
+use crate::call::Ops;
 use crate::error::OpError;
 use crate::secrets::{Secrets, SecretsSettings};
 
@@ -96,11 +97,11 @@ impl<'a> KeyOps<'a> {
     /// Adds a root key for backups alone. Refused if the cluster has a different one.
     pub async fn create_backup_root(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         root: SecretKey,
     ) -> Result<(), OpError> {
         let wrapped = self.wrap_as_secret(&root).await?;
-        self.commit(call, SetRoot { fingerprint: root.fingerprint(), wrapped, previous: None })
+        self.commit(authority, SetRoot { fingerprint: root.fingerprint(), wrapped, previous: None })
             .await
     }
 
@@ -135,16 +136,16 @@ impl<'a> KeyOps<'a> {
             None => None,
         };
         let previous = previous.map(|old| wrap_previous(self.salt(), &old, root));
-        self.commit(None, SetRoot { fingerprint, wrapped, previous }).await
+        self.commit(Authority::Operator, SetRoot { fingerprint, wrapped, previous }).await
     }
 
-    /// Rotates the key of one tenant or of all, as a super administrator or as this node.
+    /// Rotates the key of one tenant or of all, as a super administrator or as the operator.
     pub async fn rotate(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         tenant: Option<TenantId>,
     ) -> Result<(), OpError> {
-        self.commit(call, RotateTenantKeys { tenant }).await
+        self.commit(authority, RotateTenantKeys { tenant }).await
     }
 
     /// Wraps the root key with the provider that is configured now. With the recovery key, the
@@ -162,7 +163,7 @@ impl<'a> KeyOps<'a> {
             true => Box::pin(self.providers()?.wrap(&root)).await?,
             false => self.wrap_as_secret(&root).await?,
         };
-        self.commit(None, Rewrap { fingerprint: root.fingerprint(), wrapped }).await
+        self.commit(Authority::Operator, Rewrap { fingerprint: root.fingerprint(), wrapped }).await
     }
 
     /// Fails unless every node can unwrap what this node's provider wraps.
@@ -198,13 +199,10 @@ impl<'a> KeyOps<'a> {
 
     async fn commit(
         self,
-        call: Option<&Call>,
+        authority: Authority<'_>,
         command: impl TypedCommand<Output = ()>,
     ) -> Result<(), OpError> {
-        match call {
-            Some(call) => self.ops.propose(call, command).await?,
-            None => self.ops.propose_as_node(command).await?,
-        }
+        self.ops.propose_as(authority, command).await?;
         self.catch_up().await.map_err(|_| OpError::Unknown)
     }
 

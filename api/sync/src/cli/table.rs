@@ -1,6 +1,6 @@
 //! Lists in aligned columns.
 
-use console::{Alignment, measure_text_width, pad_str};
+use console::measure_text_width;
 
 use crate::cli::output::harmless;
 
@@ -37,22 +37,7 @@ impl Table {
 
     /// The headings and rows, for a terminal.
     pub(crate) fn aligned(&self) -> Vec<String> {
-        let rows = || std::iter::once(&self.headings).chain(&self.rows);
-        let mut widths = vec![0; self.headings.len()];
-        for row in rows() {
-            for (width, cell) in widths.iter_mut().zip(row) {
-                *width = measure_text_width(cell).max(*width);
-            }
-        }
-        let line = |row: &Vec<String>| {
-            let cells = row.iter().zip(&widths).enumerate().map(|(column, (cell, width))| {
-                let is_number = self.right.contains(&column);
-                let side = if is_number { Alignment::Right } else { Alignment::Left };
-                pad_str(cell, *width, side, None).into_owned()
-            });
-            cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-        };
-        rows().map(line).collect()
+        node_cli::align_columns(&self.headings, &self.rows, &self.right, measure_text_width)
     }
 
     /// The rows alone, with tabs between the cells, for a pipe.

@@ -88,7 +88,7 @@ fn skipped(pair: &Pair, outcome: &Outcome) -> Vec<Skipped> {
             Exit::Conflict if problem.status == Some(409) => SkipReason::Name,
             _ if outcome.refusals.contains_key(&path) => SkipReason::Refused,
             Exit::Conflict | Exit::Unavailable => SkipReason::Busy,
-            Exit::Failed | Exit::Usage | Exit::NotFound => SkipReason::Failed,
+            Exit::Failed | Exit::Usage | Exit::NotFound | Exit::Incomplete => SkipReason::Failed,
         };
         Some((path, reason, problem.line()))
     });

@@ -162,8 +162,8 @@ impl Cluster {
     async fn invitation_of(&self, number: u64) -> JoinSettings {
         let (world, node) = self.node(1);
         let ops = node.ops().clone();
-        let token =
-            on(world, async move { ops.cluster().invite(3600, 1).await }).await.expect("it leads");
+        let invite = async move { ops.cluster().invite(crate::Authority::Operator, 3600, 1).await };
+        let token = on(world, invite).await.expect("it leads");
         JoinSettings { via: vec![self.sim.peer(NodeId(number)).address], token }
     }
 

@@ -4,7 +4,6 @@ use api_http::error::ApiError;
 use api_ops::loops::{self, LoopStatus};
 use api_types::v1::encryption::KeyProblem;
 use axum::Json;
-use axum::extract::State;
 use node_base::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -103,8 +102,8 @@ pub struct DriveLine {
     pub scrub_cycles: u64,
 }
 
-pub(crate) async fn status(State(state): State<ApiState>) -> Result<Json<Status>, ApiError> {
-    let cluster = cluster::look(&state).await?;
+pub(crate) async fn status(state: &ApiState) -> Result<Json<Status>, ApiError> {
+    let cluster = cluster::look(state).await?;
     let jobs = state.ops.jobs().job_counts().await?;
     let paused = super::resume::names(&state.ops.backup().paused().await?);
     let local_backup = Some(state.metrics.last_backup_at.get()).filter(|at| *at > 0);

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::console::HealthReport;
 
-use super::{
-    ClusterHealth, ClusterLine, Node, NodeDrives, NodeLine, NodeRole, NodeSeat, NodeState, Status,
-};
+use super::cluster::{ClusterLine, NodeLine};
+use super::status::Status;
 
 /// A node is nearly full when less than one part in this many is free.
 const FREE_PARTS: u64 = 20;

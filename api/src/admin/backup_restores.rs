@@ -1,16 +1,15 @@
-//! Restores from a backup, as a caller of the REST API or, without one, as this node.
+//! Browses a backup and restores parts of it.
 
 use api_backup::partial::Restores;
 use api_http::error::ApiError;
-use api_http::extract::{JsonBody, bounds, path_id};
-use api_ops::Call;
+use api_http::extract::{bounds, path_id};
+use api_ops::Authority;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::partial_restore::browse::Location;
 use api_types::v1::backup_restores::{
     BackupEntriesQuery, BackupEntryList, BackupRestore, StartBackupRestore,
 };
 use axum::Json;
-use axum::extract::{Path, State};
 use node_base::limits;
 
 use crate::present::backup_restore as present;
@@ -18,10 +17,10 @@ use crate::state::ApiState;
 
 pub(crate) async fn browse_as(
     state: &ApiState,
-    call: Option<&Call>,
+    authority: Authority<'_>,
     query: BackupEntriesQuery,
 ) -> Result<Json<BackupEntryList>, ApiError> {
-    let restores = Restores::authorize(&state.backups, call).await?;
+    let restores = Restores::authorize(&state.backups, authority).await?;
     let BackupEntriesQuery { backup, tenant, share, path, limit, offset } = query;
     let location = Location { tenant, share, path: path.unwrap_or_default() };
     let page = restores.browse(backup, &location, bounds(limit, offset, limits::PAGE_MAX)?).await?;
@@ -31,10 +30,10 @@ pub(crate) async fn browse_as(
 
 pub(crate) async fn start_as(
     state: &ApiState,
-    call: Option<&Call>,
+    authority: Authority<'_>,
     request: StartBackupRestore,
 ) -> Result<Json<BackupRestore>, ApiError> {
-    let restores = Restores::authorize(&state.backups, call).await?;
+    let restores = Restores::authorize(&state.backups, authority).await?;
     let StartBackupRestore { backup, tenant, share, path } = request;
     let location = Location { tenant, share: Some(share), path: path.unwrap_or_default() };
     Ok(Json(present::restore(restores.start(backup, &location).await?)))
@@ -42,30 +41,9 @@ pub(crate) async fn start_as(
 
 pub(crate) async fn get_as(
     state: &ApiState,
-    call: Option<&Call>,
+    authority: Authority<'_>,
     id: &str,
 ) -> Result<Json<BackupRestore>, ApiError> {
-    let restores = Restores::authorize(&state.backups, call).await?;
+    let restores = Restores::authorize(&state.backups, authority).await?;
     Ok(Json(present::restore(restores.get(path_id(id, Noun::Job)?).await?)))
-}
-
-pub(super) async fn browse(
-    State(state): State<ApiState>,
-    JsonBody(query): JsonBody<BackupEntriesQuery>,
-) -> Result<Json<BackupEntryList>, ApiError> {
-    browse_as(&state, None, query).await
-}
-
-pub(super) async fn start(
-    State(state): State<ApiState>,
-    JsonBody(request): JsonBody<StartBackupRestore>,
-) -> Result<Json<BackupRestore>, ApiError> {
-    start_as(&state, None, request).await
-}
-
-pub(super) async fn get(
-    State(state): State<ApiState>,
-    Path(id): Path<String>,
-) -> Result<Json<BackupRestore>, ApiError> {
-    get_as(&state, None, &id).await
 }

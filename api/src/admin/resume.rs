@@ -1,12 +1,10 @@
 //! Ends the pause that follows a restore.
 
 use api_http::error::ApiError;
-use api_http::extract::JsonBody;
-use api_ops::Call;
+use api_ops::Authority;
 use api_ops::meta::table::restore::Integration;
 use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 use axum::Json;
-use axum::extract::State;
 
 use crate::state::ApiState;
 
@@ -28,19 +26,11 @@ fn parse(wanted: &[String]) -> Result<Vec<Integration>, ApiError> {
     Ok(Integration::ALL.into_iter().filter(is_wanted).collect())
 }
 
-/// Resumes as the caller, or without one as this node.
 pub(crate) async fn resume_as(
     state: &ApiState,
-    call: Option<&Call>,
+    authority: Authority<'_>,
     request: &ResumeIntegrations,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
-    let left = state.ops.backup().resume(call, parse(&request.integrations)?).await?;
+    let left = state.ops.backup().resume(authority, parse(&request.integrations)?).await?;
     Ok(Json(PausedIntegrations { paused: names(&left) }))
-}
-
-pub(super) async fn resume(
-    State(state): State<ApiState>,
-    JsonBody(request): JsonBody<ResumeIntegrations>,
-) -> Result<Json<PausedIntegrations>, ApiError> {
-    resume_as(&state, None, &request).await
 }

@@ -1,0 +1,119 @@
+//! The cluster's nodes, and the defaults and errors of membership changes.
+
+use std::collections::BTreeMap;
+
+use api_http::error::ApiError;
+use api_ops::OpError;
+use api_ops::meta::Refusal;
+use api_ops::meta::table::cluster::Seat;
+use api_types::v1::cluster::{GarbageStatus, Node};
+use node_base::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::present;
+use crate::state::ApiState;
+
+/// How long a join token is good, and how many nodes may join with it, unless somebody says.
+pub(crate) const SECONDS: u32 = 3_600;
+pub(crate) const USES: u32 = 1;
+
+/// A node of the cluster, as the public API shows it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeLine {
+    pub node: u64,
+    /// It was added to the layout since the last completed rebalancing.
+    #[serde(default)]
+    pub is_new: bool,
+    /// It has less free space than `upkeep.free_percent`, so re-encoding waits.
+    #[serde(default)]
+    pub is_too_full: bool,
+    #[serde(flatten)]
+    pub shown: Node,
+}
+
+/// The cluster, as this node sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterLine {
+    pub nodes: Vec<NodeLine>,
+    /// The feature level that all nodes know.
+    pub level: u32,
+    /// The newest map's epoch, and how many maps are in force: more than one while shards move.
+    pub epoch: u64,
+    pub maps: u64,
+    /// How new chunks are coded, such as `2+1`.
+    pub profile: Option<String>,
+    /// Chunks by how they are coded, and those that are to be coded as new ones are.
+    pub chunks: BTreeMap<String, u64>,
+    pub chunks_to_recode: u64,
+    /// Bytes a second that repair may go through on each node; nothing where it is not held up.
+    pub repair_rate: Option<u64>,
+    /// Chunks that cannot be read any more.
+    pub lost_chunks: u64,
+    /// What is collected since nobody needs it, and what it comes to.
+    pub garbage: GarbageStatus,
+}
+
+/// All nodes that are of the cluster.
+pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
+    let status = state.ops.cluster().cluster_status().await?;
+    let last = state.ops.raft_status().last_entry;
+    let nodes = present::cluster::members(&status).map(|node| NodeLine {
+        node: node.row.id.0,
+        is_new: status.is_new(node.row.id),
+        is_too_full: node.is_too_full,
+        shown: present::cluster::node(node, last),
+    });
+    let nodes = nodes.collect();
+    let (epoch, garbage) = (status.epoch(), present::cluster::garbage(&status));
+    let coded = status.coded.iter();
+    Ok(ClusterLine {
+        nodes,
+        level: status.level,
+        epoch,
+        maps: status.maps.len() as u64,
+        profile: status.profile.map(|profile| profile.to_string()),
+        chunks: coded.map(|(profile, count)| (profile.to_string(), *count)).collect(),
+        chunks_to_recode: status.chunks_to_recode,
+        repair_rate: status.repair_rate,
+        lost_chunks: status.lost_chunks(),
+        garbage,
+    })
+}
+
+/// Explains why a node cannot be demoted, drained or removed yet, and what to do. Any other error
+/// is returned as it is.
+pub(crate) async fn explain_seat_error(
+    state: &ApiState,
+    node: NodeId,
+    error: OpError,
+) -> Result<String, ApiError> {
+    let OpError::Refused(Refusal::Invalid { field, .. }) = &error else { return Err(error.into()) };
+    if *field == ["seat"] {
+        return Ok(format!(
+            "Node {node} is the only node that may vote. Add or promote another node first."
+        ));
+    }
+    let status = state.ops.cluster().cluster_status().await?;
+    let Some(found) = status.nodes.iter().find(|found| found.row.id == node) else {
+        return Err(error.into());
+    };
+    let reason = if found.row.is_out {
+        let left = match present::cluster::repair(&status).shards_to_repair {
+            0 => "the repair scan has not finished".to_owned(),
+            shards => format!("shards left: {shards}"),
+        };
+        format!("Node {node}'s data is still being rebuilt ({left}). Try again later")
+    } else if !found.is_up {
+        format!(
+            "Node {node} is down, and its data is rebuilt only once it is marked out \
+                 (raft.out_after_ms). Try again after that"
+        )
+    } else if found.row.seat == Seat::Drains {
+        format!(
+            "Node {node} is still draining. Try again when `scaidrived status` shows it as drained"
+        )
+    } else {
+        format!("Node {node} still holds needed data. Run `scaidrived drain {node}` first")
+    };
+    Ok(format!("{reason}; forcing the removal may lose data."))
+}

@@ -1,0 +1,183 @@
+//! The method, path, request and response of each endpoint, for the router and the command line.
+
+use std::marker::PhantomData;
+
+use api_http::extract::{JsonBody, Query};
+use api_identity::auth::{FindingStatus, TrialIdentity};
+use axum::Json;
+use axum::extract::Path;
+use axum::response::Response;
+use axum::routing::MethodFilter;
+use bytes::Bytes;
+use http::{Method, Request};
+use serde::Serialize;
+
+use super::{
+    AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupRestore, BackupRun,
+    BackupSchedule, BackupSnapshotList, BackupStatus, ChunksWanted, DeletionChange,
+    EncryptionStatus, Held, HoldOrder, InTenant, JoinToken, KeyCheck, KeyRequest, KeysWanted,
+    LinkAllRequest, LinkRequest, LinkedAccounts, Made, MadePerson, NamedUser, NewPartner,
+    NewPassword, NewPerson, NewRole, NewStatus, NewTenant, Partners, PatchBackupSchedule,
+    PausedIntegrations, Person, QuotaLine, QuotaList, QuotaSelector, RepairOrder,
+    ResumeIntegrations, Rotation, ScrubOrder, ScrubStep, SeatOrder, SetPassword, SetQuota,
+    StartBackupRestore, StartBackupRun, StartTenantExport, StartTenantImport, Status,
+    TenantDeletionList, TenantTransfer, TenantTransferList, Tenants, Token, TokenOrder, TokenWish,
+    Users,
+};
+
+macro_rules! endpoints {
+    ($($(#[$doc:meta])* $name:ident: $method:ident $path:literal, $input:ty => $output:ty;)*) => {$(
+        $(#[$doc])*
+        pub const $name: Endpoint<$input, $output> =
+            Endpoint { method: Method::$method, path: $path, types: PhantomData };
+    )*};
+}
+
+endpoints! {
+    CREATE_TOKEN: POST "/token", JsonBody<TokenOrder> => Json<Token>;
+    ROTATE_SIGNING_KEY: POST "/keys/rotate", Query<Rotation> => Json<Made>;
+    LIST_USERS: GET "/users", Query<InTenant> => Json<Users>;
+    ADD_USER: POST "/users", JsonBody<NewPerson> => Json<MadePerson>;
+    SET_PASSWORD: POST "/users/passwd", JsonBody<NewPassword> => Json<SetPassword>;
+    RESET_SECOND_FACTOR: POST "/users/reset-second-factor", JsonBody<NamedUser> => Json<Person>;
+    SET_ROLE: POST "/users/role", JsonBody<NewRole> => Json<Person>;
+    LINK_ACCOUNT: POST "/users/link", JsonBody<LinkRequest> => Json<AccountLink>;
+    LINK_ALL_ACCOUNTS: POST "/users/link-all", JsonBody<LinkAllRequest> => Json<LinkedAccounts>;
+    CHECK_IDENTITY: POST "/identity/check", JsonBody<TrialIdentity> => Json<Findings>;
+    LIST_PARTNERS: GET "/partners", () => Json<Partners>;
+    ADD_PARTNER: POST "/partners", JsonBody<NewPartner> => Json<Made>;
+    SHOW_QUOTAS: POST "/quotas/show", JsonBody<QuotaSelector> => Json<QuotaList>;
+    SET_QUOTA: POST "/quotas/set", JsonBody<SetQuota> => Json<QuotaLine>;
+    REMOVE_QUOTA: POST "/quotas/remove", JsonBody<QuotaSelector> => Json<QuotaLine>;
+
+    LIST_TENANTS: GET "/tenants", () => Json<Tenants>;
+    ADD_TENANT: POST "/tenants", JsonBody<NewTenant> => Json<Made>;
+    SET_TENANT_STATUS: POST "/tenants/status", JsonBody<NewStatus> => Json<Made>;
+    LIST_DELETIONS: GET "/tenants/deletions", () => Json<TenantDeletionList>;
+    CHANGE_DELETION: POST "/tenants/deletions", JsonBody<DeletionChange> => Json<Made>;
+    EXPORT_TENANT: POST "/tenant-exports", JsonBody<StartTenantExport> => Json<TenantTransfer>;
+    IMPORT_TENANT: POST "/tenant-imports", JsonBody<StartTenantImport> => Json<TenantTransfer>;
+    LIST_TRANSFERS: GET "/tenant-transfers", () => Json<TenantTransferList>;
+    GET_TRANSFER: GET "/tenant-transfers/{id}", Path<String> => Json<TenantTransfer>;
+    CANCEL_TRANSFER: DELETE "/tenant-transfers/{id}", Path<String> => Json<TenantTransfer>;
+
+    STATUS: GET "/status", () => Json<Status>;
+    CREATE_JOIN_TOKEN: POST "/cluster/join-token", JsonBody<TokenWish> => Json<JoinToken>;
+    SET_SEAT: POST "/cluster/seat", JsonBody<SeatOrder> => Json<SeatOrder>;
+    SET_REPAIR_RATE: POST "/cluster/repair-rate", JsonBody<RepairOrder> => Json<RepairOrder>;
+    RESUME: POST "/cluster/resume", JsonBody<ResumeIntegrations> => Json<PausedIntegrations>;
+    /// Runs one step. The client repeats it until nothing is left.
+    SCRUB: POST "/scrub", JsonBody<ScrubOrder> => Json<ScrubStep>;
+    ENCRYPTION_STATUS: GET "/encryption", () => Json<EncryptionStatus>;
+    CHECK_KEYS: POST "/encryption/check", JsonBody<KeyRequest> => Json<KeyCheck>;
+    ENABLE_ENCRYPTION: POST "/encryption/enable", JsonBody<KeyRequest> => Json<()>;
+    ROTATE_TENANT_KEYS: POST "/encryption/rotate", JsonBody<KeyRequest> => Json<()>;
+    ROTATE_ROOT_KEY: POST "/encryption/rotate-root", JsonBody<KeyRequest> => Json<()>;
+    REWRAP_ROOT_KEY: POST "/encryption/rewrap", JsonBody<KeyRequest> => Json<()>;
+
+    BACKUP_HOLD: POST "/backup/hold", JsonBody<HoldOrder> => Json<Held>;
+    /// Responds with `null` if the cluster is not encrypted.
+    BACKUP_KEYS: POST "/backup/keys", JsonBody<KeysWanted> => Json<Option<BackupKeys>>;
+    /// Streams a snapshot of the metadata, as a backup stores it.
+    BACKUP_TABLES: GET "/backup/tables", () => Response;
+    /// Responds with the length and the bytes of each chunk.
+    BACKUP_CHUNKS: POST "/backup/chunks", JsonBody<ChunksWanted> => Response;
+    /// Records the time of a complete backup. The server binary adds the handler.
+    BACKUP_DONE: POST "/backup/done", () => Json<()>;
+    BACKUP_STATUS: GET "/backups", () => Json<BackupStatus>;
+    SET_SCHEDULE: PUT "/backups/schedule", JsonBody<BackupSchedule> => Json<BackupStatus>;
+    PAUSE_SCHEDULE: PATCH "/backups/schedule", JsonBody<PatchBackupSchedule> => Json<BackupStatus>;
+    REMOVE_SCHEDULE: DELETE "/backups/schedule", () => Json<BackupStatus>;
+    START_BACKUP_RUN: POST "/backups/runs", JsonBody<StartBackupRun> => Json<BackupRun>;
+    CANCEL_BACKUP_RUN: POST "/backups/cancel", () => Json<BackupStatus>;
+    LIST_BACKUPS: GET "/backups/snapshots", () => Json<BackupSnapshotList>;
+    BROWSE_BACKUP: POST "/backups/entries", JsonBody<BackupEntriesQuery> => Json<BackupEntryList>;
+    START_RESTORE: POST "/backups/restores", JsonBody<StartBackupRestore> => Json<BackupRestore>;
+    GET_RESTORE: GET "/backups/restores/{id}", Path<String> => Json<BackupRestore>;
+}
+
+/// The findings about the user and the role of an identity.
+pub type Findings = Vec<(FindingStatus, String)>;
+
+/// An endpoint that takes and returns JSON.
+pub type JsonEndpoint<I, O> = Endpoint<JsonBody<I>, Json<O>>;
+
+/// Why a request cannot be encoded.
+pub type EncodeError = Box<dyn std::error::Error + Send + Sync>;
+
+/// An endpoint whose handler takes the extractor `I` and returns `O`.
+pub struct Endpoint<I, O> {
+    method: Method,
+    path: &'static str,
+    types: PhantomData<fn(I) -> O>,
+}
+
+impl<I: Input, O> Endpoint<I, O> {
+    pub fn path(&self) -> &'static str {
+        self.path
+    }
+
+    pub fn method_filter(&self) -> MethodFilter {
+        MethodFilter::try_from(self.method.clone()).expect("endpoints use standard methods")
+    }
+
+    /// Builds the HTTP request for this endpoint.
+    ///
+    /// # Errors
+    /// If the value cannot be serialized, or is not valid in a URL.
+    pub fn request(self, value: &I::Value) -> Result<Request<Bytes>, EncodeError> {
+        let (uri, body) = I::encode(self.path, value)?;
+        let request = Request::builder().method(self.method).uri(uri);
+        Ok(request.header("host", "node").header("content-type", "application/json").body(body)?)
+    }
+}
+
+impl<I, O> Endpoint<I, Json<O>> {
+    /// Reads the response as a JSON document, which keeps the fields of other versions.
+    pub fn untyped(self) -> Endpoint<I, Json<serde_json::Value>> {
+        Endpoint { method: self.method, path: self.path, types: PhantomData }
+    }
+}
+
+/// The client's side of an extractor.
+pub trait Input {
+    type Value: ?Sized;
+
+    /// Returns the URI and the body from which the extractor reads the value.
+    ///
+    /// # Errors
+    /// If the value cannot be serialized.
+    fn encode(path: &str, value: &Self::Value) -> Result<(String, Bytes), EncodeError>;
+}
+
+impl Input for () {
+    type Value = ();
+
+    fn encode(path: &str, _: &()) -> Result<(String, Bytes), EncodeError> {
+        Ok((path.to_owned(), Bytes::new()))
+    }
+}
+
+impl<T: Serialize> Input for JsonBody<T> {
+    type Value = T;
+
+    fn encode(path: &str, body: &T) -> Result<(String, Bytes), EncodeError> {
+        Ok((path.to_owned(), serde_json::to_vec(body)?.into()))
+    }
+}
+
+impl<T: Serialize> Input for Query<T> {
+    type Value = T;
+
+    fn encode(path: &str, query: &T) -> Result<(String, Bytes), EncodeError> {
+        Ok((format!("{path}?{}", serde_urlencoded::to_string(query)?), Bytes::new()))
+    }
+}
+
+impl Input for Path<String> {
+    type Value = str;
+
+    fn encode(path: &str, id: &str) -> Result<(String, Bytes), EncodeError> {
+        Ok((path.replace("{id}", id), Bytes::new()))
+    }
+}
