@@ -5,7 +5,6 @@
 use futures_util::future::join_all;
 use node_base::{Duration, buffer};
 use node_world::World;
-use tokio::runtime::Handle;
 
 /// Buffers that are unused for this long are freed.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -33,7 +32,7 @@ pub(crate) async fn release_when_idle(world: World) {
 
 /// A thread can release only its own pages, and periodic work keeps some blocking threads alive.
 async fn collect_on_idle_threads(world: &World) {
-    let threads = Handle::current().metrics().num_idle_blocking_threads();
+    let threads = node_os::idle_blocking_threads();
     let job = || {
         collect();
         std::thread::park_timeout(THREAD_HOLD);

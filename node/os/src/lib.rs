@@ -39,7 +39,7 @@ mod world;
 #[cfg(windows)]
 pub use client_only::RealWorld;
 pub use listen::{Bound, ListenError, Listener, bind, is_taken, listen, pause};
-pub use runtime::runtime;
+pub use runtime::{idle_blocking_threads, runtime};
 #[cfg(unix)]
 pub use sought::{Sought, sought};
 #[cfg(unix)]

@@ -4,12 +4,14 @@
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use futures_util::FutureExt;
 use node_base::Duration;
 use node_world::{BoxFuture, Spawn};
 use tokio::runtime::Handle;
 
+use crate::runtime::BUSY_THREADS;
 use crate::warm::WarmThreads;
 
 /// How long a thread waits for more blocking work. It spans the gap between two commits.
@@ -54,8 +56,10 @@ impl Spawn for RealSpawn {
         if let Err(job) = self.warm.offer(job) {
             let warm = Arc::clone(&self.warm);
             self.runtime.spawn_blocking(move || {
+                BUSY_THREADS.fetch_add(1, Ordering::Relaxed);
                 job();
                 warm.serve(LINGER);
+                BUSY_THREADS.fetch_sub(1, Ordering::Relaxed);
             });
         }
     }

@@ -18,6 +18,7 @@ mod fences;
 mod finding;
 mod handlers;
 mod heads;
+mod install;
 mod links;
 mod lints;
 mod manifests;

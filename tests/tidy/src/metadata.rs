@@ -1,6 +1,7 @@
 //! What cargo says about the workspace and everything it is built from.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -43,6 +44,8 @@ pub(crate) struct Outside {
 pub(crate) struct Workspace {
     pub(crate) members: Vec<Member>,
     pub(crate) outside: Vec<Outside>,
+    /// The path of each registry package's Cargo.toml, by name.
+    pub(crate) manifests: BTreeMap<String, PathBuf>,
 }
 
 /// Asks cargo, once.
@@ -75,6 +78,8 @@ fn read(value: &Value) -> Workspace {
             workspace.members.push(member(package, root, &graph, &names));
         } else {
             workspace.outside.push(outside(package));
+            let manifest = text(package, "manifest_path").into();
+            workspace.manifests.insert(text(package, "name").to_owned(), manifest);
         }
     }
     workspace.members.sort_by(|a, b| a.folder.cmp(&b.folder));

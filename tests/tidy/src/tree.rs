@@ -75,15 +75,18 @@ pub(crate) fn file(path: &str) -> TextFile {
 /// Every text file that people write here, in the order of their paths.
 pub(crate) fn files() -> &'static [TextFile] {
     static FILES: OnceLock<Vec<TextFile>> = OnceLock::new();
-    FILES.get_or_init(|| {
-        let mut files = Vec::new();
-        collect(&root(), &mut files);
-        files.sort_by(|a, b| a.path.cmp(&b.path));
-        files
-    })
+    FILES.get_or_init(|| files_below(&root()))
 }
 
-fn collect(folder: &Path, files: &mut Vec<TextFile>) {
+/// Returns the text files below a folder, with paths relative to it.
+pub(crate) fn files_below(root: &Path) -> Vec<TextFile> {
+    let mut files = Vec::new();
+    collect(root, root, &mut files);
+    files.sort_by(|a, b| a.path.cmp(&b.path));
+    files
+}
+
+fn collect(root: &Path, folder: &Path, files: &mut Vec<TextFile>) {
     for entry in fs::read_dir(folder).expect("a folder of the project can be listed") {
         let entry = entry.expect("its entries can be read");
         let (path, name) = (entry.path(), entry.file_name());
@@ -91,11 +94,10 @@ fn collect(folder: &Path, files: &mut Vec<TextFile>) {
             continue;
         }
         if path.is_dir() {
-            collect(&path, files);
+            collect(root, &path, files);
             continue;
         }
-        let root = root();
-        let short = path.strip_prefix(&root).expect("it lies below the root");
+        let short = path.strip_prefix(root).expect("it lies below the root");
         let short = short.to_string_lossy().replace('\\', "/");
         if GENERATED.contains(&short.as_str()) {
             continue;
