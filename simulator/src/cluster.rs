@@ -70,9 +70,10 @@ struct Inner {
     nodes: Mutex<BTreeMap<NodeId, Option<Up>>>,
     /// Nodes that must not start now.
     held: Mutex<BTreeSet<NodeId>>,
-    /// Nodes that are asked to stop in good order, and those that have been another version since.
+    /// Nodes that are asked to stop in good order.
     stopping: Mutex<BTreeSet<NodeId>>,
-    upgraded: Mutex<BTreeSet<NodeId>>,
+    /// The newest level that each upgraded node supports from its next start on.
+    upgraded: Mutex<BTreeMap<NodeId, u32>>,
     /// Nodes that are to leave the cluster, or have left it.
     leaving: Mutex<BTreeSet<NodeId>>,
     /// Which seat each node is to have.
@@ -379,10 +380,11 @@ impl Cluster {
         }));
         // It may go down before it is up.
         let Ok(started) = starting.await else { return Ok(None) };
-        if started.as_ref().is_err_and(is_too_old) {
+        if let Some(level) = started.as_ref().err().and_then(level_needed_to_join) {
+            assert!(level > levels.newest, "node {node} is refused at a level that it supports");
             // All others were upgraded before it joined; it is told what to do.
             self.note(format_args!("upgraded {node} to join"));
-            lock(&self.0.upgraded).insert(node);
+            self.install(node, level);
             return Ok(None);
         }
         if started.as_ref().is_err_and(heard_nobody) {
@@ -392,8 +394,11 @@ impl Cluster {
         let started = started.map_err(|error| format!("does not start: {}", chain(&error)))?;
         if node == FOUNDER && lock(&self.0.invitation).is_none() {
             let ops = started.ops().clone();
-            let inviting =
-                world.spawn(async move { ops.cluster().invite(INVITATION_SECONDS, JOINS).await });
+            let inviting = world.spawn(async move {
+                ops.cluster()
+                    .invite(node_assembly::Authority::Operator, INVITATION_SECONDS, JOINS)
+                    .await
+            });
             let Ok(invited) = inviting.await else { return Ok(None) };
             *lock(&self.0.invitation) = Some(invited.map_err(|error| chain(&error))?);
         }
@@ -417,13 +422,19 @@ impl Cluster {
         Ok(died)
     }
 
-    /// What runs on a node: this version, or the next, which knows one level more.
+    /// Upgrades a node to the version that supports `level`, unless it has a newer one.
+    fn install(&self, node: NodeId, level: u32) {
+        let level = level.max(self.installed(node).levels.newest);
+        lock(&self.0.upgraded).insert(node, level);
+    }
+
+    /// Returns the version on a node. All versions are this code, with a different newest level.
     fn installed(&self, node: NodeId) -> Release {
-        if lock(&self.0.upgraded).contains(&node) {
-            Release { version: "next".to_owned(), levels: NEXT }
-        } else {
-            Release { version: env!("CARGO_PKG_VERSION").to_owned(), levels: LEVELS }
-        }
+        let newest = lock(&self.0.upgraded).get(&node).copied().unwrap_or(self.0.options.level);
+        // The name is stored, so the package's version would change every run at each release.
+        let version =
+            if newest == NEXT.newest { "next".to_owned() } else { format!("0.{newest}.0-dev") };
+        Release { version, levels: Levels { newest, ..LEVELS } }
     }
 
     /// How a node that is of no cluster yet comes into this one.
@@ -559,10 +570,11 @@ impl Cluster {
     }
 }
 
-/// Whether a node is not let in because its version does not know the cluster's level.
-fn is_too_old(error: &StartError) -> bool {
-    let refused = JoinRefusal::Misfit(Misfit::TooOld { level: NEXT.newest, newest: LEVELS.newest });
-    matches!(error, StartError::Join(JoinError::Refused(why)) if *why == refused)
+/// Returns the cluster's level if a node cannot join because its version is too old.
+fn level_needed_to_join(error: &StartError) -> Option<u32> {
+    let StartError::Join(JoinError::Refused(refusal)) = error else { return None };
+    let JoinRefusal::Misfit(Misfit::TooOld { level, .. }) = refusal else { return None };
+    Some(*level)
 }
 
 /// Whether a node has asked to join for as long as it does, and nobody of the cluster was up.

@@ -1,12 +1,13 @@
 //! The commands, as people write them.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use clap::{Parser, Subcommand};
-use node_base::Duration;
 use node_base::plant::Bug;
+use node_base::{Duration, LEVELS};
 use tracing::Level;
 
 use crate::options::{Options, Seed};
@@ -15,6 +16,8 @@ use crate::run::Run;
 use crate::scenario::{self, Story};
 use crate::swarm::{Amount, Swarm};
 use crate::{determinism, plant, report};
+
+const LEVEL_RANGE: RangeInclusive<i64> = LEVELS.oldest as i64..=LEVELS.newest as i64;
 
 /// Runs clusters in a pretend world, and breaks them.
 #[derive(Parser)]
@@ -46,6 +49,9 @@ pub(crate) enum Command {
         /// Passes by the seeds of clusters that begin with another number of nodes.
         #[arg(long, value_parser = clap::value_parser!(u64).range(1..=7))]
         nodes: Option<u64>,
+        /// Skips the seeds of clusters that start at another feature level.
+        #[arg(long, value_parser = clap::value_parser!(u32).range(LEVEL_RANGE))]
+        level: Option<u32>,
     },
     /// Runs one seed again, and shows what there is to see.
     Replay {
@@ -143,14 +149,14 @@ fn seed(text: &str) -> Result<Seed, Failure> {
 impl Command {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match self {
-            Self::Swarm { seeds, minutes, from, jobs, keep_going, nodes } => {
+            Self::Swarm { seeds, minutes, from, jobs, keep_going, nodes, level } => {
                 let from = from.as_deref().map(seed).transpose()?.unwrap_or_else(fresh);
                 let amount = match (seeds, minutes) {
                     (_, Some(minutes)) => Amount::Minutes(minutes),
                     (seeds, None) => Amount::Seeds(seeds.unwrap_or(100)),
                 };
                 let jobs = jobs.unwrap_or_else(cores).max(1);
-                swarm(Swarm { from: from.0, amount, jobs, keep_going, nodes })
+                swarm(Swarm { from: from.0, amount, jobs, keep_going, nodes, level })
             }
             Self::Replay { seed: text, trace, until, log, html, faults, plant } => {
                 let until = until.map(Duration::try_from_secs_f64).transpose();

@@ -7,14 +7,19 @@
 use std::fmt;
 use std::str::FromStr;
 
-use node_base::{Duration, NodeId};
+use node_base::{Duration, LEVELS, NodeId};
 use serde::{Deserialize, Serialize};
 use simulator_world::Chance;
 
 use crate::fault::Plan;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 12;
+pub(crate) const VERSION: u32 = 13;
+
+/// The share of seeds that start below the newest feature level.
+const OLD_LEVEL_SHARE: f64 = 0.3;
+/// Leaves time for work before, during and after a rolling upgrade.
+const OLD_LEVEL_LENGTH_MS_MIN: u64 = 30_000;
 
 /// The number of a run, with the version of the options that it stands for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -60,6 +65,8 @@ impl FromStr for Seed {
 pub(crate) struct Options {
     pub(crate) version: u32,
     pub(crate) seed: u64,
+    /// The feature level at which the cluster starts.
+    pub(crate) level: u32,
     /// 1 to 7.
     pub(crate) nodes: u64,
     /// Of each node.
@@ -145,7 +152,8 @@ pub(crate) struct Rates {
     pub(crate) drive_lost_ms: Option<u64>,
     /// A drive cannot tell any more which one it is.
     pub(crate) drive_unnamed_ms: Option<u64>,
-    /// A node stops in good order, and comes back as another version.
+    /// A node stops in good order, and comes back as another version. A cluster that starts at an
+    /// old level has a rolling upgrade instead.
     pub(crate) upgrade_ms: Option<u64>,
     /// A node may not vote for a while.
     pub(crate) demotion_ms: Option<u64>,
@@ -217,12 +225,24 @@ pub(crate) struct Workload {
 
 impl Options {
     /// What the seed decides.
-    pub(crate) fn draw(Seed(seed): Seed) -> Self {
+    pub(crate) fn draw(seed: Seed) -> Self {
+        let (mut options, chance) =
+            (Self::draw_at_newest_level(seed), Chance::new(seed.0, "level"));
+        if chance.happens(OLD_LEVEL_SHARE) {
+            options.level = pick(&chance, &Vec::from_iter(LEVELS.oldest..LEVELS.newest));
+            options.length_ms = options.length_ms.max(OLD_LEVEL_LENGTH_MS_MIN);
+        }
+        options
+    }
+
+    /// Draws everything but the level, for scenarios and injected bugs, which need all features.
+    pub(crate) fn draw_at_newest_level(Seed(seed): Seed) -> Self {
         let chance = Chance::new(seed, "options");
         let nodes = pick(&chance, &[1, 1, 2, 3, 3, 3, 4, 5, 6, 7]);
         Self {
             version: VERSION,
             seed,
+            level: LEVELS.newest,
             nodes,
             drives: pick(&chance, &[1, 1, 2, 3]),
             members: Members::draw(&Chance::new(seed, "members"), nodes),
@@ -234,6 +254,10 @@ impl Options {
             workload: Workload::draw(&chance, &Chance::new(seed, "jobs")),
             expires: chance.happens(0.3),
         }
+    }
+
+    pub(crate) const fn starts_at_old_level(&self) -> bool {
+        self.level < LEVELS.newest
     }
 
     pub(crate) fn seed(&self) -> Seed {

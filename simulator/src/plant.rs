@@ -1,6 +1,8 @@
 //! Bugs that are planted on purpose: each must be found within a bounded number of seeds, or the
 //! checks are worth nothing.
 
+use std::sync::{Mutex, PoisonError};
+
 use node_base::plant::Bug;
 
 use crate::options::{Options, Seed, Workload};
@@ -77,7 +79,7 @@ pub(crate) const SEEDS_MAX: u64 = 300;
 /// A run with the bug in it. Some bugs can only bite under conditions that a seed may not draw:
 /// they are given to all.
 pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
-    let mut options = Options::draw(seed);
+    let mut options = Options::draw_at_newest_level(seed);
     options.workload.encryption = bug == Bug::SkipConversion;
     options.workload.backups = bug == Bug::CompleteFailedBackup;
     options.workload.tenants = false;
@@ -130,14 +132,25 @@ fn quiet(drawn: Options) -> Options {
     Options { nodes: 1, members, faults, workload, length_ms: 20_000, expires: false, ..drawn }
 }
 
+/// Whether a run without a bug has no violation. Many bugs share that run, so it is made once.
+fn is_clean(options: &Options) -> bool {
+    static CLEAN: Mutex<Vec<Options>> = Mutex::new(Vec::new());
+    let clean = || CLEAN.lock().unwrap_or_else(PoisonError::into_inner);
+    if clean().contains(options) {
+        return true;
+    }
+    let is_clean = Run::of(options.clone()).run().violations.is_empty();
+    clean().extend(is_clean.then(|| options.clone()));
+    is_clean
+}
+
 /// The first seed from `from` on that finds the bug, and how many were run.
 pub(crate) fn hunt(bug: Bug, from: u64) -> Option<(u64, Run, Found)> {
     (0..SEEDS_MAX).find_map(|number| {
         let run = run(bug, Seed(from.wrapping_add(number)));
         let found = run.run();
         // What breaks without the bug as well does not show that the bug is found.
-        let is_found = !found.violations.is_empty()
-            && Run { bug: None, ..run.clone() }.run().violations.is_empty();
+        let is_found = !found.violations.is_empty() && is_clean(&run.options);
         is_found.then_some((number + 1, run, found))
     })
 }

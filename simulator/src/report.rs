@@ -101,6 +101,7 @@ pub(crate) fn head(run: &Run) -> String {
         run.options.seed(),
         *length_ms as f64 / 1_000.0
     );
+    let _ = writeln!(text, "feature level: {}, at the beginning", run.options.level);
     let _ = writeln!(text, "network: {network:?}");
     let _ = writeln!(text, "chunks: {}, at the beginning", profile(&run.options));
     let _ = writeln!(text, "members: {members:?}");

@@ -16,7 +16,7 @@ use tracing::Level;
 use crate::check::{self, Judged, Violation, Watch};
 use crate::cluster::Cluster;
 use crate::fault::Plan;
-use crate::history::History;
+use crate::history::{History, UpgradeProgress};
 use crate::log;
 use crate::options::Options;
 use crate::workload;
@@ -49,6 +49,7 @@ pub(crate) struct Found {
     pub(crate) violations: Vec<Violation>,
     /// Shares in which it could not be told whether all happened in order.
     pub(crate) undecided: u64,
+    pub(crate) upgrade: UpgradeProgress,
     /// Virtual time.
     pub(crate) took: Duration,
     pub(crate) events: u64,
@@ -91,6 +92,7 @@ impl Run {
                     None => Found {
                         violations: judged.violations,
                         undecided: 0,
+                        upgrade: judged.upgrade,
                         took: Duration::ZERO,
                         events: 0,
                         hash: String::new(),
@@ -160,9 +162,9 @@ const EVENTS_MAX: u64 = 20_000_000;
 
 impl Found {
     fn of(judged: Judged, took: Duration, trace: &Trace) -> Self {
-        let Judged { violations, undecided } = judged;
+        let Judged { violations, undecided, upgrade } = judged;
         let (events, hash, lines) = (trace.count(), trace.hash(), trace.lines());
-        Self { violations, undecided, took, events, hash, lines }
+        Self { violations, undecided, upgrade, took, events, hash, lines }
     }
 }
 

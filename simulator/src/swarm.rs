@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use node_base::Duration;
+use node_base::{Duration, LEVELS};
 
 use crate::options::{Options, Seed};
 use crate::report;
@@ -23,6 +23,8 @@ pub(crate) struct Swarm {
     pub(crate) keep_going: bool,
     /// Those alone whose cluster begins with so many nodes.
     pub(crate) nodes: Option<u64>,
+    /// Only those whose cluster starts at this feature level.
+    pub(crate) level: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +43,28 @@ pub(crate) struct Tally {
     pub(crate) undecided: u64,
     /// By seed.
     pub(crate) violated: BTreeMap<u64, Found>,
+    levels: BTreeMap<u32, LevelTally>,
+}
+
+/// The runs that started at one feature level.
+#[derive(Debug, Default)]
+struct LevelTally {
+    seeds: u64,
+    /// Runs whose level rose before the clients stopped.
+    risen: u64,
+    /// Writes that were acknowledged at this level.
+    writes: u64,
+}
+
+impl LevelTally {
+    fn line(&self, level: u32) -> String {
+        let Self { seeds, risen, writes } = self;
+        let started = format!("started at level {level}: {seeds} seeds");
+        if level == LEVELS.newest {
+            return started;
+        }
+        format!("{started}, {risen} rose under load, {writes} writes acknowledged at that level")
+    }
 }
 
 /// Between two looks at how far it is.
@@ -90,7 +114,9 @@ impl Work {
             let seed = self.swarm.from.wrapping_add(handed.seen);
             handed.seen += 1;
             let options = Options::draw(Seed(seed));
-            if self.swarm.nodes.is_none_or(|nodes| nodes == options.nodes) {
+            if self.swarm.nodes.is_none_or(|nodes| nodes == options.nodes)
+                && self.swarm.level.is_none_or(|level| level == options.level)
+            {
                 handed.out += 1;
                 return Some((seed, options));
             }
@@ -99,12 +125,17 @@ impl Work {
 
     fn run_seeds(&self) {
         while let Some((seed, options)) = self.take() {
+            let level = options.level;
             let found = Run::of(options).run();
             let mut tally = self.tally();
             tally.seeds += 1;
             tally.simulated += found.took;
             tally.events += found.events;
             tally.undecided += found.undecided;
+            let at_level = tally.levels.entry(level).or_default();
+            at_level.seeds += 1;
+            at_level.risen += u64::from(found.upgrade.level > level);
+            at_level.writes += found.upgrade.writes_before;
             if !found.violations.is_empty() {
                 tally.violated.insert(seed, found);
                 if !self.swarm.keep_going {
@@ -154,6 +185,9 @@ impl Swarm {
             }
         });
         say!("{}", work.line());
+        for (level, tally) in &work.tally().levels {
+            say!("{}", tally.line(*level));
+        }
         match work.tally().undecided {
             0 => {}
             undecided => {

@@ -62,7 +62,7 @@ use crate::client::{Client, Patience};
 use crate::cluster::Cluster;
 use crate::fault::Plan;
 use crate::history::record::Recorder;
-use crate::history::{Ask, History, Operation, Way};
+use crate::history::{Ask, History, Operation, UpgradeProgress, Way};
 use crate::options::Options;
 use crate::workload::PATIENCE;
 use facts::Facts;
@@ -88,12 +88,13 @@ pub(crate) struct Judged {
     pub(crate) violations: Vec<Violation>,
     /// Shares in which it could not be told whether all happened in order.
     pub(crate) undecided: u64,
+    pub(crate) upgrade: UpgradeProgress,
 }
 
 impl Judged {
     /// A run that ended with this.
     pub(crate) fn broken(violation: Violation) -> Self {
-        Self { violations: vec![violation], undecided: 0 }
+        Self { violations: vec![violation], ..Self::default() }
     }
 }
 
@@ -143,14 +144,14 @@ pub(crate) async fn after(
     violations.extend(accounts::check(&history.accounts));
     violations.extend(saves::check(&history.saves));
     violations.extend(live::pending(history, options.may_lose_bytes()));
-    let Some(admin) = &history.admin else { return Judged { violations, undecided: 0 } };
+    let Some(admin) = &history.admin else { return Judged { violations, ..Judged::default() } };
     violations.extend(Box::pin(tenants::check(cluster, options)).await);
     violations.extend(Box::pin(encryption::check(cluster, options)).await);
     violations.extend(Box::pin(live::agreed(cluster)).await);
     violations.extend(Box::pin(live::level(cluster)).await);
     let Some(facts) = Box::pin(facts_of(cluster, admin.tenant)).await else {
         violations.push(live::violation("no node tells what is in the tables".to_owned()));
-        return Judged { violations, undecided: 0 };
+        return Judged { violations, ..Judged::default() };
     };
     // After that look: what was lost would be done anew. And soon, for keys are forgotten in a day.
     violations.extend(Box::pin(whole::ask_again(history, client)).await);
@@ -195,7 +196,7 @@ pub(crate) async fn after(
         }
     }
     violations.extend(Box::pin(held(cluster, admin.tenant, history)).await);
-    Judged { violations, undecided: undecided.len() as u64 }
+    Judged { violations, undecided: undecided.len() as u64, upgrade: history.upgrade }
 }
 
 /// Checks the held versions last, after trash and versions have had the time to expire.

@@ -14,13 +14,19 @@ const SEAT_TRIES: u32 = 20;
 const SEAT_PAUSE: Duration = Duration::from_millis(500);
 
 impl Cluster {
-    /// Has a node stop in good order, and stay down until it is released; it comes back as another
-    /// version.
-    pub(crate) fn stop(&self, node: NodeId) {
+    /// Has a node stop in good order, and stay down until it is released; it comes back as the
+    /// version that supports `level`.
+    pub(crate) fn upgrade(&self, node: NodeId, level: u32) {
         self.hold(node);
-        lock(&self.0.upgraded).insert(node);
+        self.install(node, level);
         let up = lock(&self.0.nodes).get_mut(&node).and_then(Option::take);
-        let Some(Up { world, router, node: stopped, .. }) = up else { return };
+        let Some(Up { world, router, node: stopped, .. }) = up else {
+            // A node that is still starting would keep its version and stall a rolling upgrade.
+            if self.0.options.starts_at_old_level() && self.0.sim.is_up(node) {
+                self.kill(node);
+            }
+            return;
+        };
         lock(&self.0.stopping).insert(node);
         let stopping = world.spawn(Box::pin(async move {
             drop(router);

@@ -205,7 +205,9 @@ fn bear(options: &Options, spans: &mut Vec<Span<Fault>>) {
     if options.damages == Damages::Beyond || damage::profile(options).parity != 1 {
         return;
     }
-    let destroys = Chance::new(options.seed, "one or the other").happens(0.5);
+    // A rolling upgrade takes every node away once.
+    let needs_absences = options.starts_at_old_level() && options.nodes > 1;
+    let destroys = !needs_absences && Chance::new(options.seed, "one or the other").happens(0.5);
     spans.retain(|span| match destroys {
         true => !span.fault.cuts_off(options),
         false => !span.fault.destroys(),

@@ -6,19 +6,19 @@
 
 use std::fmt;
 
-use node_base::NodeId;
+use node_base::{LEVELS, NodeId};
 use raft_meta::table::cluster::Seat;
 use serde::{Deserialize, Serialize};
 use simulator_world::Chance;
 
 use super::{Span, damage};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, NEXT};
 use crate::options::{Leave, Options};
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Roster {
     Join { node: NodeId },
-    Upgrade { node: NodeId },
+    Upgrade { node: NodeId, level: u32 },
     Demote { node: NodeId },
     Remove { node: NodeId },
     Drain { node: NodeId },
@@ -29,8 +29,8 @@ impl fmt::Display for Roster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Join { node } => write!(f, "node {node} joins"),
-            Self::Upgrade { node } => {
-                write!(f, "node {node} stops in good order, to be another version")
+            Self::Upgrade { node, level } => {
+                write!(f, "node {node} stops and is upgraded to level {level}")
             }
             Self::Demote { node } => write!(f, "node {node} may not vote"),
             Self::Remove { node } => write!(f, "node {node} is removed"),
@@ -44,9 +44,14 @@ impl fmt::Display for Roster {
 
 pub(super) fn draw(options: &Options) -> Vec<Span<Roster>> {
     let chance = Chance::new(options.seed, "upgrades");
-    let mut spans = super::draw(options, &chance, options.faults.upgrade_ms, 4_000, |chance| {
-        Roster::Upgrade { node: super::node(options, chance) }
-    });
+    let mut spans = if options.starts_at_old_level() {
+        draw_rolling_upgrade(options, &chance)
+    } else {
+        super::draw(options, &chance, options.faults.upgrade_ms, 4_000, |chance| Roster::Upgrade {
+            node: super::node(options, chance),
+            level: NEXT.newest,
+        })
+    };
     let chance = Chance::new(options.seed, "joins");
     let at = || chance.range(0..options.length_ms);
     for joiner in 1..=options.members.joiners {
@@ -72,6 +77,28 @@ pub(super) fn draw(options: &Options) -> Vec<Span<Roster>> {
     spans
 }
 
+/// Upgrades every node to the newest level, one at a time, in the middle third of the run. Each
+/// level on the way is either skipped or gets a pass of its own.
+fn draw_rolling_upgrade(options: &Options, chance: &Chance) -> Vec<Span<Roster>> {
+    let mut upgrades = Vec::new();
+    let levels = options.level + 1..=LEVELS.newest;
+    for level in levels.filter(|level| *level == LEVELS.newest || chance.happens(0.5)) {
+        let mut nodes: Vec<NodeId> = (1..=options.nodes_ever()).map(NodeId).collect();
+        while !nodes.is_empty() {
+            let node = nodes.swap_remove(chance.range(0..nodes.len() as u64) as usize);
+            upgrades.push(Roster::Upgrade { node, level });
+        }
+    }
+    let third_ms = options.length_ms / 3;
+    let slot_ms = third_ms / upgrades.len() as u64;
+    let span = |(slot, fault): (u64, Roster)| Span {
+        at_ms: third_ms + slot * slot_ms,
+        for_ms: 1 + chance.range(0..slot_ms / 2),
+        fault,
+    };
+    (0..).zip(upgrades).map(span).collect()
+}
+
 impl Roster {
     /// Whether a node goes with all it has.
     pub(super) const fn is_for_good(&self) -> bool {
@@ -81,7 +108,7 @@ impl Roster {
     /// Who is not there for a while.
     pub(super) const fn pauses(&self) -> Option<NodeId> {
         match self {
-            Self::Upgrade { node } => Some(*node),
+            Self::Upgrade { node, .. } => Some(*node),
             Self::Join { .. }
             | Self::Demote { .. }
             | Self::Remove { .. }
@@ -93,7 +120,7 @@ impl Roster {
     pub(super) fn begin(&self, cluster: &Cluster) {
         match *self {
             Self::Join { node } => cluster.admit(node),
-            Self::Upgrade { node } => cluster.stop(node),
+            Self::Upgrade { node, level } => cluster.upgrade(node, level),
             Self::Demote { node } => cluster.seat(node, Seat::Learns),
             Self::Remove { node } => cluster.remove(node),
             Self::Drain { node } => cluster.drain(node),
@@ -103,7 +130,7 @@ impl Roster {
 
     pub(super) fn end(&self, cluster: &Cluster) {
         match *self {
-            Self::Upgrade { node } => cluster.release(node),
+            Self::Upgrade { node, .. } => cluster.release(node),
             Self::Demote { node } => cluster.seat(node, Seat::MayVote),
             // Who is to join or to leave does so in the end.
             Self::Join { .. } | Self::Remove { .. } | Self::Drain { .. } | Self::Replace { .. } => {

@@ -44,6 +44,7 @@ pub(crate) struct History {
     /// Each with the name of its share.
     pub(crate) saves: Vec<(String, SaveEvent)>,
     pub(crate) accounts: Vec<AccountCount>,
+    pub(crate) upgrade: UpgradeProgress,
 }
 
 /// How often something happened to an account, and how often it may.
@@ -119,6 +120,15 @@ pub(crate) struct Operation {
     /// Tries that may have been carried out, or may yet be, though no answer came.
     pub(crate) lost: u32,
     pub(crate) answer: Answer,
+}
+
+/// How far the upgrade from an old feature level came while the clients ran.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct UpgradeProgress {
+    /// The highest level that the cluster is known to have reached.
+    pub(crate) level: u32,
+    /// Writes that were acknowledged before the level first rose.
+    pub(crate) writes_before: u64,
 }
 
 /// How a new file comes.

@@ -55,6 +55,11 @@ impl Recorder {
         number
     }
 
+    /// Returns how many writes have succeeded so far.
+    pub(crate) fn acknowledged_writes(&self) -> u64 {
+        self.lock().operations.iter().filter(|op| op.is_done() && !op.ask.is_read()).count() as u64
+    }
+
     /// It was answered, or given up.
     pub(crate) fn end(&self, number: u32, ending: Ending) {
         let mut records = self.lock();

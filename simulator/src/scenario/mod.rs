@@ -84,7 +84,7 @@ pub(crate) const ALL: &[Story] = &[
 
 /// A cluster to which nothing happens but what a plan says.
 fn calm(seed: Seed, nodes: u64, length_ms: u64) -> Options {
-    let mut drawn = Options::draw(seed);
+    let mut drawn = Options::draw_at_newest_level(seed);
     drawn.workload.encryption = false;
     drawn.workload.tenants = false;
     Options {

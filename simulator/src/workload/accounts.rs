@@ -78,6 +78,11 @@ async fn commit<C: TypedCommand>(
             Some(Ok(answer)) => {
                 return Some(Committed { result: Ok(C::Output::from_answer(answer)?), attempts });
             }
+            // This node has not applied the upgrade yet, and has proposed nothing.
+            Some(Err(OpError::Refused(Refusal::LevelTooLow { .. }))) => {
+                attempts -= 1;
+                cluster.sleep(PAUSE).await;
+            }
             Some(Err(OpError::Refused(refusal))) => {
                 return Some(Committed { result: Err(refusal), attempts });
             }

@@ -15,6 +15,7 @@ use crate::client::{Client, Patience};
 use crate::history::record::Recorder;
 use crate::history::{
     AccountCount, Answer, Ask, HeldVersion, JobEvent, LinkEvent, SaveEvent, Seen, Told,
+    UpgradeProgress,
 };
 
 /// What may happen in a share.
@@ -77,6 +78,7 @@ pub(crate) struct Ground {
     held: Mutex<Vec<HeldVersion>>,
     saves: Mutex<Vec<(String, SaveEvent)>>,
     accounts: Mutex<Vec<AccountCount>>,
+    upgrade: Mutex<UpgradeProgress>,
 }
 
 #[derive(Default)]
@@ -102,6 +104,10 @@ impl Ground {
 
     fn lock(&self) -> MutexGuard<'_, Rumours> {
         self.rumours.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn upgrade(&self) -> MutexGuard<'_, UpgradeProgress> {
+        self.upgrade.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn note_job(&self, event: JobEvent) {

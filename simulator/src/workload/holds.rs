@@ -29,7 +29,7 @@ struct Round<'a> {
 }
 
 pub(crate) async fn run(owner: Desk, admin: Desk) {
-    // A round ends early when a request is given up, or the cluster's feature level is too low.
+    // A round ends early when a request is given up.
     while owner.actor().rest().await {
         let Some(round) = Box::pin(Round::begin(&owner, &admin)).await else { continue };
         for _ in 0..ATTEMPTS_PER_ROUND {

@@ -38,6 +38,7 @@ pub(crate) mod ground;
 mod holds;
 mod host;
 mod jobs;
+mod level;
 mod links;
 mod mingler;
 mod mover;
@@ -86,6 +87,10 @@ pub(crate) struct Running {
 pub(crate) fn start(cluster: &Cluster, options: &Options) -> Running {
     let workload = options.workload.clone();
     let ground = Arc::new(Ground::new(workload.pause_ms_max, workload.file_bytes_max));
+    ground.upgrade().level = options.level;
+    if options.starts_at_old_level() {
+        drop(cluster.spawn(level::follow(cluster.clone(), Arc::clone(&ground))));
+    }
     let crew = cluster.spawn(Box::pin(set_up(cluster.clone(), Arc::clone(&ground), workload)));
     Running { cluster: cluster.clone(), ground, crew }
 }
@@ -116,6 +121,7 @@ impl Running {
             held,
             saves,
             accounts: self.ground.take_accounts(),
+            upgrade: *self.ground.upgrade(),
         }
     }
 }
@@ -228,6 +234,17 @@ impl Crew {
         Desk::new(Actor { client: self.client(&self.admin), ground: Arc::clone(&self.ground) })
     }
 
+    /// Starts a workload once the cluster has the feature level that it needs.
+    fn spawn_at(&self, needed: u32, work: impl Future<Output = ()> + Send + 'static) -> Task<()> {
+        let (cluster, ground, work) =
+            (self.cluster.clone(), Arc::clone(&self.ground), Box::pin(work));
+        self.cluster.spawn(async move {
+            if level::wait_for(&cluster, &ground, needed).await {
+                work.await;
+            }
+        })
+    }
+
     fn set_to_work(&mut self, workload: &Workload) {
         let open: Vec<ShareId> = self.of(Kind::Open).iter().map(|site| site.share).collect();
         let cluster = self.cluster.clone();
@@ -254,10 +271,12 @@ impl Crew {
             workers.push(cluster.spawn(steward::run(self.admin_desk())));
         }
         if workload.accounts {
-            workers.push(cluster.spawn(accounts::run(self.admin_desk())));
-            workers.push(cluster.spawn(domains::run(self.admin_desk())));
+            workers.push(self.spawn_at(level::ACCOUNTS, accounts::run(self.admin_desk())));
+            workers.push(self.spawn_at(level::ACCOUNTS, domains::run(self.admin_desk())));
         }
-        workers.extend(workload.tenants.then(|| cluster.spawn(tenants::run(self.admin_desk()))));
+        if workload.tenants {
+            workers.push(self.spawn_at(level::TENANT_DELETION, tenants::run(self.admin_desk())));
+        }
         if workload.visitors > 0 {
             workers.push(cluster.spawn(visitor::run(Desk::new(self.actor(0)), open.clone())));
         }
@@ -299,14 +318,19 @@ impl Crew {
             .extend(workload.encryption.then(|| cluster.spawn(encryption::run(self.admin_desk()))));
         if workload.links {
             let [owner, creator] = [1, 0].map(|person| Desk::new(self.actor(person)));
-            workers.push(cluster.spawn(links::run(owner, creator)));
+            workers.push(self.spawn_at(level::LINKS, links::run(owner, creator)));
         }
         if workload.holds {
-            workers.push(cluster.spawn(holds::run(Desk::new(self.actor(1)), self.admin_desk())));
+            workers.push(
+                self.spawn_at(
+                    level::HOLDS,
+                    holds::run(Desk::new(self.actor(1)), self.admin_desk()),
+                ),
+            );
         }
         if workload.saves {
             let [owner, member] = [0, 1].map(|person| Desk::new(self.actor(person)));
-            workers.push(cluster.spawn(saves::run(owner, member)));
+            workers.push(self.spawn_at(level::SAVES, saves::run(owner, member)));
         }
         if workload.hosts > 0 {
             let guest = self.people[0].clone();
