@@ -1,13 +1,33 @@
-//! The data directories, backups and client state that releases wrote open with everything in them.
+//! What the servers and clients of each release stored opens with everything in it.
 //! `cargo xtask upgrade fixture FILE` wrote the archives.
 
+use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
+use serde_json::{Value, json};
 use tempfile::TempDir;
-use tests::{Client, Ran, Recording, Server, Start, sign_in, wait};
+use tests::{Api, Client, PATIENCE, Ran, Recording, Server, Start, sign_in, wait};
 
-const RELEASES: [&str; 2] = ["0.1.0", "0.2.0"];
+use crate::desktop::harness::{APP_FOLDER, Desktop, text};
+
+const RELEASES: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
+
+/// Returns `first` and all later releases.
+fn releases_since(first: &str) -> &'static [&'static str] {
+    &RELEASES[RELEASES.iter().position(|release| *release == first).expect("a release")..]
+}
+
+fn path(home: &TempDir, name: &str) -> String {
+    home.path().join(name).display().to_string()
+}
+
+fn with_key(mut start: Start, home: &TempDir) -> Start {
+    let key = path(home, "encrypted/content.key");
+    start.environment.push(("SCAIDRIVE_ENCRYPTION_KEY_FILE".to_owned(), key));
+    start
+}
 
 fn unpack(release: &str) -> (TempDir, Recording) {
     let archive = format!("{}/fixtures/release-{release}.tar.gz", env!("CARGO_MANIFEST_DIR"));
@@ -30,6 +50,10 @@ async fn write_and_check(start: &Start, server: Server) {
     crate::search::assert_all_files_are_found(&server).await;
     let verified = Client::new(&server, "admin@scaidrive.local").run(&["audit", "verify"]);
     assert!(verified.output.contains("the hash chain is intact"), "{verified:?}");
+    stop_and_check(start, server);
+}
+
+fn stop_and_check(start: &Start, server: Server) {
     assert!(!server.log().contains("ERROR"), "{}", server.log());
     assert_eq!(server.stop(), Some(0));
     let checked = start.form(&["check", "--deep"]);
@@ -41,15 +65,28 @@ async fn a_released_data_directory_returns_the_same_responses() {
     for release in RELEASES {
         let (home, recording) = unpack(release);
         let start = Start::at(&home.path().join("data"));
-        let server = start.ready();
-        assert!(recording.compare(&server, |_| true).await > 50);
-        let admin = sign_in(&server, "admin@scaidrive.local");
-        let events = admin.json("/enterprise/audit/events?action=share.member_added").await;
-        let event = &events["events"][0];
-        assert!(event["user_id"].is_string(), "{events}");
-        assert_eq!(event["actor"], serde_json::json!({ "type": "user", "id": event["user_id"] }));
-        write_and_check(&start, server).await;
+        check_data_directory(&start, &recording).await;
     }
+}
+
+#[tokio::test]
+async fn a_released_encrypted_data_directory_returns_the_same_responses() {
+    for release in releases_since("0.3.0") {
+        let (home, recording) = unpack(release);
+        let start = with_key(Start::at(&home.path().join("encrypted/data")), &home);
+        check_data_directory(&start, &recording).await;
+    }
+}
+
+async fn check_data_directory(start: &Start, recording: &Recording) {
+    let server = start.ready();
+    assert!(recording.compare(&server, |_| true).await > 50);
+    let admin = sign_in(&server, "admin@scaidrive.local");
+    let events = admin.json("/enterprise/audit/events?action=share.member_added").await;
+    let event = &events["events"][0];
+    assert!(event["user_id"].is_string(), "{events}");
+    assert_eq!(event["actor"], json!({ "type": "user", "id": event["user_id"] }));
+    write_and_check(start, server).await;
 }
 
 #[tokio::test]
@@ -57,41 +94,83 @@ async fn a_released_backup_restores_to_the_same_responses() {
     for release in RELEASES {
         let (home, recording) = unpack(release);
         let start = crate::cluster::node(home.path(), 9);
-        let backups = home.path().join("backups").display().to_string();
-        let restored = start.form(&["restore", "--from", &backups]);
-        assert_eq!(restored.code, Some(0), "{}", restored.errors);
+        check_restore(&start, &["--from", &path(&home, "backups")], &recording).await;
+    }
+}
+
+#[tokio::test]
+async fn a_released_encrypted_backup_restores_to_the_same_responses() {
+    for release in releases_since("0.3.0") {
+        let (home, recording) = unpack(release);
+        let start = with_key(crate::cluster::node(home.path(), 9), &home);
+        let [from, key] = ["encrypted/backups", "encrypted/recovery.key"].map(|it| path(&home, it));
+        check_restore(&start, &["--from", &from, "--recovery-key-file", &key], &recording).await;
+    }
+}
+
+async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
+    let restored = start.form(&[&["restore"], flags].concat());
+    assert_eq!(restored.code, Some(0), "{}", restored.errors);
+    let server = start.ready();
+    // A restore invalidates all cursors, so that clients merge instead of deleting.
+    assert!(recording.compare(&server, |path| !path.starts_with("/sync/changes")).await > 50);
+    let status = server.status();
+    let all = json!(["connectors", "webhooks", "forwarding", "mail", "directory", "backups"]);
+    assert!(status["paused"] == all && status["last_backup_at"].is_i64(), "{status}");
+    assert!(server.command(&["resume", "all"]).contains("Nothing is paused"));
+    write_and_check(start, server).await;
+}
+
+/// An import changes ETags, so the bodies are compared with those of the exported cluster.
+#[tokio::test]
+async fn a_released_tenant_archive_imports_to_the_same_responses() {
+    for release in releases_since("0.3.0") {
+        let (home, mut recording) = unpack(release);
+        let source = Start::at(&home.path().join("data")).ready();
+        let start = crate::cluster::node(home.path(), 9);
         let server = start.ready();
-        // A restore invalidates all cursors, so that clients merge instead of deleting.
-        assert!(recording.compare(&server, |path| !path.starts_with("/sync/changes")).await > 50);
-        let status = server.status();
-        let all = serde_json::json!([
-            "connectors",
-            "webhooks",
-            "forwarding",
-            "mail",
-            "directory",
-            "backups"
-        ]);
-        assert!(status["paused"] == all && status["last_backup_at"].is_i64(), "{status}");
-        assert!(server.command(&["resume", "all"]).contains("Nothing is paused"));
-        write_and_check(&start, server).await;
+        let [from, key] = ["tenant", "tenant.key"].map(|name| path(&home, name));
+        server.command(&["tenant", "import", "--from", &from, "--key-file", &key, "--name=moved"]);
+        let requests = fs::read_to_string(path(&home, "responses.ndjson")).expect("a file");
+        let mut users = BTreeMap::new();
+        for line in requests.lines() {
+            let request: Value = serde_json::from_str(line).expect("JSON");
+            let [user, path] = ["user", "path"].map(|name| text(&request[name]));
+            // Cursors expire, and the tenant has another name and partner.
+            if path.starts_with("/sync/changes") || path == "/admin/tenant" {
+                continue;
+            }
+            let (exported, imported) = users.entry(user.clone()).or_insert_with(|| {
+                let token = server.command(&["token", "--tenant=moved", "--user", &user]);
+                (sign_in(&source, &user), Api::new(&server.url, token.trim(), PATIENCE))
+            });
+            let expected = recording.record(exported, &user, &path).await.to_string();
+            let found = recording.record(imported, &user, &path).await.to_string();
+            assert_eq!(found.replace(&server.url, &source.url), expected, "{path} as {user}");
+        }
+        assert_eq!(users.len(), 3);
+        stop_and_check(&start, server);
     }
 }
 
 /// The state of release 0.1.0 is tested in `api-sync`.
 #[test]
 fn a_released_client_state_continues_without_an_upload_or_a_conflict() {
-    check_client_state("synced");
+    for release in releases_since("0.2.0") {
+        check_client_state(release, "synced");
+    }
 }
 
 #[test]
 fn a_released_client_state_continues_in_a_moved_folder() {
-    check_client_state("before the move");
+    for release in releases_since("0.2.0") {
+        check_client_state(release, "before the move");
+    }
 }
 
 /// `name` is the one that the folder had when the release synced it.
-fn check_client_state(name: &str) {
-    let (home, _) = unpack("0.2.0");
+fn check_client_state(release: &str, name: &str) {
+    let (home, _) = unpack(release);
     let server = Start::at(&home.path().join("data")).ready();
     let ann = Client::new(&server, "ann@example.com");
     let synced = home.path().join("synced").canonicalize().expect("the folder is unpacked");
@@ -104,12 +183,59 @@ fn check_client_state(name: &str) {
     fs::create_dir_all(&states).expect("the home folder is writable");
     fs::copy(home.path().join("state.redb"), states.join(name)).expect("a copy");
 
-    // Without the old base, the edit would be a conflict and the deleted file would be uploaded.
+    change_on_server(&ann);
+    let figures = ann.json(&["sync", &synced.display().to_string(), "Sample", "--once"]);
+    assert_eq!(["files", "chunks_sent", "conflicts"].map(|name| figures[name].clone()), [1, 0, 0]);
+    assert_changes_arrived(&synced);
+}
+
+/// Without the old base, the edit would be a conflict and the deleted file would be uploaded.
+fn change_on_server(ann: &Client) {
     fs::write(ann.path("edit"), "fourth\n").expect("the home folder is writable");
     ann.run(&["put", "edit", "Sample:/notes.txt"]);
     ann.run(&["rm", "Sample:/renamed/long.log"]);
-    let figures = ann.json(&["sync", &synced.display().to_string(), "Sample", "--once"]);
-    assert_eq!(["files", "chunks_sent", "conflicts"].map(|name| figures[name].clone()), [1, 0, 0]);
+}
+
+fn assert_changes_arrived(synced: &Path) {
     assert_eq!(fs::read_to_string(synced.join("notes.txt")).expect("a file"), "fourth\n");
     assert!(!synced.join("renamed/long.log").exists());
+}
+
+#[test]
+fn released_desktop_settings_are_kept_and_their_folder_continues() {
+    for release in releases_since("0.3.0") {
+        let (home, _) = unpack(release);
+        let server = Start::at(&home.path().join("data")).ready();
+        let ann = Client::new(&server, "ann@example.com");
+        fs::rename(home.path().join("desktop"), ann.home()).expect("the home folder is empty");
+        // A folder syncs only with the address that it was set up with, and the port has changed.
+        let file = ann.path(APP_FOLDER).join("settings.json");
+        let settings = fs::read_to_string(&file).expect("a file");
+        let old_url = settings.split('"').find(|it| it.starts_with("http://")).expect("a URL");
+        fs::write(&file, settings.replace(old_url, &server.url)).expect("the file is writable");
+        ann.run(&["login", &server.url]);
+        change_on_server(&ann);
+
+        let app = Desktop::start(ann.home());
+        app.wait_for("/account/user", "ann@example.com");
+        let state = app.state();
+        for (pointer, expected) in [
+            ("/notices", json!([])),
+            ("/settings/upload_bytes_per_second", json!(5_000_000)),
+            ("/settings/download_bytes_per_second", json!(9_000_000)),
+            ("/settings/proxy/mode", json!("none")),
+        ] {
+            assert_eq!(state.pointer(pointer), Some(&expected), "{state:#}");
+        }
+        let state = app.wait_for("/folders/0/paused", true);
+        let folder = format!("/api/folders/{}", text(&state["folders"][0]["id"]));
+        app.call(&format!("POST {folder}/locate"), json!({ "path": "~/Sample" }));
+        app.call(&format!("POST {folder}/resume"), Value::Null);
+        wait("the deletion has arrived", || !ann.path("Sample/renamed/long.log").exists());
+        let state = app.wait_for("/folders/0/status", "up_to_date");
+        assert_eq!(state["folders"][0]["excluded"], json!(["Übersicht"]));
+        assert_changes_arrived(&ann.path("Sample"));
+        assert!(!ann.path("Sample/Übersicht").exists());
+        app.stop();
+    }
 }

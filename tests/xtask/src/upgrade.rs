@@ -8,8 +8,8 @@ use std::process::Command;
 use crate::failure::Failure;
 use crate::project::{Project, cargo, run};
 
-/// The commit of release 0.2.0.
-const RELEASED: &str = "aceb41d";
+/// The commit of release 0.3.0.
+const RELEASED: &str = "0a916114";
 
 /// Takes `[--from DIR] [CHECK...]`, where `DIR` holds the released binaries.
 pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failure> {
@@ -18,7 +18,9 @@ pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failu
         rest => (build_release(project)?, rest),
     };
     run(cargo(&["build", "--locked", "--workspace", "--bins"]).current_dir(&project.root))?;
-    run(Command::new(project.target.join("debug/upgrade-check")).arg(released).args(rest))
+    let mut check = Command::new(project.target.join("debug/upgrade-check"));
+    // The device name keeps the host name out of fixtures.
+    run(check.env("SCAIDRIVE_DEVICE", "upgrade-check").arg(released).args(rest))
 }
 
 /// Builds the released commit from this repository's history and returns its binaries' folder.
@@ -30,6 +32,7 @@ fn build_release(project: &Project) -> Result<PathBuf, Failure> {
     run(export.args(["archive", RELEASED, "--output"]).arg(&archive).current_dir(&project.root))?;
     run(Command::new("tar").args(["--extract", "--file"]).arg(&archive).current_dir(&source))?;
     let mut build = cargo(&["build", "--locked", "--bins", "--target-dir", "target"]);
+    build.args(["--package", "node", "--package", "api-sync", "--package", "api-desktop"]);
     run(build.current_dir(&source))?;
     Ok(source.join("target/debug"))
 }

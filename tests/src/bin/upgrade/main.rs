@@ -8,6 +8,10 @@
     reason = "a test tool: it handles real files and processes and prints what it found"
 )]
 
+#[expect(dead_code, reason = "the desktop tests use the rest of their harness")]
+#[path = "../../../tests/desktop/harness.rs"]
+mod desktop;
+mod fixture;
 mod rolling;
 mod sample;
 mod stored;
@@ -20,7 +24,7 @@ usage: upgrade-check RELEASED_BINARIES [CHECK]
 
   rolling        upgrade three nodes one at a time under load (the default)
   tree FOLDER    store FOLDER with the release, then read it back with this build
-  fixture FILE   write the data directory, backup and client state that CI opens, as a .tar.gz";
+  fixture FILE   write the release's server and client data that CI opens, as a .tar.gz";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -33,7 +37,7 @@ fn main() -> ExitCode {
             runtime.block_on(stored::check_tree(&absolute(released), &absolute(tree)));
         }
         [released, "fixture", file] => {
-            runtime.block_on(stored::write_fixture(&absolute(released), &absolute(file)));
+            runtime.block_on(fixture::write(&absolute(released), &absolute(file)));
         }
         _ => {
             eprintln!("{USAGE}");

@@ -10,9 +10,11 @@ use serde_json::json;
 use tests::{Api, Bench, sign_in, wait};
 
 use crate::sample::{self, ANN};
+use crate::stored::check_deep;
 
 /// How long the load runs in each stage of the upgrade.
 const STAGE: Duration = Duration::from_secs(5);
+const NEWEST_LEVEL: u64 = node_base::LEVELS.newest as u64;
 
 #[derive(Default)]
 struct Load {
@@ -76,6 +78,8 @@ pub(crate) async fn check(released: &Path) {
     let home = tempfile::tempdir().expect("a temporary folder");
     let mut cluster = Bench::form_with(home.path(), 3, false, released);
     let recording = sample::store(cluster.server(0), released).await;
+    let released_level = level(&cluster, 0).expect("the status has a level");
+    println!("the release has level {released_level}, and this build level {NEWEST_LEVEL}");
     let nodes: Vec<Api> = (0..3).map(|node| sign_in(cluster.server(node), ANN)).collect();
     let share = nodes[0].make_share().await;
     let load = Arc::new(Load::default());
@@ -90,15 +94,14 @@ pub(crate) async fn check(released: &Path) {
         cluster.wait_until_up();
         let count = load.acknowledged.lock().expect("never poisoned").len();
         println!("node {} is upgraded; {count} writes are acknowledged", node + 1);
-        if node < 2 {
-            assert_eq!(level(&cluster, node), Some(2));
-            assert_eq!(propose_new_command(api, &share).await, 503);
-            assert_eq!(default_model(&cluster, node).await, "all-MiniLM-L6-v2");
-        } else {
-            wait("the cluster is at level 3", || level(&cluster, node) == Some(3));
-            assert_eq!(propose_new_command(api, &share).await, 200);
-            assert_eq!(default_model(&cluster, node).await, "granite-multilingual-107m");
-        }
+        let expected = if node < 2 { released_level } else { NEWEST_LEVEL };
+        wait(&format!("the level is {expected}"), || level(&cluster, node) == Some(expected));
+        let (status, model) = match expected {
+            ..3 => (503, "all-MiniLM-L6-v2"),
+            3.. => (200, "granite-multilingual-107m"),
+        };
+        assert_eq!(propose_new_command(api, &share).await, status);
+        assert_eq!(default_model(&cluster, node).await, model);
         recording.compare(cluster.server(node), |_| true).await;
     }
     tokio::time::sleep(STAGE).await;
@@ -113,7 +116,7 @@ pub(crate) async fn check(released: &Path) {
     }
     cluster.check_logs();
     println!("all {} acknowledged writes read back on every node", acknowledged.len());
-    check_data_directories(&mut cluster, released);
+    check_data_directories(&mut cluster, released, released_level);
 }
 
 async fn read_back(api: &Api, share: &str) -> BTreeMap<String, Option<Vec<u8>>> {
@@ -130,16 +133,23 @@ async fn read_back(api: &Api, share: &str) -> BTreeMap<String, Option<Vec<u8>>> 
     found
 }
 
-/// Every node's data is consistent, and the release refuses it without damaging it.
-fn check_data_directories(cluster: &mut Bench, released: &Path) {
+/// Every node's data is consistent. A release of a lower level refuses it without damaging it, and
+/// one of the same level can still read it.
+fn check_data_directories(cluster: &mut Bench, released: &Path, released_level: u64) {
     (0..3).for_each(|node| cluster.stop(node));
+    let has_risen = released_level < NEWEST_LEVEL;
     for member in &cluster.members {
-        let Err((_, message)) = member.start.clone().with_binaries(released).try_ready() else {
-            panic!("the release started on upgraded data");
-        };
-        assert!(message.contains("level 3"), "{message}");
-        let checked = member.start.form(&["check", "--deep"]);
-        assert_eq!(checked.code, Some(0), "{}{}", checked.output, checked.errors);
+        let old = member.start.clone().with_binaries(released);
+        if has_risen {
+            let Err((_, message)) = old.try_ready() else {
+                panic!("the release started on upgraded data");
+            };
+            assert!(message.contains(&format!("level {NEWEST_LEVEL}")), "{message}");
+        } else {
+            check_deep(&old);
+        }
+        check_deep(&member.start);
     }
-    println!("the release refuses the upgraded data; check --deep passes on every node");
+    let verb = if has_risen { "refuses" } else { "still reads" };
+    println!("the release {verb} the upgraded data; check --deep passes on every node");
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use tests::{Api, Client, Recording, Server, root_children, sign_in};
 
-const ADMIN: &str = "admin@scaidrive.local";
+pub(crate) const ADMIN: &str = "admin@scaidrive.local";
 pub(crate) const ANN: &str = "ann@example.com";
 pub(crate) const BOB: &str = "bob@example.com";
 
@@ -92,6 +92,13 @@ async fn store_level_2(server: &Server, binaries: &Path, recording: &mut Recordi
         Client::new(server, user).with_binaries(binaries).run(&Vec::from_iter(command.split(' ')));
         recording.record(&sign_in(server, user), user, listing).await;
     }
+}
+
+/// Stores a user's language.
+pub(crate) async fn store_level_3(server: &Server, recording: &mut Recording) {
+    let bob = sign_in(server, BOB);
+    send(&bob, "PUT", "/users/me/language", json!({ "language": "de" })).await;
+    recording.record(&bob, BOB, "/users/me/language").await;
 }
 
 fn store_files(client: &Client) {

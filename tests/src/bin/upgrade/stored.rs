@@ -8,38 +8,14 @@ use tests::{Client, Ran, Start};
 
 use crate::sample::{self, ANN, BOB};
 
-fn run(command: &mut Command) {
+pub(crate) fn run(command: &mut Command) {
     let ran = Ran::of(command);
     assert_eq!(ran.code, Some(0), "{command:?}: {}{}", ran.output, ran.errors);
 }
 
-/// Writes an archive with `data/`, `backups/`, `responses.ndjson`, and the folder `synced/` with
-/// its `state.redb`. The node is restarted and then killed, so that a later version has to read
-/// stored tables and replay the end of the log.
-pub(crate) async fn write_fixture(released: &Path, archive: &Path) {
-    let home = tempfile::tempdir().expect("a temporary folder");
-    let start = Start::at(&home.path().join("data")).with_binaries(released);
-    let server = start.ready();
-    let recording = sample::store(&server, released).await;
-    recording.save(&home.path().join("responses.ndjson"));
-    let (client, synced) = (Client::new(&server, ANN), home.path().join("synced"));
-    let client = client.with_binaries(released);
-    fs::create_dir(&synced).expect("the folder is writable");
-    client.run(&["sync", &synced.display().to_string(), "Sample", "--once"]);
-    let states = fs::read_dir(client.path(".local/state/scaidrive/sync")).expect("a state folder");
-    let mut states = states.map(|entry| entry.expect("an entry").path());
-    let state = states.find(|path| path.extension().is_some_and(|it| it == "redb"));
-    fs::copy(state.expect("a state"), home.path().join("state.redb")).expect("a copy");
-    assert_eq!(server.stop(), Some(0));
-    let server = start.ready();
-    server.command(&["backup", "--to", &home.path().join("backups").display().to_string()]);
-    server.kill();
-    let mut tar = Command::new("tar");
-    tar.args(["--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]);
-    tar.args(["--exclude=first-sign-in", "--warning=no-file-ignored", "--file"]).arg(archive);
-    run(tar
-        .args(["data", "backups", "responses.ndjson", "synced", "state.redb"])
-        .current_dir(home.path()));
+pub(crate) fn check_deep(start: &Start) {
+    let checked = start.form(&["check", "--deep"]);
+    assert_eq!(checked.code, Some(0), "{}{}", checked.output, checked.errors);
 }
 
 /// Syncs `tree` up with the release, upgrades server and client, and syncs it down again.
@@ -79,7 +55,6 @@ pub(crate) async fn check_tree(released: &Path, tree: &Path) {
         println!("{name} client fetched identical files: {fetched}");
     }
     assert_eq!(server.stop(), Some(0));
-    let checked = start.form(&["check", "--deep"]);
-    assert_eq!(checked.code, Some(0), "{}{}", checked.output, checked.errors);
+    check_deep(&start);
     println!("check --deep passes, including the audit chain");
 }

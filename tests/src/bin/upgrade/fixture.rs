@@ -1,0 +1,109 @@
+//! Writes the archive of a release that `tests/tests/released.rs` opens.
+//!
+//! | Path | Content |
+//! |---|---|
+//! | `responses.ndjson` | what the release returned for the sample |
+//! | `data/`, `backups/` | the sample's data directory and backup |
+//! | `encrypted/` | the same after encryption was turned on, with both keys |
+//! | `tenant/`, `tenant.key` | the sample as a tenant archive |
+//! | `synced/`, `state.redb` | a folder of `scaidrive sync` and its state |
+//! | `desktop/` | a home folder of the desktop app, without the sign-in, which would expire |
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use tests::{Client, Server, Start, sign_in};
+
+use crate::desktop::{self, APP_FOLDER, Desktop, text};
+use crate::sample::{self, ADMIN, ANN};
+use crate::stored::run;
+
+const STATES: &str = ".local/state/scaidrive/sync";
+/// Without this variable, clients store the host name.
+const DEVICE_VARIABLE: &str = "SCAIDRIVE_DEVICE";
+
+/// Each node is restarted and then killed, so that a later version has to read stored tables and
+/// replay the end of the log.
+pub(crate) async fn write(released: &Path, archive: &Path) {
+    let device =
+        std::env::var(DEVICE_VARIABLE).expect("`cargo xtask upgrade` sets SCAIDRIVE_DEVICE");
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let home = home.path();
+    let start = Start::at(&home.join("data")).with_binaries(released);
+    let server = start.ready();
+    let mut recording = sample::store(&server, released).await;
+    sample::store_level_3(&server, &mut recording).await;
+    recording.save(&home.join("responses.ndjson"));
+    write_client_state(&server, released, home);
+    write_desktop_home(&server, released, &home.join("desktop"), &device);
+    assert_eq!(server.stop(), Some(0));
+    let server = start.ready();
+    server.command(&["backup", "--to", &home.join("backups").display().to_string()]);
+    server.kill();
+    write_encrypted(released, home).await;
+    let mut tar = Command::new("tar");
+    tar.args(["--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]);
+    tar.args(["--exclude=first-sign-in", "--warning=no-file-ignored", "--file"]).arg(archive);
+    run(tar.arg(".").current_dir(home));
+}
+
+/// Copies `paths` below `from` to the same paths below the new folder `to`.
+fn copy(from: &Path, paths: &[&str], to: &Path) {
+    fs::create_dir(to).expect("the folder is writable");
+    run(Command::new("cp").args(["--archive", "--parents"]).args(paths).arg(to).current_dir(from));
+}
+
+fn write_client_state(server: &Server, released: &Path, home: &Path) {
+    let (client, synced) = (Client::new(server, ANN).with_binaries(released), home.join("synced"));
+    fs::create_dir(&synced).expect("the folder is writable");
+    client.run(&["sync", &synced.display().to_string(), "Sample", "--once"]);
+    let states = fs::read_dir(client.path(STATES)).expect("a state folder");
+    let mut states = states.map(|entry| entry.expect("an entry").path());
+    let state = states.find(|path| path.extension().is_some_and(|it| it == "redb"));
+    fs::copy(state.expect("a state"), home.join("state.redb")).expect("a copy");
+}
+
+/// Leaves changed preferences, and a paused folder with an excluded subfolder.
+fn write_desktop_home(server: &Server, released: &Path, to: &Path, device: &str) {
+    let client = Client::new(server, ANN).with_binaries(released);
+    client.run(&["login", &server.url]);
+    let program = released.join("scaidrive-desktop").display().to_string();
+    let mut command = desktop::command(&program, client.home());
+    command.args(["--background", "--no-tray"]).env(DEVICE_VARIABLE, device);
+    let app = Desktop::spawn(client.home(), &mut command);
+    app.wait_for("/account/user", ANN);
+    let share = client.json(&["stat", "Sample:/notes.txt"])["share_id"].take();
+    let folder = json!({ "path": "~/Sample", "share_id": share, "excluded": ["Übersicht"] });
+    let id = text(&app.call("POST /api/folders", folder)["id"]);
+    app.wait_for("/folders/0/status", "up_to_date");
+    app.call(&format!("POST /api/folders/{id}/pause"), Value::Null);
+    let preferences = json!({
+        "upload_bytes_per_second": 5_000_000, "download_bytes_per_second": 9_000_000,
+        "proxy": { "mode": "none" },
+    });
+    app.call("PUT /api/settings", preferences);
+    app.stop();
+    copy(client.home(), &["Sample", STATES, &format!("{APP_FOLDER}/settings.json")], to);
+}
+
+/// Encrypts a copy of the data directory, backs it up and exports its tenant.
+async fn write_encrypted(released: &Path, home: &Path) {
+    let path = |name: &str| home.join(name).display().to_string();
+    copy(home, &["data"], &home.join("encrypted"));
+    let (key, recovery_key) = (path("encrypted/content.key"), path("encrypted/recovery.key"));
+    run(Command::new(released.join("scaidrived")).args(["encryption", "new-key", &key]));
+    let mut start = Start::at(&home.join("encrypted/data")).with_binaries(released);
+    start.environment.push(("SCAIDRIVE_ENCRYPTION_KEY_FILE".to_owned(), key));
+    let server = start.ready();
+    server.command(&["encryption", "enable", "--recovery-key-file", &recovery_key, "--wait"]);
+    assert_eq!(server.stop(), Some(0));
+    let server = start.ready();
+    server.command(&["backup", "--to", &path("encrypted/backups")]);
+    let tenant = text(&sign_in(&server, ADMIN).json("/admin/tenant").await["id"]);
+    let (to, key) = (path("tenant"), path("tenant.key"));
+    fs::create_dir(&to).expect("the folder is writable");
+    server.command(&["tenant", "export", &tenant, "--to", &to, "--key-file", &key]);
+    server.kill();
+}
