@@ -101,7 +101,7 @@ async fn restrict_and_record(server: &Server, share: &str, files: &[String]) -> 
 }
 
 #[tokio::test]
-async fn a_killed_backup_to_garage_resumes_and_restores_from_the_bucket_and_recovery_key_alone() {
+async fn a_killed_backup_resumes_and_restores_from_the_bucket_and_key_alone_needs_garage() {
     let (home, garage) = (tempfile::tempdir().expect("a temporary folder"), Garage::start());
     let (home, flags) = (home.path(), garage.flags());
     garage.bucket("backups");
@@ -152,7 +152,7 @@ async fn a_killed_backup_to_garage_resumes_and_restores_from_the_bucket_and_reco
 }
 
 #[test]
-fn a_full_missing_closed_or_unreachable_bucket_gives_a_clear_error() {
+fn a_full_missing_closed_or_unreachable_bucket_gives_a_clear_error_needs_garage() {
     let (home, mut garage) = (tempfile::tempdir().expect("a temporary folder"), Garage::start());
     let (home, flags) = (home.path(), garage.flags());
     garage.bucket("backups");

@@ -247,7 +247,7 @@ fn through_a_bucket() -> (Garage, [String; 2]) {
 }
 
 #[test]
-fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind() {
+fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind_needs_garage() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let (old, new) =
         (Cluster::new(home.path(), "first", false), Cluster::new(home.path(), "second", true));

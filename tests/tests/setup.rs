@@ -10,6 +10,7 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const SCRIPTS: [&str; 2] = ["deploy/start", "tests/run"];
 
 /// Runs a script as the user `uid` with the given programs, and returns the calls that it made.
+/// The line may start with variables.
 fn run(line: &str, uid: &str, programs: &[&str]) -> (Ran, String) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let home = folder.path();
@@ -23,9 +24,13 @@ fn run(line: &str, uid: &str, programs: &[&str]) -> (Ran, String) {
     for name in always.iter().chain(programs) {
         symlink(format!("{ROOT}/tests/tests/setup-fake.sh"), home.join(name)).expect("writable");
     }
-    let mut words = line.split(' ');
-    let mut command = Command::new(format!("{ROOT}/{}", words.next().expect("a script")));
-    command.args(words).current_dir(home).env_clear();
+    // A copy of the scripts does not find what earlier runs have installed in `target`.
+    for script in SCRIPTS.iter().chain(&["deploy/prerequisites.sh"]) {
+        fs::create_dir_all(home.join(script).parent().expect("a folder")).expect("writable");
+        symlink(format!("{ROOT}/{script}"), home.join(script)).expect("writable");
+    }
+    let mut command = Command::new(home.join("env"));
+    command.args(line.split(' ')).current_dir(home).env_clear().env("FAKE_NODE", "v20.19.0");
     let ran = Ran::of(command.env("PATH", home).env("HOME", home).env("FAKE_UID", uid));
     (ran, fs::read_to_string(home.join("calls")).unwrap_or_default())
 }
@@ -69,4 +74,34 @@ fn a_complete_machine_builds_and_passes_the_arguments_on() {
     assert_eq!(ran.code, Some(0), "{ran:?}");
     assert!(calls.starts_with("cargo build --release\n"), "{calls}");
     assert!(calls.ends_with("scaidrived --data-dir here\n"), "{calls}");
+}
+
+#[test]
+fn an_unsupported_node_is_replaced_before_the_build() {
+    let versions =
+        [("18.20", true), ("20.18", true), ("22.11", true), ("20.19", false), ("24.0", false)];
+    for script in SCRIPTS {
+        for installer in ["npm", "micromamba"] {
+            for (version, is_replaced) in versions {
+                let line = format!("FAKE_NODE=v{version}.0 {script}");
+                let (ran, calls) = run(&line, "0", &["apt-get", installer]);
+                assert_eq!(ran.code, Some(0), "{ran:?}");
+                let mut before = calls.lines().take_while(|call| !call.starts_with("cargo"));
+                let installs =
+                    |call: &str| call.starts_with(installer) && call.contains("/target/node ");
+                assert_eq!(before.any(installs), is_replaced, "{line}: {calls}");
+            }
+        }
+    }
+}
+
+#[test]
+fn in_ci_a_missing_server_is_an_error_before_anything_is_compiled() {
+    let (ran, calls) = run("CI=true tests/run", "0", &["apt-get", "vault"]);
+    assert_eq!((ran.code, calls.as_str()), (Some(1), ""), "{ran:?}");
+    assert!(ran.errors.contains("vault and garage"), "{ran:?}");
+    for programs in [&["apt-get", "vault", "garage"][..], &["apt-get", "micromamba"]] {
+        let (ran, calls) = run("CI=true tests/run", "0", programs);
+        assert!(calls.ends_with(" -- ci\n"), "{ran:?}");
+    }
 }

@@ -173,7 +173,7 @@ fn form(home: &Path, vault: &Vault) -> Bench {
 
 /// P1, across an outage of the key provider.
 #[test]
-fn a_sealed_vault_stops_transfers_but_not_repair_and_loses_nothing() {
+fn a_sealed_vault_stops_transfers_but_not_repair_and_loses_nothing_needs_vault() {
     let home = tempfile::tempdir().expect("a folder");
     let vault = Vault::start(home.path());
     let bench = form(home.path(), &vault);

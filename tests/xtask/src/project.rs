@@ -55,6 +55,15 @@ pub(crate) fn cargo(arguments: &[&str]) -> Command {
             command.env_remove(name);
         }
     }
+    // `deploy/start` and `tests/run` install Node.js here if the system's is too old.
+    let node = PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/node/bin"));
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    if node.exists()
+        && let Ok(path) =
+            std::env::join_paths([node].into_iter().chain(std::env::split_paths(&path)))
+    {
+        command.env("PATH", path);
+    }
     command
 }
 
