@@ -27,7 +27,7 @@ use crate::state::ApiState;
 
 const KIND: ConnectorKind = ConnectorKind::SharePoint;
 
-mod common {
+mod handlers {
     crate::v1::connectors::handlers::connector_handlers! {
         slug: "sharepoint",
         name: "SharePoint",
@@ -40,7 +40,7 @@ mod common {
 }
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    common::routes()
+    handlers::routes()
         .routes(Cost::LIST.of_api(routes!(list_sharepoint_sites)))
         .routes(Cost::LIST.of_api(routes!(list_sharepoint_drives)))
 }

@@ -17,7 +17,7 @@ use crate::state::ApiState;
 
 const KIND: ConnectorKind = ConnectorKind::Smb;
 
-mod common {
+mod handlers {
     crate::v1::connectors::handlers::connector_handlers! {
         slug: "smb",
         name: "SMB",
@@ -30,7 +30,7 @@ mod common {
 }
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    common::routes()
+    handlers::routes()
 }
 
 const fn direction(direction: SmbDirection) -> Direction {
