@@ -11,7 +11,7 @@ use tests::{Api, Server, Start};
 /// How often the node is ended; `SCAIDRIVE_TEST_KILLS` says otherwise.
 fn rounds() -> u32 {
     let asked = std::env::var("SCAIDRIVE_TEST_KILLS").ok();
-    asked.and_then(|text| text.parse().ok()).unwrap_or(12)
+    asked.and_then(|text| text.parse().ok()).unwrap_or(6)
 }
 
 /// What was acknowledged: names and what they hold.

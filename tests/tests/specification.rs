@@ -36,6 +36,7 @@ fn the_specification_is_valid_and_a_fuzzer_finds_no_500() {
 
     let token = server.token("fuzz@example.com");
     let phases = std::env::var("SCAIDRIVE_TEST_FUZZ_PHASES").ok();
+    let examples = std::env::var("SCAIDRIVE_TEST_FUZZ_EXAMPLES").ok();
     let mut fuzzer = Command::new(tool("schemathesis"));
     fuzzer
         .current_dir(home.path())
@@ -43,7 +44,14 @@ fn the_specification_is_valid_and_a_fuzzer_finds_no_500() {
         .args(["-H", &format!("Authorization: Bearer {token}")])
         .args(["--checks", "not_a_server_error,status_code_conformance,content_type_conformance"])
         .args(["--phases", phases.as_deref().unwrap_or("examples,fuzzing")])
-        .args(["--max-examples", "8", "--seed", "1", "--request-timeout", "30"])
+        .args([
+            "--max-examples",
+            examples.as_deref().unwrap_or("3"),
+            "--seed",
+            "1",
+            "--request-timeout",
+            "30",
+        ])
         .args(["--exclude-path-regex", "/sync/(ws|events)|/realtime/ws|/auth/callback"])
         .args(["--no-color"]);
     succeeds(fuzzer, &mut server);

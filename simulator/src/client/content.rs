@@ -28,7 +28,7 @@ impl Piece {
             if !repeats || (bytes.len() - start).is_multiple_of(512) {
                 state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
             }
-            bytes.extend(mix(state).to_le_bytes());
+            bytes.extend_from_slice(&mix(state).to_le_bytes());
         }
         bytes.truncate(end);
     }

@@ -14,7 +14,7 @@ fn sync_continues_after_a_server_restart() {
     app.wait_for("/folders/0/needs_attention", true);
     let is_shown = || setup.client.run(&["status"]).output.ends_with("needs attention\n");
     wait("the command line shows the skipped file", is_shown);
-    let start = setup.server.kill();
+    let start = std::sync::Arc::into_inner(setup.server).expect("not shared").kill();
     std::fs::write(setup.client.path("team/a.txt"), "offline").unwrap();
     let state = app.wait_for("/status", "offline");
     assert!(state["alerts"][1].is_null() && !state.to_string().contains("os error"), "{state}");

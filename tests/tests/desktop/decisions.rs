@@ -8,7 +8,7 @@ use super::harness::{Desktop, Setup};
 
 #[test]
 fn keeping_my_version_of_a_conflict_adds_a_version_to_the_original() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let share = setup.share("Team");
     setup.put("Team:/a.txt", "theirs");
     let file_id = || setup.client.json(&["stat", "Team:/a.txt"])["id"].clone();
@@ -27,7 +27,7 @@ fn keeping_my_version_of_a_conflict_adds_a_version_to_the_original() {
 
 #[test]
 fn a_confirmation_does_not_cover_the_next_deletion_of_the_same_file() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let share = setup.share("Team");
     setup.put("Team:/a.txt", "text");
     let app = Desktop::start(&setup.client.path(""));
@@ -55,7 +55,7 @@ fn a_confirmation_does_not_cover_the_next_deletion_of_the_same_file() {
 
 #[test]
 fn unchecking_frees_space_and_never_deletes_on_the_server_even_while_paused() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let share = setup.share("Team");
     setup.write("Team/a.txt", "text");
     setup.write("Team/Videos/film", "film");

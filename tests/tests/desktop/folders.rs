@@ -10,7 +10,7 @@ use crate::desktop::harness::{Desktop, Setup, calls, text};
 
 #[test]
 fn folders_sync_pause_and_fail_independently() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let client = &setup.client;
     let app = Desktop::start(client.home());
     assert_eq!(app.state()["status"], "needs_attention");
@@ -51,7 +51,7 @@ fn folders_sync_pause_and_fail_independently() {
 
 #[test]
 fn requests_stay_inside_the_folder_and_a_selection_outlives_a_pause() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let (client, share) = (&setup.client, setup.share("Team"));
     setup.put("Team:/plans/docs/a.txt", "a");
     setup.put("Team:/plans/video/b.txt", "bbb");

@@ -6,10 +6,13 @@ use std::net::TcpStream;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 use tests::{Client, PATIENCE, Server, Start, binary, wait};
 
 /// The app's own files, relative to the home folder.
@@ -20,9 +23,9 @@ const RECORDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/desktop/recor
 
 /// A server, and a client with a saved sign-in.
 pub(crate) struct Setup {
-    pub(crate) server: Server,
+    pub(crate) server: Arc<Server>,
     pub(crate) client: Client,
-    _data: tempfile::TempDir,
+    data: Arc<TempDir>,
 }
 
 impl Setup {
@@ -33,9 +36,28 @@ impl Setup {
     pub(crate) fn listening_on(address: &str) -> Self {
         let data = tempfile::tempdir().expect("a temporary folder");
         let server = Start { listen: address.to_owned(), ..Start::at(data.path()) }.ready();
-        let client = Client::new(&server, USER);
+        Self::sign_in(Arc::new(server), Arc::new(data), USER)
+    }
+
+    /// Returns a user of its own on a server that overlapping tests share. The last one stops it.
+    pub(crate) fn shared() -> Self {
+        static SHARED: Mutex<(Weak<Server>, Weak<TempDir>)> =
+            Mutex::new((Weak::new(), Weak::new()));
+        static USERS: AtomicU32 = AtomicU32::new(0);
+        let mut shared = SHARED.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((server, data)) = shared.0.upgrade().zip(shared.1.upgrade()) {
+            let user = format!("user{}@example.com", USERS.fetch_add(1, Ordering::Relaxed));
+            return Self::sign_in(server, data, &user);
+        }
+        let setup = Self::new();
+        *shared = (Arc::downgrade(&setup.server), Arc::downgrade(&setup.data));
+        setup
+    }
+
+    fn sign_in(server: Arc<Server>, data: Arc<TempDir>, user: &str) -> Self {
+        let client = Client::new(&server, user);
         client.run(&["login", &server.url]);
-        Self { server, client, _data: data }
+        Self { server, client, data }
     }
 
     /// Creates a share and returns its id.

@@ -13,7 +13,7 @@ fn assert_refused(response: &Response, reason: &str) {
 
 #[tokio::test]
 async fn the_app_follows_a_folder_while_it_runs_and_after_a_restart() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let share = filled_share(&setup);
     let (app, _) = start_app(&setup, "up/team", &share);
     shell(&setup, "mv up/team up/work; mkdir up/team");
@@ -31,7 +31,7 @@ async fn the_app_follows_a_folder_while_it_runs_and_after_a_restart() {
 
 #[test]
 fn a_trashed_folder_is_missing_until_the_user_locates_a_current_copy() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let (app, route) = start_app(&setup, "team", &filled_share(&setup));
     shell(&setup, "cp -a team old; mkdir -p empty .local/share/Trash/files");
     setup.put("Team:/a", "changed");
@@ -63,7 +63,7 @@ fn a_trashed_folder_is_missing_until_the_user_locates_a_current_copy() {
 
 #[test]
 fn the_app_keeps_its_folders_apart() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let (app, _) = start_app(&setup, "up/team", &filled_share(&setup));
     let other = setup.share("Other");
     shell(&setup, "ln -s up/team link; touch file");

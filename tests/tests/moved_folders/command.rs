@@ -17,7 +17,7 @@ fn watch(setup: &Setup, folder: &str, place: &str) -> Running {
 
 #[test]
 fn a_moved_folder_keeps_its_state_filters_and_trash() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let cases = [
         ("renamed", "mv up/old up/new", "up/new"),
         ("parent", "mv up above", "above/old"),
@@ -48,7 +48,7 @@ fn a_moved_folder_keeps_its_state_filters_and_trash() {
 
 #[test]
 fn after_a_move_to_another_disk_edits_are_sent_and_missing_files_return() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     synced(&setup, "old", "Team");
     shell(&setup, "cp -a old new; rm -r old new/sub; printf mine > new/a");
     change_on_server(&setup, "Team");
@@ -59,7 +59,7 @@ fn after_a_move_to_another_disk_edits_are_sent_and_missing_files_return() {
 
 #[test]
 fn a_copy_deletes_and_overwrites_nothing() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let cases = [
         ("fresh", "rm -r copy; cp -a team copy; rm copy/b"),
         ("moved", "rm -r copy; cp -a team copy; rm copy/b; mv team elsewhere"),
@@ -86,7 +86,7 @@ fn a_copy_deletes_and_overwrites_nothing() {
 
 #[test]
 fn another_folder_at_the_old_path_deletes_nothing_and_the_moved_one_continues() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     for (share, script) in [("empty", "mkdir old"), ("copy", "cp -a new old; rm old/b")] {
         let (old, new) = (format!("{share}/old"), format!("{share}/new"));
         synced(&setup, &old, share);
@@ -107,7 +107,7 @@ fn another_folder_at_the_old_path_deletes_nothing_and_the_moved_one_continues() 
 
 #[test]
 fn watch_mode_follows_a_move_also_after_a_restart_with_the_old_path() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     synced(&setup, "up/team", "Team");
     let running = watch(&setup, "up/team", "Team");
     shell(&setup, "mv up above");
@@ -121,7 +121,7 @@ fn watch_mode_follows_a_move_also_after_a_restart_with_the_old_path() {
 
 #[tokio::test]
 async fn the_old_name_of_a_renamed_share_or_remote_folder_keeps_syncing() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     let share = synced(&setup, "team", "Team");
     shell(&setup, "mkdir part");
     sync(&setup, "part", "Team:/sub");
@@ -139,7 +139,7 @@ async fn the_old_name_of_a_renamed_share_or_remote_folder_keeps_syncing() {
 
 #[test]
 fn nested_folders_are_refused_only_if_they_would_copy_without_end() {
-    let setup = Setup::new();
+    let setup = Setup::shared();
     synced(&setup, "team", "Team");
     setup.share("Other");
     shell(&setup, "mkdir team/x.private; ln -s team/sub link");

@@ -159,7 +159,7 @@ fn unsettled(runtime: &Runtime, devices: &[Device; 3], share: &str, vault: &Path
 #[test]
 fn each_client_ends_with_exactly_what_it_may_read() {
     let seed = setting("SCAIDRIVE_TEST_SYNC_SEED", 1);
-    let duration = Duration::from_secs(setting("SCAIDRIVE_TEST_SYNC_SECONDS", 30));
+    let duration = Duration::from_secs(setting("SCAIDRIVE_TEST_SYNC_SECONDS", 15));
     let home = tempfile::tempdir().expect("a temporary folder");
     let log = Log { folder: home.path().to_owned() };
     let server = Start::at(&home.path().join("data")).ready();

@@ -1,9 +1,9 @@
 //! Every check and every test.
 //!
-//! Tests that depend on real time run one suite after another. Everything else runs beside them at
-//! the lowest priority and keeps the cores busy. Two suites at normal priority would starve the
-//! nodes' search workers, which lower their own.
+//! After the build, the Rust tests and the browser tests run side by side, because both often wait.
+//! Checks that do not depend on real time use the CPU time that is left.
 
+use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -11,6 +11,14 @@ use std::time::{Duration, Instant};
 use crate::failure::Failure;
 use crate::project::{self, Project, cargo, describe};
 use crate::{bench, cross, python};
+
+/// A node's search workers lower their own priority to 19. Busy tests at normal priority would
+/// starve them.
+const TEST_NICENESS: &str = "14";
+const BACKGROUND_NICENESS: &str = "19";
+
+/// The name and the duration of each step.
+type StepTimes<'a> = Vec<(&'a str, Duration)>;
 
 #[derive(Clone, Copy)]
 enum Program {
@@ -52,10 +60,10 @@ impl Step {
     }
 }
 
-/// Returns the same step at the lowest priority.
-fn in_background((name, command): (&str, Command)) -> (&str, Command) {
+/// Returns the same step at a lower priority.
+fn with_niceness<'a>(niceness: &str, (name, command): (&'a str, Command)) -> (&'a str, Command) {
     let mut nice = Command::new("nice");
-    nice.args(["-n", "19"]).arg(command.get_program()).args(command.get_args());
+    nice.args(["-n", niceness]).arg(command.get_program()).args(command.get_args());
     nice.current_dir(command.get_current_dir().expect("every step has a folder"));
     for (variable, value) in command.get_envs() {
         match value {
@@ -92,7 +100,7 @@ const TESTS: Step = Step {
     arguments: &["test", "--workspace", "--locked", "--no-fail-fast"],
 };
 
-/// Vitest's timeouts count wall time, so this step cannot run at the lowest priority.
+/// Vitest's timeouts count wall time, so this step runs at normal priority.
 const WEB_TESTS: Step = Step { name: "web tests", program: Program::Npm, arguments: &["test"] };
 
 const BROWSER_TESTS: Step =
@@ -115,7 +123,7 @@ const BACKGROUND: [Step; 8] = [
     Step {
         name: "seeds",
         program: Program::Simulator,
-        arguments: &["swarm", "--from", "1", "--seeds", "24"],
+        arguments: &["swarm", "--from", "1", "--seeds", "8"],
     },
     // Seeds that nobody has run before: the first line says which.
     Step {
@@ -140,7 +148,7 @@ fn take_cpu_seconds() -> f64 {
 fn run_steps<'a>(
     commands: impl IntoIterator<Item = (&'a str, Command)>,
     run: fn(&mut Command) -> Result<(), Failure>,
-) -> Result<Vec<(&'a str, Duration)>, Failure> {
+) -> Result<StepTimes<'a>, Failure> {
     let mut took = Vec::new();
     for (name, mut command) in commands {
         println!("== {name}: {}", describe(&command));
@@ -165,51 +173,92 @@ fn in_parallel<A: Send, B>(first: impl FnOnce() -> A + Send, second: impl FnOnce
     })
 }
 
-fn build_and_test(project: &Project) -> Result<Vec<(&'static str, Duration)>, Failure> {
+/// Returns the name suffixes of the tests that this machine cannot run.
+fn unmet_needs() -> Result<Vec<&'static str>, Failure> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let has = |program| std::env::split_paths(&path).any(|folder| folder.join(program).is_file());
+    let is_root = project::output(Command::new("id").arg("-u"))?.trim() == "0";
+    let needs = [
+        ("_needs_root", is_root),
+        ("_needs_vault", has("vault")),
+        ("_needs_garage", has("garage")),
+    ];
+    Ok(needs.into_iter().filter(|(_, is_met)| !is_met).map(|(suffix, _)| suffix).collect())
+}
+
+fn print_skipped_tests(project: &Project, suffixes: &[&str]) -> Result<(), Failure> {
+    let (_, mut list) = TESTS.command(project);
+    let listed = project::output(list.args(["--tests", "--", "--list"]).args(suffixes))?;
+    for name in listed.lines().filter_map(|line| line.strip_suffix(": test")) {
+        println!("== left out: {name}");
+    }
+    Ok(())
+}
+
+fn test(project: &Project, python: &Path) -> Result<StepTimes<'static>, Failure> {
+    let suite = |step: Step| {
+        let (name, mut command) = with_niceness(TEST_NICENESS, step.command(project));
+        command.env(python::VARIABLE, python);
+        (name, command)
+    };
+    let (mut rust, unmet) = (suite(TESTS), unmet_needs()?);
+    rust.1.arg("--").args(unmet.iter().flat_map(|suffix| ["--skip", suffix]));
+    let background =
+        BACKGROUND.iter().map(|step| with_niceness(BACKGROUND_NICENESS, step.command(project)));
+    let web = [WEB_TESTS.command(project), suite(BROWSER_TESTS)];
+    // The background steps are quiet, so that the log ends with the failure of a test.
+    let (background, (web, rust)) = in_parallel(
+        || run_steps(background, project::run_quietly),
+        || in_parallel(|| run_steps(web, project::run), || run_steps([rust], project::run)),
+    );
+    if !unmet.is_empty() {
+        print_skipped_tests(project, &unmet)?;
+    }
+    if let Err(failure) = &background
+        && (web.is_err() || rust.is_err())
+    {
+        eprintln!("xtask: {failure}");
+    }
+    Ok([rust?, web?, background?].concat())
+}
+
+/// Also returns when the build ended.
+fn build_and_test(project: &Project) -> Result<(StepTimes<'static>, Instant), Failure> {
     let prepare_python = || {
         python::prepare(project)
             .inspect(|_| println!("== Python tools: CPU {:.0} s", take_cpu_seconds()))
     };
     let (python, built) =
         in_parallel(prepare_python, || run_steps([BUILD.command(project)], project::run));
-    let (mut took, python) = (built?, python?);
-    let is_root = project::output(Command::new("id").arg("-u"))?.trim() == "0";
-    let tests = [WEB_TESTS, TESTS, BROWSER_TESTS].map(|step| {
-        let (name, mut command) = step.command(project);
-        command.env(python::VARIABLE, &python);
-        if name == TESTS.name && !is_root {
-            println!("== not root: the tests that end in _needs_root are not run");
-            command.args(["--", "--skip", "_needs_root"]);
-        }
-        (name, command)
-    });
-    // The background steps are quiet, so that the log ends with the failure of a test.
-    let background = BACKGROUND.iter().map(|step| in_background(step.command(project)));
-    let (simulated, tested) = in_parallel(
-        || run_steps(background, project::run_quietly),
-        || run_steps(tests, project::run),
-    );
-    took.extend(tested?);
-    took.extend(simulated?);
-    Ok(took)
+    let built_at = Instant::now();
+    Ok(([built?, test(project, &python?)?].concat(), built_at))
+}
+
+fn summary(build: Duration, after: Duration) -> String {
+    let (build, after) = (build.as_secs_f64(), after.as_secs_f64());
+    format!(
+        "all passed: {build:.0} s to build, then {after:.0} s, {:.2} x the build",
+        after / build
+    )
 }
 
 pub(crate) fn run(project: &Project) -> Result<(), Failure> {
-    let start = Instant::now();
     println!("== set-up: CPU {:.0} s", take_cpu_seconds());
-    let mut took = run_steps([FORMAT.command(project)], project::run)?;
+    let formatted = run_steps([FORMAT.command(project)], project::run)?;
     // A download at the lowest priority would hold Cargo's package lock against the build.
     let mut fetch = cargo(&["fetch", "--locked", "--quiet", "--target", cross::WINDOWS]);
     project::run(fetch.current_dir(&project.root))?;
     // This check uses the core that is free while the build waits for one large package.
-    let windows = in_background(("client for Windows", cross::check(project, cross::WINDOWS)));
+    let windows = ("client for Windows", cross::check(project, cross::WINDOWS));
+    let (windows, start) = (with_niceness(BACKGROUND_NICENESS, windows), Instant::now());
     let (checked, tested) =
         in_parallel(|| run_steps([windows], project::run_quietly), || build_and_test(project));
-    took.extend(tested?);
-    took.extend(checked?);
+    let (tested, built_at) = tested?;
+    let took = [formatted, tested, checked?].concat();
     let parts: Vec<String> =
         took.iter().map(|(name, span)| format!("{name} {:.0} s", span.as_secs_f64())).collect();
-    println!("== all passed in {:.0} s: {}", start.elapsed().as_secs_f64(), parts.join(", "));
+    println!("== {}", parts.join(", "));
+    println!("== {}", summary(built_at - start, built_at.elapsed()));
     Ok(())
 }
 
@@ -249,7 +298,7 @@ mod tests {
     fn a_background_step_keeps_its_environment() {
         let mut step = command("printenv STEP");
         step.env("STEP", "kept").current_dir("/");
-        assert_eq!(project::output(&mut in_background(("a", step)).1).unwrap(), "kept\n");
+        assert_eq!(project::output(&mut with_niceness("1", ("a", step)).1).unwrap(), "kept\n");
     }
 
     #[test]

@@ -23,6 +23,7 @@ mod project;
 mod python;
 mod sign_in;
 mod soak;
+mod stress;
 mod upgrade;
 mod wine;
 
@@ -36,6 +37,7 @@ usage: cargo xtask TASK
 
   ci                        check formatting and lints, build, and run every test
   soak --minutes N          run fresh simulator seeds for N minutes
+  stress [FILTER]...        run the Rust tests with more repetitions than in CI
   dist [server | desktop | windows]... [--profile NAME] [--binaries DIR]
                             build packages in target/dist: the server's tarball and
                             .deb, the desktop .deb (both by default) or the Windows
@@ -95,6 +97,7 @@ fn main() -> ExitCode {
         }
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
+        Some("stress") => Project::find().and_then(|project| stress::check(&project, rest)),
         Some("upgrade") => Project::find().and_then(|project| upgrade::check(&project, rest)),
         Some("dist") => Project::find().and_then(|project| package::build(&project, rest)),
         Some("bench") => {

@@ -249,7 +249,7 @@ fn an_inconsistent_archive_is_refused() {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 300, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default()
+        cases: 64, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default()
     })]
 
     /// The fixture panics if apply fails.

@@ -200,7 +200,7 @@ fn both_sides_converge_and_lose_no_edit_despite_kills() {
     let random = ChaCha8Rng::seed_from_u64(size("SCAIDRIVE_TEST_CONNECTOR_SEED", 1) as u64);
     let (smb, live) = (samba.user(Samba::ADMIN), BTreeSet::new());
     let mut users = Users { random, smb, root: root.clone(), count: 0, live };
-    let duration = Duration::from_secs(size("SCAIDRIVE_TEST_CONNECTOR_SECONDS", 30) as u64);
+    let duration = Duration::from_secs(size("SCAIDRIVE_TEST_CONNECTOR_SECONDS", 15) as u64);
     let (started, mut kills) = (Instant::now(), 0);
     while kills < 2 || started.elapsed() < duration {
         for _ in 0..20 + users.below(10) {

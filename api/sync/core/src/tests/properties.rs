@@ -8,7 +8,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use super::model::{Content, EXCLUDED, Here, Model, There, options, take_if_there};
 use crate::{Options, join, rename};
 
-const CASES: u64 = 20_000;
+const CASES: u64 = 4_000;
+
+/// Returns the number of cases in `SCAIDRIVE_TEST_PLAN_CASES`, or the default.
+pub(super) fn case_count(default: u64) -> u64 {
+    let cases = std::env::var("SCAIDRIVE_TEST_PLAN_CASES");
+    cases.map_or(default, |cases| cases.parse().expect("a number of cases"))
+}
 
 const NAMES: [&str; 7] = ["a", "b", "c", "a", "b", "d", EXCLUDED];
 
@@ -223,12 +229,12 @@ fn check_seeds(seeds: Range<u64>) {
 
 #[test]
 fn random_changes_converge_with_all_content_and_ids_first_half() {
-    check_seeds(0..CASES / 2);
+    check_seeds(0..case_count(CASES) / 2);
 }
 
 #[test]
 fn random_changes_converge_with_all_content_and_ids_second_half() {
-    check_seeds(CASES / 2..CASES);
+    check_seeds(case_count(CASES) / 2..case_count(CASES));
 }
 
 #[test]

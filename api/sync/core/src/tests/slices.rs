@@ -164,8 +164,7 @@ fn diverged(random: &mut Random) -> Model {
 
 #[test]
 fn partial_and_full_plans_agree() {
-    let cases = std::env::var("SCAIDRIVE_TEST_PLAN_CASES");
-    let cases = cases.map_or(CASES, |cases| cases.parse().expect("a number of cases"));
+    let cases = super::properties::case_count(CASES);
     let (mut with_settled, mut with_later) = (0, 0);
     for seed in 0..cases {
         let mut random = Random(seed);

@@ -76,7 +76,7 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
     fn the_result_allows_only_what_both_items_allowed(

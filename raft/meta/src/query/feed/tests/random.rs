@@ -461,7 +461,7 @@ fn a_file_comes_back_from_another_share_into_a_folder_that_goes() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
     fn who_follows_has_what_they_may_read(acts in vec(acts(), 1..60)) {

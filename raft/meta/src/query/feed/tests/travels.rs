@@ -165,7 +165,7 @@ fn a_folder_comes_back_without_the_closed_folder_that_it_left_with() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
     fn who_follows_has_what_went_and_came(acts in vec(acts(), 1..40)) {
