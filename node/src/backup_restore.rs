@@ -52,7 +52,7 @@ pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
     let (mut body, mut list) = (args.query(), BackupEntryList { entries: Vec::new(), total: 1 });
     while (list.entries.len() as u64) < list.total {
         body.offset = Some(list.entries.len() as u32);
-        let page = args.at.ask(endpoints::BROWSE_BACKUP, &body)?;
+        let page = args.at.ask(endpoints::BROWSE_BACKUP, &body).map_err(add_selection_hint)?;
         list.entries.extend(page.entries);
         list.total = page.total;
     }
@@ -76,7 +76,8 @@ pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
     let BackupEntriesQuery { backup, tenant, share, path, .. } = args.query();
     let share = share.expect("clap requires a share for a restore");
     let request = StartBackupRestore { backup, tenant, share, path };
-    let restore = follow(at, at.ask(endpoints::START_RESTORE, &request)?)?;
+    let restore =
+        follow(at, at.ask(endpoints::START_RESTORE, &request).map_err(add_selection_hint)?)?;
     if at.json {
         print_json(&restore)?;
     } else {
@@ -146,4 +147,15 @@ fn describe(issue: &BackupRestoreIssue) -> String {
         BackupRestoreIssueKind::Failed => "not restored: ",
     };
     format!("{}: {text}{}", issue.subject, issue.detail.as_deref().unwrap_or_default())
+}
+
+/// Adds the next step to an error about the tenant, share or path. The node names the field first.
+fn add_selection_hint(failure: Failure) -> Failure {
+    match failure.message().split(':').next() {
+        Some("tenant" | "share" | "path") => failure.hint(
+            "`backup browse` shows what a backup holds; choose a tenant with --tenant, or another \
+             backup from `backup list` with --backup",
+        ),
+        _ => failure,
+    }
 }

@@ -75,7 +75,7 @@ pub(crate) enum ScheduleCommand {
 The node tests the target first. A new target gets its first backup at once.
 
 Examples:
-  scaidrived backup schedule --to /mnt/backup/files --recovery-key-file recovery.key
+  scaidrived backup schedule --to /mnt/backup --recovery-key-file recovery.key
   scaidrived backup schedule --every 6h --keep-monthly 12 --rate 50MiB")]
     Schedule(Box<ScheduleArgs>),
     /// Show the schedule and its recent runs

@@ -22,6 +22,7 @@ use crate::output::{count, print_json, print_line, print_rows, size, time};
 use crate::progress::Progress;
 use crate::runtime::block_on;
 use crate::serve::start_log;
+use crate::socket::flag_for;
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
@@ -159,8 +160,8 @@ async fn restore(
     let restored = restored.map_err(|error| restore_failure(&error))?;
     let seconds = world.now().since(started).as_secs_f64();
     let paused = Integration::ALL.map(Integration::name);
+    let home = settings.data_dirs.first().cloned().unwrap_or_default();
     if as_json {
-        let home = settings.data_dirs.first().cloned().unwrap_or_default();
         let mut document = summary_json(&restored);
         document["node"] = json!(FIRST_NODE.0);
         document["paused"] = json!(paused);
@@ -173,8 +174,10 @@ async fn restore(
     print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
     print_line(&format!("Paused until you resume them: {}.", paused.join(", ")))?;
     print_line(&format!("  Next  scaidrived serve{flags}"))?;
-    print_line("  Then  inspect the data and, unless this is a test, run")?;
-    print_line(&format!("        scaidrived resume all{flags}"))?;
+    print_line("  Then  inspect the data. Unless this is a test:")?;
+    print_line("        revoke any access that ended after this backup, because it is back;")?;
+    print_line("        give scheduled backups a new target with `backup schedule --to`; and run")?;
+    print_line(&format!("        scaidrived resume all{}", flag_for(&home)))?;
     check_complete(&restored)
 }
 

@@ -132,6 +132,10 @@ fn back_up(server: &Server, home: &Path) -> PathBuf {
 fn check_browsing(server: &Server, admin: &Session, ann: &Session) {
     let listed = server.try_command(&["backup", "browse", "Load", "empty", "--json"]).json();
     assert_eq!(listed["entries"].as_array().map(Vec::len), Some(EMPTY_FILES));
+    for command in ["browse", "restore"] {
+        let absent = server.try_command(&["backup", command, "Load", "absent"]);
+        assert!(absent.errors.contains("from `backup list` with --backup"), "{absent:?}");
+    }
     let page = admin.get("/cluster/backups/entries?share=Load&offset=1&limit=1");
     assert_eq!(json!([page["entries"][0]["name"], page["total"]]), json!(["hr", 5]));
     for (session, body, status, message) in [

@@ -108,6 +108,24 @@ async fn a_released_encrypted_backup_restores_to_the_same_responses() {
     }
 }
 
+#[test]
+fn the_command_that_a_restore_prints_resumes_the_cluster() {
+    let (home, _) = unpack("0.3.0");
+    let (start, config) = (crate::cluster::node(home.path(), 9), path(&home, "settings.toml"));
+    fs::write(&config, "").expect("writable");
+    let mut restore = Command::new(tests::binary("scaidrived"));
+    restore.args(["restore", "--from", &path(&home, "backups"), "--config", &config]);
+    restore
+        .args(["--cluster-listen", &start.cluster_listen, "--data-dir"])
+        .arg(&start.data_dirs[0]);
+    let restored = Ran::of(&mut restore);
+    let printed = restored.output.lines().last().unwrap_or_else(|| panic!("{restored:?}"));
+    let _server = start.ready();
+    let resumed =
+        Ran::of(Command::new(tests::binary("scaidrived")).args(printed.split_whitespace().skip(1)));
+    assert!(resumed.output.contains("Nothing is paused"), "{printed}: {resumed:?}");
+}
+
 async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
     let restored = start.form(&[&["restore"], flags].concat());
     assert_eq!(restored.code, Some(0), "{}", restored.errors);
