@@ -11,7 +11,7 @@ use node_base::NamePolicy;
 use crate::identity::Matching;
 use crate::names;
 use crate::options::Options;
-use crate::tree::{Base, Local, Remote, Trees, current, is_within, split, untouched};
+use crate::tree::{Base, Inode, Local, Remote, Trees, current, is_within, split, untouched};
 
 /// Marks a name that is only held until the item moves on or is deleted.
 pub(crate) const TEMPORARY: &str = " (moved aside by sync)";
@@ -36,6 +36,8 @@ pub(crate) struct Node<'a> {
     pub(crate) is_folder: bool,
     /// Empty unless the server has it.
     pub(crate) id: &'a str,
+    /// The default unless the local side has it.
+    pub(crate) inode: Inode,
     /// Its path in the base, if that entry is to be kept.
     pub(crate) base: Option<&'a str>,
     was: Option<Spot>,
@@ -124,7 +126,7 @@ impl<'a> Layout<'a> {
             if let (Local::File(file), Some(Base::File(base))) = (local, entry(trees, node)) {
                 node.is_live |= !untouched(file, base);
             }
-            node.at[LOCAL] = Some(spot);
+            (node.inode, node.at[LOCAL]) = (local.inode(), Some(spot));
             in_local.insert(path, at);
         }
         for (path, remote) in trees.remote.iter().filter(|(path, _)| is_open(path)) {
@@ -253,10 +255,10 @@ impl<'a> Layout<'a> {
             return;
         }
         let merged = Node { merged: Some(remote), ..Node::default() };
-        let Node { at: [spot, _], base, children, .. } =
+        let Node { at: [spot, _], base, inode, children, .. } =
             std::mem::replace(&mut self.nodes[local], merged);
         let node = &mut self.nodes[remote];
-        (node.at[LOCAL], node.base) = (spot, node.base.or(base));
+        (node.at[LOCAL], node.base, node.inode) = (spot, node.base.or(base), inode);
         (node.is_shared, node.is_live) = (true, true);
         node.children.extend(children);
         group.retain(|at| *at != local);

@@ -34,7 +34,7 @@ mod tests;
 pub use departures::{Cause, Departure, departures};
 pub use identity::{is_draft_of, possible_copies};
 pub use losses::is_mass_deletion;
-pub use moves::{Arrangement, arrange};
+pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};
 pub use names::{NotHere, Skipped, folded, leave_out_names};
 pub use options::Options;
 pub use plan::{Plan, plan};

@@ -27,7 +27,7 @@ pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Ste
     let lost = lost_files(trees);
     let replaced = replaced_folders(trees, options, &lost);
     let is_recent = |path: &&str| {
-        !options.held.contains(trees.base[*path].id()) && !is_in_repository(trees, path)
+        !options.held.contains(trees.base[*path].id()) && !is_managed_by_tool(trees, path)
     };
     let recent: Vec<&str> = lost.iter().copied().filter(is_recent).collect();
     let (remaining, is_empty) = (kept(trees, ""), !has_file(trees, ""));
@@ -35,7 +35,7 @@ pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Ste
     let mut scopes = emptied_folders(trees, &recent);
     scopes.extend(replaced.iter().cloned());
     let is_suspect = |path: &str, id: &str| {
-        let is_exempt = !options.other_folder && is_in_repository(trees, path);
+        let is_exempt = !options.other_folder && is_managed_by_tool(trees, path);
         options.held.contains(id) || !is_exempt && (is_all || is_within(&scopes, path))
     };
     let mut held_paths = BTreeSet::new();
@@ -102,10 +102,11 @@ fn kept(trees: &Trees, folder: &str) -> usize {
     omitted(trees, folder) + files.filter(|(path, _)| is_file_here(trees, path)).count()
 }
 
-fn is_in_repository(trees: &Trees, path: &str) -> bool {
-    ancestors(path).any(|folder| {
-        REPOSITORIES.contains(&crate::tree::split(folder).1) && has_file(trees, folder)
-    })
+fn is_managed_by_tool(trees: &Trees, path: &str) -> bool {
+    is_within(&trees.regenerated, path)
+        || ancestors(path).any(|folder| {
+            REPOSITORIES.contains(&crate::tree::split(folder).1) && has_file(trees, folder)
+        })
 }
 
 /// Returns whether deletions on one side need confirmation: the side has no file left, or more than
@@ -137,7 +138,7 @@ fn replaced_folders(trees: &Trees, options: &Options, lost: &[&str]) -> BTreeSet
             was.number != 0
                 && !was.may_be(*now)
                 && options.last_scan.is_none_or(|scan| now.born < scan)
-                && !is_in_repository(trees, folder)
+                && !is_managed_by_tool(trees, folder)
                 && kept(trees, folder) == 0
         }
         (_, _) => false,

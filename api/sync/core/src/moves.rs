@@ -1,8 +1,8 @@
 //! Plans the moves that give every item the same path on both sides and in the base.
 //!
 //! Moves are made before anything else, in a pass of their own that transfers and deletes nothing.
-//! The base changes only in the last step, so after a failure or a crash the next pass derives
-//! what is left from the same identities.
+//! The base changes in the last step. After a failure or a crash, the next pass derives what is
+//! left from the same identities.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,22 @@ use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot, TEMPORARY};
 use crate::names;
 use crate::options::Options;
 use crate::step::Step;
-use crate::tree::{Trees, is_within, join, split};
+use crate::tree::{Inode, Trees, is_within, join, split};
+
+/// An item on both sides. A part is the default if that side does not have the item yet, and both
+/// are for the synced folder itself.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct ItemIdentity {
+    pub id: String,
+    pub inode: Inode,
+}
+
+/// What a step moves or creates, and where. Unlike its paths, this stays valid after other moves.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StepSubject {
+    pub item: ItemIdentity,
+    pub folder: ItemIdentity,
+}
 
 /// The moves of one pass.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,6 +36,8 @@ pub struct Arrangement {
     pub steps: Vec<Step>,
     /// For each step, the ids to add to [`Options::refused`] or [`Options::stuck`] if it fails.
     pub owners: Vec<Vec<String>>,
+    /// One for each step except the last.
+    pub subjects: Vec<StepSubject>,
     /// Paths to leave out of the plan, because they belong to stuck moves.
     pub frozen: BTreeSet<String>,
 }
@@ -196,6 +213,9 @@ impl<'m, 'a> Mover<'m, 'a> {
             }
             (Some(from), _) => Step::MoveRemote { from, to, id, is_folder: node.is_folder, wanted },
         };
+        let [item, folder] = [node, &self.layout.nodes[spot.parent]]
+            .map(|node| ItemIdentity { id: node.id.to_owned(), inode: node.inode });
+        self.arrangement.subjects.push(StepSubject { item, folder });
         self.arrangement.steps.push(step);
         self.arrangement.owners.push(self.owners(at));
         if let Some(old) = self.layout.nodes[at].at[self.side].replace(spot.clone()) {

@@ -167,6 +167,9 @@ pub struct Trees {
     /// exist locally and are left out. The root is the empty path. A bound that is too low only
     /// makes the deletion guard hold more.
     pub omitted: BTreeMap<String, usize>,
+    /// Missing paths that version control or a package manager removed, or folders above them. The
+    /// deletion guard does not count them.
+    pub regenerated: BTreeSet<String>,
 }
 
 impl Trees {
