@@ -194,7 +194,22 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn restore_item(&self, kind: ItemType, id: &str) -> Result<Item, CallError> {
+        self.restore_item_once(kind, id, &format!("{:032x}", self.0.machine.random())).await
+    }
+
+    /// Restores an item under the caller's idempotency key, so that a later process can repeat
+    /// the request and receive the first response.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn restore_item_once(
+        &self,
+        kind: ItemType,
+        id: &str,
+        idempotency_key: &str,
+    ) -> Result<Item, CallError> {
         let call = Call::post(&["trash", singular(kind), id, "restore"]);
+        let call = call.unkeyed().header("idempotency-key", idempotency_key.to_owned());
         match kind {
             ItemType::File => self.ask(call).await.map(Item::File),
             ItemType::Folder => self.ask(call).await.map(Item::Folder),

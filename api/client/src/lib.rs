@@ -36,6 +36,7 @@ mod silence;
 mod sync;
 mod throttle;
 mod tls;
+mod transport;
 mod trust;
 mod uploads;
 
@@ -64,6 +65,7 @@ pub use retry::Patience;
 pub use sync::SnapshotLines;
 pub use throttle::RATE_MIN;
 pub use tls::{TlsProblem, has_certificate};
+pub use transport::{Transport, TransportBody, TransportFuture};
 pub use uploads::ChunkFrame;
 
 /// What the client asks of the machine it runs on.
@@ -138,8 +140,14 @@ struct Counters {
     received: AtomicU64,
 }
 
+/// Where requests go.
+enum Route {
+    Sockets(network::Connections),
+    Transport { transport: Arc<dyn Transport>, user_agent: String },
+}
+
 struct Inner {
-    connections: network::Connections,
+    route: Route,
     network: Option<Network>,
     addresses: Vec<Url>,
     /// The address that answered last.
@@ -168,7 +176,7 @@ impl Client {
     /// # Errors
     /// An address that is none, a certificate that cannot be read.
     pub fn new(settings: Settings, machine: impl Machine + 'static) -> Result<Self, BuildError> {
-        Self::build(settings, Box::new(machine), None)
+        Self::build(settings, Box::new(machine), None, None)
     }
 
     /// Returns a client that follows the bandwidth limits and the proxy of `network`.
@@ -180,19 +188,39 @@ impl Client {
         machine: impl Machine + 'static,
         network: Network,
     ) -> Result<Self, BuildError> {
-        Self::build(settings, Box::new(machine), Some(network))
+        Self::build(settings, Box::new(machine), Some(network), None)
+    }
+
+    /// Returns a client that sends its requests to `transport` and opens no socket. It follows
+    /// the bandwidth limits of `network`.
+    ///
+    /// # Errors
+    /// An address is not an HTTP or HTTPS URL.
+    pub fn with_transport(
+        settings: Settings,
+        machine: impl Machine + 'static,
+        network: Option<Network>,
+        transport: Arc<dyn Transport>,
+    ) -> Result<Self, BuildError> {
+        Self::build(settings, Box::new(machine), network, Some(transport))
     }
 
     fn build(
         settings: Settings,
         machine: Box<dyn Machine>,
         network: Option<Network>,
+        transport: Option<Arc<dyn Transport>>,
     ) -> Result<Self, BuildError> {
         let addresses = addresses(&settings.addresses)?;
         let encrypted = addresses.iter().any(|address| address.scheme() == "https");
-        let connections = network::Connections::new(encrypted, &settings, network.as_ref())?;
+        let route = match transport {
+            Some(transport) => Route::Transport { transport, user_agent: settings.user_agent },
+            None => {
+                Route::Sockets(network::Connections::new(encrypted, &settings, network.as_ref())?)
+            }
+        };
         Ok(Self(Arc::new(Inner {
-            connections,
+            route,
             network,
             accepts_zstd: addresses.iter().map(|_| AtomicBool::new(false)).collect(),
             accepts_zstd_chunks: AtomicBool::new(false),

@@ -1,15 +1,15 @@
 //! Sending a call until it is answered or hopeless.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_types::v1::error::{ErrorBody, ErrorCode, KEY_UNAVAILABLE, LOCKED};
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use futures_util::stream;
 use node_base::Duration;
-use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, RETRY_AFTER};
-use reqwest::{Response, Url};
+use reqwest::header::{HOST, RETRY_AFTER, USER_AGENT};
+use reqwest::{Method, Response, Url};
 use serde::de::DeserializeOwned;
 use tracing::debug;
 
@@ -20,7 +20,7 @@ use crate::error::{CallError, Refusal};
 use crate::retry::{Failure, Next};
 use crate::silence::{patience, within};
 use crate::throttle::Slot;
-use crate::{Client, Counters};
+use crate::{Client, Counters, Route, transport};
 
 /// A refusal is read up to here; more is not one of ours.
 const REFUSAL_MAX: usize = 1 << 20;
@@ -215,33 +215,27 @@ impl Client {
         slot: &Slot,
     ) -> Result<Response, CallError> {
         let url = if call.elsewhere { address.clone() } else { target(address, call) };
-        let http = self.0.connections.current(self.0.network.as_ref());
-        let mut request = http.request(call.method.clone(), url);
-        if let Some(token) = token {
-            request = request.header(AUTHORIZATION, format!("Bearer {token}"));
-        }
-        for (name, value) in &call.headers {
-            request = request.header(*name, value);
+        let mut headers = Vec::new();
+        headers.extend(token.map(|token| ("authorization", format!("Bearer {token}"))));
+        headers.extend_from_slice(&call.headers);
+        if let Some((_, kind)) = call.payload.parts() {
+            headers.push(("content-type", kind.to_owned()));
+            headers.push(("content-length", call.payload.len().to_string()));
         }
         let counters = &self.0.counters;
         let has_progressed = Arc::new(AtomicBool::new(false));
-        request = match &call.payload {
-            payload if let (Some(_), Some((parts, kind))) = (&self.0.network, payload.parts()) => {
-                let body = self.paced_body(parts, slot, Arc::clone(&has_progressed));
-                request.header(CONTENT_TYPE, kind).header(CONTENT_LENGTH, payload.len()).body(body)
+        let body = match &call.payload {
+            payload if let (Some(_), Some((parts, _))) = (&self.0.network, payload.parts()) => {
+                Some(self.paced_body(parts, slot, Arc::clone(&has_progressed)))
             }
-            Payload::Empty => request,
-            Payload::Whole(bytes, kind) => {
+            Payload::Empty => None,
+            Payload::Whole(bytes, _) => {
                 counters.sent.fetch_add(bytes.len() as u64, Ordering::Relaxed);
-                request.header(CONTENT_TYPE, kind).body(bytes.clone())
+                Some(bytes.clone().into())
             }
-            Payload::Parts(parts, kind) => {
-                let len = call.payload.len();
-                let request = request.header(CONTENT_TYPE, kind).header(CONTENT_LENGTH, len);
-                request.body(streamed(parts.clone(), Arc::clone(counters)))
-            }
+            Payload::Parts(parts, _) => Some(streamed(parts.clone(), Arc::clone(counters))),
         };
-        let mut response = pin!(request.send());
+        let mut response = self.dispatch(call.method.clone(), url, headers, body);
         let answer = loop {
             match within(&*self.0.machine, patience(call.payload.len()), &mut response).await {
                 Some(answer) => break answer,
@@ -257,6 +251,35 @@ impl Client {
             return Ok(answer);
         }
         Err(CallError::Refused(Box::new(self.refusal(answer).await)))
+    }
+
+    fn dispatch(
+        &self,
+        method: Method,
+        url: Url,
+        headers: Vec<(&'static str, String)>,
+        body: Option<reqwest::Body>,
+    ) -> BoxFuture<'_, reqwest::Result<Response>> {
+        match &self.0.route {
+            Route::Sockets(connections) => {
+                let mut request = connections.current(self.0.network.as_ref()).request(method, url);
+                for (name, value) in headers {
+                    request = request.header(name, value);
+                }
+                if let Some(body) = body {
+                    request = request.body(body);
+                }
+                Box::pin(request.send())
+            }
+            Route::Transport { transport, user_agent } => {
+                let mut head = http::Request::builder().method(method).uri(url.as_str());
+                head = head.header(HOST, url.authority()).header(USER_AGENT, user_agent);
+                for (name, value) in headers {
+                    head = head.header(name, value);
+                }
+                Box::pin(transport::send(&**transport, head, body))
+            }
+        }
     }
 
     async fn refusal(&self, answer: Response) -> Refusal {
