@@ -77,6 +77,8 @@ pub(crate) struct Shared {
     http_delay: Mutex<Duration>,
     panic: Mutex<Option<Box<dyn Any + Send>>>,
     tasks: AtomicU64,
+    /// The node whose task is being polled.
+    pub(crate) running: Mutex<Option<NodeId>>,
 }
 
 /// What stays of a node from one incarnation to the next.
@@ -113,6 +115,7 @@ impl Shared {
             http_delay: Mutex::default(),
             panic: Mutex::default(),
             tasks: AtomicU64::new(0),
+            running: Mutex::default(),
         }
     }
 
@@ -314,6 +317,11 @@ impl Sim {
     /// Whether an incarnation of the node is up.
     pub fn is_up(&self, node: NodeId) -> bool {
         self.0.outside(node).is_some()
+    }
+
+    /// Returns the node whose task is calling, or `None` for the scenario itself.
+    pub fn running_node(&self) -> Option<NodeId> {
+        *lock(&self.0.running)
     }
 
     /// Waits until the node is down.

@@ -63,7 +63,9 @@ impl Future for Shell {
         let Some(mut future) = lock(&self.slot.future).take() else {
             return Poll::Ready(());
         };
+        *lock(&self.outside.shared.running) = Some(self.outside.node());
         let polled = catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context)));
+        *lock(&self.outside.shared.running) = None;
         match polled {
             Ok(Poll::Pending) if self.outside.is_alive() => {
                 *lock(&self.slot.future) = Some(future);
