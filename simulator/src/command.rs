@@ -248,7 +248,7 @@ fn write(path: &std::path::Path, page: &str) -> Result<(), Failure> {
 fn shrink(seed: Seed) -> Result<(), Failure> {
     match crate::replay::shrink(seed) {
         None => {
-            say!("seed {seed} breaks no promise");
+            say!("seed {seed} violates no guarantee");
             Ok(())
         }
         Some((run, found)) => {

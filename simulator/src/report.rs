@@ -15,7 +15,7 @@ const SHOWN: usize = 25;
 /// A promise that was broken, as it is told.
 fn told(seed: Seed, violation: &Violation) -> String {
     let Violation { promise, promised_in, what, .. } = violation;
-    format!("seed {seed} breaks a promise: {promise}\n  promised in {promised_in}\n  {what}\n")
+    format!("seed {seed} violates a guarantee: {promise}\n  stated in {promised_in}\n  {what}\n")
 }
 
 /// What is told at once. `again` is the command that shows it again.

@@ -248,7 +248,7 @@ fn unexcused(cluster: &Cluster) -> Vec<Violation> {
 
 fn stuck(what: &str, within: Duration) -> Violation {
     Violation {
-        promise: "everything that waits ends once all is healed",
+        promise: "liveness",
         promised_in: "ARCHITECTURE.md, Simulation",
         what: format!("{what}, {} s after", within.as_secs()),
         touching: vec!["phase".to_owned(), "failed".to_owned()],

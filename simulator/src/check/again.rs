@@ -14,7 +14,7 @@ use crate::client::upload::{Goal, Manner};
 use crate::history::{Answer, Ask, History, Operation, Told, Way};
 use crate::workload::ground::Kind;
 
-const PROMISE: &str = "P1 kept";
+const PROMISE: &str = "P1 Durability";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P1";
 /// Lost versions that are brought again.
 const BROUGHT_MAX: usize = 2;

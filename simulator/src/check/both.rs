@@ -11,7 +11,7 @@ use super::kept::brought;
 use crate::client::content::Content;
 use crate::history::{Answer, Ask, History, Operation, Told};
 
-const PROMISE: &str = "P3 both survive";
+const PROMISE: &str = "P3 No lost update";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P3";
 
 pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {

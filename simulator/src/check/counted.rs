@@ -5,7 +5,7 @@ use super::facts::Facts;
 use crate::history::History;
 use crate::workload::ground::Kind;
 
-const PROMISE: &str = "P4 counted";
+const PROMISE: &str = "P4 Correct counters";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P4";
 
 pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {

@@ -10,7 +10,7 @@ use super::facts::{Facts, Standing};
 use crate::client::Client;
 use crate::history::{Answer, Ask, History, Operation, Told};
 
-const PROMISE: &str = "P1 kept";
+const PROMISE: &str = "P1 Durability";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P1";
 
 /// What came when a version was read; the answer where it did not.

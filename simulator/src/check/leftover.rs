@@ -10,7 +10,7 @@ use raft_meta::query::chunk::Standing;
 
 use super::Violation;
 
-const PROMISE: &str = "P5 nothing left over";
+const PROMISE: &str = "P5 No garbage";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P5";
 /// Of each kind, so many are told of.
 const SHOWN: usize = 5;
@@ -60,7 +60,7 @@ pub(crate) struct Excuses {
 pub(crate) fn belied(bytes: &Bytes) -> Option<Violation> {
     let promised_in = "deploy/runbooks/lost-node.md, planned maintenance";
     let found = report("all is said to be whole, and chunks lack redundancy", &lacking(bytes))?;
-    Some(Violation { promise: "status tells what is", promised_in, ..found })
+    Some(Violation { promise: "the cluster status is accurate", promised_in, ..found })
 }
 
 /// What is left over, and what is not there as often as it should be.

@@ -9,7 +9,7 @@ use super::Violation;
 use crate::history::setting::Setting;
 use crate::history::{History, NEVER};
 
-const PROMISE: &str = "P8 in order";
+const PROMISE: &str = "P8 Linearizability";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P8";
 
 pub(super) fn check(history: &History) -> Vec<Violation> {

@@ -11,7 +11,7 @@ use super::Violation;
 use crate::history::{Answer, Ask, History, Operation, Told};
 use crate::workload::ground::{Kind, Right, Site};
 
-const PROMISE: &str = "P7 not shown";
+const PROMISE: &str = "P7 Confidentiality";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P7";
 
 pub(super) fn check(history: &History) -> Vec<Violation> {

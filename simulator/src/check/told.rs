@@ -11,7 +11,7 @@ use crate::history::History;
 use crate::workload::ground::Kind;
 use crate::workload::replica::{Replica, Tree, snapshot};
 
-const PROMISE: &str = "P2 told";
+const PROMISE: &str = "P2 Complete change feed";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P2";
 /// Differences that are told of.
 const SHOWN: usize = 8;

@@ -16,7 +16,7 @@ use crate::client::{Client, answer, request};
 use crate::history::{Answer, Ask, History, Operation};
 use crate::workload::ground::{Kind, Site};
 
-const PROMISE: &str = "P6 whole or not at all";
+const PROMISE: &str = "P6 Atomicity";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P6";
 /// Operations that are asked for once more: all whose answers were lost first, and some more.
 const AGAIN_MAX: usize = 60;

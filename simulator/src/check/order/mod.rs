@@ -23,7 +23,7 @@ use model::{Listing, Model, Name, No, Place, Step};
 
 type Event = simulator_order::Event<Step>;
 
-const PROMISE: &str = "P8 in order";
+const PROMISE: &str = "P8 Linearizability";
 const PROMISED_IN: &str = "ARCHITECTURE.md, P8";
 /// Steps that are tried for one share.
 const STEPS_MAX: u64 = 2_000_000;
