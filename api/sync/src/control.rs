@@ -15,7 +15,7 @@ use node_world::World;
 use serde_json::Value;
 
 use crate::failure::{Exit, Failure};
-use crate::local::disk;
+use crate::native::host;
 
 pub use files::{Address, AppFiles, Instance};
 
@@ -103,7 +103,7 @@ fn no_response(error: io::Error) -> Failure {
 /// Makes the app leave a folder to this process until the returned lock is dropped. If that fails,
 /// the caller finds the folder's database in use.
 pub(crate) async fn borrow_folder(world: &World, folder: &Path) -> Option<File> {
-    let (root, inner) = (disk::absolute(folder).ok()?, world.clone());
+    let (root, inner) = (host().absolute(folder).ok()?, world.clone());
     let borrow = move || {
         let lock = AppFiles::locate()?.lock_borrowed(&root)?;
         if let Some(mut app) = Connection::open(&inner)? {

@@ -1,8 +1,8 @@
 //! The sync client and command line: it syncs folders with shares, and has a command for most of
 //! the HTTP API.
 //!
-//! `scaidrive` and the desktop client call it. `api-sync-core` plans, `api-client` sends requests,
-//! and this package scans, transfers and reports.
+//! `scaidrive` and the desktop client call it. `api-sync-engine` syncs, and this package gives it
+//! the real file system and a sign-in.
 //!
 //! Never here: anything of the server; a rule about what wins.
 
@@ -10,18 +10,10 @@ pub mod account;
 pub mod autostart;
 mod cli;
 pub mod control;
-mod failure;
-pub mod folder;
-mod local;
-mod reconcile;
-mod remote;
-mod state;
-mod transfer;
+pub mod native;
 
-#[cfg(test)]
-mod fake;
-#[cfg(test)]
-mod tests;
+pub use api_sync_engine::folder;
+use api_sync_engine::{failure, local, reconcile, state, transfer};
 
 pub use crate::cli::start::run_command_line;
 pub use crate::failure::{Exit, Failure, FailureKind};

@@ -2,6 +2,7 @@
 
 use api_sync::account::Session;
 use api_sync::folder::{KnownFolder, known_folders};
+use api_sync::native::host;
 use api_sync::{Failure, autostart};
 
 use crate::app::App;
@@ -18,7 +19,7 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1_000;
 
 impl App {
     pub(super) async fn adopt_folders(&self, supervisor: &mut Supervisor) -> Result<(), Problem> {
-        let known = self.world.blocking(known_folders).await?;
+        let known = self.world.blocking(|| known_folders(host())).await?;
         let by_id = known.iter().map(|folder| (folder.id.clone(), folder.clone())).collect();
         self.state.send_modify(|state| state.known = by_id);
         let Some(session) = self.state.borrow().session.clone() else { return Ok(()) };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api_sync::account::Session;
 use api_sync::folder::{self, Folder, FolderCheck, KnownFolder, RemoteFolder, SyncedFolder};
+use api_sync::native::host;
 use serde::Deserialize;
 
 use crate::app::App;
@@ -69,7 +70,10 @@ impl App {
         if others.len() >= FOLDERS_MAX {
             return Err(Problem::invalid(format!("At most {FOLDERS_MAX} folders can be synced.")));
         }
-        Ok(self.world.blocking(move || folder::check_new_folder(&path, &others, bytes)).await?)
+        Ok(self
+            .world
+            .blocking(move || folder::check_new_folder(host(), &path, &others, bytes))
+            .await?)
     }
 
     /// Returns the folder's id.
@@ -113,7 +117,8 @@ impl App {
     ) -> Result<KnownFolder, Problem> {
         let path = checked.path.clone();
         self.world.blocking(move || paths::create_folder(&path)).await?;
-        let open = || SyncedFolder::open(&self.world, &session.client, &checked.path, remote);
+        let open =
+            || SyncedFolder::open(&self.world, host(), &session.client, &checked.path, remote);
         let known = self.observe(open().await)?.known();
         let was_removed = self.state.borrow().settings.removed.contains(&known.id);
         let was_emptied = checked.is_empty && known.last_sync_ms.is_some();
@@ -121,7 +126,7 @@ impl App {
             return Ok(known);
         }
         // What the user deleted while the folder was not synced must stay on the server.
-        self.world.blocking(move || folder::forget(&known.id)).await?;
+        self.world.blocking(move || folder::forget(host(), &known.id)).await?;
         let fresh = self.observe(open().await)?;
         fresh.set_exclude_patterns(known.exclude)?;
         Ok(fresh.known())
@@ -132,7 +137,7 @@ impl App {
         let (known, settings) = self.folder(id)?;
         supervisor.stop(|other| other == id).await;
         let is_forgotten = !settings.adopted
-            && self.world.blocking(move || folder::forget(&known.id)).await.is_ok();
+            && self.world.blocking(move || folder::forget(host(), &known.id)).await.is_ok();
         self.state.send_modify(|state| {
             state.reports.remove(id);
             state.activity.retain(|activity| activity.folder_id != id);
@@ -165,7 +170,8 @@ impl App {
     pub(crate) async fn locate(self: &Arc<Self>, id: &str, path: PathBuf) -> Result<(), Problem> {
         let relocate = async {
             let (world, id) = (self.world.clone(), id.to_owned());
-            let known = self.world.blocking(move || folder::relocate(&world, &id, &path)).await?;
+            let known =
+                self.world.blocking(move || folder::relocate(&world, host(), &id, &path)).await?;
             self.state.send_modify(|state| drop(state.known.insert(known.id.clone(), known)));
             Ok(())
         };

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api_sync::account::Session;
-use api_sync::folder::{Config, Folder, Report, SyncState};
+use api_sync::folder::{Config, FilterChange, Folder, Report, SyncState};
+use api_sync::native::host;
 use futures_util::future::join_all;
 use node_base::Duration;
 use node_world::Task;
@@ -115,6 +116,7 @@ impl App {
             id: id.to_owned(),
             select: pending.select,
             excluded: pending.excluded,
+            filters: FilterChange::default(),
             rechecked: pending.rechecked.into_iter().collect(),
             connect: Arc::new(move || Ok(client.clone())),
             on_event: Arc::new(move |event| {
@@ -122,7 +124,7 @@ impl App {
                 app.state.send_if_modified(|state| state.record_event(&folder_id, event, now));
             }),
         };
-        let folder = Folder::start(&self.world, config);
+        let folder = Folder::start(&self.world, host(), config);
         let follow = self.clone().follow_reports(id.to_owned(), folder.reports(), has_pending);
         (folder, self.world.spawn(follow))
     }

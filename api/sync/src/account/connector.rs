@@ -9,14 +9,15 @@ use node_world::World;
 
 use crate::account::store::{CERTIFICATES_MAX, Saved};
 use crate::failure::{Exit, Failure};
-use crate::local::disk;
+use crate::native::host;
 use crate::transfer::engine::WorldMachine;
 
 /// The desktop client reports an outage within seconds, and retries its folders later.
 const DESKTOP_ATTEMPTS: u32 = 6;
 
 pub(crate) fn read_certificates(path: &Path) -> Result<Vec<u8>, Failure> {
-    let pem = disk::read_small(path, CERTIFICATES_MAX)
+    let pem = host()
+        .read_small(path, CERTIFICATES_MAX)
         .map_err(|error| Failure::file("reading the --ca-cert file", path, &error))?;
     let (problem, hint) = match pem {
         Some(pem) if api_client::has_certificate(&pem) => return Ok(pem),
@@ -95,7 +96,7 @@ impl Connector {
             extra_roots_pem,
             user_agent: format!("scaidrive/{}", env!("CARGO_PKG_VERSION")),
         };
-        let machine = WorldMachine(self.world.clone());
+        let machine = WorldMachine::new(self.world.clone(), host());
         let client = match &self.network {
             Some(network) => Client::with_network(settings, machine, network.clone()),
             None => Client::new(settings, machine),

@@ -4,7 +4,6 @@ pub(crate) mod address;
 mod browse;
 mod callback;
 pub(crate) mod connector;
-pub(crate) mod dirs;
 mod discover;
 mod links;
 mod proxy;

@@ -6,13 +6,14 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use api_client::{Credentials, Keeper, Kept};
+use api_sync_engine::host::OpenFile;
 use api_types::v1::auth::Tokens;
 use node_world::World;
 use serde::{Deserialize, Serialize};
 
-use crate::account::{address, dirs};
+use crate::account::address;
 use crate::failure::{Exit, Failure, FailureKind};
-use crate::local::disk;
+use crate::native::host;
 
 /// The largest file of trusted certificates, in bytes.
 pub(crate) const CERTIFICATES_MAX: usize = 1 << 20;
@@ -67,7 +68,7 @@ pub(crate) struct Store {
 
 impl Store {
     pub(crate) fn of_user() -> Result<Self, Failure> {
-        Ok(Self { folder: dirs::config_folder()? })
+        Ok(Self { folder: host().directories()?.config.clone() })
     }
 
     fn path(&self) -> PathBuf {
@@ -76,12 +77,13 @@ impl Store {
 
     pub(crate) fn load(&self) -> Result<Option<Saved>, Failure> {
         let path = self.path();
-        match disk::look(&path) {
+        match host().look(&path) {
             Ok(None) => return Ok(None),
             Ok(Some(_)) => {}
             Err(error) => return Err(Failure::file("reading", &path, &error)),
         }
-        let bytes = disk::read_small(&path, FILE_MAX)
+        let bytes = host()
+            .read_small(&path, FILE_MAX)
             .map_err(|error| Failure::file("reading", &path, &error))?
             .unwrap_or_default();
         serde_json::from_slice(&bytes).map(Some).map_err(|error| {
@@ -108,19 +110,20 @@ impl Store {
 
     pub(crate) fn forget(&self) -> Result<(), Failure> {
         let (_lock, path) = (self.lock_writes().ok(), self.path());
-        disk::remove_private(&path).map_err(|error| Failure::file("removing", &path, &error))
+        host().remove_private(&path).map_err(|error| Failure::file("removing", &path, &error))
     }
 
     /// Keeps a renewal from undoing a sign-in or sign-out. Unlike the lock for renewals, it is
     /// never held during a request. Some network file systems have no locks.
-    fn lock_writes(&self) -> Result<Option<std::fs::File>, Failure> {
-        disk::make_private_folder(&self.folder)
+    fn lock_writes(&self) -> Result<Option<Box<dyn OpenFile>>, Failure> {
+        host()
+            .make_private_folder(&self.folder)
             .map_err(|error| Failure::file("writing", &self.path(), &error))?;
-        Ok(disk::lock(&self.path().with_extension("write-lock")).ok())
+        Ok(host().lock(&self.path().with_extension("write-lock")).ok())
     }
 
     fn write(&self, saved: &Saved) -> Result<(), Failure> {
-        let write = || disk::write_private(&self.path(), &serde_json::to_vec_pretty(saved)?);
+        let write = || host().write_private(&self.path(), &serde_json::to_vec_pretty(saved)?);
         write().map_err(|error| Failure::file("writing", &self.path(), &error))
     }
 
@@ -166,7 +169,7 @@ impl Keeper for FileKeeper {
         Box::pin(async {
             let path = self.store.path().with_extension("lock");
             let lock =
-                move || disk::lock(&path).map_err(|error| Failure::file("locking", &path, &error));
+                move || host().lock(&path).map_err(|error| Failure::file("locking", &path, &error));
             match self.world.blocking(lock).await {
                 Ok(lock) => Box::new(lock) as Box<dyn Send>,
                 Err(failure) => {

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::store::{Saved, Store};
 use super::{Account, Sizes, discover};
-use crate::local::disk;
+use crate::native::host;
 
 fn saved(address: &str, user: &str, sign_in: &str) -> Saved {
     Saved {
@@ -65,10 +65,10 @@ async fn used_tokens_that_could_not_be_overwritten_are_not_read_back() {
     let (account, store, home) = signed_in();
     let keeper = store.credentials(&account.world, saved("a", "ann", "1")).keeper.unwrap();
     let obstacle = home.path().join("session.part");
-    disk::make_folder(&obstacle).unwrap();
+    host().make_folder(&obstacle).unwrap();
     keeper.keep(&tokens("second"));
     assert_eq!(keeper.load(), None);
-    disk::remove_empty(&obstacle).unwrap();
+    host().remove_empty(&obstacle).unwrap();
     keeper.keep(&tokens("third"));
     assert_eq!(keeper.load().unwrap().access_token, "third");
 }

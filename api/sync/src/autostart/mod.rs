@@ -11,7 +11,7 @@ use directories::BaseDirs;
 
 pub(crate) use self::item::{Launcher, LoginItem};
 use crate::failure::{Exit, Failure};
-use crate::local::disk;
+use crate::native::host;
 
 /// The name of the desktop client's program and login item.
 const DESKTOP: &str = "scaidrive-desktop";
@@ -176,7 +176,7 @@ fn login_item(launcher: Launcher, name: String) -> Result<LoginItem, Failure> {
 }
 
 fn exists(path: &Path) -> bool {
-    matches!(disk::look(path), Ok(Some(_)))
+    matches!(host().look(path), Ok(Some(_)))
 }
 
 fn define(item: &LoginItem, words: &[String]) -> Result<String, Failure> {
@@ -192,14 +192,15 @@ fn read(item: &LoginItem) -> Option<String> {
 
 fn write(item: &LoginItem, definition: &str) -> Result<(), Failure> {
     let path = item.path();
-    disk::make_folders(path.parent().unwrap_or(&path))
-        .and_then(|()| disk::write_private(&path, definition.as_bytes()))
+    host()
+        .make_folders(path.parent().unwrap_or(&path))
+        .and_then(|()| host().write_private(&path, definition.as_bytes()))
         .map_err(|error| Failure::file("writing", &path, &error))
 }
 
 fn delete(item: &LoginItem) -> Result<(), Failure> {
     let path = item.path();
-    disk::remove_private(&path).map_err(|error| Failure::file("removing", &path, &error))
+    host().remove_private(&path).map_err(|error| Failure::file("removing", &path, &error))
 }
 
 #[expect(clippy::disallowed_types, reason = "the user's service manager is no part of a node")]

@@ -6,7 +6,7 @@ use bytesize::ByteSize;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use directories::BaseDirs;
 
-use crate::local::disk;
+use crate::native::host;
 
 const PREFIX: &str = "SCAIDRIVE_";
 /// The variables that the client reads, without [`PREFIX`].
@@ -44,7 +44,7 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
 /// Parses a local path. Shells leave `~` unexpanded in quotes, after `--flag=` and in unit files.
 pub(crate) fn local_path() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().map(|path| {
-        let is_literal = matches!(disk::look(Path::new("~")), Ok(Some(_)));
+        let is_literal = matches!(host().look(Path::new("~")), Ok(Some(_)));
         match BaseDirs::new().filter(|_| !is_literal) {
             Some(folders) => expand_home(path, folders.home_dir()),
             None => path,

@@ -11,6 +11,7 @@ use time::{OffsetDateTime, UtcOffset};
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure, with_plain_paths};
 use crate::transfer::engine::Figures;
+use crate::transfer::progress::ProgressDisplay;
 
 /// Messages of one kind in one run.
 const TOLD_MAX: usize = 20;
@@ -185,5 +186,24 @@ pub(crate) fn size(bytes: u64) -> String {
     match units.iter().find(|(_, unit)| bytes >= *unit) {
         Some((name, unit)) => format!("{:.1} {name}", bytes as f64 / *unit as f64),
         None => format!("{bytes} B"),
+    }
+}
+
+pub(crate) struct TransferBar(pub(crate) ProgressBar);
+
+impl ProgressDisplay for TransferBar {
+    fn add(&self, done: u64, planned: u64) {
+        if planned > 0 {
+            self.0.inc_length(planned);
+        }
+        self.0.inc(done);
+    }
+
+    fn suspend(&self, print: &dyn Fn()) {
+        self.0.suspend(print);
+    }
+
+    fn clear(&self) {
+        self.0.finish_and_clear();
     }
 }

@@ -4,7 +4,6 @@ use api_client::{Client, Credentials};
 use node_world::World;
 
 use crate::account::connector::{Connector, read_certificates};
-pub(crate) use crate::account::dirs::{own_folders, state_folder};
 pub(crate) use crate::account::store::Saved;
 use crate::account::store::Store;
 use crate::cli::args::Global;

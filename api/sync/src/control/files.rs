@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::account::dirs;
 use crate::failure::Failure;
-use crate::local::disk;
+use crate::native::host;
 
 const ADDRESS: &str = "address.json";
 const ADDRESS_MAX: usize = 1 << 10;
@@ -27,7 +26,7 @@ pub struct AppFiles(PathBuf);
 
 impl AppFiles {
     pub fn locate() -> Result<Self, Failure> {
-        Ok(Self(dirs::state_folder()?.join("desktop")))
+        Ok(Self(host().state_folder()?.join("desktop")))
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -37,7 +36,7 @@ impl AppFiles {
     /// Returns `None` if the file does not exist.
     pub fn read(&self, name: &str, size_max: usize) -> Result<Option<Vec<u8>>, Failure> {
         let path = self.path(name);
-        let error = match disk::read_small(&path, size_max) {
+        let error = match host().read_small(&path, size_max) {
             Ok(Some(bytes)) => return Ok(Some(bytes)),
             Ok(None) => io::ErrorKind::FileTooLarge.into(),
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -49,13 +48,14 @@ impl AppFiles {
     /// Replaces a file atomically and durably.
     pub fn write(&self, name: &str, bytes: &[u8]) -> Result<(), Failure> {
         let path = self.path(name);
-        disk::write_private(&path, bytes)
-            .and_then(|()| disk::sync_folder(&self.0))
+        host()
+            .write_private(&path, bytes)
+            .and_then(|()| host().sync_folder(&self.0))
             .map_err(|error| Failure::file("writing", &path, &error))
     }
 
     pub fn is_running(&self) -> bool {
-        disk::is_locked(&self.path(INSTANCE_LOCK))
+        host().is_locked(&self.path(INSTANCE_LOCK))
     }
 
     /// Makes this process the user's only instance. Returns `None` if the lock is taken.
@@ -68,7 +68,7 @@ impl AppFiles {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(failure(error)),
         }
-        disk::remove_private(&self.path(ADDRESS)).map_err(failure)?;
+        host().remove_private(&self.path(ADDRESS)).map_err(failure)?;
         Ok(Some(Instance { files: self.clone(), _lock: lock }))
     }
 
@@ -87,7 +87,7 @@ impl AppFiles {
         let marker = self.continuous_marker(id);
         let recorded = match is_continuous {
             true => self.open_lock(&marker).map(drop),
-            false => disk::remove_private(&marker),
+            false => host().remove_private(&marker),
         };
         if let Err(error) = recorded {
             tracing::debug!(%error, "cannot record how a folder is synced");
@@ -116,7 +116,7 @@ impl AppFiles {
     }
 
     fn open_lock(&self, path: &Path) -> io::Result<File> {
-        disk::make_private_folder(&self.0)?;
+        host().make_private_folder(&self.0)?;
         File::options().read(true).write(true).create(true).truncate(false).open(path)
     }
 }
@@ -136,6 +136,6 @@ impl Instance {
 impl Drop for Instance {
     fn drop(&mut self) {
         // Without the lock, a file that stays behind is ignored.
-        let _ = disk::remove_private(&self.files.path(ADDRESS));
+        let _ = host().remove_private(&self.files.path(ADDRESS));
     }
 }

@@ -7,7 +7,7 @@ use directories::BaseDirs;
 
 use super::formats;
 use super::rules::Rules;
-use crate::local::disk;
+use crate::native::host;
 
 /// In bytes.
 const FILE_MAX: usize = 1 << 20;
@@ -44,7 +44,8 @@ fn kde_files() -> String {
     let system = if system.is_empty() { "/etc/xdg" } else { &system };
     let user = BaseDirs::new().map(|folders| folders.config_dir().to_owned());
     let folders = system.rsplit(':').map(PathBuf::from).chain(user);
-    let files = folders.filter_map(|it| disk::read_small(&it.join("kioslaverc"), FILE_MAX).ok()?);
+    let files =
+        folders.filter_map(|it| host().read_small(&it.join("kioslaverc"), FILE_MAX).ok()?);
     String::from_utf8_lossy(&files.collect::<Vec<_>>().join(&b'\n')).into_owned()
 }
 

@@ -9,7 +9,7 @@ use crate::cli::commands::Desk;
 use crate::cli::output::size;
 use crate::control::Connection;
 use crate::failure::{Exit, Failure};
-use crate::local::disk;
+use crate::native::host;
 
 /// The part of the app's state that `scaidrive status --json` prints.
 #[derive(Serialize, Deserialize)]
@@ -44,7 +44,7 @@ struct AppProgress {
 
 impl AppFolder {
     pub(super) fn contains(&self, path: &Path) -> bool {
-        let resolve = |path: &Path| disk::absolute(path).or_else(|_| std::path::absolute(path));
+        let resolve = |path: &Path| host().absolute(path).or_else(|_| std::path::absolute(path));
         resolve(path).is_ok_and(|path| resolve(&self.path).is_ok_and(|root| path.starts_with(root)))
     }
 

@@ -8,7 +8,7 @@ use clap_complete::Shell;
 use crate::cli::args::Arguments;
 use crate::cli::output::Output;
 use crate::failure::Failure;
-use crate::local::disk;
+use crate::native::host;
 
 pub(crate) fn completions(output: Output, shell: Shell) -> Result<(), Failure> {
     // The generator panics on a write error, such as a closed pipe.
@@ -18,7 +18,8 @@ pub(crate) fn completions(output: Output, shell: Shell) -> Result<(), Failure> {
 }
 
 pub(crate) fn man(folder: &Path) -> Result<(), Failure> {
-    disk::make_folders(folder)
+    host()
+        .make_folders(folder)
         .and_then(|()| clap_mangen::generate_to(Arguments::command(), folder))
         .map_err(|error| Failure::file("writing man pages to", folder, &error))
 }

@@ -12,8 +12,9 @@ use node_base::{Name, NamePolicy};
 use crate::cli::commands::{Desk, finish, gather};
 use crate::cli::place::{Found, Place};
 use crate::failure::{Exit, Failure};
-use crate::local::disk::{self, Kind};
+use crate::local::disk::Kind;
 use crate::local::scan;
+use crate::native::host;
 use crate::state::Chunk;
 use crate::transfer::batch_download;
 use crate::transfer::cutting::{self, SMALL_MAX};
@@ -31,7 +32,7 @@ pub(crate) async fn get(
 ) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, text).await?;
-    let engine = Engine::new(client, desk.world.clone(), desk.output.bar());
+    let engine = desk.engine(client);
     let mut problems = Vec::new();
     match place.find(&engine.client).await? {
         Found::Item(Item::File(file)) => {
@@ -40,7 +41,7 @@ pub(crate) async fn get(
                 Some(number) => old(&engine, &file, number, target).await?,
                 None => current(&file, target),
             };
-            engine.bar.inc_length(wanted.size);
+            engine.progress.inc_length(wanted.size);
             fetch(&engine, wanted).await?;
         }
         found @ (Found::Root | Found::Item(Item::Folder(_))) => {
@@ -68,7 +69,7 @@ pub(crate) async fn get(
 /// folder's name was made by a run that did not end, unless a slash says otherwise.
 fn goes_into(target: &Path, name: &str) -> bool {
     let with_slash = target.to_string_lossy().ends_with('/');
-    let is_there = disk::look(target).ok().flatten().is_some();
+    let is_there = host().look(target).ok().flatten().is_some();
     is_there && (with_slash || target.file_name().is_none_or(|last| last != name))
 }
 
@@ -88,8 +89,8 @@ fn file_target(target: Option<PathBuf>, file: &File) -> Result<PathBuf, Failure>
     let name = checked(&file.name)?;
     let Some(target) = target else { return Ok(PathBuf::from(name)) };
     // A link to a folder is as good as the folder.
-    let led = disk::absolute(&target).unwrap_or_else(|_| target.clone());
-    match disk::look(&led) {
+    let led = host().absolute(&target).unwrap_or_else(|_| target.clone());
+    match host().look(&led) {
         Ok(Some(Kind::Folder { .. })) => Ok(target.join(name)),
         Ok(None) if target.to_string_lossy().ends_with('/') => {
             Err(Failure::not_found(format!("the local folder {} does not exist", target.display())))
@@ -149,7 +150,7 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
         path: target.display().to_string(),
         source,
     };
-    let there = disk::look(&target).map_err(&failed)?;
+    let there = host().look(&target).map_err(&failed)?;
     if matches!(there, Some(Kind::Folder { .. } | Kind::Other)) {
         let path = target.display().to_string();
         let detail = "a local link, folder or special file has this name".to_owned();
@@ -158,14 +159,14 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
     if let Some(Kind::File { seen, .. }) = there {
         if seen.stamp.size == wanted.size && is_here(engine, &wanted).await? {
             let (modified, executable) = (wanted.modified, wanted.executable);
-            let date = move || disk::date(&target, modified, executable);
+            let date = move || host().date(&target, modified, executable);
             engine.world.blocking(date).await.map_err(|source| TransferError::File {
                 doing: "setting the time and mode of",
                 path: wanted.target.display().to_string(),
                 source,
             })?;
             engine.count_file(wanted.size);
-            engine.bar.inc(wanted.size);
+            engine.progress.inc(wanted.size);
             return Ok(());
         }
         wanted.over = Some(seen);
@@ -187,7 +188,7 @@ async fn is_here(engine: &Engine, wanted: &Wanted) -> Result<bool, TransferError
 
 fn cut(path: &Path) -> std::io::Result<Vec<Chunk>> {
     let mut chunks = Vec::new();
-    cutting::cut(path, |group| {
+    cutting::cut(host(), path, |group| {
         chunks.extend(group.into_iter().map(|(chunk, _)| chunk));
         true
     })?;
@@ -202,7 +203,7 @@ async fn fetch_folder(
     problems: &mut Vec<Failure>,
 ) -> Result<(), Failure> {
     let make = |path: &Path| {
-        disk::make_folders(path).map_err(|error| Failure::file("creating", path, &error))
+        host().make_folders(path).map_err(|error| Failure::file("creating", path, &error))
     };
     make(target)?;
     let query = SnapshotQuery { share_id: place.share.id.clone(), folder_id: folder_id.clone() };
@@ -216,7 +217,7 @@ async fn fetch_folder(
                 let Some(above) = folders.get(&folder.parent_id) else { continue };
                 let made = checked(&folder.name).and_then(|name| {
                     let path = above.join(name);
-                    let made = disk::make_folder(&path);
+                    let made = host().make_folder(&path);
                     made.map_err(|error| Failure::file("creating", &path, &error)).map(|()| path)
                 });
                 match made {
@@ -234,7 +235,7 @@ async fn fetch_folder(
             SnapshotLine::Item(Item::Folder(_)) | SnapshotLine::End(_) => {}
         }
     }
-    engine.bar.inc_length(wanted.iter().map(|wanted| wanted.size).sum());
+    engine.progress.inc_length(wanted.iter().map(|wanted| wanted.size).sum());
     let wanted = fetch_batches(engine, wanted).await?;
     let fetched = wanted.into_iter().map(|wanted| async move {
         let path = wanted.path.clone();
@@ -248,7 +249,7 @@ async fn fetch_folder(
 /// Downloads the small files that do not exist locally, in batches. Returns all other files.
 async fn fetch_batches(engine: &Engine, files: Vec<Wanted>) -> Result<Vec<Wanted>, TransferError> {
     let (small, mut others): (Vec<Wanted>, Vec<Wanted>) = files.into_iter().partition(|wanted| {
-        wanted.size <= batch_download::FILE_MAX && matches!(disk::look(&wanted.target), Ok(None))
+        wanted.size <= batch_download::FILE_MAX && matches!(host().look(&wanted.target), Ok(None))
     });
     let batches = batch_download::batches(engine, small, |wanted| wanted.size);
     let fetches = stream::iter(batches).map(|batch| batch_download::fetch(engine, batch));

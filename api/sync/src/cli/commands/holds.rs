@@ -15,6 +15,7 @@ use crate::cli::principal::Principal;
 use crate::cli::table::Table;
 use crate::failure::Failure;
 use crate::local::disk;
+use crate::native::host;
 
 pub(crate) async fn run(desk: &Desk, command: HoldCommand) -> Result<(), Failure> {
     let client = desk.client()?;
@@ -144,8 +145,8 @@ async fn export(desk: &Desk, client: &Client, hold: &str, folder: &Path) -> Resu
         let failed = |error: std::io::Error| Failure::file("writing", &path, &error);
         // An interrupted download must not pass for an archive.
         let partial = path.with_extension("partial");
-        disk::make_folders(folder).map_err(failed)?;
-        let (file, mut size) = (disk::Part::claim(&partial, true).map_err(failed)?, 0);
+        host().make_folders(folder).map_err(failed)?;
+        let (file, mut size) = (disk::Part::claim(host(), &partial, true).map_err(failed)?, 0);
         while let Some(bytes) = download.next().await? {
             file.write_at(&bytes, size).map_err(failed)?;
             size += bytes.len() as u64;

@@ -6,13 +6,13 @@ use serde_json::json;
 
 use crate::autostart::{self, Launcher, path_text};
 use crate::cli::args::Global;
-use crate::cli::commands::{Desk, sync};
+use crate::cli::commands::Desk;
 use crate::cli::place::Place;
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::{server_url, session};
 use crate::failure::{Exit, Failure};
-use crate::local::disk;
 use crate::local::filter::Selection;
+use crate::native::host;
 
 pub(super) async fn install(desk: &Desk, arguments: &SyncArguments) -> Result<(), Failure> {
     // A token is never written into the definition, which other programs may read.
@@ -29,7 +29,7 @@ pub(super) async fn install(desk: &Desk, arguments: &SyncArguments) -> Result<()
     place.find_folder(&client).await?;
     Selection::new(&arguments.exclude, &[])
         .map_err(|error| Failure::usage(format!("--exclude: {error}")))?;
-    let root = sync::root(&arguments.folder)?;
+    let root = crate::folder::check::root(host(), &arguments.folder)?;
     let item = autostart::install(&root, &command_line(desk, arguments, &root, &place)?)?;
     let path = item.path();
     let (folder, shown) = (root.display().to_string(), place.shown());
@@ -41,10 +41,10 @@ pub(super) async fn install(desk: &Desk, arguments: &SyncArguments) -> Result<()
 
 pub(super) fn uninstall(desk: &Desk, folder: &Path) -> Result<(), Failure> {
     // The folder itself may be gone.
-    let root: std::io::Result<PathBuf> = disk::absolute(folder).or_else(|error| {
+    let root: std::io::Result<PathBuf> = host().absolute(folder).or_else(|error| {
         let path = std::path::absolute(folder)?;
         let (above, name) = path.parent().zip(path.file_name()).ok_or(error)?;
-        Ok(disk::absolute(above).unwrap_or_else(|_| above.to_owned()).join(name))
+        Ok(host().absolute(above).unwrap_or_else(|_| above.to_owned()).join(name))
     });
     let root = root.map_err(|error| Failure::file("reading", folder, &error))?;
     let Some(item) = autostart::uninstall(&root)? else {
@@ -77,7 +77,7 @@ fn command_line(
     words.extend(arguments.reset_filters.then(|| "--reset-filters".to_owned()));
     // `autostart::installed_ca_cert` expects this last.
     if let Some(file) = &desk.global.ca_cert {
-        let file = disk::absolute(file).map_err(|error| Failure::file("reading", file, &error))?;
+        let file = host().absolute(file).map_err(|error| Failure::file("reading", file, &error))?;
         words.push(format!("--ca-cert={}", path_text(&file)?));
     }
     Ok(words)

@@ -37,9 +37,10 @@ use futures_util::{Stream, StreamExt};
 use node_world::World;
 
 use crate::cli::args::{Arguments, Command, Global};
-use crate::cli::output::Output;
+use crate::cli::output::{Output, TransferBar};
 use crate::cli::{server_url, session};
 use crate::failure::Failure;
+use crate::native::host;
 use crate::transfer::engine::{Engine, TransferError};
 
 /// What every command has at hand.
@@ -50,6 +51,12 @@ pub(crate) struct Desk {
 }
 
 impl Desk {
+    /// Returns an engine that draws a progress bar.
+    fn engine(&self, client: Client) -> Engine {
+        let bar = Box::new(TransferBar(self.output.bar()));
+        Engine::new(client, self.world.clone(), host().clone()).showing(bar)
+    }
+
     fn client(&self) -> Result<Client, Failure> {
         session::client(&self.world, &self.global)
     }
@@ -57,7 +64,7 @@ impl Desk {
 
 /// Ends a command that moved many files: what was moved is told also where something was not.
 fn finish(desk: &Desk, engine: &Engine, mut problems: Vec<Failure>) -> Result<(), Failure> {
-    engine.bar.finish_and_clear();
+    engine.progress.finish_and_clear();
     let figures = engine.figures();
     if desk.output.json || figures.files > 0 || problems.is_empty() {
         desk.output.figures(&figures)?;

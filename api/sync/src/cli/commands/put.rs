@@ -12,11 +12,11 @@ use futures_util::{StreamExt, stream};
 use crate::cli::commands::folders::{Listed, all_below, place_folders, split};
 use crate::cli::commands::{Desk, change, finish, gather};
 use crate::cli::place::{self, Found, Place};
-use crate::cli::session;
 use crate::failure::{Exit, Failure};
 use crate::local::disk::{self, Kind};
 use crate::local::filter::Selection;
 use crate::local::scan::{self, LeftAlone};
+use crate::native::host;
 use crate::state::{Edit, State};
 use crate::transfer::cutting::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
@@ -65,7 +65,7 @@ pub(crate) async fn put(
     }
     let client = desk.client()?;
     let target = Place::read(&client, text).await?;
-    let engine = Engine::new(client, desk.world.clone(), desk.output.bar());
+    let engine = desk.engine(client);
     let found = target.look(&engine.client).await?;
     let several = files.len() > 1;
     let mut target = Target { place: target, found, several, items: None, created: None };
@@ -76,7 +76,7 @@ pub(crate) async fn put(
     }
     let Plan { work, left_alone, lacking, mut problems } = plan;
     desk.output.some_of(left_alone.iter().map(LeftAlone::to_string));
-    engine.bar.inc_length(work.iter().map(|work| work.source.stamp.size).sum());
+    engine.progress.inc_length(work.iter().map(|work| work.source.stamp.size).sum());
     let sizes = work.iter().map(|work| (work.source.path.clone(), work.source.stamp.size));
     let sizes: BTreeMap<String, u64> = sizes.collect();
     send_all(&engine, &target.place, work, &mut problems).await;
@@ -134,8 +134,8 @@ struct Plan {
 /// Sessions of earlier runs. While another run has them, or where nothing can be written, uploads
 /// start over.
 fn open_transfers() -> Option<Arc<State>> {
-    let folder = session::state_folder();
-    let opened = folder.and_then(|folder| Ok(State::open(&folder.join("transfers.redb"))?));
+    let folder = host().state_folder();
+    let opened = folder.and_then(|folder| Ok(State::open(host(), &folder.join("transfers.redb"))?));
     match opened {
         Ok(state) => Some(Arc::new(state)),
         Err(failure) => {
@@ -152,8 +152,8 @@ async fn plan_one(
     recursive: bool,
     plan: &mut Plan,
 ) -> Result<(), Failure> {
-    let whole = disk::absolute(file).map_err(|error| not_here(file, &error))?;
-    let kind = disk::look(&whole).map_err(|error| not_here(file, &error))?;
+    let whole = host().absolute(file).map_err(|error| not_here(file, &error))?;
+    let kind = host().look(&whole).map_err(|error| not_here(file, &error))?;
     // Of a link, its own.
     let name =
         file.file_name().or_else(|| whole.file_name()).and_then(|name| name.to_str()).ok_or_else(
@@ -247,8 +247,8 @@ async fn plan_folder(
 ) -> Result<(), Failure> {
     let root = change::make_all(&engine.client, place).await?;
     let (at, policy) = (disk_root.to_owned(), place.policy());
-    let selection = Selection::default().without(session::own_folders()?);
-    let scanned = engine.world.blocking(move || scan::scan(&at, policy, &selection)).await;
+    let selection = Selection::default().without(host().own_folders()?);
+    let scanned = engine.world.blocking(move || scan::scan(host(), &at, policy, &selection)).await;
     let mut scan = scanned.map_err(|error| Failure::file("scanning", disk_root, &error))?;
     plan.problems.append(&mut scan.problems);
     // Who asks for all of a folder may delete it here afterwards.
@@ -333,7 +333,7 @@ async fn send_batch(
     for work in &there {
         engine.count_file(work.source.stamp.size);
         engine.count_known(1);
-        engine.bar.inc(work.source.stamp.size);
+        engine.progress.inc(work.source.stamp.size);
     }
     let paths: Vec<String> = missing.iter().map(|work| work.source.path.clone()).collect();
     let files = missing.into_iter().map(|work| Small {
@@ -370,7 +370,7 @@ fn alike(work: &Work) -> Option<&files::File> {
 /// Whether the server has the file as it is here. What cannot be read is found when it is sent.
 fn is_there(work: &Work) -> bool {
     let Some(checksum) = alike(work).and_then(|there| there.checksum_sha256) else { return false };
-    let bytes = disk::read_small(&work.source.disk, SMALL_MAX as usize).ok().flatten();
+    let bytes = host().read_small(&work.source.disk, SMALL_MAX as usize).ok().flatten();
     bytes.is_some_and(|bytes| node_base::sha256(&bytes) == checksum.0)
 }
 
@@ -391,7 +391,7 @@ async fn send_large(
 ) -> Result<(), TransferError> {
     if is_large_there(engine, &work).await {
         engine.count_file(work.source.stamp.size);
-        engine.bar.inc(work.source.stamp.size);
+        engine.progress.inc(work.source.stamp.size);
         return Ok(());
     }
     let key = key(share_id, &work);

@@ -12,7 +12,7 @@ use crate::cli::commands::{Desk, login, quota};
 use crate::cli::output::Output;
 use crate::cli::session;
 use crate::failure::Failure;
-use crate::local::disk;
+use crate::native::host;
 use crate::state::status::{self, FolderStatus};
 
 /// How many paths of one kind are listed for a folder.
@@ -46,9 +46,9 @@ pub(crate) async fn status(desk: &Desk, folder: Option<&Path>) -> Result<(), Fai
 }
 
 fn folders(only: Option<&Path>) -> Result<Vec<FolderStatus>, Failure> {
-    let mut all = status::read_all(&session::state_folder()?)?;
+    let mut all = status::read_all(host(), &host().state_folder()?)?;
     let Some(typed) = only else { return Ok(all) };
-    let path = disk::absolute(typed).unwrap_or_else(|_| typed.to_owned());
+    let path = host().absolute(typed).unwrap_or_else(|_| typed.to_owned());
     all.retain(|status| path.starts_with(&status.folder));
     if all.is_empty() {
         return Err(Failure::not_found(format!("{} is not in a synced folder", typed.display()))

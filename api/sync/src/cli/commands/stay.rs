@@ -9,6 +9,7 @@ use crate::cli::sync_report::{Reporter, step_printer};
 use crate::failure::{Exit, Failure};
 use crate::folder::rounds::{self, Frontend, RETRY_FIRST, RETRY_LAST};
 use crate::folder::{SyncedFolder, signals};
+use crate::native::host;
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::state::CACHE_BYTES;
 use crate::transfer::engine::Engine;
@@ -36,7 +37,8 @@ pub(super) async fn stay(
     let mut terminal =
         Terminal { desk, client, id, reporter, is_new: true, is_settled: true, held };
     let (_controls, inbox) = signals::channel();
-    rounds::run(&desk.world, &mut terminal, inbox, Some(folder)).await
+    let filters = folder.pair.filters.clone();
+    rounds::run(&desk.world, &mut terminal, inbox, Some(folder), filters).await
 }
 
 struct Terminal<'a> {
@@ -58,7 +60,7 @@ impl Frontend for Terminal<'_> {
     }
 
     async fn reopen(&self, scope: &Scope, client: &Client) -> Result<SyncedFolder, Failure> {
-        SyncedFolder::reopen_with(scope, client, &self.id, CACHE_BYTES).await
+        SyncedFolder::reopen_with(scope, host(), client, &self.id, CACHE_BYTES).await
     }
 
     fn opened(&mut self, folder: &SyncedFolder) {
@@ -67,7 +69,7 @@ impl Frontend for Terminal<'_> {
 
     fn engine(&mut self, client: Client) -> Engine {
         let output = self.desk.output;
-        let engine = Engine::new(client, self.desk.world.clone(), output.bar());
+        let engine = self.desk.engine(client);
         if self.is_new { engine } else { engine.telling(step_printer(output)) }
     }
 

@@ -10,15 +10,14 @@ use crate::cli::sync_args::SyncArguments;
 use crate::cli::sync_report::Reporter;
 use crate::cli::{input, session};
 use crate::failure::{Exit, Failure};
-pub(super) use crate::folder::check::root;
 use crate::folder::registry::{Record, Registry};
 use crate::folder::target::Target;
 use crate::folder::{SyncedFolder, check, claim};
 use crate::local::filter::Selection;
+use crate::native::host;
 use crate::reconcile::pair::FilterChange;
 use crate::reconcile::sync;
 use crate::state::{CACHE_BYTES, State};
-use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
 
 pub(crate) async fn sync(desk: &Desk, arguments: SyncArguments) -> Result<(), Failure> {
@@ -34,9 +33,9 @@ pub(crate) async fn sync(desk: &Desk, arguments: SyncArguments) -> Result<(), Fa
         return stay::stay(desk, &client, &arguments).await;
     }
     let folder = open(desk, &client, &arguments).await?;
-    let engine = Engine::new(client, desk.world.clone(), desk.output.bar());
+    let engine = desk.engine(client);
     let outcome = sync::once(&engine, &folder.pair, &folder.state).await;
-    engine.bar.finish_and_clear();
+    engine.progress.finish_and_clear();
     let outcome = outcome?;
     let failure = outcome.failure();
     let last_hint = failure.as_ref().and_then(|failure| failure.hint.as_deref());
@@ -53,11 +52,12 @@ pub(super) async fn open(
     arguments: &SyncArguments,
 ) -> Result<SyncedFolder, Failure> {
     let (world, output) = (&desk.world, desk.output);
-    let path = check::resolve(&arguments.folder).unwrap_or_default().1;
+    let path = check::resolve(host(), &arguments.folder).unwrap_or_default().1;
     let records = world.blocking(move || {
-        let is_meant = |it: &&Record| it.is_at(&path) || it.root() == Some(&path);
+        let is_meant = |it: &&Record| it.is_at(host(), &path) || it.root() == Some(&path);
         let is_meant = |it: &&Record| is_meant(it) || (it.was_at(&path) && !path.exists());
-        Registry::lock().map(|all| all.current().filter(is_meant).cloned().collect::<Vec<_>>())
+        Registry::lock(host())
+            .map(|all| all.current().filter(is_meant).cloned().collect::<Vec<_>>())
     });
     let records = records.await?;
     let target = Box::pin(target(desk, client, arguments, &records)).await?;
@@ -66,12 +66,13 @@ pub(super) async fn open(
         .map_err(|error| Failure::usage(format!("--exclude: {error}")))?;
     let id = if target.folder_id.is_empty() { &target.share_id } else { &target.folder_id };
     warn_about_contents(output, client, (id, &target.place)).await?;
-    let mut folder = match root(&arguments.folder) {
+    let mut folder = match check::root(host(), &arguments.folder) {
         Ok(root) => {
-            Box::pin(SyncedFolder::open_with(world, client, root, target, CACHE_BYTES)).await?
+            Box::pin(SyncedFolder::open_with(world, host(), client, root, target, CACHE_BYTES))
+                .await?
         }
         Err(failure) => {
-            let moved = known.and_then(|it| Some((it, claim::original(it, it.root()?)?)));
+            let moved = known.and_then(|it| Some((it, claim::original(host(), it, it.root()?)?)));
             let Some((record, path)) = moved else { return Err(failure) };
             if arguments.once {
                 let path = path.display();
@@ -79,7 +80,8 @@ pub(super) async fn open(
             }
             // A service keeps passing the path with which it was installed.
             let scope = Scope::new(world.clone());
-            Box::pin(SyncedFolder::reopen_with(&scope, client, &record.id, CACHE_BYTES)).await?
+            Box::pin(SyncedFolder::reopen_with(&scope, host(), client, &record.id, CACHE_BYTES))
+                .await?
         }
     };
     crate::control::AppFiles::locate()?.record_mode(folder.id(), !arguments.once);

@@ -1,0 +1,305 @@
+//! What goes wrong, for people: a sentence, its causes, what to do next, and an exit code.
+
+mod cause;
+
+use std::error::Error;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use api_client::{CallError, Refusal, TlsProblem};
+use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
+pub use node_cli::Exit;
+
+pub use self::cause::{Cause, Mismatch};
+
+/// The hint for an exceeded quota. Deleting a file does not free any space by itself.
+pub const QUOTA_HINT: &str = "the trash and old versions count too (see scaidrive quota); \
+    free space with scaidrive trash SHARE --purge PATH, or ask an administrator for a larger quota";
+
+/// The failures for which the desktop client offers a control.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FailureKind {
+    Other,
+    /// The server rejects the token, and it cannot be renewed.
+    SignInNeeded,
+    /// The organization's CA file would help.
+    UntrustedCertificate,
+    /// The server selects the identity provider by the user's e-mail address.
+    EmailNeeded,
+    /// The user must confirm the use of plain HTTP.
+    Unencrypted,
+    /// The local folder was moved or deleted, or its disk is not mounted.
+    FolderMissing,
+    DiskFull,
+    /// Another process is syncing the folder.
+    InUse,
+}
+
+/// A failure, ready to be shown.
+#[derive(Debug, Clone)]
+pub struct Failure {
+    pub cause: Arc<Cause>,
+    pub exit: Exit,
+    pub kind: FailureKind,
+    pub message: String,
+    /// The file or folder that it is about.
+    pub path: Option<Box<str>>,
+    /// The HTTP status, if the server responded.
+    pub status: Option<u16>,
+    pub causes: Vec<String>,
+    pub hint: Option<String>,
+    /// It will not pass by itself: a sign-in that has ended, a share that is gone.
+    pub needs_a_person: bool,
+}
+
+/// Removes the prefix of Windows' canonical paths from a message.
+pub fn with_plain_paths(text: String) -> String {
+    if cfg!(windows) { text.replace(r"\\?\UNC\", r"\\").replace(r"\\?\", "") } else { text }
+}
+
+impl Failure {
+    /// For a shell's own failures. The engine converts a [`Cause`].
+    pub fn new(exit: Exit, message: impl Into<String>) -> Self {
+        let (causes, hint, needs_a_person) = (Vec::new(), None, false);
+        let (kind, path, status) = (FailureKind::Other, None, None);
+        let message = with_plain_paths(message.into());
+        let cause = Arc::new(Cause::Shell);
+        Self { cause, exit, kind, message, path, status, causes, hint, needs_a_person }
+    }
+
+    #[must_use]
+    pub(crate) fn with_cause(self, cause: Cause) -> Self {
+        Self { cause: Arc::new(cause), ..self }
+    }
+
+    #[must_use]
+    pub fn of_kind(self, kind: FailureKind) -> Self {
+        Self { kind, ..self }
+    }
+
+    /// Returns the next step for users without a terminal: it names no command or flag.
+    pub fn plain_hint(&self) -> Option<&str> {
+        let terms = ["scaidrive ", "SCAIDRIVE_", "--", "command"];
+        match (self.kind, self.exit) {
+            (FailureKind::SignInNeeded, _) => Some("sign in again"),
+            (FailureKind::UntrustedCertificate, _) => {
+                Some("ask your administrator for the CA certificate file, and sign in with it")
+            }
+            (_, Exit::Quota) => Some("empty the trash, or ask an administrator for a larger quota"),
+            _ => self.hint.as_deref().filter(|hint| !terms.iter().any(|term| hint.contains(term))),
+        }
+    }
+
+    pub fn usage(message: impl Into<String>) -> Self {
+        Self::new(Exit::Usage, message)
+    }
+
+    pub fn not_found(message: impl Into<String>) -> Self {
+        Self::new(Exit::NotFound, message)
+    }
+
+    /// An error that the server reported inside a successful response, such as a batch or a job.
+    pub fn refused(code: ErrorCode, detail: String) -> Self {
+        let (detail, error) = (Detail::Sentence(detail), ErrorInfo::new(code, String::new()));
+        let body = Some(ErrorBody { detail, error });
+        let refusal = Refusal { status: code.status(), body, oauth: None, retry_after: None };
+        CallError::Refused(Box::new(refusal)).into()
+    }
+
+    #[must_use]
+    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+        self.hint = Some(hint.into());
+        self
+    }
+
+    #[must_use]
+    fn caused_by(mut self, error: &(dyn Error + 'static)) -> Self {
+        let mut next = Some(error);
+        while let Some(error) = next {
+            self.causes.push(error.to_string());
+            next = error.source();
+        }
+        self
+    }
+
+    /// What a file or folder of the person's would not do.
+    pub fn file(doing: &str, path: &Path, error: &io::Error) -> Self {
+        let cause = Cause::File { doing: doing.to_owned(), path: path.into(), kind: error.kind() };
+        let mut failure = Self::from(cause);
+        failure.path = Some(path.to_string_lossy().into());
+        if !is_disk_full(error) {
+            return failure.caused_by(error);
+        }
+        failure.causes.push("the disk is full".to_owned());
+        failure.hint("free some space on that disk").of_kind(FailureKind::DiskFull)
+    }
+
+    pub fn missing_folder(root: &Path) -> Self {
+        Cause::FolderMissing(root.to_owned()).into()
+    }
+
+    pub fn is_folder_missing(&self) -> bool {
+        self.kind == FailureKind::FolderMissing
+    }
+
+    pub fn is_disk_full(&self) -> bool {
+        self.kind == FailureKind::DiskFull
+    }
+
+    pub fn is_in_use(&self) -> bool {
+        self.kind == FailureKind::InUse
+    }
+
+    /// The same, of one thing among many: it names the thing.
+    pub fn about(mut self, path: &str) -> Self {
+        self.path = Some(path.into());
+        // A short name also occurs inside other words.
+        let is_named = self.message.match_indices(path).any(|(at, _)| {
+            let (before, after) = (&self.message[..at], &self.message[at + path.len()..]);
+            !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+        });
+        if !is_named {
+            self.message = format!("{path}: {}", self.message);
+        }
+        self
+    }
+
+    /// Whether a hint about roles or permissions would help. No role can change the permissions
+    /// that a connector imports, and those rejections have no error code of their own.
+    pub fn needs_permission_hint(&self) -> bool {
+        let phrases = ["A connector imports", "a connector would restore"];
+        let is_imported = phrases.iter().any(|phrase| self.message.contains(phrase));
+        self.exit == Exit::NotAllowed && self.hint.is_none() && !is_imported
+    }
+
+    /// The sentence with its causes, in one line.
+    pub fn line(&self) -> String {
+        std::iter::once(&self.message)
+            .chain(&self.causes)
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .join(": ")
+    }
+}
+
+impl From<CallError> for Failure {
+    fn from(error: CallError) -> Self {
+        if let Some(failure) = tls_failure(&error) {
+            return failure.with_cause(Cause::Call(error));
+        }
+        let exit = exit_of(&error);
+        let mut failure = Self::new(exit, error.to_string());
+        failure.status = error.status();
+        if error.status() == Some(401) && error.code().is_some() {
+            failure.kind = FailureKind::SignInNeeded;
+        }
+        // Without a code it is what a proxy says while the server is away.
+        failure.needs_a_person = error.code().is_some()
+            && matches!(exit, Exit::NotAllowed | Exit::NotFound | Exit::Usage);
+        if let Some(cause) = root_cause(&error) {
+            failure = failure.caused_by(cause);
+        }
+        Self { hint: hint_for(&error, exit), ..failure }.with_cause(Cause::Call(error))
+    }
+}
+
+pub fn is_disk_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+}
+
+pub fn exit_of(error: &CallError) -> Exit {
+    match error.status() {
+        Some(status) => exit_of_refusal(error.code(), status),
+        None if error.is_transient() => Exit::Unavailable,
+        None => Exit::Failed,
+    }
+}
+
+/// The same for one thing of many in a request, that people did not write down one by one.
+pub fn exit_of_item(code: ErrorCode) -> Exit {
+    match exit_of_refusal(Some(code), code.status()) {
+        Exit::Usage => Exit::Failed,
+        other => other,
+    }
+}
+
+fn exit_of_refusal(code: Option<ErrorCode>, status: u16) -> Exit {
+    match (code, status) {
+        (Some(ErrorCode::QuotaExceeded | ErrorCode::BudgetExceeded), _) => Exit::Quota,
+        (_, 423) => Exit::Unavailable,
+        _ => Exit::from_http_status(status),
+    }
+}
+
+fn tls_failure(error: &CallError) -> Option<Failure> {
+    let CallError::Unreachable { address, .. } = error else { return None };
+    let (message, hint) = match error.tls_problem()? {
+        TlsProblem::NotTls => {
+            let plain = address.replacen("https://", "http://", 1);
+            let hint = format!("if the server is meant to be unencrypted, use {plain}");
+            return Some(
+                Failure::new(Exit::Failed, format!("{address} does not use TLS")).hint(hint),
+            );
+        }
+        TlsProblem::Untrusted => (
+            "is self-signed or from an unknown CA",
+            "to trust it, give the certificate or its CA with --ca-cert FILE or SCAIDRIVE_CA_CERT",
+        ),
+        TlsProblem::WrongHost => (
+            "is for another host name",
+            "use a name from the certificate, or reissue it with this host in subjectAltName",
+        ),
+        TlsProblem::OutsideValidity => (
+            "has expired or is not valid yet",
+            "check this machine's clock, or ask the administrator to renew the certificate",
+        ),
+        _ => ("is invalid", "ask the administrator to check the server's certificate"),
+    };
+    let mut failure = Failure::new(Exit::Failed, format!("the certificate of {address} {message}"));
+    if error.tls_problem() == Some(TlsProblem::InvalidCertificate) {
+        failure.causes.extend(root_cause(error).map(ToString::to_string));
+    }
+    if error.tls_problem() == Some(TlsProblem::Untrusted) {
+        failure.kind = FailureKind::UntrustedCertificate;
+    }
+    Some(failure.hint(hint))
+}
+
+/// Returns the innermost cause. The layers in between only repeat that a request failed.
+fn root_cause(error: &CallError) -> Option<&(dyn Error + 'static)> {
+    std::iter::successors(error.source(), |&cause| cause.source()).last()
+}
+
+/// A TLS alert is not a valid HTTP response.
+fn is_plain_http_to_tls(error: &CallError) -> bool {
+    matches!(error, CallError::Unreachable { address, .. } if address.starts_with("http://"))
+        && root_cause(error).is_some_and(|cause| cause.to_string().contains("invalid HTTP version"))
+}
+
+fn hint_for(error: &CallError, exit: Exit) -> Option<String> {
+    let hint = match (error.code(), exit) {
+        _ if error.status() == Some(423) => "see the locks with scaidrive locks SHARE",
+        (Some(ErrorCode::AuthTokenInvalid), _) => {
+            "sign in again with scaidrive login URL, or replace the token in --token or \
+             SCAIDRIVE_TOKEN"
+        }
+        (Some(ErrorCode::ScopeMissing), _) => {
+            "use a token with that scope; only administrators get administrative scopes"
+        }
+        (Some(ErrorCode::Trashed), _) => "restore it first: scaidrive restore SHARE:/PATH",
+        (Some(ErrorCode::NameConflict), _) => "choose another name, or move the existing item",
+        (Some(ErrorCode::AlreadyRunning), _) => "wait for the job to end: scaidrive jobs",
+        _ if is_plain_http_to_tls(error) => {
+            "this port may use TLS; try https:// instead of http://"
+        }
+        _ if matches!(error, CallError::Unreachable { .. }) => {
+            "check the URL and that the server is running, then run the command again"
+        }
+        _ if error.is_unknown_route() => "check that the URL is that of a ScaiDrive server",
+        (_, Exit::Unavailable) => "run the command again shortly; finished transfers are kept",
+        (_, Exit::Quota) => QUOTA_HINT,
+        _ => return None,
+    };
+    Some(hint.to_owned())
+}

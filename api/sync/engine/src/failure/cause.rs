@@ -1,0 +1,227 @@
+//! Every reason for which the engine fails, with its message, exit code and hint.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_client::CallError;
+use bytesize::ByteSize;
+
+use crate::failure::{Exit, Failure, FailureKind};
+use crate::reconcile::outcome::{HeldDeletions, counted};
+use crate::state::StateError;
+use crate::transfer::engine::TransferError;
+
+#[derive(Debug, thiserror::Error)]
+pub enum Cause {
+    /// The command line or the desktop client raised it, with its own message.
+    #[error("the command failed")]
+    Shell,
+    #[error(transparent)]
+    Call(CallError),
+    #[error(transparent)]
+    Transfer(TransferError),
+    #[error(transparent)]
+    State(StateError),
+    #[error("{doing} {path}")]
+    File { doing: String, path: PathBuf, kind: io::ErrorKind },
+    #[error("cannot find the home folder")]
+    NoHome,
+
+    #[error("the folder {0} is missing")]
+    FolderMissing(PathBuf),
+    #[error("the folder {0} does not exist")]
+    NoSuchFolder(PathBuf),
+    #[error("{0} is not a folder")]
+    NotAFolder(PathBuf),
+    #[error("'{0}' is not a full path")]
+    RelativePath(PathBuf),
+    #[error("{0} is in the trash")]
+    FolderInTrash(PathBuf),
+    #[error("{0} holds ScaiDrive's own settings or state")]
+    OwnFolder(PathBuf),
+    #[error("{path} needs {}, but its disk has only {} free", ByteSize(*.needed), ByteSize(*.free))]
+    DiskTooSmall { path: PathBuf, needed: u64, free: u64 },
+    #[error("{0} is already synced")]
+    AlreadySynced(PathBuf),
+    #[error("{path} is inside the synced folder {synced}")]
+    InsideSynced { path: PathBuf, synced: PathBuf },
+    #[error("{path} contains the synced folder {synced}")]
+    ContainsSynced { path: PathBuf, synced: PathBuf },
+    #[error(
+        "{root} is being synced with {place}; together, the two syncs would copy a folder into \
+         itself without end"
+    )]
+    SyncLoop { root: PathBuf, place: String },
+    #[error("{0} {1}")]
+    WrongFolder(PathBuf, Mismatch),
+    #[error("another scaidrive process is syncing {0}")]
+    InUse(PathBuf),
+    #[error("the sync state of this folder no longer exists")]
+    StateGone,
+    #[error("{0} was deleted or moved on the server")]
+    RemoteGone(String),
+
+    #[error("--exclude: {0}")]
+    InvalidExclude(globset::Error),
+    #[error("the selection is not valid: {0}")]
+    InvalidSelection(globset::Error),
+    #[error("a selection has at most {0} entries")]
+    SelectionTooLarge(usize),
+    #[error("cannot select '{0}': there is no such folder, locally or on the server")]
+    UnknownSelection(String),
+
+    #[error("the folder is not being synced right now")]
+    NotRunning,
+    #[error("that item no longer needs a decision")]
+    AlreadyDecided,
+    #[error("the folder's disk seems to be missing, so nothing was deleted")]
+    DiskMissing,
+    #[error("the list of deleted files has changed; review it again")]
+    HeldChanged,
+    #[error("one of the two is not a file; keep both, then delete what you do not need")]
+    ConflictOfKinds,
+    #[error("that name is not allowed: {0}")]
+    InvalidName(node_base::NameError),
+    #[error("the name {0} is taken")]
+    NameTaken(String),
+    #[error("{0} is not in the local folder")]
+    ItemGone(String),
+
+    #[error("files and folders are being moved faster than they can be synced")]
+    MovingTooFast,
+    #[error(
+        "{path} was not deleted on the server: {unsent} may be its replacement, and could not be \
+         uploaded"
+    )]
+    ReplacementUnsent { path: String, unsent: String },
+    #[error("{path}: {detail}; it was not deleted, and is downloaded again")]
+    DeletionDenied { path: String, detail: String },
+    #[error("{}", .0.message())]
+    DeletionsHeld(HeldDeletions),
+    #[error("{} could not be synced", counted(*.changes, "change"))]
+    Unsynced { changes: usize, exit: Exit },
+    #[error("the sync was interrupted")]
+    Interrupted,
+    #[error("a transfer task ended unexpectedly; this is a bug")]
+    TransferPanicked,
+    #[error("the sync stopped because of a bug")]
+    Panicked,
+}
+
+/// Why a state cannot continue in a folder.
+#[derive(Debug, thiserror::Error)]
+pub enum Mismatch {
+    #[error("is in the trash")]
+    InTrash,
+    #[error("is not the synced folder, which is {0}")]
+    OriginalAt(PathBuf),
+    #[error("lacks most files of the synced folder")]
+    Unrelated,
+    #[error("is an older copy of the synced folder")]
+    Outdated,
+}
+
+impl Cause {
+    fn exit(&self) -> Exit {
+        match self {
+            Self::FolderMissing(_)
+            | Self::NoSuchFolder(_)
+            | Self::StateGone
+            | Self::RemoteGone(_)
+            | Self::UnknownSelection(_)
+            | Self::AlreadyDecided
+            | Self::ItemGone(_) => Exit::NotFound,
+            Self::NotAFolder(_)
+            | Self::RelativePath(_)
+            | Self::FolderInTrash(_)
+            | Self::OwnFolder(_)
+            | Self::DiskTooSmall { .. }
+            | Self::SyncLoop { .. }
+            | Self::InvalidExclude(_)
+            | Self::InvalidSelection(_)
+            | Self::SelectionTooLarge(_)
+            | Self::ConflictOfKinds
+            | Self::InvalidName(_) => Exit::Usage,
+            Self::AlreadySynced(_)
+            | Self::InsideSynced { .. }
+            | Self::ContainsSynced { .. }
+            | Self::WrongFolder(..)
+            | Self::DiskMissing
+            | Self::HeldChanged
+            | Self::NameTaken(_)
+            | Self::MovingTooFast => Exit::Conflict,
+            Self::InUse(_) | Self::NotRunning => Exit::Unavailable,
+            Self::DeletionDenied { .. } => Exit::NotAllowed,
+            Self::Unsynced { exit, .. } => *exit,
+            _ => Exit::Failed,
+        }
+    }
+
+    fn hint(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::NoHome => "set the HOME variable",
+            Self::FolderMissing(_) => {
+                "connect its disk; if you moved it, continue from its new location"
+            }
+            Self::NoSuchFolder(_) => "create it first, or mount its disk",
+            Self::FolderInTrash(_) | Self::OwnFolder(_) => "choose another folder",
+            Self::DiskTooSmall { .. } => {
+                "select fewer folders, free some space, or choose another disk"
+            }
+            Self::AlreadySynced(_) | Self::InsideSynced { .. } | Self::ContainsSynced { .. } => {
+                "choose a folder outside your synced folders"
+            }
+            Self::SyncLoop { .. } => {
+                "choose folders that are not nested, or --exclude the inner one"
+            }
+            Self::WrongFolder(_, Mismatch::InTrash) => "restore it from the trash first",
+            Self::WrongFolder(..) => {
+                "choose the folder that you moved, or set this one up as a new synced folder"
+            }
+            Self::InUse(_) => "wait for it to end, or stop it",
+            Self::StateGone => "set up the folder again",
+            Self::RemoteGone(_) => "restore it, or stop syncing this folder",
+            Self::UnknownSelection(_) => {
+                "give its path relative to the synced folder, for example docs/2026"
+            }
+            Self::MovingTooFast => "sync again",
+            Self::ReplacementUnsent { .. } => {
+                "to delete it anyway, run sync with --once --accept-deletions"
+            }
+            Self::DeletionDenied { .. } => {
+                "to remove it from this device only, leave it out with --exclude and then delete it"
+            }
+            Self::DeletionsHeld(_) => {
+                "stop any running sync of this folder, then run it with --once --accept-deletions \
+                 to delete on the server too, or with --once --merge to download the files again"
+            }
+            Self::Panicked => "pause the folder and resume it",
+            _ => return None,
+        })
+    }
+}
+
+impl From<Cause> for Failure {
+    fn from(cause: Cause) -> Self {
+        let kind = match cause {
+            Cause::Call(error) => return error.into(),
+            Cause::Transfer(error) => return error.into(),
+            Cause::State(error) => return error.into(),
+            Cause::FolderMissing(_) => FailureKind::FolderMissing,
+            Cause::DiskTooSmall { .. } => FailureKind::DiskFull,
+            Cause::InUse(_) => FailureKind::InUse,
+            _ => FailureKind::Other,
+        };
+        let needs_a_person = matches!(
+            cause,
+            Cause::StateGone
+                | Cause::RemoteGone(_)
+                | Cause::InvalidExclude(_)
+                | Cause::UnknownSelection(_)
+        );
+        let (hint, plain) =
+            (cause.hint().map(str::to_owned), Self::new(cause.exit(), cause.to_string()));
+        Self { kind, needs_a_person, hint, cause: Arc::new(cause), ..plain }
+    }
+}

@@ -1,0 +1,118 @@
+//! Turns outcomes and failures into a [`Report`].
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use crate::failure::{Exit, Failure, FailureKind};
+use crate::folder::actions::parse_copy;
+use crate::folder::report::{Conflict, Held, Report, SkipReason, Skipped, SyncState};
+use crate::folder::selection;
+use crate::reconcile::outcome::Outcome;
+use crate::reconcile::pair::Pair;
+use crate::state::State;
+
+pub(super) fn state(report: &mut Report, state: SyncState) {
+    (report.state, report.message, report.hint, report.progress) = (state, None, None, None);
+}
+
+pub(super) fn failure(report: &mut Report, failure: &Failure) {
+    state(report, folder_state(failure).unwrap_or(SyncState::NeedsAttention));
+    report.message = Some(without_commands(&failure.line()));
+    report.hint = failure.plain_hint().map(str::to_owned);
+}
+
+/// Returns the state for a failure that no single item causes.
+fn folder_state(failure: &Failure) -> Option<SyncState> {
+    Some(match failure.exit {
+        _ if failure.kind == FailureKind::SignInNeeded => SyncState::SignInNeeded,
+        _ if failure.is_folder_missing() => SyncState::Missing,
+        _ if failure.is_in_use() => SyncState::InUse,
+        _ if failure.is_disk_full() => SyncState::NeedsAttention,
+        Exit::Unavailable if failure.status != Some(423) => SyncState::Offline,
+        _ => return None,
+    })
+}
+
+pub(super) fn filters(report: &mut Report, state: &State) {
+    // The next round reports a state that cannot be read.
+    if let Ok(filters) = state.filters() {
+        report.excluded = selection::excluded_paths(&filters.exclude);
+        report.select = Some(filters.select.into_iter().map(|folder| folder.path).collect());
+    }
+}
+
+pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
+    let held = &outcome.held;
+    report.held = (!held.paths.is_empty()).then(|| Held {
+        id: held.digest(),
+        paths: held.paths.iter().take(Report::LISTED_MAX).cloned().collect(),
+        files: held.files,
+        disk_missing: held.is_paused,
+    });
+    let conflicts = outcome.copies.iter().filter_map(|copy| {
+        let (path, label) = parse_copy(copy)?;
+        let is_own = label.split(' ').next() == Some(&pair.device.name);
+        Some(Conflict { path, copy: copy.clone(), is_own })
+    });
+    report.conflicts = conflicts.take(Report::LISTED_MAX).collect();
+    report.skipped = skipped(pair, outcome);
+    if let Some(problem) = outcome.problems.iter().find(|it| item_path(pair, it).is_none()) {
+        failure(report, problem);
+    } else if held.is_paused {
+        state(report, SyncState::Missing);
+        report.message = Some("an empty folder has taken the place of the synced one".to_owned());
+        report.hint = Some("connect its disk, or restore the files from the server".to_owned());
+    } else {
+        state(report, if outcome.is_unfinished { SyncState::Syncing } else { SyncState::UpToDate });
+    }
+}
+
+/// Returns the item that a problem is about; `None` if it concerns the entire folder.
+fn item_path(pair: &Pair, problem: &Failure) -> Option<String> {
+    let path = problem.path.as_deref().filter(|_| folder_state(problem).is_none())?;
+    let Ok(relative) = Path::new(path).strip_prefix(&pair.root) else {
+        return Path::new(path).is_relative().then(|| path.to_owned());
+    };
+    let names: Vec<_> = relative.iter().map(|name| name.to_string_lossy()).collect();
+    (!names.is_empty()).then(|| names.join("/"))
+}
+
+/// Links come last, so that thousands of them do not hide an item that needs a decision.
+fn skipped(pair: &Pair, outcome: &Outcome) -> Vec<Skipped> {
+    let failed = outcome.problems.iter().filter_map(|problem| {
+        let path = item_path(pair, problem)?;
+        let reason = match problem.exit {
+            Exit::NotAllowed => SkipReason::NotAllowed,
+            Exit::Quota => SkipReason::Quota,
+            Exit::Conflict if problem.status == Some(409) => SkipReason::Name,
+            _ if outcome.refusals.contains_key(&path) => SkipReason::Refused,
+            Exit::Conflict | Exit::Unavailable => SkipReason::Busy,
+            Exit::Failed | Exit::Usage | Exit::NotFound | Exit::Incomplete => SkipReason::Failed,
+        };
+        Some((path, reason, problem.line()))
+    });
+    let left = |is_content, reason| {
+        let items = outcome.left_alone.iter().filter(move |it| it.is_content == is_content);
+        items.map(move |it| (it.path.clone(), reason, it.reason.clone()))
+    };
+    let all = failed.chain(left(true, SkipReason::Name));
+    let (all, mut seen) = (all.chain(left(false, SkipReason::Unsupported)), BTreeSet::new());
+    let listed = all.filter(|(path, ..)| seen.insert(path.clone())).take(Report::LISTED_MAX);
+    let describe = |(path, reason, text): (String, SkipReason, String)| Skipped {
+        message: without_commands(text.strip_prefix(&format!("{path}: ")).unwrap_or(&text)),
+        can_rename: reason == SkipReason::Name
+            && matches!(pair.host.look(&pair.root.join(&path)), Ok(Some(_))),
+        path,
+        reason,
+    };
+    listed.map(describe).collect()
+}
+
+/// Points to the web app where a message for the terminal names a command.
+pub(super) fn without_commands(text: &str) -> String {
+    let parts = text.split_once(" with `scaidrive ");
+    match parts.and_then(|(before, rest)| Some((before, rest.split_once('`')?.1))) {
+        Some((before, after)) => format!("{before} in the web app{after}"),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,103 @@
+//! Frees the space of unchecked folders. A local file is removed only if its bytes are those of the
+//! server's file at the same path.
+
+use std::path::PathBuf;
+
+use api_sync_core::{Remote, RemoteFile};
+
+use crate::failure::Failure;
+use crate::folder::actions;
+use crate::local::disk::Kind;
+use crate::local::scan;
+use crate::reconcile::pair::Pair;
+use crate::state::{Edit, State};
+use crate::transfer::engine::Engine;
+
+/// Clears each newly unchecked folder once. Call it after a round, which updates the server's tree.
+/// `other_roots` lists the other synced folders.
+pub async fn run(
+    engine: &Engine,
+    pair: &Pair,
+    state: &State,
+    other_roots: impl Fn() -> Result<Vec<PathBuf>, Failure>,
+) -> Result<(), Failure> {
+    let mut filters = state.filters()?;
+    while let Some(folder) = filters.unchecked.iter_mut().find(|folder| folder.needs_eviction) {
+        let (path, root) = (folder.path.clone(), pair.folder_id.as_deref().unwrap_or_default());
+        // Without a base entry, a missing file is never taken for a deletion.
+        state.write(&[Edit::Forget { path: path.clone() }])?;
+        let remote = state.view()?.nodes.find(root, &path)?;
+        if let (Ok(Some((top, Kind::Folder { .. }))), Some(Remote::Folder(id))) =
+            (actions::find(pair, &path), remote)
+        {
+            // Their syncs would delete the files on their shares.
+            let overlaps = |other: &PathBuf| other.starts_with(&top) || top.starts_with(other);
+            if other_roots()?.iter().any(overlaps) {
+                engine.warn(format!(
+                    "{path} is no longer synced. Its files stay on this computer, because another \
+                     synced folder includes them"
+                ));
+            } else if !clear(engine, pair, state, top, id).await? {
+                engine.warn(format!(
+                    "{path} is no longer synced. Some files in it stay on this computer, because \
+                     they differ from the server's or could not be removed"
+                ));
+            }
+        }
+        folder.needs_eviction = false;
+        state.write(&[Edit::Filters(filters.clone())])?;
+    }
+    Ok(())
+}
+
+/// Returns whether the folder is gone.
+async fn clear(
+    engine: &Engine,
+    pair: &Pair,
+    state: &State,
+    top: PathBuf,
+    id: String,
+) -> Result<bool, Failure> {
+    let (mut open, mut visited) = (vec![(top, id)], Vec::new());
+    while let Some((folder, id)) = open.pop() {
+        for entry in engine.host.list(&folder).unwrap_or_default() {
+            if engine.world.is_stopping() {
+                return Err(actions::not_running());
+            }
+            let (Some(name), Ok(kind)) = (entry.name, entry.kind) else { continue };
+            let remote = state.view()?.nodes.find(&id, &scan::spelt(&name, pair.policy))?;
+            match (kind, remote) {
+                (Kind::Folder { .. }, Some(Remote::Folder(id))) => {
+                    open.push((folder.join(name), id))
+                }
+                (Kind::File { .. }, Some(Remote::File(file))) => {
+                    remove_if_equal(engine, folder.join(name), &file).await?;
+                }
+                _ if scan::is_part(&name) => drop(engine.host.clear_part(&folder.join(name))),
+                _ => {}
+            }
+        }
+        visited.push(folder);
+    }
+    let mut is_gone = false;
+    for folder in visited.iter().rev() {
+        is_gone = engine.host.remove_empty(folder).unwrap_or(false);
+    }
+    Ok(is_gone)
+}
+
+async fn remove_if_equal(engine: &Engine, path: PathBuf, file: &RemoteFile) -> Result<(), Failure> {
+    let Some(seen) = engine.host.seen(&path).filter(|it| it.stamp.size == file.size) else {
+        return Ok(());
+    };
+    let pieces = match engine.pieces(&file.id, None, file.size, file.checksum).await {
+        Ok(pieces) => pieces,
+        Err(error) if error.is_transient() => return Err(error.into()),
+        Err(_) => return Ok(()),
+    };
+    if engine.has_all(path.clone(), pieces).await && engine.host.seen(&path) == Some(seen) {
+        // The caller reports a folder that is not empty afterwards.
+        drop(engine.host.remove_private(&path));
+    }
+    Ok(())
+}

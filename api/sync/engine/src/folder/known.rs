@@ -1,0 +1,98 @@
+//! Lists, relocates and forgets this user's synced folders. All functions block.
+
+use std::path::{Path, PathBuf};
+
+use node_world::World;
+
+use crate::failure::Failure;
+use crate::folder::registry::{Record, Registry, in_use};
+use crate::folder::{check, claim};
+use crate::host::Host;
+use crate::state::status;
+
+/// A folder that has a sync state on this machine.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownFolder {
+    /// It stays the same when the folder moves.
+    pub id: String,
+    pub path: PathBuf,
+    pub former_paths: Vec<PathBuf>,
+    /// Empty until this release has synced the folder.
+    pub servers: Vec<String>,
+    /// Its last command used another token than the saved one, perhaps another user's.
+    pub has_own_token: bool,
+    pub share_id: String,
+    /// `None` for an entire share, or if an earlier release's state does not show it.
+    pub folder_id: Option<String>,
+    /// The remote folder's last known name: `Team:/plans`.
+    pub place: String,
+    pub last_sync_ms: Option<i64>,
+    pub select: Vec<String>,
+    pub exclude: Vec<String>,
+    pub is_running: bool,
+    /// The folder is no longer at `path`.
+    pub is_missing: bool,
+}
+
+impl KnownFolder {
+    pub(super) fn of(host: &Host, record: &Record, status_file: &Path) -> Self {
+        let status = status::read(host, status_file).unwrap_or_default();
+        let mut former_paths: Vec<PathBuf> = record.paths.iter().map(PathBuf::from).collect();
+        Self {
+            id: record.id.clone(),
+            path: former_paths.pop().unwrap_or_default(),
+            former_paths,
+            servers: record.servers.clone(),
+            has_own_token: record.has_own_token,
+            share_id: record.share_id.clone().unwrap_or_default(),
+            folder_id: record.folder_id.clone().filter(|id| !id.is_empty()),
+            place: record.place.clone(),
+            last_sync_ms: status.last_sync_ms,
+            select: status.select,
+            exclude: status.exclude,
+            is_running: status.running,
+            is_missing: !record.is_in_place(host),
+        }
+    }
+}
+
+/// Lists the folders by path. Those that only the first release has synced are left out, because it
+/// stored no paths; they continue from their state when they are opened.
+///
+/// # Errors
+/// The state folder cannot be read.
+pub fn known_folders(host: &Host) -> Result<Vec<KnownFolder>, Failure> {
+    let registry = Registry::lock(host)?;
+    let records = registry.current().filter(|record| record.root().is_some());
+    let mut all: Vec<_> = records
+        .map(|record| KnownFolder::of(host, record, &registry.file(&record.id, "json")))
+        .collect();
+    all.sort_by(|a, b| a.path.cmp(&b.path));
+    Ok(all)
+}
+
+/// Records that a closed folder is now at `to`.
+///
+/// # Errors
+/// `to` is another folder, a copy, in the trash, or overlaps a synced folder.
+pub fn relocate(world: &World, host: &Host, id: &str, to: &Path) -> Result<KnownFolder, Failure> {
+    let (to, mut registry) = (check::root(host, to)?, Registry::lock(host)?);
+    let record = registry.get(id)?;
+    check::new_nesting(&registry, &record, &to)?;
+    let moved = claim::relocate(&mut registry, &record, &to, world.wall())?;
+    Ok(KnownFolder::of(host, &moved, &registry.file(id, "json")))
+}
+
+/// Deletes a closed folder's state, if it has one. Its files and its local trash stay.
+///
+/// # Errors
+/// A process is syncing it, or the state cannot be deleted.
+pub fn forget(host: &Host, id: &str) -> Result<(), Failure> {
+    let mut registry = Registry::lock(host)?;
+    let Ok(record) = registry.get(id) else { return Ok(()) };
+    if registry.is_running(id) {
+        return Err(in_use(&record));
+    }
+    registry.remove(|it| it.spare_of.as_deref() == Some(id) || record.supersedes(host, it))?;
+    registry.remove(|it| it.id == id)
+}

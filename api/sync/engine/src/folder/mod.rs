@@ -1,0 +1,30 @@
+//! Synced folders: finding and opening them, and syncing one continuously.
+
+pub mod actions;
+mod adopt;
+pub mod check;
+pub mod claim;
+pub mod describe;
+pub mod evict;
+mod handle;
+mod known;
+mod locate;
+pub mod open;
+mod publisher;
+mod rate;
+pub mod registry;
+mod report;
+pub mod rounds;
+pub mod selection;
+pub mod signals;
+pub mod target;
+
+pub use self::actions::{Action, Keep};
+pub use self::check::{FolderCheck, check_new_folder};
+pub use self::handle::Folder;
+pub use self::known::{KnownFolder, forget, known_folders, relocate};
+pub use self::open::{RemoteFolder, SyncedFolder};
+pub use self::publisher::Config;
+pub use self::report::{Conflict, Event, Held, Progress, Report, SkipReason, Skipped, SyncState};
+pub use self::selection::excluded_paths;
+pub use crate::reconcile::pair::FilterChange;

@@ -1,0 +1,217 @@
+//! Opens a local folder with its state, for syncing with a remote folder.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use api_client::Client;
+use node_base::Timestamp;
+use node_world::World;
+
+use crate::failure::Failure;
+use crate::folder::known::KnownFolder;
+use crate::folder::registry::{Record, Registry, identity, push_latest};
+use crate::folder::target::{self, Target};
+use crate::folder::{check, claim};
+use crate::host::Host;
+use crate::reconcile::outcome::Outcome;
+use crate::reconcile::pair::{Memory, Pair, SLICE_ENTRIES};
+use crate::reconcile::sync;
+use crate::remote::device::Device;
+use crate::state::status::{FolderStatus, LISTED_MAX, Refused, StatusFile};
+use crate::state::{SMALL_CACHE_BYTES, State};
+use crate::transfer::engine::Engine;
+use crate::transfer::scope::Scope;
+
+/// A share, or a folder in it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RemoteFolder {
+    pub servers: Vec<String>,
+    pub share_id: String,
+    pub folder_id: Option<String>,
+}
+
+/// A folder that this process syncs. No other process can open it meanwhile.
+pub struct SyncedFolder {
+    pub pair: Pair,
+    pub state: Arc<State>,
+    /// What the user should know about the opening.
+    pub notices: Vec<String>,
+    id: String,
+    record: Mutex<Record>,
+    record_file: PathBuf,
+    status_file: StatusFile,
+}
+
+impl SyncedFolder {
+    /// Opens an existing local folder. It continues from its state, also if it was moved.
+    ///
+    /// # Errors
+    /// One of the folders or the state cannot be used.
+    pub async fn open(
+        world: &World,
+        host: &Host,
+        client: &Client,
+        folder: &Path,
+        remote: &RemoteFolder,
+    ) -> Result<Self, Failure> {
+        let folder_id = remote.folder_id.as_deref().unwrap_or_default();
+        let target = Target::fetch(client, &remote.share_id, folder_id).await?;
+        let target = Target { servers: remote.servers.clone(), ..target };
+        Self::open_with(world, host, client, check::root(host, folder)?, target, SMALL_CACHE_BYTES)
+            .await
+    }
+
+    pub async fn open_with(
+        world: &World,
+        host: &Host,
+        client: &Client,
+        root: PathBuf,
+        target: Target,
+        cache_bytes: usize,
+    ) -> Result<Self, Failure> {
+        Box::pin(target::find_shares(world, host, client, &root, &target)).await?;
+        let (now, host) = (world.wall(), host.clone());
+        let open = move || {
+            let mut registry = Registry::lock(&host)?;
+            let remote = (target.share_id.as_str(), target.folder_id.as_str());
+            let mut record = claim::by_path(&mut registry, &root, remote, now)?;
+            push_latest(&mut record.paths, root.into());
+            Self::new(&mut registry, record, target, cache_bytes)
+        };
+        world.blocking(open).await
+    }
+
+    /// Opens a known folder, and searches for it if it was moved.
+    pub async fn reopen_with(
+        world: &Scope,
+        host: &Host,
+        client: &Client,
+        id: &str,
+        cache_bytes: usize,
+    ) -> Result<Self, Failure> {
+        let (id, now, owned) = (id.to_owned(), world.wall(), host.clone());
+        let record =
+            world.blocking(move || claim::by_id(&mut Registry::lock(&owned)?, &id, now)).await?;
+        let target = Box::pin(Target::of(client, &record)).await?;
+        let host = host.clone();
+        let open = move || {
+            let mut registry = Registry::lock(&host)?;
+            // It may have been moved or forgotten during the request.
+            let record = claim::by_id(&mut registry, &record.id, now)?;
+            Self::new(&mut registry, record, target, cache_bytes)
+        };
+        world.blocking(open).await
+    }
+
+    fn new(
+        registry: &mut Registry,
+        mut record: Record,
+        target: Target,
+        cache_bytes: usize,
+    ) -> Result<Self, Failure> {
+        let host = &registry.host.clone();
+        let (id, root) = (record.id.clone(), record.root().unwrap_or(Path::new("")).to_owned());
+        let identity = Some(identity(host, &root).ok_or_else(|| Failure::missing_folder(&root))?);
+        if record.identity.is_none() || record.is_at(host, &root) {
+            record.identity.clone_from(&identity);
+        }
+        target.describe(&mut record);
+        let mut notices = check::nesting(registry, &record, &target.filters)?;
+        let state = Arc::new(registry.open_state(&record, cache_bytes)?);
+        registry.save(&record)?;
+        let status_file = StatusFile::open(host, &registry.file(&id, "redb"), &names(&record))?;
+        let moved = |from: &PathBuf| {
+            format!("{} was moved to {}; sync continues there.", from.display(), root.display())
+        };
+        notices.extend(status_file.moved_from.iter().map(moved));
+        let pair = Pair {
+            host: host.clone(),
+            root,
+            device: Device {
+                name: host.device().to_owned(),
+                platform: host.platform(),
+                share_id: target.share_id,
+            },
+            folder_id: Some(target.folder_id).filter(|id| !id.is_empty()),
+            policy: target.policy,
+            filters: target.filters,
+            own_folders: host.own_folders()?,
+            trash: registry.trash(&id),
+            accept_deletions: false,
+            merge: false,
+            slice_entries: SLICE_ENTRIES,
+            memory: Memory { identity, ..Memory::default() },
+        };
+        let (record, record_file) = (Mutex::new(record), registry.file(&id, "folder"));
+        Ok(Self { pair, state, notices, id, record, record_file, status_file })
+    }
+
+    /// Runs a single round, and records its outcome.
+    ///
+    /// # Errors
+    /// The round could not run to its end. The problems of single items are in the outcome.
+    pub async fn sync_once(&self, world: &World, client: &Client) -> Result<Outcome, Failure> {
+        let engine = Engine::new(client.clone(), world.clone(), self.pair.host.clone());
+        let outcome = sync::once(&engine, &self.pair, &self.state).await;
+        engine.world.close().await;
+        outcome.and_then(|outcome| self.record(&outcome, world.wall()).map(|()| outcome))
+    }
+
+    /// The id of [`KnownFolder`].
+    pub fn id(&self) -> &str {
+        &self.id
+    }
+
+    pub fn known(&self) -> KnownFolder {
+        KnownFolder::of(
+            &self.pair.host,
+            &self.lock_record(),
+            &self.record_file.with_extension("json"),
+        )
+    }
+
+    /// Returns whether the folder has left its path, or its state could not be written.
+    pub fn needs_reopen(&self) -> bool {
+        self.state.has_failed()
+            || identity(&self.pair.host, &self.pair.root) != self.pair.memory.identity
+    }
+
+    fn lock_record(&self) -> MutexGuard<'_, Record> {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Writes the outcome of a round for `scaidrive status`.
+    pub fn record(&self, outcome: &Outcome, now: Timestamp) -> Result<(), Failure> {
+        let (mut record, identity) = (self.lock_record(), &self.pair.memory.identity);
+        // The state now describes the folder that replaced the recorded one.
+        if record.identity != *identity && self.state.folder()? == *identity {
+            record.identity.clone_from(identity);
+            record.write(&self.pair.host, &self.record_file)?;
+        }
+        let listed = |paths: &[String]| paths.iter().take(LISTED_MAX).cloned().collect();
+        let refused = outcome.refusals.iter().take(LISTED_MAX);
+        let refused =
+            refused.map(|(path, why)| Refused { path: path.clone(), reason: why.clone() });
+        let filters = self.state.filters()?;
+        self.status_file.write(&FolderStatus {
+            last_sync_ms: Some(now.millis()),
+            pending: outcome.problems.len(),
+            held_deletions: listed(&outcome.held.paths),
+            refused: refused.collect(),
+            conflicts: listed(&outcome.copies),
+            select: filters.select.into_iter().map(|folder| folder.path).collect(),
+            exclude: filters.exclude,
+            ..names(&record)
+        })
+    }
+}
+
+/// The parts of the status that a round does not change.
+fn names(record: &Record) -> FolderStatus {
+    FolderStatus {
+        folder: record.root().map(Path::to_owned).unwrap_or_default(),
+        share_id: record.share_id.clone().unwrap_or_default(),
+        place: record.place.clone(),
+        ..FolderStatus::default()
+    }
+}

@@ -1,0 +1,198 @@
+//! The frontend of the library: it publishes reports and events.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use api_client::Client;
+use api_sync_core::Step;
+use node_world::World;
+use tokio::sync::watch;
+
+use crate::failure::{Exit, Failure};
+use crate::folder::actions::Action;
+use crate::folder::open::SyncedFolder;
+use crate::folder::rate::RateMeter;
+use crate::folder::report::{Event, Progress, Report, SyncState};
+use crate::folder::rounds::Frontend;
+use crate::folder::{describe, selection};
+use crate::host::Host;
+use crate::reconcile::outcome::Outcome;
+use crate::reconcile::pair::FilterChange;
+use crate::state::{Edit, SMALL_CACHE_BYTES};
+use crate::transfer::engine::Engine;
+use crate::transfer::scope::Scope;
+
+/// What [`Folder::start`](super::Folder::start) needs.
+pub struct Config {
+    /// The id of a known folder.
+    pub id: String,
+    /// Replaces [`Report::select`]. Both lists are stored by the time that it has a value.
+    pub select: Option<Vec<String>>,
+    /// Replaces [`Report::excluded`].
+    pub excluded: Option<Vec<String>>,
+    /// Paths that were excluded and included again while the folder was closed. What the user
+    /// deleted in them meanwhile is downloaded.
+    pub rechecked: Vec<String>,
+    /// Filters as on the command line. They leave excluded files on the disk.
+    pub filters: FilterChange,
+    /// Returns a client with the current sign-in.
+    pub connect: Arc<dyn Fn() -> Result<Client, Failure> + Send + Sync>,
+    /// Must not block.
+    pub on_event: Arc<dyn Fn(Event) + Send + Sync>,
+}
+
+pub(super) struct Publisher {
+    world: World,
+    host: Host,
+    config: Config,
+    reports: watch::Sender<Report>,
+    meter: RateMeter,
+}
+
+impl Publisher {
+    pub(super) fn new(
+        world: World,
+        host: Host,
+        config: Config,
+        reports: watch::Sender<Report>,
+    ) -> Self {
+        Self { world, host, config, reports, meter: RateMeter::default() }
+    }
+
+    /// Receivers are notified only of a real change, and never wait for `change`.
+    fn update(&self, change: impl FnOnce(&mut Report)) {
+        let mut report = self.reports.borrow().clone();
+        change(&mut report);
+        if report != *self.reports.borrow() {
+            self.reports.send_replace(report);
+        }
+    }
+
+    fn warn(&self, text: &str) {
+        (self.config.on_event)(Event::Warning(describe::without_commands(text)));
+    }
+}
+
+impl Frontend for Publisher {
+    fn connect(&self) -> Result<Client, Failure> {
+        (self.config.connect)()
+    }
+
+    async fn reopen(&self, scope: &Scope, client: &Client) -> Result<SyncedFolder, Failure> {
+        let Config { id, select, excluded, rechecked, .. } = &self.config;
+        let folder =
+            SyncedFolder::reopen_with(scope, &self.host, client, id, SMALL_CACHE_BYTES).await?;
+        selection::store(&folder.state, select.as_deref(), excluded.as_deref())?;
+        let forget = rechecked.iter().map(|path| Edit::Forget { path: path.clone() });
+        folder.state.write(&forget.collect::<Vec<_>>())?;
+        Ok(folder)
+    }
+
+    fn opened(&mut self, folder: &SyncedFolder) {
+        (self.config.select, self.config.excluded) = (None, None);
+        self.config.rechecked.clear();
+        self.update(|report| {
+            (report.known, report.held) = (Some(folder.known()), None);
+            describe::state(report, SyncState::Syncing);
+            describe::filters(report, &folder.state);
+        });
+    }
+
+    fn engine(&mut self, client: Client) -> Engine {
+        self.meter = RateMeter::default();
+        let on_event = Arc::clone(&self.config.on_event);
+        let listener = move |step: &Step| event(step).into_iter().for_each(&*on_event);
+        Engine::new(client, self.world.clone(), self.host.clone()).telling(Arc::new(listener))
+    }
+
+    fn failed(&mut self, failure: Failure) -> Result<(), Failure> {
+        self.disconnected(failure);
+        Ok(())
+    }
+
+    fn finished(
+        &mut self,
+        folder: &SyncedFolder,
+        _engine: &Engine,
+        outcome: &Outcome,
+    ) -> Result<(), Failure> {
+        outcome.warnings.iter().for_each(|text| self.warn(text));
+        // A refused move or deletion is undone, so the next round no longer lists it.
+        let lasting: BTreeSet<&str> = outcome.refused.keys().map(Step::path).collect();
+        let is_undone = |path: &str| outcome.refusals.contains_key(path) && !lasting.contains(path);
+        let mut denied = outcome.problems.iter().filter(|problem| problem.exit == Exit::NotAllowed);
+        if let Some(first) = denied.find(|it| it.path.as_deref().is_some_and(is_undone)) {
+            self.warn(&first.line());
+        }
+        if outcome.merged {
+            self.warn("The server was restored from a backup. Your files were merged with it.");
+        }
+        self.update(|report| {
+            describe::outcome(report, &folder.pair, outcome);
+            describe::filters(report, &folder.state);
+            report.last_sync_ms = Some(self.world.wall().millis());
+            report.rescans += u64::from(folder.pair.memory.unsure_since.is_some());
+        });
+        Ok(())
+    }
+
+    fn progressed(&mut self, engine: &Engine) {
+        // An interrupted round has no outcome to carry them.
+        engine.take_warnings().iter().for_each(|text| self.warn(text));
+        let (files_done, files_total) = engine.file_progress();
+        let bytes_total = engine.progress.length();
+        let bytes_done = engine.progress.position().min(bytes_total);
+        if files_done == files_total && !engine.has_done_anything() {
+            return;
+        }
+        let bytes_per_second = self.meter.measure(self.world.now(), bytes_done);
+        let progress = Progress {
+            files_done,
+            files_total,
+            bytes_done,
+            bytes_total,
+            bytes_per_second,
+            seconds_left: bytes_per_second.map(|rate| (bytes_total - bytes_done).div_ceil(rate)),
+        };
+        self.update(|report| {
+            // A retry that fails again must not look like a new problem.
+            if report.state != SyncState::NeedsAttention || engine.has_done_anything() {
+                describe::state(report, SyncState::Syncing);
+            }
+            report.progress = (files_total > 0).then_some(progress);
+        });
+    }
+
+    fn disconnected(&mut self, failure: Failure) {
+        self.update(|report| describe::failure(report, &failure));
+    }
+
+    fn acted(&mut self, folder: &SyncedFolder, action: &Action) {
+        self.update(|report| {
+            match action {
+                Action::ApplyDeletions { .. } | Action::RestoreDeletions { .. } => {
+                    report.held = None;
+                }
+                Action::Resolve { copy, .. } => report.conflicts.retain(|it| it.copy != *copy),
+                Action::Rename { path, .. } | Action::Ignore { path } => {
+                    report.skipped.retain(|it| it.path != *path);
+                }
+            }
+            describe::state(report, SyncState::Syncing);
+            describe::filters(report, &folder.state);
+        });
+    }
+}
+
+fn event(step: &Step) -> Option<Event> {
+    Some(match step {
+        Step::Upload { path, .. } => Event::Uploaded(path.clone()),
+        Step::Download { path, .. } => Event::Downloaded(path.clone()),
+        Step::MoveLocal { to, .. } | Step::MoveRemote { to, .. } => Event::Moved(to.clone()),
+        Step::DeleteLocalFile { path, .. } | Step::DeleteLocalFolder { path } => {
+            Event::DeletedLocally(path.clone())
+        }
+        Step::DeleteRemote { path, .. } => Event::DeletedOnServer(path.clone()),
+        _ => return None,
+    })
+}

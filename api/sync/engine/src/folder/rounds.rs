@@ -1,0 +1,340 @@
+//! Continuous sync: a round whenever something changes on either side.
+//!
+//! `scaidrive sync` and the desktop client run this loop, each with its own [`Frontend`].
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use api_client::Client;
+use node_base::{Duration, Timestamp, backoff};
+use node_world::{Instant, World};
+
+use crate::failure::{Exit, Failure};
+use crate::folder::actions::{self, Action};
+use crate::folder::evict;
+use crate::folder::known::known_folders;
+use crate::folder::open::SyncedFolder;
+use crate::folder::signals::{Inbox, Signal};
+use crate::local::watcher::Watcher;
+use crate::reconcile::outcome::{HeldDeletions, Outcome};
+use crate::reconcile::pair::FilterChange;
+use crate::reconcile::{sync, wait};
+use crate::transfer::engine::Engine;
+use crate::transfer::scope::Scope;
+
+/// Everything is scanned again after this time, because some changes raise no event.
+const SCAN_EVERY: Duration = Duration::from_secs(600);
+/// The scans of the folders of one process start this far apart, so their memory does not add up.
+const SCAN_STAGGER: Duration = Duration::from_secs(30);
+const SCAN_SLOTS: u32 = 10;
+/// The interval where folders cannot be watched.
+const SCAN_OFTEN: Duration = Duration::from_secs(60);
+/// The pause before a retry, if nothing changes meanwhile. It doubles each time.
+pub const RETRY_FIRST: Duration = Duration::from_secs(5);
+pub const RETRY_LAST: Duration = Duration::from_secs(60);
+/// A refused change is retried after this time, or when the file changes: some users have
+/// thousands of files where they may only read.
+const REFUSED_FOR: Duration = Duration::from_secs(3_600);
+/// Deletions on the server wait at most this long for local deletions to end.
+const DEFERRED_FOR: Duration = Duration::from_secs(300);
+/// The rest after a round, as a multiple of its scan's duration. Where others change something all
+/// the time, a large folder must not keep a processor busy.
+const REST: u32 = 4;
+/// How often the folder's place is checked. Renaming a folder above it raises no event.
+const CHECK_EVERY: Duration = Duration::from_secs(2);
+
+/// Connects the loop and shows what it does. An error from `failed` or `finished` ends the loop.
+pub trait Frontend {
+    /// Called at the start, after a sleep, and after the server rejected the sign-in.
+    fn connect(&self) -> Result<Client, Failure>;
+    fn reopen(
+        &self,
+        scope: &Scope,
+        client: &Client,
+    ) -> impl Future<Output = Result<SyncedFolder, Failure>>;
+    fn opened(&mut self, folder: &SyncedFolder);
+    /// Returns the engine for the next round.
+    fn engine(&mut self, client: Client) -> Engine;
+    fn failed(&mut self, failure: Failure) -> Result<(), Failure>;
+    fn finished(
+        &mut self,
+        folder: &SyncedFolder,
+        engine: &Engine,
+        outcome: &Outcome,
+    ) -> Result<(), Failure>;
+
+    /// Called regularly during a round, and at its end.
+    fn progressed(&mut self, _engine: &Engine) {}
+    /// The server cannot be reached between two rounds.
+    fn disconnected(&mut self, _failure: Failure) {}
+    fn acted(&mut self, _folder: &SyncedFolder, _action: &Action) {}
+}
+
+/// Syncs until the inbox or the frontend ends it. All tasks have ended when it returns.
+pub async fn run(
+    world: &World,
+    frontend: &mut impl Frontend,
+    inbox: Inbox,
+    folder: Option<SyncedFolder>,
+    filters: FilterChange,
+) -> Result<(), Failure> {
+    let mut session = folder.map(|folder| Session::new(world, folder, frontend));
+    let mut rounds = Rounds {
+        world,
+        frontend,
+        inbox,
+        client: None,
+        filters,
+        pause: RETRY_FIRST,
+        is_relocating: false,
+    };
+    loop {
+        let signal = match Box::pin(rounds.step(&mut session)).await {
+            Ok(signal) => signal,
+            Err(StepError::Retry(failure)) => rounds.back_off(failure, &mut session).await?,
+            Err(StepError::Fatal(failure)) => return Err(failure),
+        };
+        match signal {
+            None => continue,
+            Some(Signal::Stop) => return Ok(()),
+            Some(Signal::Wake) => {
+                rounds.client.take().iter().for_each(Client::drop_connections);
+                session.iter_mut().for_each(|it| it.folder.pair.memory.refused.clear());
+            }
+            Some(Signal::Act(action, reply)) => drop(reply.send(rounds.act(&action, &mut session))),
+        }
+        rounds.pause = RETRY_FIRST;
+    }
+}
+
+enum StepError {
+    Retry(Failure),
+    Fatal(Failure),
+}
+
+impl<E: Into<Failure>> From<E> for StepError {
+    fn from(error: E) -> Self {
+        Self::Retry(error.into())
+    }
+}
+
+struct Rounds<'a, F> {
+    world: &'a World,
+    frontend: &'a mut F,
+    inbox: Inbox,
+    client: Option<Client>,
+    filters: FilterChange,
+    /// How long to wait after the next failure.
+    pause: Duration,
+    /// The last failure was retried at once, so the next one is not.
+    is_relocating: bool,
+}
+
+impl<F: Frontend> Rounds<'_, F> {
+    /// Opens what is closed, runs a round, and waits until there is something to do again.
+    async fn step(&mut self, slot: &mut Option<Session>) -> Result<Option<Signal>, StepError> {
+        let world = self.world;
+        let client = self.client.take().map_or_else(|| self.frontend.connect(), Ok)?;
+        self.client = Some(client.clone());
+        slot.take_if(|session| session.folder.needs_reopen());
+        let session = match slot {
+            Some(session) => session,
+            None => {
+                let scope = Scope::new(world.clone());
+                let opened = self.inbox.wait(world, self.frontend.reopen(&scope, &client)).await;
+                scope.close().await;
+                let mut folder = match opened {
+                    Ok(opened) => opened?,
+                    Err(signal) => return Ok(Some(signal)),
+                };
+                folder.pair.filters = self.filters.clone();
+                slot.insert(Session::new(world, folder, self.frontend))
+            }
+        };
+        if let Err(signal) = self.inbox.wait(world, session.prepare(world)).await {
+            return Ok(Some(signal));
+        }
+        let engine = self.frontend.engine(client);
+        let (outcome, signal) = match self.round(&engine, &session.folder).await {
+            (Some(Ok(outcome)), signal) => (outcome, signal),
+            (Some(Err(failure)), None) => return Err(failure.into()),
+            (_, signal) => return Ok(signal),
+        };
+        if let Err(failure) = session.folder.record(&outcome, world.wall()) {
+            tracing::debug!(reason = failure.line(), "cannot write the folder's status");
+        }
+        self.frontend.finished(&session.folder, &engine, &outcome).map_err(StepError::Fatal)?;
+        let (rest, longest) = (outcome.look_took * REST, self.longest_wait(session, &outcome));
+        session.remember(outcome);
+        self.is_relocating = false;
+        if signal.is_some() {
+            return Ok(signal);
+        }
+        let (folder, frontend) = (&session.folder, &mut *self.frontend);
+        if folder.state.has_failed() {
+            return Ok(self.inbox.wait(world, world.sleep(longest)).await.err());
+        }
+        let cursor = folder.state.cursor()?;
+        let idle = async {
+            world.sleep(rest).await;
+            let on_outage = |error| frontend.disconnected(Failure::from(error));
+            tokio::select! {
+                biased;
+                () = wait::for_change(&engine, &folder.pair, cursor, longest, on_outage) => {}
+                () = displaced(world, folder) => {}
+            }
+        };
+        Ok(self.inbox.wait(world, idle).await.err())
+    }
+
+    /// Returns the round's result, if it has one, and the signal that interrupted it.
+    async fn round(
+        &mut self,
+        engine: &Engine,
+        folder: &SyncedFolder,
+    ) -> (Option<Result<Outcome, Failure>>, Option<Signal>) {
+        let mut round = Box::pin(async {
+            let mut outcome = sync::once(engine, &folder.pair, &folder.state).await?;
+            if !outcome.held.is_paused {
+                let others = || {
+                    let others =
+                        known_folders(&engine.host)?.into_iter().filter(|it| it.id != folder.id());
+                    Ok(others.map(|it| it.path).collect())
+                };
+                let evicted =
+                    Box::pin(evict::run(engine, &folder.pair, &folder.state, others)).await;
+                outcome.problems.extend(evicted.err().filter(|_| !engine.world.is_stopping()));
+            }
+            Ok(outcome)
+        });
+        let on_tick = || self.frontend.progressed(engine);
+        let ended = match self.inbox.work(self.world, &mut round, on_tick).await {
+            Ok(result) => (Some(result), None),
+            Err(signal) => (engine.world.stop(round).await, Some(signal)),
+        };
+        engine.world.close().await;
+        self.frontend.progressed(engine);
+        engine.progress.finish_and_clear();
+        ended
+    }
+
+    /// Reports a failure, and waits before the next attempt.
+    async fn back_off(
+        &mut self,
+        failure: Failure,
+        slot: &mut Option<Session>,
+    ) -> Result<Option<Signal>, Failure> {
+        // If the folder was moved during the round, opening it again finds it or says why not.
+        let closed = slot.take_if(|session| session.folder.needs_reopen());
+        let is_moved =
+            closed.is_some_and(|it| failure.is_folder_missing() || !it.folder.state.has_failed());
+        self.is_relocating = is_moved && !self.is_relocating;
+        if self.is_relocating {
+            return Ok(None);
+        }
+        // The user may sign in again meanwhile.
+        self.client.take_if(|_| failure.exit == Exit::NotAllowed);
+        self.frontend.failed(failure)?;
+        let pause = self.next_pause();
+        Ok(self.inbox.wait(self.world, self.world.sleep(pause)).await.err())
+    }
+
+    fn next_pause(&mut self) -> Duration {
+        let next = backoff::next(self.pause, RETRY_LAST);
+        std::mem::replace(&mut self.pause, next)
+    }
+
+    /// Returns how long to wait if nothing changes.
+    fn longest_wait(&mut self, session: &Session, outcome: &Outcome) -> Duration {
+        if outcome.is_unfinished {
+            return RETRY_FIRST;
+        }
+        if !outcome.is_settled() {
+            return self.next_pause();
+        }
+        self.pause = RETRY_FIRST;
+        match &session.folder.pair.memory.watcher {
+            Some(watcher) if !watcher.is_full() => session.next_scan.since(self.world.now()),
+            _ => SCAN_OFTEN,
+        }
+    }
+
+    fn act(&mut self, action: &Action, slot: &mut Option<Session>) -> Result<(), Failure> {
+        let session = slot.as_mut().filter(|session| !session.folder.needs_reopen());
+        let Session { folder, held, .. } = session.ok_or_else(actions::not_running)?;
+        actions::perform(action, &mut folder.pair, &folder.state, held, self.world.wall())?;
+        self.frontend.acted(folder, action);
+        Ok(())
+    }
+}
+
+async fn displaced(world: &World, folder: &SyncedFolder) {
+    loop {
+        world.sleep(CHECK_EVERY).await;
+        if folder.needs_reopen() {
+            return;
+        }
+    }
+}
+
+/// An open folder, and what its rounds pass on to each other.
+struct Session {
+    folder: SyncedFolder,
+    /// When everything was last scanned.
+    scanned: Timestamp,
+    next_scan: Instant,
+    /// When refused changes were last retried.
+    retried: Instant,
+    /// Since when local files have been deleted without a pause.
+    restless: Option<Instant>,
+    /// The deletions that were last reported.
+    held: HeldDeletions,
+}
+
+impl Session {
+    fn new(world: &World, mut folder: SyncedFolder, frontend: &mut impl Frontend) -> Self {
+        match Watcher::new(&folder.pair.host, folder.pair.policy) {
+            Ok(watcher) => folder.pair.memory.watcher = Some(Arc::new(watcher)),
+            Err(error) => folder.notices.push(format!(
+                "Cannot watch for local changes ({error}); scanning every {} s instead.",
+                SCAN_OFTEN.as_secs()
+            )),
+        }
+        frontend.opened(&folder);
+        let (now, held) = (world.now(), HeldDeletions::default());
+        let slot = folder.pair.host.process.opened.fetch_add(1, Ordering::Relaxed) % SCAN_SLOTS;
+        let (scanned, next_scan) = (world.wall(), now.after(SCAN_EVERY - SCAN_STAGGER * slot));
+        Self { folder, scanned, next_scan, retried: now, restless: None, held }
+    }
+
+    /// Expires what earlier rounds saw, and lets local programs finish writing.
+    async fn prepare(&mut self, world: &World) {
+        let (memory, now) = (&mut self.folder.pair.memory, world.now());
+        if now >= self.next_scan {
+            memory.unsure_since.get_or_insert(self.scanned.millis());
+            (self.scanned, self.next_scan) = (world.wall(), now.after(SCAN_EVERY));
+            memory.watcher.iter().for_each(|watcher| watcher.forget());
+        }
+        if now.since(self.retried) >= REFUSED_FOR {
+            self.retried = now;
+            memory.refused.clear();
+        }
+        let is_restless = match &memory.watcher {
+            Some(watcher) => wait::for_quiet(world, watcher).await,
+            None => false,
+        };
+        self.restless = is_restless.then(|| self.restless.unwrap_or(now));
+        memory.is_restless =
+            self.restless.is_some_and(|since| world.now().since(since) < DEFERRED_FOR);
+    }
+
+    fn remember(&mut self, outcome: Outcome) {
+        let pair = &mut self.folder.pair;
+        (pair.memory.refused, pair.memory.unsure_since) = (outcome.refused, None);
+        pair.merge = false;
+        if !outcome.is_unfinished {
+            pair.memory.confirmed.clear();
+        }
+        self.held = outcome.held;
+    }
+}

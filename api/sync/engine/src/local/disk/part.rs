@@ -1,0 +1,197 @@
+//! A partial download: a locked file beside its target, which is renamed once it is durable.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use api_sync_core::Stamp;
+use node_base::Timestamp;
+use node_os::uncached::Stretch;
+
+use super::{Kind, Reader, Seen, is_absence, kind_of, noted, where_possible};
+use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, RenameMode};
+use crate::local::durable::GroupSync;
+
+/// Content on its way to a name: a file beside its target.
+pub struct Part {
+    host: Host,
+    pub(super) file: Arc<dyn OpenFile>,
+    path: PathBuf,
+}
+
+impl Part {
+    /// Opens or makes it. What an earlier run left in it is kept.
+    fn open_as(host: &Host, path: &Path, mode: OpenMode) -> io::Result<Self> {
+        let file = host.files().open(path, mode)?.into();
+        Ok(Self { host: host.clone(), file, path: path.to_owned() })
+    }
+
+    /// Opens or makes it, for as long as it is held: no other run may write it, give it its name or
+    /// clear it away meanwhile. A private one is for its owner alone until it is whole, and has the
+    /// permissions of what it replaces then.
+    pub fn claim(host: &Host, path: &Path, private: bool) -> io::Result<Self> {
+        let (files, mode) = (host.files(), OpenMode::Write { private, must_be_new: false });
+        let part = match Self::open_as(host, path, mode) {
+            // A run that ended may have given it the rights of a target that nobody may write.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                // Where there is none, nobody may write in the folder.
+                files.make_private(path).or_else(|_| files.remove_file(path)).map_err(|_| error)?;
+                Self::open_as(host, path, mode)?
+            }
+            other => other?,
+        };
+        if !part.lock()? || !part.is_in_place()? {
+            let text = "another scaidrive process is writing it";
+            return Err(io::Error::new(io::ErrorKind::WouldBlock, text));
+        }
+        Ok(part)
+    }
+
+    /// Like [`Self::claim`], but fails if the file exists.
+    pub fn create(host: &Host, path: &Path, private: bool) -> io::Result<Self> {
+        let part = Self::open_as(host, path, OpenMode::Write { private, must_be_new: true })?;
+        if part.lock()? { Ok(part) } else { Err(io::ErrorKind::WouldBlock.into()) }
+    }
+
+    /// Removes it. If that fails, a later sync clears it away.
+    pub fn discard(self) {
+        if self.is_in_place().unwrap_or(false) {
+            let _ = self.host.files().remove_file(&self.path);
+        }
+    }
+
+    /// Whether it was not locked by anybody else. Where there are no locks, nobody has one.
+    fn lock(&self) -> io::Result<bool> {
+        match self.file.lock(LockMode::TryExclusive) {
+            Ok(()) => Ok(true),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
+            Err(error) if error.kind() == io::ErrorKind::Unsupported => Ok(true),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Whether its name still leads to it.
+    fn is_in_place(&self) -> io::Result<bool> {
+        let named = match self.host.files().stat(&self.path) {
+            Ok(stat) => stat,
+            Err(error) if is_absence(&error) => return Ok(false),
+            Err(error) => return Err(error),
+        };
+        let open = self.file.stat()?.inode;
+        Ok(named.file_type == FileType::File && named.inode.number == open.number)
+    }
+
+    /// What is in it, to be verified.
+    pub fn reader(&self) -> Reader {
+        Reader(Arc::clone(&self.file))
+    }
+
+    pub fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.file.write_at(bytes, offset)
+    }
+
+    /// What was read of it need not stay in memory.
+    pub fn forget(&self) {
+        self.file.drop_cache();
+    }
+
+    pub fn write(&self, stretch: &Stretch, len: usize, offset: u64) -> io::Result<()> {
+        self.file.write_uncached(stretch, len, offset)
+    }
+
+    /// Whether there is room for so many more bytes, as far as the file system tells.
+    pub fn has_room(&self, bytes: u64) -> bool {
+        self.host.files().room(&self.path).is_none_or(|room| bytes <= room)
+    }
+
+    /// Makes it `size` long, gives it its time and Unix bit and the permissions of what it
+    /// replaces, and makes all that durable.
+    pub fn finish(
+        &self,
+        size: u64,
+        modified: Option<Timestamp>,
+        executable: bool,
+        like: &Path,
+    ) -> io::Result<Stamp> {
+        self.file.set_len(size)?;
+        self.set_attributes(modified, executable, Some(like))?;
+        self.file.sync()?;
+        self.stamp()
+    }
+
+    /// Sets its time and Unix bit, and the permissions of the file at `like`. Without `like`, the
+    /// part must come from [`Self::create`], which makes it not executable.
+    pub fn set_attributes(
+        &self,
+        modified: Option<Timestamp>,
+        executable: bool,
+        like: Option<&Path>,
+    ) -> io::Result<()> {
+        if let Some(modified) = modified {
+            where_possible(self.file.set_modified(modified.millis()))?;
+        }
+        if let Some(like) = like {
+            where_possible(self.file.copy_permissions(&self.path, like))?;
+        }
+        if (executable || like.is_some()) && self.file.stat()?.executable != executable {
+            where_possible(self.host.mark(&self.path, executable))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn sync_in(&self, group: &mut GroupSync) -> io::Result<()> {
+        group.sync_file(&*self.file, &self.path)
+    }
+
+    pub fn stamp(&self) -> io::Result<Stamp> {
+        match kind_of(self.file.stat()?) {
+            Kind::File { seen, .. } => Ok(seen.stamp),
+            Kind::Folder { .. } | Kind::Other => Err(io::ErrorKind::InvalidData.into()),
+        }
+    }
+
+    /// Renames it to a name that is expected to be free, and lets the kernel check that. `stamp` is
+    /// its own. Returns `false` if that did not work: [`Self::take_place`] then finds out why.
+    pub fn take_free_place(&self, target: &Path, stamp: Stamp) -> bool {
+        self.host.seen(&self.path).is_some_and(|named| named.stamp == stamp)
+            && self.host.files().rename(&self.path, target, RenameMode::NoReplace).is_ok()
+    }
+
+    /// Returns its change time in milliseconds, after it was renamed to `target`.
+    pub fn changed_at(&self, target: &Path, stamp: Stamp) -> i64 {
+        self.file.stat().map_or_else(|_| self.host.strict(target, stamp).modified, noted)
+    }
+
+    /// Gives it its name; what has that name is replaced if it still is `over`.
+    pub fn take_place(&self, target: &Path, over: Option<Seen>) -> io::Result<bool> {
+        let now = match self.host.look(target)? {
+            None => None,
+            Some(Kind::File { seen, .. }) => Some(seen),
+            Some(Kind::Folder { .. } | Kind::Other) => return Ok(false),
+        };
+        if now != over {
+            return Ok(false);
+        }
+        if !self.is_in_place()? {
+            return Err(io::Error::other(
+                "the partial download was removed while it was being written",
+            ));
+        }
+        if over.is_some() {
+            self.host.files().rename(&self.path, target, RenameMode::ReplaceFile)?;
+            return Ok(true);
+        }
+        match self.host.rename_to_free(&self.path, target) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+            other => other.map(|()| true),
+        }
+    }
+}
+
+impl Host {
+    /// Removes a part, unless another run is writing it.
+    pub fn clear_part(&self, path: &Path) -> io::Result<()> {
+        let part = Part::open_as(self, path, OpenMode::Read)?;
+        if part.lock()? && part.is_in_place()? { self.files().remove_file(path) } else { Ok(()) }
+    }
+}

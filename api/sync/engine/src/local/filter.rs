@@ -1,0 +1,229 @@
+//! Which paths are synced: `--select`, `--exclude`, the ignore file and the built-in excludes.
+//!
+//! Patterns and paths are compared in Unicode normalisation form C.
+
+use std::borrow::Cow;
+use std::path::PathBuf;
+
+use api_sync_core::split;
+use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
+use ignore::Match;
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
+use unicode_normalization::{UnicodeNormalization, is_nfc};
+
+/// The file of gitignore patterns at the top of a synced folder.
+pub const IGNORE_FILE: &str = ".scaidriveignore";
+
+pub fn normalised(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() || is_nfc(text) {
+        text.into()
+    } else {
+        text.nfc().collect::<String>().into()
+    }
+}
+
+/// A `--select` argument as a path of the tree; empty for the whole folder.
+pub fn folder_path(argument: &str) -> String {
+    let names = argument.split(std::path::is_separator).filter(|name| !matches!(*name, "" | "."));
+    normalised(&names.collect::<Vec<_>>().join("/")).into_owned()
+}
+
+/// Whether a desktop, NFS or FUSE gives this name to what the user deleted.
+pub fn is_wastebasket(name: &str) -> bool {
+    let is_numbered = |prefix: &str| {
+        let number = name.strip_prefix(prefix).unwrap_or_default();
+        number.len() >= 8 && number.bytes().all(|byte| byte.is_ascii_hexdigit())
+    };
+    matches!(name, ".Trash" | ".Trashes" | "$RECYCLE.BIN")
+        || name.starts_with(".Trash-")
+        || is_numbered(".nfs")
+        || is_numbered(".fuse_hidden")
+}
+
+/// Whether editors, desktops or file systems create this name for their own use.
+fn is_leftover(name: &str) -> bool {
+    const NAMES: [&str; 7] = [
+        ".DS_Store",
+        ".Spotlight-V100",
+        ".TemporaryItems",
+        ".directory",
+        ".fseventsd",
+        "System Volume Information",
+        "lost+found",
+    ];
+    /// Prefix and suffix.
+    const AFFIXES: [(&str, &str); 13] = [
+        ("", "~"),
+        ("#", "#"),
+        (".", ".kate-swp"),
+        (".", ".swn"),
+        (".", ".swo"),
+        (".", ".swp"),
+        (".", ".swx"),
+        (".#", ""),
+        ("._", ""),
+        (".goutputstream-", ""),
+        (".~lock.", "#"),
+        ("~", ".tmp"),
+        ("~$", ""),
+    ];
+    let has = |(start, end): &(&str, &str)| name.starts_with(start) && name.ends_with(end);
+    // Windows writes these with and without a capital.
+    let is_explorers = ["desktop.ini", "thumbs.db"].iter().any(|it| name.eq_ignore_ascii_case(it));
+    is_explorers || NAMES.contains(&name) || AFFIXES.iter().any(has) || is_wastebasket(name)
+}
+
+/// The paths that are synced. The default takes everything.
+#[derive(Debug, Clone, Default)]
+pub struct Selection {
+    excluded: GlobSet,
+    /// Everything is selected if this is empty.
+    selected: Vec<String>,
+    ignored: Option<Gitignore>,
+    skips_leftovers: bool,
+    /// This program's own folders, as absolute paths.
+    pub(super) own: Vec<PathBuf>,
+}
+
+impl Selection {
+    /// # Errors
+    /// A pattern is not a valid glob.
+    pub fn new(exclude: &[String], select: &[String]) -> Result<Self, globset::Error> {
+        let mut globs = GlobSetBuilder::new();
+        for pattern in exclude {
+            let pattern = normalised(pattern.trim_end_matches('/'));
+            // `/a` and `./a` match only at the top.
+            let at_top = pattern.trim_start_matches("./").trim_start_matches('/');
+            globs.add(GlobBuilder::new(at_top).literal_separator(true).build()?);
+            if !pattern.contains('/') {
+                let deep = format!("**/{pattern}");
+                globs.add(GlobBuilder::new(&deep).literal_separator(true).build()?);
+            }
+        }
+        let mut selected: Vec<String> = select.iter().map(|folder| folder_path(folder)).collect();
+        if selected.iter().any(String::is_empty) {
+            selected.clear();
+        }
+        Ok(Self { excluded: globs.build()?, selected, ..Self::default() })
+    }
+
+    /// Also leaves out these folders.
+    #[must_use]
+    pub fn without(self, own: Vec<PathBuf>) -> Self {
+        Self { own, ..self }
+    }
+
+    /// Turns the built-in excludes on or off.
+    #[must_use]
+    pub fn skipping_leftovers(self, skips_leftovers: bool) -> Self {
+        Self { skips_leftovers, ..self }
+    }
+
+    /// Adds the patterns of an ignore file. Returns what is wrong with the lines that were skipped.
+    pub fn ignore(&mut self, text: &str) -> Vec<String> {
+        let (mut builder, mut errors) = (GitignoreBuilder::new("."), Vec::new());
+        for (at, line) in normalised(text.trim_start_matches('\u{feff}')).lines().enumerate() {
+            if let Err(error) = builder.add_line(None, line) {
+                errors.push(format!("line {} is skipped: {error}", at + 1));
+            }
+        }
+        match builder.build() {
+            Ok(ignored) => self.ignored = Some(ignored),
+            Err(error) => errors.push(format!("it has no effect: {error}")),
+        }
+        errors
+    }
+
+    /// Also selects this folder, unless everything is selected. Returns whether that is a change.
+    pub fn select_too(&mut self, folder: &str) -> bool {
+        let folder = folder_path(folder);
+        let is_new = !self.selected.is_empty() && !self.selected.contains(&folder);
+        self.selected.extend(is_new.then_some(folder));
+        is_new
+    }
+
+    /// Whether `path` is synced, given that the folders above it are.
+    pub fn takes(&self, path: &str, is_folder: bool) -> bool {
+        let path = &*normalised(path);
+        let within = |outer: &str, inner: &str| {
+            inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        };
+        let is_selected = self.selected.is_empty()
+            || self.selected.iter().any(|folder| within(folder, path) || within(path, folder))
+            || path == IGNORE_FILE && self.ignored.is_some();
+        is_selected
+            && !self.excluded.is_match(path)
+            && match self.ignored.as_ref().map(|ignored| ignored.matched(path, is_folder)) {
+                Some(Match::Ignore(_)) => false,
+                Some(Match::Whitelist(_)) => true,
+                Some(Match::None) | None => !self.is_leftover(path),
+            }
+    }
+
+    /// Whether a built-in exclude matches the path's last name.
+    pub fn is_leftover(&self, path: &str) -> bool {
+        self.skips_leftovers && is_leftover(split(path).1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Selection;
+
+    fn selection(exclude: &[&str], select: &[&str]) -> Selection {
+        let owned = |texts: &[&str]| texts.iter().map(|&text| text.to_owned()).collect::<Vec<_>>();
+        Selection::new(&owned(exclude), &owned(select)).expect("well-formed")
+    }
+
+    /// Folders end with a slash.
+    fn check(selection: &Selection, taken: &[&str], left_out: &[&str]) {
+        let takes = |path: &str| {
+            let mut above = path.match_indices('/').map(|(at, _)| &path[..at]);
+            above.all(|folder| selection.takes(folder, true))
+                && (path.ends_with('/') || selection.takes(path, false))
+        };
+        taken.iter().for_each(|path| assert!(takes(path), "{path} is left out"));
+        left_out.iter().for_each(|path| assert!(!takes(path), "{path} is taken"));
+    }
+
+    #[test]
+    fn a_pattern_without_a_slash_matches_at_any_depth() {
+        check(
+            &selection(&["target", "*.tmp", "docs/*.pdf"], &[]),
+            &["targets", "a/docs/x.pdf", "docs/deep/x.pdf"],
+            &["target", "a/target/b", "a/b.tmp", "docs/x.pdf"],
+        );
+        assert!(Selection::new(&["[".to_owned()], &[]).is_err());
+    }
+
+    #[test]
+    fn only_selected_folders_and_their_ancestors_are_taken() {
+        check(&selection(&[], &["a/b/", "/c"]), &["a/", "a/b/x", "c/d"], &["a/x", "cc"]);
+    }
+
+    #[test]
+    fn both_unicode_forms_of_a_name_match_both_forms_of_a_filter() {
+        let forms = ["Priv\u{e9}", "Prive\u{301}"];
+        for form in forms {
+            check(&selection(&[form], &[]), &["Prive"], &forms);
+            check(&selection(&[], &[form]), &forms, &["Prive"]);
+            let mut ignoring = Selection::default();
+            ignoring.ignore(form);
+            check(&ignoring, &["Prive"], &forms);
+        }
+    }
+
+    #[test]
+    fn the_ignore_file_has_gitignore_syntax_and_overrides_the_built_in_excludes() {
+        let mut all = Selection::default().skipping_leftovers(true);
+        let errors = all.ignore("# logs\n*.log\n!keep.log\nbuild/\n/top\n[z-a]\n!desktop.ini\n");
+        assert!(errors.len() == 1 && errors[0].starts_with("line 6"), "{errors:?}");
+        check(
+            &all,
+            &["keep.log", "build", "a/top", "desktop.ini", ".nfsrc", "a.swp", "a.tmp"],
+            &["a/x.log", "a/build/x", "top", "a/.x.swp", "~$x.docx", ".~lock.x#", ".nfs00000a1f"],
+        );
+        check(&all, &["Desktop.init"], &["a/Desktop.ini", "Thumbs.db", "thumbs.db"]);
+        check(&Selection::default(), &[".DS_Store", "x~"], &[]);
+    }
+}

@@ -1,0 +1,12 @@
+//! The synced folder on this machine: file-system calls, scanning and watching.
+
+pub mod disk;
+pub(crate) mod durable;
+pub mod filter;
+pub mod index;
+pub mod races;
+pub(crate) mod renames;
+pub mod scan;
+pub(crate) mod search;
+pub mod trash;
+pub mod watcher;

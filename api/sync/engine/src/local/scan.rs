@@ -1,0 +1,260 @@
+//! Lists the synced folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use api_sync_core::{Local, LocalFile, rename, split};
+use node_base::{Name, NamePolicy};
+
+use crate::failure::Failure;
+use crate::host::Host;
+use crate::local::disk::{Entry, Kind, Seen};
+use crate::local::filter::Selection;
+use crate::local::trash;
+
+/// What content on its way is called; such files are never kept in step.
+const PART_PREFIX: &str = ".scaidrive-";
+const PART_SUFFIX: &str = ".part";
+
+/// The name of content on its way to `path` in this version, beside its target.
+pub fn part_name(path: &str, version_id: &str) -> String {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    let hash = node_base::sha256(format!("{name}\0{version_id}").as_bytes()).to_string();
+    format!("{PART_PREFIX}{}{PART_SUFFIX}", &hash[..16])
+}
+
+pub fn is_part(name: &str) -> bool {
+    name.starts_with(PART_PREFIX) && name.ends_with(PART_SUFFIX)
+}
+
+/// A name on the disk as the tree has it. One that the share refuses stays as it is: the planner
+/// tells why it is left alone.
+pub fn spelt(on_disk: &str, policy: NamePolicy) -> String {
+    let name = Name::new(on_disk, policy);
+    name.map_or_else(|_| on_disk.to_owned(), |name| name.as_str().to_owned())
+}
+
+/// The path of something in a folder; the root is the empty one.
+pub fn path_of(folder: &str, name: &str) -> String {
+    if folder.is_empty() { name.to_owned() } else { [folder, "/", name].concat() }
+}
+
+/// A local item that is not synced because of its name or path.
+#[derive(Debug, Clone)]
+pub struct Excluded {
+    pub path: String,
+    pub disk: PathBuf,
+    pub kind: Kind,
+}
+
+/// Something here that is left alone.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeftAlone {
+    pub path: String,
+    pub reason: String,
+    /// Somebody's files, and not a link or a thing of this program's.
+    pub is_content: bool,
+}
+
+impl std::fmt::Display for LeftAlone {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "skipped: {}: {}", self.path, self.reason)
+    }
+}
+
+/// What was found.
+#[derive(Debug, Clone, Default)]
+pub struct Scan {
+    pub tree: BTreeMap<String, Local>,
+    pub left_alone: Vec<LeftAlone>,
+    /// What could not be looked at or read.
+    pub problems: Vec<Failure>,
+    /// Paths whose place is taken by something that is left alone, or that could not be looked at:
+    /// the other side's things of that name stay where they are.
+    pub blocked: BTreeSet<String>,
+    /// Names on this disk, where they are written otherwise than in the tree.
+    pub spellings: BTreeMap<String, String>,
+    /// The topmost items that are excluded, or whose name is not UTF-8.
+    pub excluded: Vec<Excluded>,
+    /// Content on its way, left by earlier runs.
+    pub parts: Vec<PathBuf>,
+    /// The files.
+    pub seen: BTreeMap<String, Seen>,
+    /// Nothing came into a folder or left it while this looked.
+    pub is_calm: bool,
+    /// For one folder whose events arrive late: the latest change time in its previous listing.
+    pub listed_until: Option<i64>,
+}
+
+impl Scan {
+    /// Takes note that something was given another name here, as the tree has it.
+    pub fn moved(&mut self, from: &str, to: &str) {
+        rename(&mut self.tree, from, to);
+        rename(&mut self.seen, from, to);
+        rename(&mut self.spellings, from, to);
+        self.spellings.remove(to);
+    }
+
+    /// Where something of the tree is, below the root.
+    pub fn on_disk(&self, path: &str) -> PathBuf {
+        on_disk(&self.spellings, path)
+    }
+
+    /// Adds the scan of other folders. A path that either scan blocks is blocked.
+    pub fn absorb(&mut self, other: Self) {
+        self.tree.extend(other.tree.into_iter().filter(|(path, _)| !self.blocked.contains(path)));
+        other.blocked.iter().for_each(|path| self.block(path));
+        self.left_alone.extend(other.left_alone);
+        self.problems.extend(other.problems);
+        self.spellings.extend(other.spellings);
+        self.excluded.extend(other.excluded);
+        self.parts.extend(other.parts);
+        self.seen.extend(other.seen);
+    }
+}
+
+pub(super) fn on_disk(spellings: &BTreeMap<String, String>, path: &str) -> PathBuf {
+    let mut at = PathBuf::with_capacity(path.len());
+    let ends = path.match_indices('/').map(|(end, _)| end).chain([path.len()]);
+    let mut start = 0;
+    for end in ends {
+        at.push(spellings.get(&path[..end]).map_or(&path[start..end], String::as_str));
+        start = end + 1;
+    }
+    at
+}
+
+/// Reads everything that is selected below `root` into memory.
+///
+/// # Errors
+/// The root cannot be listed. Any other such folder is blocked and reported in the problems.
+pub fn scan(
+    host: &Host,
+    root: &Path,
+    policy: NamePolicy,
+    selection: &Selection,
+) -> io::Result<Scan> {
+    let (mut all, mut open) = (Scan::default(), vec![(String::new(), root.to_owned())]);
+    while let Some((path, folder)) = open.pop() {
+        let scan = match Scan::of_folder(host, &path, &folder, policy, selection) {
+            Err(error) if !path.is_empty() => Scan::unreadable(&path, &folder, &error),
+            other => other?,
+        };
+        for (path, _) in scan.tree.iter().filter(|(_, local)| local.is_folder()) {
+            let name = scan.spellings.get(path).map_or(split(path).1, String::as_str);
+            open.push((path.clone(), folder.join(name)));
+        }
+        all.absorb(scan);
+    }
+    Ok(all)
+}
+
+impl Scan {
+    /// Lists the direct children of `folder`, which is `path` in the tree.
+    pub(super) fn of_folder(
+        host: &Host,
+        path: &str,
+        folder: &Path,
+        policy: NamePolicy,
+        selection: &Selection,
+    ) -> io::Result<Self> {
+        let mut scan = Self::default();
+        for entry in host.list(folder)? {
+            scan.take(path, folder, entry, policy, selection);
+        }
+        Ok(scan)
+    }
+
+    /// Returns the scan of a folder that cannot be listed.
+    pub(super) fn unreadable(path: &str, folder: &Path, error: &io::Error) -> Self {
+        let problems = vec![Failure::file("listing", folder, error)];
+        Self { blocked: [path.to_owned()].into(), problems, ..Self::default() }
+    }
+
+    fn block(&mut self, path: &str) {
+        self.tree.remove(path);
+        self.blocked.insert(path.to_owned());
+    }
+
+    /// Adds one entry.
+    fn take(
+        &mut self,
+        parent: &str,
+        folder: &Path,
+        entry: Entry,
+        policy: NamePolicy,
+        selection: &Selection,
+    ) {
+        let Some(on_disk) = entry.name else {
+            let path = path_of(parent, &entry.shown);
+            let disk = folder.join(&entry.shown);
+            let excluded = entry.kind.map(|kind| Excluded { path: path.clone(), disk, kind });
+            self.excluded.extend(excluded);
+            let reason = "its name is not UTF-8".to_owned();
+            self.left_alone.push(LeftAlone { path, reason, is_content: true });
+            return;
+        };
+        if is_part(&on_disk) {
+            self.parts.push(folder.join(&on_disk));
+            return;
+        }
+        let name = spelt(&on_disk, policy);
+        let path = path_of(parent, &name);
+        let is_folder = matches!(entry.kind, Ok(Kind::Folder { .. }));
+        if name == trash::FOLDER {
+            self.block(&path);
+            return;
+        }
+        if !selection.takes(&path, is_folder) {
+            // It is in the way of the server's item of the other kind.
+            if selection.takes(&path, !is_folder) {
+                self.block(&path);
+            }
+            let disk = folder.join(on_disk);
+            self.excluded.extend(entry.kind.map(|kind| Excluded { path, disk, kind }));
+            return;
+        }
+        if self.tree.contains_key(&path) || self.blocked.contains(&path) {
+            // Which of them was in step cannot be told: neither is.
+            self.block(&path);
+            let reason = "another local name differs from it only in its Unicode form".to_owned();
+            let path = path_of(parent, &on_disk);
+            self.left_alone.push(LeftAlone { path, reason, is_content: true });
+            return;
+        }
+        let kind = match entry.kind {
+            Ok(kind) => kind,
+            Err(error) => {
+                self.block(&path);
+                self.problems.push(Failure::file("reading", &folder.join(on_disk), &error));
+                return;
+            }
+        };
+        let is_own = is_folder && selection.own.contains(&folder.join(&on_disk));
+        if name != on_disk {
+            self.spellings.insert(path.clone(), on_disk);
+        }
+        match kind {
+            Kind::Folder { .. } if is_own => {
+                self.block(&path);
+                let reason = "it holds scaidrive's own settings or state".to_owned();
+                self.left_alone.push(LeftAlone { path, reason, is_content: false });
+            }
+            Kind::Folder { inode } => {
+                self.tree.insert(path, Local::Folder(inode));
+            }
+            Kind::File { seen, executable } => {
+                self.seen.insert(path.clone(), seen);
+                let (stamp, same_as_base, same_as_remote) = (seen.stamp, None, None);
+                let file = LocalFile { stamp, executable, same_as_base, same_as_remote };
+                self.tree.insert(path, Local::File(file));
+            }
+            Kind::Other => {
+                self.block(&path);
+                let reason = "symbolic links and special files are not synced".to_owned();
+                self.left_alone.push(LeftAlone { path, reason, is_content: false });
+            }
+        }
+    }
+}

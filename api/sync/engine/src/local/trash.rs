@@ -1,0 +1,89 @@
+//! The local trash: files that were deleted on the server stay here for 30 days.
+//!
+//! It is in the client's state folder, with a subfolder for each time that files were deleted. A
+//! synced folder on another file system has it at its top instead, so that nothing is copied.
+
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use node_base::Timestamp;
+
+use crate::host::Host;
+use crate::local::disk;
+
+/// The trash at the top of a synced folder. It is never synced.
+pub const FOLDER: &str = ".scaidrive-trash";
+
+pub const KEPT_DAYS: i64 = 30;
+
+/// How many files of one path can be trashed in one second.
+const ATTEMPTS_MAX: u32 = 100;
+
+/// `2026-11-23 14.05.09`, in UTC: a time that can be part of a file name.
+pub fn time_in_name(time: Timestamp) -> String {
+    time.to_string().replace('T', " ").replace(':', ".").chars().take(19).collect()
+}
+
+pub struct Trash {
+    host: Host,
+    /// In the state folder, and in the synced folder.
+    places: [PathBuf; 2],
+    now: Timestamp,
+}
+
+impl Trash {
+    pub fn new(host: &Host, home: &Path, root: &Path, now: Timestamp) -> Self {
+        Self { host: host.clone(), places: [home.to_owned(), root.join(FOLDER)], now }
+    }
+
+    /// Moves `file`, which is `path` in the tree, to the trash. Returns the trash's folder.
+    pub fn put(&self, file: &Path, path: &str) -> io::Result<&Path> {
+        for place in &self.places {
+            match self.host.shift(file, &self.free_path(place, path)?) {
+                Err(error) if error.kind() == ErrorKind::CrossesDevices => {}
+                moved => return moved.map(|()| place.as_path()),
+            }
+        }
+        // It is on a disk that is mounted inside the synced folder.
+        let copy = self.free_path(&self.places[0], path)?;
+        self.host.files().copy(file, &copy)?;
+        self.host.files().remove_file(file).map(|()| self.places[0].as_path())
+    }
+
+    fn free_path(&self, place: &Path, path: &str) -> io::Result<PathBuf> {
+        let time = time_in_name(self.now);
+        for count in 1..=ATTEMPTS_MAX {
+            let batch = if count == 1 { time.clone() } else { format!("{time} ({count})") };
+            let free = place.join(batch).join(path);
+            // The file may have been protected only by the folders that it was in.
+            let made = self.host.make_private_folder(free.parent().unwrap_or(place));
+            match made.and_then(|()| self.host.look(&free)) {
+                Ok(None) => return Ok(free),
+                Ok(Some(_)) => {}
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+                Err(error) if error.kind() == ErrorKind::NotADirectory => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Err(ErrorKind::AlreadyExists.into())
+    }
+
+    /// Deletes what was trashed more than [`KEPT_DAYS`] ago.
+    pub fn prune(&self) {
+        let oldest = Timestamp::from_millis(self.now.millis() - KEPT_DAYS * 86_400_000);
+        let oldest = time_in_name(oldest);
+        let shape = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "0");
+        let is_folder =
+            |place: &&PathBuf| matches!(self.host.look(place), Ok(Some(disk::Kind::Folder { .. })));
+        for place in self.places.iter().filter(is_folder) {
+            for name in self.host.list(place).into_iter().flatten().filter_map(|entry| entry.name) {
+                if shape(&name).starts_with(&shape(&oldest))
+                    && name < oldest
+                    && let Err(error) = self.host.files().remove_tree(&place.join(&name))
+                {
+                    tracing::debug!(%error, name, "cannot empty the local trash");
+                }
+            }
+        }
+    }
+}

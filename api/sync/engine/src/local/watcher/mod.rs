@@ -1,0 +1,153 @@
+//! Turns the events of an [`EventSource`] into the folders that a scan must list.
+//!
+//! Where events are queued before a change returns, a scan can trust the listing of every folder
+//! without one. Where they arrive late, the index makes up for that.
+//!
+//! No source reports other machines' changes on a network drive or writes through a memory map, so
+//! the client calls [`Watcher::forget`] from time to time.
+
+mod immediate;
+mod late;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use node_base::NamePolicy;
+
+use self::immediate::FolderWatches;
+use self::late::TreeWatch;
+use crate::host::{EventSource, Host, WatchEvent, WatchEventKind};
+use crate::local::filter::Selection;
+
+/// What has happened since the last poll.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct News {
+    pub is_change: bool,
+    /// Something was deleted or moved away.
+    pub is_loss: bool,
+}
+
+/// The bookkeeping that depends on the kind of source. See [`Watcher`] for the methods.
+trait Watches: Send {
+    /// Records an event. Returns whether it may be about a synced item.
+    fn record(&mut self, selection: &Selection, event: &WatchEvent) -> bool;
+    /// Returns whether the root was just found to have left its path without an event.
+    fn poll_root(&mut self) -> bool {
+        false
+    }
+    fn take_changed(&mut self) -> Option<BTreeSet<String>>;
+    fn forget(&mut self);
+    fn is_full(&self) -> bool;
+    fn watch(&mut self, path: &str, folder: &Path) -> bool;
+    fn unwatch(&mut self, path: &str);
+    fn retain(&mut self, is_kept: &dyn Fn(&str) -> bool);
+}
+
+/// Watches a folder and all that is selected in it.
+pub struct Watcher {
+    source: Arc<dyn EventSource>,
+    known: Mutex<Known>,
+}
+
+struct Known {
+    watches: Box<dyn Watches>,
+    /// The selection of the last scan.
+    selection: Selection,
+    /// Something changed since the last scan began.
+    is_stirred: bool,
+}
+
+impl Watcher {
+    /// # Errors
+    /// The user has too many event queues.
+    pub fn new(host: &Host, policy: NamePolicy) -> io::Result<Self> {
+        Ok(Self::with_source(host, policy, host.files().events()?.into()))
+    }
+
+    pub fn with_source(host: &Host, policy: NamePolicy, source: Arc<dyn EventSource>) -> Self {
+        let watches: Box<dyn Watches> = if source.is_late() {
+            Box::new(TreeWatch::new(host.clone(), Arc::clone(&source), policy))
+        } else {
+            Box::new(FolderWatches::new(Arc::clone(&source), policy))
+        };
+        let known = Known { watches, selection: Selection::default(), is_stirred: false };
+        Self { source, known: Mutex::new(known) }
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether a scan can see a change before its event arrives.
+    pub fn is_late(&self) -> bool {
+        self.source.is_late()
+    }
+
+    /// Waits until [`Self::news`] may have something to report.
+    pub async fn ready(&self) {
+        self.source.ready().await;
+    }
+
+    /// Returns what has happened since the last call.
+    pub fn news(&self) -> News {
+        use WatchEventKind::{Ended, Overflow, Removed};
+        let known = &mut *self.known();
+        let mut news = News::default();
+        for event in self.source.drain() {
+            if known.watches.record(&known.selection, &event) {
+                news.is_change = true;
+                news.is_loss |= matches!(event.kind, Removed | Overflow | Ended);
+            }
+        }
+        known.is_stirred |= news.is_change;
+        news
+    }
+
+    /// Whether something has changed since the last scan began.
+    pub fn is_stirred(&self) -> bool {
+        self.news();
+        let mut known = self.known();
+        known.is_stirred |= known.watches.poll_root();
+        known.is_stirred
+    }
+
+    /// Makes the next scan list every folder.
+    pub fn forget(&self) {
+        self.known().watches.forget();
+    }
+
+    /// Whether changes may go unreported, as when no watches are left.
+    pub fn is_full(&self) -> bool {
+        self.known().watches.is_full()
+    }
+
+    /// Starts a scan. Returns the folders that it must list, or `None` for all.
+    pub fn begin(&self, selection: &Selection) -> Option<BTreeSet<String>> {
+        self.news();
+        let mut known = self.known();
+        (known.is_stirred, known.selection) = (false, selection.clone());
+        known.watches.take_changed()
+    }
+
+    /// Ends a scan. Returns whether no change was reported during it.
+    pub fn end(&self) -> bool {
+        !self.is_stirred()
+    }
+
+    /// Watches a folder, which is `path` in the tree. Returns whether its changes will be reported.
+    pub fn watch(&self, path: &str, folder: &Path) -> bool {
+        self.known().watches.watch(path, folder)
+    }
+
+    /// Stops watching the folder that was at `path`.
+    pub(super) fn unwatch(&self, path: &str) {
+        self.known().watches.unwatch(path);
+    }
+
+    /// Stops watching all paths but those that `is_kept` accepts.
+    pub(super) fn retain(&self, is_kept: impl Fn(&str) -> bool) {
+        self.known().watches.retain(&is_kept);
+    }
+}

@@ -1,0 +1,428 @@
+//! Doing what a plan says.
+//!
+//! Steps are done in runs: what is done here, what is done to the server's tree, and content. Each
+//! run ends before the next begins, except that new folders overlap with the content after them.
+//! Results are stored as they come, so a run that was killed loses at most a repetition.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::io::{self, ErrorKind};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_sync_core::{Base, Local, Remote, Step, join};
+use api_types::v1::error::ErrorCode;
+use api_types::v1::folders::ROOT;
+use node_base::limits::BATCH_ITEMS_MAX;
+
+use crate::failure::{Cause, Exit, Failure};
+use crate::local::disk::{self, Kind};
+use crate::local::durable::GroupSync;
+use crate::local::trash::Trash;
+use crate::reconcile::deletions::{self, Replacements};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
+use crate::reconcile::{declare, server_steps};
+use crate::remote::feed::Feed;
+use crate::state::{Edit, State};
+use crate::transfer::cutting;
+use crate::transfer::engine::{Engine, TransferError};
+
+/// How it went.
+#[derive(Debug, Default)]
+pub(super) struct Done {
+    /// Paths that this run does not try again, and what the server said if it refused them.
+    pub(super) failed: Vec<(String, Option<Failure>)>,
+    pub(super) problems: Vec<Failure>,
+    /// What somebody else changed at the same moment, by its path: the next round sees what is so
+    /// now.
+    pub(super) overtaken: Vec<(String, Failure)>,
+    /// What came up would stop everything else, too.
+    pub(super) stopped: bool,
+    /// The paths of refused changes, with the reasons.
+    pub(super) refusals: BTreeMap<String, String>,
+    /// How many files went to the local trash, by its folder.
+    pub(super) trashed: BTreeMap<PathBuf, usize>,
+}
+
+pub(super) struct Executor<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) pair: &'a Pair,
+    pub(super) state: Arc<State>,
+    pub(super) feed: &'a mut Feed,
+    pub(super) round: Round,
+    /// Not yet written down.
+    pub(super) edits: Vec<Edit>,
+    /// Folders here in which names came or went, and the machine may not have kept that yet.
+    touched: BTreeSet<OsString>,
+    trash: Trash,
+    pub(super) replacements: Replacements,
+    pub(super) done: Done,
+}
+
+/// Who does a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Here,
+    Server,
+    /// On the server too, but not before one more look.
+    Deletion,
+    NewFolder,
+    Content,
+}
+
+fn side(step: &Step) -> Side {
+    match step {
+        Step::MoveLocal { .. }
+        | Step::Rebase { .. }
+        | Step::KeepBeside { .. }
+        | Step::DeleteLocalFile { .. }
+        | Step::DeleteLocalFolder { .. } => Side::Here,
+        Step::MoveRemote { .. } => Side::Server,
+        Step::MakeLocalFolder { .. } | Step::MakeRemoteFolder { .. } => Side::NewFolder,
+        Step::DeleteRemote { .. } => Side::Deletion,
+        Step::Adopt { .. }
+        | Step::MarkRemote { .. }
+        | Step::MarkLocal { .. }
+        | Step::Download { .. }
+        | Step::Upload { .. }
+        | Step::Forget { .. } => Side::Content,
+    }
+}
+
+/// The paths here that something appears at, or vanishes from.
+fn names_changed(step: &Step) -> Vec<&str> {
+    match step {
+        Step::MoveLocal { from, to, .. } | Step::KeepBeside { from, to } => vec![from, to],
+        Step::DeleteLocalFile { path, .. }
+        | Step::DeleteLocalFolder { path }
+        | Step::MakeLocalFolder { path, .. }
+        | Step::Download { path, .. } => vec![path],
+        Step::MoveRemote { .. }
+        | Step::Rebase { .. }
+        | Step::DeleteRemote { .. }
+        | Step::MakeRemoteFolder { .. }
+        | Step::Adopt { .. }
+        | Step::MarkRemote { .. }
+        | Step::MarkLocal { .. }
+        | Step::Upload { .. }
+        | Step::Forget { .. } => Vec::new(),
+    }
+}
+
+impl<'a> Executor<'a> {
+    pub(super) fn new(
+        engine: &'a Engine,
+        pair: &'a Pair,
+        state: &Arc<State>,
+        feed: &'a mut Feed,
+        round: Round,
+        replacements: Replacements,
+    ) -> Self {
+        let (edits, touched, done) = (Vec::new(), BTreeSet::new(), Done::default());
+        let (state, trash) =
+            (Arc::clone(state), Trash::new(&pair.host, &pair.trash, &pair.root, round.seen));
+        Self { engine, pair, state, feed, round, edits, touched, trash, replacements, done }
+    }
+
+    /// Does all steps. What one file meets does not stop the others, unless they would meet it too.
+    pub(super) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
+        // These are on the server already, so a refusal is no reason to hold anything back.
+        let drafts = std::mem::take(&mut self.round.protection.existing);
+        for path in declare::send(&self, drafts).await?.keys() {
+            self.engine.warn(format!(
+                "the temporary file {path} could not be restricted like its document. Purge it \
+                 from the share's trash"
+            ));
+        }
+        let continues = |a, b| a == b || (a, b) == (Side::NewFolder, Side::Content);
+        for run in steps.chunk_by(|a, b| continues(side(a), side(b))) {
+            let ended = match run.first().map(side) {
+                Some(Side::Here) => {
+                    run.iter().for_each(|step| self.perform(step));
+                    Ok(())
+                }
+                Some(Side::Server) => self.on_server(run).await,
+                Some(Side::Deletion) => {
+                    let steps = deletions::confirmed(&mut self, run).await;
+                    self.on_server(&steps).await
+                }
+                Some(Side::NewFolder | Side::Content) => {
+                    let folders = run.partition_point(|step| side(step) == Side::NewFolder);
+                    Box::pin(self.content(&run[..folders], &run[folders..])).await
+                }
+                None => Ok(()),
+            };
+            self.edits.extend(self.replacements.changes());
+            // Where a request failed, those before it are done all the same.
+            self.write().await?;
+            ended?;
+            if self.done.stopped {
+                break;
+            }
+        }
+        Ok(self.done)
+    }
+
+    pub(super) async fn write(&mut self) -> Result<(), Failure> {
+        let mut edits = std::mem::take(&mut self.edits);
+        edits.extend(self.feed.take_edits());
+        let (state, touched) = (Arc::clone(&self.state), std::mem::take(&mut self.touched));
+        let write = move || {
+            // What is written down as in step must not be lost with the power: then it would be
+            // taken for deleted, or its old content for an edit.
+            let mut group = GroupSync::new(touched.len());
+            for folder in touched.into_iter().map(PathBuf::from) {
+                group
+                    .sync_folder(&state.host, &folder)
+                    .map_err(|error| Failure::file("writing", &folder, &error))?;
+            }
+            Ok(state.write(&edits)?)
+        };
+        self.engine.world.blocking(write).await
+    }
+
+    /// Takes note of the folders here whose names a step changes.
+    pub(super) fn touch(&mut self, step: &Step) {
+        for path in names_changed(step) {
+            self.touched.extend(self.disk(path).parent().map(OsString::from));
+        }
+    }
+
+    pub(super) async fn on_server(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        for batch in steps.chunks(BATCH_ITEMS_MAX) {
+            for (step, result) in batch.iter().zip(server_steps::send(self, batch).await?) {
+                let path = step.path().to_owned();
+                match (step, result) {
+                    (Step::DeleteRemote { .. }, Ok(_)) => self.edits.push(Edit::Forget { path }),
+                    (Step::DeleteRemote { .. }, Err(error)) => self.deletion_failed(path, error),
+                    (_, Ok(item)) => {
+                        let id = item.map(|item| item.id().to_owned()).unwrap_or_default();
+                        let inode = self.round.scan.tree.get(&path).map(Local::inode);
+                        let base = Base::Folder { id, inode: inode.unwrap_or_default() };
+                        self.replacements.sent(&path);
+                        self.edits.push(Edit::Base { path, base, chunks: None });
+                    }
+                    (_, Err(error)) => self.fail_sending(step, error),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// What the user may not delete leaves the base, so that the next pass downloads it again.
+    fn deletion_failed(&mut self, path: String, error: TransferError) {
+        let TransferError::Rejected { detail, exit: Exit::NotAllowed, .. } = &error else {
+            return self.fail(&path, error);
+        };
+        let detail = detail.trim_end_matches('.').to_owned();
+        let cause = Cause::DeletionDenied { path: path.clone(), detail };
+        self.done.refusals.insert(path.clone(), cause.to_string());
+        self.done.problems.push(Failure::from(cause).about(&path));
+        self.edits.push(Edit::Forget { path });
+    }
+
+    /// Moves a file to the local trash.
+    pub(super) fn discard(&mut self, path: &str) -> io::Result<()> {
+        let folder = self.trash.put(&self.disk(path), path)?;
+        *self.done.trashed.entry(folder.to_owned()).or_default() += 1;
+        Ok(())
+    }
+
+    /// Moves a file to the local trash unless it has changed. Returns whether it is gone.
+    pub(super) fn remove_file(&mut self, path: &str) -> io::Result<bool> {
+        let Some(seen) = self.round.scan.seen.get(path) else { return Ok(false) };
+        let chunks = || self.state.chunks(path).ok().flatten().unwrap_or_default();
+        let disk = self.disk(path);
+        let was = cutting::seen_again(&self.pair.host, &disk, *seen, chunks);
+        match self.pair.host.look(&disk)? {
+            None => Ok(true),
+            Some(Kind::File { seen, .. }) if seen == was => self.discard(path).map(|()| true),
+            Some(_) => Ok(false),
+        }
+    }
+
+    /// Removes a folder that holds nothing but partial downloads and leftovers such as `.DS_Store`.
+    /// Returns whether it is gone.
+    fn remove_folder(&mut self, path: &str) -> io::Result<bool> {
+        let folder = self.disk(path);
+        for part in self.round.scan.parts.iter().filter(|part| part.parent() == Some(&folder)) {
+            // One that another run is writing keeps the folder.
+            let _ = self.pair.host.clear_part(part);
+        }
+        if self.pair.host.remove_empty(&folder)? {
+            return Ok(true);
+        }
+        let leftover = |entry: disk::Entry| {
+            let is_file = matches!(entry.kind, Ok(Kind::File { .. }));
+            entry.name.filter(|name| is_file && self.round.selection.is_leftover(name))
+        };
+        let names: Option<Vec<String>> =
+            self.pair.host.list(&folder)?.into_iter().map(leftover).collect();
+        for name in names.unwrap_or_default() {
+            self.discard(&join(path, &name))?;
+        }
+        self.pair.host.remove_empty(&folder)
+    }
+
+    /// The id of the folder that `path` is in on the server; `None` if it could not be created.
+    pub(super) fn above(&self, path: &str) -> Option<String> {
+        match path.rsplit_once('/') {
+            Some((folder, _)) => self.round.folder_id(folder).map(str::to_owned),
+            None => Some(self.pair.folder_id.clone().unwrap_or_else(|| ROOT.to_owned())),
+        }
+    }
+
+    fn is_file_there(&self, path: &str) -> bool {
+        matches!(self.round.trees.remote.get(path), Some(Remote::File(_)))
+    }
+
+    pub(super) fn disk(&self, path: &str) -> PathBuf {
+        self.pair.root.join(self.round.scan.on_disk(path))
+    }
+
+    pub(super) fn fail(&mut self, path: &str, error: TransferError) {
+        let (overtaken, is_refusal) = (error.is_overtaken(), error.is_refusal());
+        self.done.stopped |= error.ends_the_run();
+        let failure = error.of(path);
+        if overtaken {
+            self.done.overtaken.push((path.to_owned(), failure));
+        } else {
+            let refusal = is_refusal.then(|| failure.clone());
+            self.done.refusals.extend(is_refusal.then(|| (path.to_owned(), failure.line())));
+            self.done.failed.push((path.to_owned(), refusal));
+            self.done.problems.push(failure);
+        }
+    }
+
+    /// Records that a local change did not reach the server.
+    pub(super) fn fail_sending(&mut self, step: &Step, error: TransferError) {
+        let path = step.path();
+        if matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. }) {
+            self.replacements.failed(path, matches!(step, Step::MakeRemoteFolder { .. }));
+        }
+        let known = self.done.problems.len();
+        match error {
+            // The failure of its folder is reported, and has the cause.
+            TransferError::NoFolder(_) => {}
+            TransferError::Call(error) if error.code() == Some(ErrorCode::NameConflict) => {
+                self.fail(path, TransferError::NameTaken(path.to_owned()));
+            }
+            error => self.fail(path, error),
+        }
+        let is_denied =
+            |failure: &&mut Failure| failure.exit == Exit::NotAllowed && failure.hint.is_none();
+        let refusal = self.done.failed.last_mut().filter(|(at, _)| at == path);
+        let refusal = refusal.and_then(|(_, failure)| failure.as_mut());
+        for failure in self.done.problems[known..].iter_mut().chain(refusal).filter(is_denied) {
+            failure.hint = Some(
+                "your local changes are kept. Ask an admin of the share for write permission, or \
+                 move them out of the synced folder to get the server's version back"
+                    .to_owned(),
+            );
+        }
+    }
+
+    pub(super) fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {
+        self.fail(path, TransferError::File { doing, path: path.to_owned(), source });
+    }
+
+    pub(super) fn perform(&mut self, step: &Step) {
+        let known = self.edits.len();
+        self.here(step);
+        if self.edits.len() > known {
+            self.engine.did(step);
+        }
+    }
+
+    /// Steps on this machine's files.
+    fn here(&mut self, step: &Step) {
+        self.touch(step);
+        match step {
+            Step::KeepBeside { from, to } => {
+                match self.pair.host.shift(&self.disk(from), &self.disk(to)) {
+                    Ok(()) => {
+                        self.round.scan.moved(from, to);
+                        self.engine.note_copy(from, to);
+                        self.edits.push(Edit::Forget { path: from.clone() });
+                    }
+                    Err(error) => self.fail_here("moving", from, error),
+                }
+            }
+            Step::DeleteLocalFile { path, .. } => match self.remove_file(path) {
+                Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
+                // The next pass sees the edit.
+                Ok(false) => self.fail(path, TransferError::ChangedHere(path.clone())),
+                Err(error) => self.fail_here("deleting", path, error),
+            },
+            Step::DeleteLocalFolder { path } => match self.remove_folder(path) {
+                Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
+                Ok(false) if self.is_file_there(path) => {
+                    // A file is to take its place, and will not while something is left in it.
+                    self.fail_here("deleting", path, ErrorKind::DirectoryNotEmpty.into());
+                }
+                Ok(false) => {
+                    // Things that are left alone are in it.
+                    self.done.failed.push((path.clone(), None));
+                }
+                Err(error) => self.fail_here("deleting", path, error),
+            },
+            Step::MakeLocalFolder { path, id } => {
+                let disk = self.disk(path);
+                let made =
+                    self.pair.host.make_folder(&disk).and_then(|()| self.pair.host.look(&disk));
+                match made {
+                    Ok(Some(disk::Kind::Folder { inode })) => {
+                        let base = Base::Folder { id: id.clone(), inode };
+                        self.edits.push(Edit::Base { path: path.clone(), base, chunks: None });
+                    }
+                    Ok(_) => {}
+                    Err(error) => self.fail_here("creating", path, error),
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api_sync_core::{Inode, Stamp, Step};
+
+    use super::names_changed;
+
+    #[test]
+    fn each_step_tells_which_names_it_changes_here() {
+        let text = str::to_owned;
+        let stamp = Stamp { size: 0, modified: 0, inode: Inode::default() };
+        let path = text("d/x");
+        let (from, to) = (text("d/x"), text("e/y"));
+        let cases: [(Step, &[&str]); 7] = [
+            (
+                Step::MoveLocal { from: from.clone(), to: to.clone(), id: text(""), wanted: None },
+                &["d/x", "e/y"],
+            ),
+            (Step::KeepBeside { from, to }, &["d/x", "e/y"]),
+            (Step::DeleteLocalFile { path: path.clone(), stamp }, &["d/x"]),
+            (Step::DeleteLocalFolder { path: path.clone() }, &["d/x"]),
+            (Step::MakeLocalFolder { path: path.clone(), id: text("fld_1") }, &["d/x"]),
+            (
+                Step::Download {
+                    path: path.clone(),
+                    id: text("fil_1"),
+                    version_id: text("ver_1"),
+                    size: 0,
+                    checksum: None,
+                    modified: None,
+                    executable: None,
+                    over: None,
+                },
+                &["d/x"],
+            ),
+            (Step::Adopt { path }, &[]),
+        ];
+        for (step, expected) in cases {
+            assert_eq!(names_changed(&step), expected, "{step:?}");
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The filters of a pass: the remembered ones, changed by the run's flags, with selected folders
+//! followed to where they are now.
+
+use std::collections::BTreeMap;
+
+use api_sync_core::{Base, Inode};
+use node_base::sha256;
+
+use crate::failure::{Cause, Failure};
+use crate::local::disk;
+use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
+use crate::local::index::Index;
+use crate::local::scan::LeftAlone;
+use crate::reconcile::pair::Pair;
+use crate::reconcile::unchecked;
+use crate::state::records::{Filters, SelectedFolder};
+use crate::state::view::View;
+use crate::state::{Edit, State, StateError};
+
+const IGNORE_FILE_MAX: usize = 1 << 20;
+
+pub(super) struct ActiveFilters {
+    stored: Filters,
+    current: Filters,
+    pub(super) selection: Selection,
+    /// What is wrong with the ignore file.
+    pub(super) warnings: Vec<LeftAlone>,
+    /// The inodes of the selected folders.
+    inodes: Vec<Inode>,
+    /// Everything that the selection is made from.
+    sources: String,
+}
+
+impl ActiveFilters {
+    pub(super) fn load(pair: &Pair, state: &State) -> Result<Self, Failure> {
+        let stored = state.filters()?;
+        let mut current = changed(&stored, pair);
+        let (view, root) = (state.view()?, pair.root_id());
+        current.select.iter_mut().try_for_each(|folder| locate(folder, &view, root))?;
+        unchecked::follow(&mut current, &view, pair)?;
+        let mut paths: Vec<String> = current.select.iter().map(|at| at.path.clone()).collect();
+        let mut inodes = Vec::new();
+        // While a rename is being synced, the folder is selected under both names.
+        for id in current.select.iter().filter_map(|folder| folder.id.as_deref()) {
+            if let Some((path, was)) = synced(&view, root, id)? {
+                paths.push(path);
+                inodes.push(was.inode());
+            }
+        }
+        let mut selection = Selection::new(&current.exclude, &paths)
+            .map_err(Cause::InvalidExclude)?
+            .without(pair.own_folders.clone())
+            .skipping_leftovers(!current.no_default_excludes);
+        let ignored = ignore_file(pair)?;
+        paths.sort();
+        paths.dedup();
+        let patterns = (&current.exclude, current.no_default_excludes, &ignored);
+        let sources = format!("{:?}", (patterns, paths, &pair.own_folders, pair.policy));
+        let errors = ignored.map(|text| selection.ignore(&text)).unwrap_or_default();
+        let warning =
+            |reason| LeftAlone { path: IGNORE_FILE.to_owned(), reason, is_content: false };
+        let warnings = errors.into_iter().map(warning).collect();
+        Ok(Self { stored, current, selection, warnings, inodes, sources })
+    }
+
+    /// Returns a digest of the settings that decide whether the trees agree in a folder. The
+    /// built-in excludes depend on the release.
+    pub(super) fn digest(&self, keeps_marks: bool) -> String {
+        let settings = format!("{} {keeps_marks} {}", env!("CARGO_PKG_VERSION"), self.sources);
+        sha256(settings.as_bytes()).to_string()
+    }
+
+    /// Selects the local paths that selected folders were renamed to. Returns true if any were.
+    pub(super) fn follow(&mut self, excluded: &BTreeMap<Inode, String>) -> bool {
+        let mut has_changed = false;
+        for (inode, path) in excluded {
+            if self.inodes.iter().any(|selected| selected.may_be(*inode)) {
+                has_changed |= self.selection.select_too(path);
+                self.sources.extend(["\0", path]);
+            }
+        }
+        has_changed
+    }
+
+    /// Stores the filters, unless a newly selected folder exists on neither side.
+    pub(super) fn remember(&self, state: &State, index: &Index) -> Result<(), Failure> {
+        for folder in self.current.select.iter().filter(|folder| folder.id.is_none()) {
+            let is_known = self.stored.select.iter().any(|old| old.given == folder.given);
+            if !is_known && !index.folders().any(|path| normalised(path) == folder.path) {
+                return Err(Cause::UnknownSelection(folder.given.clone()).into());
+            }
+        }
+        if self.current != self.stored {
+            state.write(&[Edit::Filters(self.current.clone())])?;
+        }
+        Ok(())
+    }
+}
+
+fn changed(stored: &Filters, pair: &Pair) -> Filters {
+    let change = &pair.filters;
+    let selected = |given: String| {
+        let known = stored.select.iter().find(|folder| folder.given == given).cloned();
+        known.unwrap_or(SelectedFolder { path: given.clone(), given, id: None })
+    };
+    let select = change.select.as_ref().map(|arguments| {
+        let paths: Vec<String> = arguments.iter().map(|argument| folder_path(argument)).collect();
+        let is_everything = paths.iter().any(String::is_empty);
+        paths.into_iter().filter(|_| !is_everything).map(selected).collect()
+    });
+    Filters {
+        exclude: change.exclude.clone().unwrap_or_else(|| stored.exclude.clone()),
+        select: select.unwrap_or_else(|| stored.select.clone()),
+        no_default_excludes: change.no_default_excludes.unwrap_or(stored.no_default_excludes),
+        unchecked: stored.unchecked.clone(),
+    }
+}
+
+/// Finds the folder on the server: by its id, or else by its path.
+fn locate(folder: &mut SelectedFolder, view: &View, root: &str) -> Result<(), StateError> {
+    if let Some(id) = &folder.id
+        && let Some(path) = view.nodes.path(root, id)?
+    {
+        folder.path = normalised(&path).into_owned();
+        return Ok(());
+    }
+    let mut id = root.to_owned();
+    for wanted in folder.path.split('/') {
+        let mut children = view.nodes.children(&id)?.into_iter();
+        let found = children.find(|(name, item)| item.is_folder() && normalised(name) == wanted);
+        let Some((_, item)) = found else { return Ok(()) };
+        item.id().clone_into(&mut id);
+    }
+    folder.id = Some(id);
+    Ok(())
+}
+
+/// Finds a folder in the base. That takes a search only if the server has moved or deleted it.
+fn synced(view: &View, root: &str, id: &str) -> Result<Option<(String, Base)>, StateError> {
+    if let Some(path) = view.nodes.path(root, id)?
+        && let Some(base) = view.base(&path)?.filter(|base| base.id() == id)
+    {
+        return Ok(Some((path, base)));
+    }
+    view.find_base("", |_, base| base.id() == id)
+}
+
+/// An ignore file that cannot be read stops the round: it may list files that must not be sent.
+fn ignore_file(pair: &Pair) -> Result<Option<String>, Failure> {
+    let path = pair.root.join(IGNORE_FILE);
+    if !matches!(pair.host.follow(&path), Some(disk::Kind::File { .. })) {
+        return Ok(None);
+    }
+    match pair.host.read_small(&path, IGNORE_FILE_MAX) {
+        Ok(Some(bytes)) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+        Ok(None) => {
+            let error = std::io::Error::other("it is larger than 1 MiB");
+            Err(Failure::file("reading", &path, &error))
+        }
+        Err(error) => Err(Failure::file("reading", &path, &error)),
+    }
+}

@@ -1,0 +1,129 @@
+//! Reads the children of one folder from all three trees, and corrects their base entries.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_sync_core::{Base, Local, Remote, Trees, join};
+
+use crate::local::filter::Selection;
+use crate::local::scan::Scan;
+use crate::reconcile::recover;
+use crate::state::records::PlannedDownload;
+use crate::state::view::View;
+use crate::state::{Edit, State, StateError};
+
+/// How many corrections of the base are written together.
+const EDITS_MAX: usize = 4_096;
+
+pub(super) struct FolderReader {
+    pub(super) state: Arc<State>,
+    pub(super) root: PathBuf,
+    /// The id of the synced folder; empty for the share's root.
+    pub(super) root_id: String,
+    pub(super) selection: Selection,
+    /// The time since the previous scan, in milliseconds.
+    pub(super) window: Option<RangeInclusive<i64>>,
+    /// The downloads of a killed run, by folder.
+    pub(super) downloads: BTreeMap<String, Vec<PlannedDownload>>,
+    /// Not yet written.
+    pub(super) edits: Vec<Edit>,
+}
+
+/// Returns a folder's path and those above it, outermost first, without the root.
+pub(super) fn chain(folder: &str) -> impl Iterator<Item = &str> {
+    let above = folder.match_indices('/').map(|(end, _)| &folder[..end]);
+    above.chain([folder]).filter(|path| !path.is_empty())
+}
+
+impl FolderReader {
+    /// `scan` has the folder's local children.
+    pub(super) fn read(&mut self, folder: &str, scan: &Scan) -> Result<Trees, StateError> {
+        let view = self.state.view()?;
+        let (local, base) = (scan.tree.clone(), view.base_children(folder)?);
+        let mut trees = Trees { local, base, ..Trees::default() };
+        if let Some(planned) = self.downloads.get(folder) {
+            self.edits.extend(recover::arrived(
+                &self.state.host,
+                &self.root,
+                scan,
+                planned.clone(),
+                &mut trees.base,
+            ));
+        }
+        let is_selected = chain(folder).all(|path| self.selection.takes(path, true));
+        let takes = |path: &str, is_folder| is_selected && self.selection.takes(path, is_folder);
+        // What is no longer selected leaves the base, so that the user can delete it locally to
+        // make room. When it is selected again, both sides are merged.
+        trees.base.retain(|path, was| {
+            let is_kept = takes(path, was.is_folder());
+            self.edits.extend((!is_kept).then(|| Edit::Forget { path: path.clone() }));
+            is_kept
+        });
+        if is_selected && let Some(Remote::Folder(id)) = view.nodes.find(&self.root_id, folder)? {
+            let mut remote = Vec::new();
+            for (name, item) in view.nodes.children(&id)? {
+                let path = join(folder, &name);
+                if takes(&path, item.is_folder()) {
+                    remote.push((path, item));
+                } else if item.is_folder() || !self.selection.is_leftover(&path) {
+                    // A `.DS_Store` on the server does not keep its folder from being deleted.
+                    trees.left_there.insert(path);
+                }
+            }
+            trees.remote = BTreeMap::from_iter(remote);
+        }
+        self.add_birth_times(scan, &mut trees.base);
+        self.doubt(&view, scan, &mut trees.base)?;
+        if self.edits.len() >= EDITS_MAX {
+            self.flush()?;
+        }
+        Ok(trees)
+    }
+
+    /// Writes the edits. If a crash loses them, the next scan derives them again.
+    pub(super) fn flush(&mut self) -> Result<(), StateError> {
+        self.state.write_unsynced(&std::mem::take(&mut self.edits))
+    }
+
+    /// State of format version 1 has no birth times.
+    fn add_birth_times(&mut self, scan: &Scan, base: &mut BTreeMap<String, Base>) {
+        for (path, was) in base.iter_mut().filter(|(_, was)| was.inode().born == 0) {
+            let now = scan.tree.get(path).map(Local::inode).unwrap_or_default();
+            if now.born != 0 && now.may_be(was.inode()) {
+                match was {
+                    Base::Folder { inode, .. } => *inode = now,
+                    Base::File(file) => file.stamp.inode = now,
+                }
+                self.edits.push(Edit::Base { path: path.clone(), base: was.clone(), chunks: None });
+            }
+        }
+    }
+
+    /// Some programs restore a file's modification time after writing to it. A file whose change
+    /// time is in the window, other than by this program's own write, gets a base stamp that it
+    /// cannot have, so that its content is compared.
+    fn doubt(
+        &mut self,
+        view: &View,
+        scan: &Scan,
+        base: &mut BTreeMap<String, Base>,
+    ) -> Result<(), StateError> {
+        let Some(window) = &self.window else { return Ok(()) };
+        // An earlier scan may have skipped the folder, because the event had not arrived yet.
+        let start = scan.listed_until.map_or(i64::MAX, |until| until + 1).min(*window.start());
+        let window = start..=*window.end();
+        for (path, seen) in scan.seen.iter().filter(|(_, seen)| window.contains(&seen.noted)) {
+            if let Some(Base::File(was)) = base.get_mut(path)
+                && was.stamp == seen.stamp
+                && view.own_write(path)? != Some(seen.noted)
+            {
+                was.stamp.modified = was.stamp.modified.wrapping_add(1);
+                let base = Base::File(was.clone());
+                self.edits.push(Edit::Base { path: path.clone(), base, chunks: None });
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,24 @@
+//! Sync rounds: compare both sides with the base, plan, and execute the plan.
+
+mod answers;
+mod compare;
+mod declare;
+mod deletions;
+mod execute;
+mod filters;
+mod folders;
+mod history;
+mod moves;
+mod omit;
+pub mod outcome;
+pub mod pair;
+mod protection;
+mod recover;
+mod restore;
+mod round;
+mod server_steps;
+mod slice;
+pub mod sync;
+mod transfers;
+pub(crate) mod unchecked;
+pub mod wait;

@@ -1,0 +1,185 @@
+//! Executes a pass of moves, and decides what becomes of those that fail.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+
+use api_sync_core::{Step, is_within, join, split};
+use api_types::v1::Item;
+use node_base::limits::BATCH_ITEMS_MAX;
+
+use crate::failure::{Exit, Failure};
+use crate::reconcile::execute::Executor;
+use crate::reconcile::outcome::Outcome;
+use crate::reconcile::{declare, server_steps};
+use crate::state::Edit;
+use crate::transfer::engine::TransferError;
+
+/// The steps that failed, by index.
+type Failed = Vec<(usize, TransferError)>;
+
+/// Makes the moves. The base is only changed if all succeed.
+pub(super) async fn run(mut executor: Executor<'_>, steps: &[Step]) -> Result<Failed, Failure> {
+    let is_remote =
+        |step: &&Step| matches!(step, Step::MoveRemote { .. } | Step::MakeRemoteFolder { .. });
+    let remote = steps.iter().take_while(is_remote).count();
+    let mut failed = on_server(&mut executor, &steps[..remote]).await;
+    if let Ok(failed) = &mut failed
+        && failed.is_empty()
+    {
+        *failed = locally(&mut executor, steps, remote);
+    }
+    executor.write().await?;
+    failed
+}
+
+async fn on_server(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Failed, Failure> {
+    let origins = std::mem::take(&mut executor.round.protection.existing);
+    let mut failed = Vec::new();
+    for (path, error) in declare::send(executor, origins).await? {
+        let moved = executor.round.trees.remote[&path].id();
+        let is_move = |step: &Step| matches!(step, Step::MoveRemote { id, .. } if id == moved);
+        failed.extend(steps.iter().position(is_move).map(|at| (at, error)));
+    }
+    if !failed.is_empty() {
+        return Ok(failed);
+    }
+    // A folder is created only after the moves that free its name are known to have succeeded:
+    // the server answers the creation of an existing folder with that folder.
+    let kind = |step: &Step| match step {
+        Step::MoveRemote { wanted, .. } => Some(wanted.is_some()),
+        _ => None,
+    };
+    let runs = steps.chunk_by(|a, b| kind(a) == kind(b));
+    let batches: Vec<&[Step]> = runs.flat_map(|run| run.chunks(BATCH_ITEMS_MAX)).collect();
+    let mut first = 0;
+    for batch in batches {
+        let results = server_steps::send(executor, batch).await?;
+        for (at, (step, result)) in batch.iter().zip(results).enumerate() {
+            match (result, step) {
+                (Ok(item), Step::MoveRemote { to, wanted: Some(wanted), .. }) => {
+                    let name = match &item {
+                        Some(Item::File(file)) => file.name.as_str(),
+                        Some(Item::Folder(folder)) => folder.name.as_str(),
+                        None => split(to).1,
+                    };
+                    executor.engine.note_copy(wanted, &join(split(to).0, name));
+                }
+                (Ok(_), _) => {}
+                (Err(error), _) => failed.push((first + at, error)),
+            }
+        }
+        if !failed.is_empty() {
+            break;
+        }
+        first += batch.len();
+    }
+    Ok(failed)
+}
+
+fn locally(executor: &mut Executor<'_>, steps: &[Step], first: usize) -> Failed {
+    let mut failed = Vec::new();
+    // Paths that a step was to fill and did not.
+    let mut missed = BTreeSet::new();
+    for (at, step) in steps.iter().enumerate().skip(first) {
+        let from =
+            if let Step::MoveLocal { from, .. } = step { from.as_str() } else { step.path() };
+        if let Step::Rebase { paths } = step {
+            executor.edits.extend(missed.is_empty().then(|| Edit::Rebase(paths.clone())));
+            continue;
+        }
+        if is_within(&missed, from) || is_within(&missed, step.path()) {
+            missed.insert(step.path().to_owned());
+            continue;
+        }
+        executor.touch(step);
+        let Err(source) = perform(executor, step) else {
+            executor.engine.did(step);
+            continue;
+        };
+        missed.insert(step.path().to_owned());
+        let id = if let Step::MoveLocal { id, .. } = step { id.as_str() } else { "" };
+        let base = || executor.round.trees.base.iter().find(|(_, base)| base.id() == id);
+        match (source.kind(), base().filter(|_| !id.is_empty())) {
+            // Another disk is mounted there: the item is downloaded to its new path instead.
+            (ErrorKind::CrossesDevices, Some((path, _))) => {
+                executor.edits.push(Edit::LeftBehind { path: path.clone() });
+            }
+            (ErrorKind::NotFound, _) => {
+                failed.push((at, TransferError::ChangedHere(from.to_owned())));
+            }
+            (_, _) => {
+                let (doing, path) = match step {
+                    Step::MoveLocal { to, .. } => ("moving", format!("{from} to {to}")),
+                    _ => ("creating", from.to_owned()),
+                };
+                failed.push((at, TransferError::File { doing, path, source }));
+            }
+        }
+    }
+    failed
+}
+
+fn perform(executor: &mut Executor<'_>, step: &Step) -> std::io::Result<()> {
+    let Step::MoveLocal { from, to, wanted, .. } = step else {
+        return executor.pair.host.make_folder(&executor.disk(step.path()));
+    };
+    executor.pair.host.shift(&executor.disk(from), &executor.disk(to))?;
+    executor.round.scan.moved(from, to);
+    match wanted {
+        Some(wanted) => executor.engine.note_copy(wanted, to),
+        None => executor.engine.rename_copy(from, to),
+    }
+    Ok(())
+}
+
+/// The items whose moves failed in this round.
+#[derive(Default)]
+pub(super) struct MoveFailures {
+    /// The next pass moves them back locally.
+    pub(super) refused: BTreeSet<String>,
+    /// They are left as they are until the next round.
+    pub(super) stuck: BTreeSet<String>,
+    /// They lost a race once, and get another try.
+    overtaken: BTreeSet<String>,
+}
+
+impl MoveFailures {
+    pub(super) fn take(
+        &mut self,
+        step: &Step,
+        owners: &[String],
+        error: TransferError,
+        outcome: &mut Outcome,
+    ) {
+        // The failure of its folder is reported, and covers it.
+        if matches!(error, TransferError::NoFolder(_)) {
+            return;
+        }
+        let is_race = error.is_overtaken();
+        if is_race && owners.iter().any(|id| !self.overtaken.contains(id)) {
+            return self.overtaken.extend(owners.iter().cloned());
+        }
+        let is_refused =
+            matches!(error, TransferError::NameTaken(_)) || !is_race && error.is_refusal();
+        let is_repeated = owners.iter().all(|id| self.refused.contains(id));
+        let mut failure = error.of(step.path());
+        if is_refused && !is_repeated {
+            self.refused.extend(owners.iter().cloned());
+            let undone = match step {
+                Step::MoveRemote { from, .. } => format!("the move from {from} was undone"),
+                _ => "what you moved into it was moved back".to_owned(),
+            };
+            failure.message = format!("{}; {undone}", failure.message.trim_end_matches('.'));
+            if failure.exit == Exit::NotAllowed {
+                failure = failure.hint(
+                    "your files are kept under their old names. To move them, ask an admin of the \
+                     share for permission",
+                );
+            }
+            outcome.refusals.insert(step.path().to_owned(), failure.line());
+        } else {
+            self.stuck.extend(owners.iter().cloned());
+        }
+        outcome.problems.push(failure);
+    }
+}

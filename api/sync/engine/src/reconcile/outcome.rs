@@ -1,0 +1,110 @@
+//! What a round has to report.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use api_sync_core::{Plan, Step};
+use node_base::Duration;
+
+use crate::failure::{Cause, Failure};
+use crate::local::scan::LeftAlone;
+
+/// Held paths that a message names.
+const NAMED_MAX: usize = 3;
+
+#[derive(Debug, Default)]
+pub struct Outcome {
+    pub left_alone: Vec<LeftAlone>,
+    pub problems: Vec<Failure>,
+    /// Changes of permissions that the user should review.
+    pub warnings: BTreeSet<String>,
+    pub held: HeldDeletions,
+    /// The server was restored from a backup, and both sides were merged.
+    pub merged: bool,
+    /// Deletions on the server wait until local files are no longer being deleted.
+    pub is_unfinished: bool,
+    /// Refused steps that will be refused again as long as they are the same.
+    pub refused: BTreeMap<Step, Failure>,
+    /// The paths of all refused changes, with the reasons.
+    pub refusals: BTreeMap<String, String>,
+    /// The conflict copies that this round made, with the paths of their originals.
+    pub new_copies: BTreeMap<String, String>,
+    /// All conflict copies in the folder.
+    pub copies: Vec<String>,
+    /// How many files went to the local trash, by its folder.
+    pub trashed: BTreeMap<PathBuf, usize>,
+    /// How long it took to find that nothing is left to do.
+    pub look_took: Duration,
+}
+
+/// Local deletions that wait for confirmation.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct HeldDeletions {
+    /// The topmost paths.
+    pub paths: Vec<String>,
+    pub files: usize,
+    /// The ids of all items, at any depth.
+    pub ids: BTreeSet<String>,
+    /// Nothing is synced, because the folder looks like the mount point of a missing disk.
+    pub is_paused: bool,
+}
+
+/// `1 file`, `2 files`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+impl HeldDeletions {
+    pub(super) fn of(plan: &Plan) -> Self {
+        let (paths, ids) = (plan.held.clone(), plan.held_ids.clone());
+        Self { paths, files: plan.held_files, ids, is_paused: plan.is_paused }
+    }
+
+    /// Identifies the set of items.
+    pub fn digest(&self) -> String {
+        let ids: Vec<u8> = self.ids.iter().flat_map(|id| id.bytes().chain([0])).collect();
+        node_base::sha256(&ids).to_string()
+    }
+
+    pub fn failure(&self) -> Option<Failure> {
+        (!self.paths.is_empty()).then(|| Cause::DeletionsHeld(self.clone()).into())
+    }
+
+    pub(crate) fn message(&self) -> String {
+        let mut named = self.paths[..self.paths.len().min(NAMED_MAX)].join(", ");
+        if self.paths.len() > NAMED_MAX {
+            named.push_str(", ...");
+        }
+        let what = match (self.files, self.paths.len()) {
+            (0, folders) => counted(folders, "folder"),
+            (files, _) => counted(files, "file"),
+        };
+        let rest = if self.is_paused {
+            "The folder is empty and not the one that was synced, so sync is paused: is its disk \
+             mounted?"
+        } else {
+            "Other changes still sync"
+        };
+        format!(
+            "the deletion of {what} ({named}) looks like an accident and was not sent to the \
+             server. {rest}"
+        )
+    }
+}
+
+impl Outcome {
+    pub fn is_settled(&self) -> bool {
+        self.held.paths.is_empty() && self.problems.is_empty()
+    }
+
+    /// The error that a single round ends with, if any.
+    pub fn failure(&self) -> Option<Failure> {
+        self.held.failure().or_else(|| {
+            let first = self.problems.first()?;
+            let mut failure =
+                Failure::from(Cause::Unsynced { changes: self.problems.len(), exit: first.exit });
+            failure.hint.clone_from(&first.hint);
+            Some(failure)
+        })
+    }
+}

@@ -1,0 +1,76 @@
+//! A local folder, the share that it is synced with, and the settings of the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use api_sync_core::Step;
+use node_base::NamePolicy;
+
+use crate::failure::Failure;
+use crate::host::Host;
+use crate::local::index::Index;
+use crate::local::watcher::Watcher;
+use crate::remote::device::Device;
+
+/// The value of [`Pair::slice_entries`] outside tests.
+pub const SLICE_ENTRIES: usize = 12_288;
+
+pub struct Pair {
+    pub host: Host,
+    pub root: PathBuf,
+    pub device: Device,
+    /// The synced folder of the share; `None` for all of it.
+    pub folder_id: Option<String>,
+    pub policy: NamePolicy,
+    pub filters: FilterChange,
+    /// This program's own folders, which are never synced.
+    pub own_folders: Vec<PathBuf>,
+    pub trash: PathBuf,
+    pub accept_deletions: bool,
+    /// Forget the base: merge both sides and delete nothing.
+    pub merge: bool,
+    /// How many entries are planned at once, unless moves and deletions need more.
+    pub slice_entries: usize,
+    pub memory: Memory,
+}
+
+impl Pair {
+    /// Returns the id of the synced folder in the state, where the share's root has the empty one.
+    pub(super) fn root_id(&self) -> &str {
+        self.folder_id.as_deref().unwrap_or_default()
+    }
+}
+
+/// Filters that replace the remembered ones. `None` keeps what is remembered.
+#[derive(Debug, Clone, Default)]
+pub struct FilterChange {
+    pub exclude: Option<Vec<String>>,
+    pub select: Option<Vec<String>>,
+    pub no_default_excludes: Option<bool>,
+}
+
+/// What a continuous sync knows from its earlier rounds.
+#[derive(Default)]
+pub struct Memory {
+    /// The identity of the folder that was opened. A round fails if another one is at its path.
+    pub identity: Option<String>,
+    /// The ids of held deletions that the user has confirmed.
+    pub confirmed: BTreeSet<String>,
+    pub watcher: Option<Arc<Watcher>>,
+    /// The local folders as of the last pass. After a failed scan there is none.
+    pub index: Arc<Mutex<Option<Index>>>,
+    /// Local files are being deleted right now. Deletions on the server wait for the end of that,
+    /// so that the guard judges them together.
+    pub is_restless: bool,
+    /// Steps that the server refused. They are reported again and not retried.
+    pub refused: BTreeMap<Step, Failure>,
+    /// Since when, in milliseconds, changes may have been missed.
+    pub unsure_since: Option<i64>,
+}
+
+impl Memory {
+    pub(super) fn replace_index(&self, index: Option<Index>) -> Option<Index> {
+        std::mem::replace(&mut self.index.lock().unwrap_or_else(PoisonError::into_inner), index)
+    }
+}

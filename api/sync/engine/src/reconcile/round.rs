@@ -1,0 +1,175 @@
+//! Builds the three trees for each slice of a pass.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use api_sync_core::{Remote, Trees, folded, is_within, split};
+use node_base::Timestamp;
+
+use crate::failure::Failure;
+use crate::local::disk::Habits;
+use crate::local::filter::Selection;
+use crate::local::index::Index;
+use crate::local::scan::Scan;
+use crate::reconcile::compare::Comparison;
+use crate::reconcile::filters::ActiveFilters;
+use crate::reconcile::folders::FolderReader;
+use crate::reconcile::pair::Pair;
+use crate::reconcile::protection::Protection;
+use crate::reconcile::slice::Slice;
+use crate::state::{Chunk, Edit, State};
+use crate::transfer::engine::Engine;
+
+/// What one plan works on.
+pub(super) struct Round {
+    pub(super) scan: Scan,
+    pub(super) trees: Trees,
+    /// The folders whose children are in the trees.
+    pub(super) folders: BTreeSet<String>,
+    /// Only the first slice of a pass has moves and deletions.
+    pub(super) is_first: bool,
+    /// The pass has more than one slice.
+    pub(super) is_sliced: bool,
+    /// In the first slice, the conflict copies in all folders.
+    pub(super) copies: Vec<String>,
+    pub(super) selection: Selection,
+    /// The chunks of local files that turned out to have the server's content.
+    pub(super) known: BTreeMap<String, Vec<Chunk>>,
+    pub(super) protection: Protection,
+    pub(super) habits: Habits,
+    /// When the scan ended. No content had been read by then.
+    pub(super) seen: Timestamp,
+}
+
+/// Scans the folder, and returns the first slice. `window` is the time since the previous scan, in
+/// milliseconds.
+pub(super) async fn first(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    window: Option<RangeInclusive<i64>>,
+    habits: Habits,
+    slice_entries: usize,
+) -> Result<(Round, Comparison), Failure> {
+    let mut filters = ActiveFilters::load(pair, state)?;
+    let (slice, comparison) = loop {
+        let mut comparison = Comparison {
+            index: index(pair, state, &filters, habits)?,
+            reader: reader(pair, state, &filters, window.clone())?,
+            keeps_marks: habits.keeps_marks,
+            slice_entries,
+            later: VecDeque::new(),
+            has_skipped_folders: false,
+            has_skipped_items: false,
+        };
+        let scan = move || (comparison.first_slice(&filters), comparison, filters);
+        let (slice, comparison, returned) = engine.world.blocking(scan).await;
+        filters = returned;
+        let slice = slice?;
+        if !filters.follow(&slice.trees.left_here) {
+            break (slice, comparison);
+        }
+    };
+    let mut round = Round::new(engine, &comparison, slice, habits);
+    (round.is_first, round.is_sliced) = (true, !comparison.later.is_empty());
+    let notes = comparison.index.notes();
+    round.scan.left_alone = [notes.left_alone, filters.warnings].concat();
+    (round.scan.problems, round.copies) = (notes.problems, notes.copies);
+    // A later slice may resume a partial download in its own folders.
+    if !round.is_sliced {
+        round.scan.parts = notes.parts;
+    }
+    Ok((round, comparison))
+}
+
+/// Returns the next slice of the pass.
+pub(super) async fn next(
+    engine: &Engine,
+    mut comparison: Comparison,
+    habits: Habits,
+) -> Result<(Round, Comparison), Failure> {
+    if let Some(window) = &mut comparison.reader.window {
+        *window = *window.start()..=engine.world.wall().millis();
+    }
+    let load = move || (comparison.next_slice(), comparison);
+    let (slice, comparison) = engine.world.blocking(load).await;
+    Ok((Round::new(engine, &comparison, slice?, habits), comparison))
+}
+
+/// Takes the index of the previous pass, or starts a new one if the settings have changed.
+fn index(
+    pair: &Pair,
+    state: &State,
+    filters: &ActiveFilters,
+    habits: Habits,
+) -> Result<Index, Failure> {
+    let (mut kept, settings) =
+        (pair.memory.replace_index(None), filters.digest(habits.keeps_marks));
+    if state.settings()?.as_ref() != Some(&settings) {
+        state.write_unsynced(&[Edit::Settings(settings)])?;
+        kept = None;
+    }
+    Ok(kept.unwrap_or_else(|| {
+        let (selection, watcher) = (filters.selection.clone(), pair.memory.watcher.clone());
+        Index::new(&pair.host, pair.root.clone(), pair.policy, selection, watcher)
+    }))
+}
+
+fn reader(
+    pair: &Pair,
+    state: &Arc<State>,
+    filters: &ActiveFilters,
+    window: Option<RangeInclusive<i64>>,
+) -> Result<FolderReader, Failure> {
+    let mut downloads: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for planned in state.downloads()? {
+        downloads.entry(split(&planned.path).0.to_owned()).or_default().push(planned);
+    }
+    Ok(FolderReader {
+        state: Arc::clone(state),
+        root: pair.root.clone(),
+        root_id: pair.root_id().to_owned(),
+        selection: filters.selection.clone(),
+        window,
+        downloads,
+        edits: Vec::new(),
+    })
+}
+
+impl Round {
+    fn new(engine: &Engine, comparison: &Comparison, slice: Slice, habits: Habits) -> Self {
+        let Slice { folders, scan, trees } = slice;
+        Self {
+            trees: Trees { local: scan.tree.clone(), blocked: scan.blocked.clone(), ..trees },
+            scan,
+            folders,
+            is_first: false,
+            is_sliced: true,
+            copies: Vec::new(),
+            selection: comparison.reader.selection.clone(),
+            known: BTreeMap::new(),
+            protection: Protection::default(),
+            habits,
+            seen: engine.world.wall(),
+        }
+    }
+
+    /// Leaves these paths, and all below them, out of the pass.
+    pub(super) fn leave_out(&mut self, paths: &BTreeSet<String>) {
+        if paths.is_empty() {
+            return;
+        }
+        if self.habits.folds_case {
+            let paths = paths.iter().map(|path| folded(path)).collect();
+            self.trees.leave_out(|path| is_within(&paths, &folded(path)));
+        } else {
+            self.trees.leave_out(|path| is_within(paths, path));
+        }
+    }
+
+    /// The id of a folder on the server.
+    pub(super) fn folder_id(&self, path: &str) -> Option<&str> {
+        self.trees.remote.get(path).filter(|remote| remote.is_folder()).map(Remote::id)
+    }
+}

@@ -1,0 +1,500 @@
+//! One sync round: passes of pull, scan, plan and execute, until nothing is left to do.
+//!
+//! A pass makes either moves or everything else, so content is only compared and deleted when both
+//! sides agree on where each item is. It plans only the folders that changed, in slices.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_sync_core::{
+    Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, leave_out_names,
+};
+use api_types::v1::conflicts::Strategy;
+use futures_util::future::{OptionFuture, join};
+use node_base::Timestamp;
+
+use crate::failure::Failure;
+use crate::host::{Host, Platform};
+use crate::local::disk::{self, Habits};
+use crate::local::filter::IGNORE_FILE;
+use crate::local::index;
+use crate::local::scan::{self, LeftAlone};
+use crate::local::trash::{Trash, time_in_name};
+use crate::reconcile::compare::moving_too_fast;
+use crate::reconcile::deletions::{self, Replacements};
+use crate::reconcile::execute::Executor;
+use crate::reconcile::history::History;
+use crate::reconcile::moves::{self, MoveFailures};
+use crate::reconcile::omit::{Failures, drop_deletions};
+use crate::reconcile::outcome::{HeldDeletions, Outcome};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::{self, Round};
+use crate::reconcile::{answers, protection, restore, transfers};
+use crate::remote::feed::{Feed, Pulled};
+use crate::state::{Edit, State};
+use crate::transfer::engine::Engine;
+
+/// Others may change things during a pass, and the next pass catches up. Beyond these limits the
+/// rest is left to the next round.
+const CONTENT_PASSES_MAX: usize = 5;
+const MOVE_PASSES_MAX: usize = 24;
+
+/// How far a file system's clock may lag, in milliseconds.
+const TICK_MS: i64 = 20;
+
+/// Stored as the folder's identity while the base describes files of two folders. It matches none.
+const MIXED: &str = "mixed";
+
+/// Syncs both sides once.
+pub async fn once(engine: &Engine, pair: &Pair, state: &Arc<State>) -> Result<Outcome, Failure> {
+    let folder = pair
+        .host
+        .identity(&pair.root)
+        .map_err(|error| Failure::file("reading", &pair.root, &error))?;
+    let folder = folder.filter(|now| pair.memory.identity.as_ref().is_none_or(|it| it == now));
+    let folder = folder.ok_or_else(|| Failure::missing_folder(&pair.root))?;
+    let _anchor = state.anchor(&pair.root, &folder);
+    let outcome = Box::pin(run_passes(engine, pair, state, folder)).await;
+    // This is the cause of whatever else failed.
+    state.check_anchor()?;
+    outcome.inspect_err(|_| state.probe())
+}
+
+/// Returns the edits that drop these paths from the base. Their restrictions stay traceable.
+pub fn unlink(
+    state: &State,
+    paths: BTreeSet<String>,
+    now: Timestamp,
+) -> Result<Vec<Edit>, Failure> {
+    let mut history = History::load(state, now.millis())?;
+    if !history.restrictions.is_empty() && !paths.is_empty() {
+        let mut base = state.base()?;
+        base.retain(|path, base| base.is_folder() || paths.contains(path));
+        history.unlink(&base);
+    }
+    let forgotten = paths.into_iter().map(|path| Edit::Forget { path });
+    Ok(forgotten.chain(history.take_edits()).collect())
+}
+
+/// `folder` is the identity of the local folder.
+async fn run_passes(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    folder: String,
+) -> Result<Outcome, Failure> {
+    let mut history = History::load(state, engine.world.wall().millis())?;
+    if pair.merge {
+        if !history.restrictions.is_empty() {
+            history.unlink(&state.base()?);
+        }
+        state.write(&[history.take_edits(), vec![Edit::ForgetAll]].concat())?;
+    }
+    let was = state.folder()?;
+    let is_other = was.as_ref().is_some_and(|was| !disk::is_same(was, &folder));
+    let (habits, probed) = habits(pair, state, is_other)?;
+    if was.is_none() {
+        // A first round that is interrupted has a base too.
+        state.write_unsynced(&[Edit::Folder(folder.clone())])?;
+    }
+    let mut run = Run::new(engine, pair, state, habits, history)?;
+    let cursor = state.cursor()?;
+    while Box::pin(run.pass(is_other)).await? {}
+    let Run { mut feed, mut history, mut outcome, mut unread, since, .. } = run;
+    outcome.problems.append(&mut unread);
+    outcome.new_copies = engine.take_copies();
+    outcome.warnings = engine.take_warnings();
+    history.finish(is_on_server(pair, state)?, !outcome.problems.is_empty());
+    let mut edits = feed.take_edits();
+    edits.extend(history.take_edits());
+    edits.extend(since.map(Edit::Seen));
+    if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
+        edits.extend(since.map(Edit::ForgetOwn));
+    }
+    let is_through =
+        outcome.problems.is_empty() && !outcome.is_unfinished && !outcome.held.is_paused;
+    if was.is_none() || (is_other && is_through) {
+        edits.extend(probed.map(Edit::Habits).into_iter().chain([Edit::Folder(folder)]));
+    }
+    state.write(&edits)?;
+    if outcome.problems.is_empty() {
+        settle_conflicts(engine).await;
+    }
+    if let Some(now) = state.cursor()?.filter(|now| Some(now) != cursor.as_ref())
+        && let Err(error) = pair.device.acknowledge(&engine.client, &now).await
+    {
+        tracing::debug!(%error, "cannot report this device's cursor");
+    }
+    let trash = Trash::new(&pair.host, &pair.trash, &pair.root, engine.world.wall());
+    engine.world.blocking(move || trash.prune()).await;
+    Ok(outcome)
+}
+
+/// The file system's behaviour, and the same again if it was probed just now. That of a replaced
+/// folder is not stored yet: it may be the mount point of a missing disk.
+fn habits(pair: &Pair, state: &State, is_other: bool) -> Result<(Habits, Option<Habits>), Failure> {
+    let known = state.habits()?;
+    if let (Some(known), false) = (known, is_other) {
+        return Ok((known, None));
+    }
+    // Where the probe cannot be written, nothing can be downloaded either.
+    let probed = Habits::of(&pair.host, &pair.root.join(scan::part_name("", ""))).ok();
+    if let (Some(probed), false) = (probed, is_other) {
+        state.write_unsynced(&[Edit::Habits(probed)])?;
+    }
+    Ok((probed.or(known).unwrap_or(Habits::usual(pair.host.platform())), probed))
+}
+
+/// Returns a test of whether an id is the synced folder or in it. An item that cannot be read
+/// counts as present, so that its restrictions are kept.
+fn is_on_server(pair: &Pair, state: &State) -> Result<impl Fn(&str) -> bool, Failure> {
+    let nodes = state.view()?.nodes;
+    Ok(move |id: &str| pair.folder_id.as_deref() == Some(id) || !matches!(nodes.get(id), Ok(None)))
+}
+
+/// How a slice ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    /// There was nothing to do.
+    Idle,
+    Executed,
+    /// The remaining slices are outdated, and a new pass begins.
+    Restart,
+    /// The round ends.
+    Stop,
+}
+
+/// What the passes of one round share.
+struct Run<'a> {
+    engine: &'a Engine,
+    pair: &'a Pair,
+    state: &'a Arc<State>,
+    feed: Feed,
+    history: History,
+    habits: Habits,
+    outcome: Outcome,
+    /// What the last pass could not read.
+    unread: Vec<Failure>,
+    failures: Failures,
+    move_failures: MoveFailures,
+    /// When the scan of the last content pass began, in milliseconds.
+    since: Option<i64>,
+    /// The base from before the server was restored from a backup.
+    restored_over: BTreeMap<String, Base>,
+    /// Ids that were looked for in the server's trash.
+    restores: BTreeSet<String>,
+    content_passes: usize,
+    move_passes: usize,
+}
+
+impl<'a> Run<'a> {
+    fn new(
+        engine: &'a Engine,
+        pair: &'a Pair,
+        state: &'a Arc<State>,
+        habits: Habits,
+        history: History,
+    ) -> Result<Self, Failure> {
+        let missed = |since: i64| pair.memory.unsure_since.map_or(since, |from| from.min(since));
+        let since = state.seen()?.map(missed);
+        if since.is_none() {
+            state.write_unsynced(&[Edit::Seen(engine.world.wall().millis())])?;
+        }
+        let share_id = pair.device.share_id.clone();
+        Ok(Self {
+            engine,
+            pair,
+            state,
+            feed: Feed::new(share_id, pair.folder_id.clone()),
+            history,
+            habits,
+            outcome: Outcome::default(),
+            unread: Vec::new(),
+            failures: Failures::default(),
+            move_failures: MoveFailures::default(),
+            since,
+            restored_over: BTreeMap::new(),
+            restores: BTreeSet::new(),
+            content_passes: 0,
+            move_passes: 0,
+        })
+    }
+
+    /// Runs one pass. Returns whether another is needed.
+    async fn pass(&mut self, is_other_folder: bool) -> Result<bool, Failure> {
+        let (engine, pair, state) = (self.engine, self.pair, self.state);
+        self.pull().await?;
+        let (began, now) = (engine.world.now(), engine.world.wall().millis());
+        let window = self.since.map(|since| since..=now);
+        // Once the base is discarded, restricted content can only be traced in complete trees.
+        let is_traced =
+            (pair.merge || self.outcome.merged) && !self.history.restrictions.is_empty();
+        let entries = if is_traced { usize::MAX } else { pair.slice_entries };
+        let (mut round, mut comparison) =
+            round::first(engine, pair, state, window, self.habits, entries).await?;
+        let mut is_idle = true;
+        // Then the next round does not repeat the work of this pass.
+        let is_incremental = round.folders.is_empty()
+            && pair.memory.watcher.as_ref().is_some_and(|watcher| !watcher.is_full());
+        let progress = loop {
+            state.check_anchor()?;
+            let progress = Box::pin(self.slice(round, now, is_other_folder)).await;
+            is_idle &= matches!(progress, Ok(Progress::Idle));
+            if comparison.later.is_empty()
+                || !matches!(progress, Ok(Progress::Idle | Progress::Executed))
+            {
+                break progress;
+            }
+            (round, comparison) = round::next(engine, comparison, self.habits).await?;
+        };
+        pair.memory.replace_index(Some(comparison.index));
+        if is_idle && !is_incremental {
+            self.outcome.look_took = engine.world.now().since(began);
+        }
+        let has_skipped = comparison.has_skipped_folders || comparison.has_skipped_items;
+        Ok(match progress? {
+            Progress::Idle | Progress::Executed if self.content_passes >= CONTENT_PASSES_MAX => {
+                self.outcome.is_unfinished |= has_skipped;
+                self.outcome.problems.extend(comparison.has_skipped_folders.then(moving_too_fast));
+                false
+            }
+            Progress::Idle | Progress::Executed => !is_idle || has_skipped,
+            Progress::Restart => true,
+            Progress::Stop => false,
+        })
+    }
+
+    /// Plans and executes one slice. `scanned` is when the pass began its scan, in milliseconds.
+    async fn slice(
+        &mut self,
+        mut round: Round,
+        scanned: i64,
+        is_other_folder: bool,
+    ) -> Result<Progress, Failure> {
+        let (engine, pair, state) = (self.engine, self.pair, self.state);
+        let before = round.trees.local.keys().filter_map(|at| self.restored_over.get_key_value(at));
+        round.trees.before = before.map(|(path, base)| (path.clone(), base.clone())).collect();
+        let options = self.options(is_other_folder)?;
+        let mut skipped = leave_out_names(&mut round.trees, &options);
+        if self.resume_saves(&mut round).await? {
+            return Ok(Progress::Restart);
+        }
+        answers::identify(engine, pair, state, &mut round, &options).await?;
+        self.history.observe(&engine.client, is_on_server(pair, state)?, &round, &options).await?;
+        let mut arrangement = arrange(&round.trees, &options);
+        if !arrangement.steps.is_empty() {
+            self.protect(&mut round, &arrangement.steps, &options)?;
+            return self.make_moves(round, &arrangement).await;
+        }
+        self.since = Some(scanned - TICK_MS);
+        self.content_passes += usize::from(round.is_first);
+        arrangement.frozen.extend(round.scan.blocked.iter().cloned());
+        round.leave_out(&arrangement.frozen);
+        answers::compare(engine, pair, state, &mut round).await?;
+        state.check_anchor()?;
+        let mut plan = deletions::plan(engine, pair, &round.trees, &options).await;
+        skipped.append(&mut plan.skipped);
+        self.report(&round, &plan, skipped);
+        clear_parts(&pair.host, &round.scan.parts, &plan);
+        let replacements = Replacements::new(state.unsent()?, &round, &plan.steps);
+        self.omit(&round, &mut plan, &options)?;
+        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
+        if plan.steps.is_empty() {
+            state.write(&replacements.changes())?;
+            return Ok(if plan.is_paused { Progress::Stop } else { Progress::Idle });
+        }
+        let (client, tried) = (&engine.client, &mut self.restores);
+        if restore::needed_folders(client, &round.trees, &plan.steps, tried).await?
+            || restore::edited_files(client, &round.trees, &plan.steps, tried).await?
+        {
+            self.content_passes -= 1;
+            return Ok(Progress::Restart);
+        }
+        self.protect(&mut round, &plan.steps, &options)?;
+        transfers::announce(engine, &plan.steps);
+        let executor = Executor::new(engine, pair, state, &mut self.feed, round, replacements);
+        let done = executor.run(&plan.steps).await?;
+        let is_last = done.stopped || self.content_passes >= CONTENT_PASSES_MAX;
+        let progress = match (done.stopped, changes_filters) {
+            (true, _) => Progress::Stop,
+            (false, true) => Progress::Restart,
+            (false, false) => Progress::Executed,
+        };
+        self.failures.take(engine, &plan.steps, done, is_last, &mut self.outcome);
+        Ok(progress)
+    }
+
+    /// Picks up the saves of which an earlier pass saw only a part. Returns whether the trees are
+    /// outdated.
+    async fn resume_saves(&mut self, round: &mut Round) -> Result<bool, Failure> {
+        round.trees.set_aside = self.history.set_aside();
+        round.trees.fresh = self.history.fresh(&round.trees);
+        for Departure { path, base, .. } in self.history.interrupted_saves(&round.trees) {
+            if self.restores.insert(base.id().to_owned())
+                && restore::file(&self.engine.client, base.id()).await?
+            {
+                self.state.write(&[Edit::Base { path, base, chunks: None }])?;
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Finds the origins of what the steps write, and stores the evidence before they change it.
+    fn protect(
+        &mut self,
+        round: &mut Round,
+        steps: &[Step],
+        options: &Options,
+    ) -> Result<(), Failure> {
+        let root = self.pair.folder_id.as_deref();
+        round.protection = protection::plan(&mut self.history, &round.trees, steps, options, root);
+        Ok(self.state.write(&self.history.take_edits())?)
+    }
+
+    /// Brings the server's tree up to date. If the server was restored, the base is void.
+    async fn pull(&mut self) -> Result<(), Failure> {
+        let (client, now) = (&self.engine.client, self.engine.world.wall().millis());
+        let mut pull = self.feed.begin(self.state)?;
+        // A new device saves two round trips. If this fails, it registers when it has to.
+        let register = pull.cursor().is_none().then(|| self.pair.device.register(client));
+        let (pulled, _) = Box::pin(join(pull.run(client), OptionFuture::from(register))).await;
+        let is_restored = pulled? == Pulled::HistoryLost;
+        let restrictions = &mut self.history.restrictions;
+        let mut edits = restrictions.refresh(client, &mut pull, is_restored, now).await?;
+        if is_restored {
+            for id in restrictions.lost() {
+                let Some(path) = pull.tree.path(id)?.filter(|it| !it.is_empty()) else { continue };
+                self.engine.warn(format!(
+                    "the restore undid a change to the restrictions of {path}. Set them again \
+                     with `scaidrive acl`"
+                ));
+            }
+            self.restored_over.extend(self.state.base()?);
+            if restrictions.is_unlisted() {
+                let mut moved = BTreeMap::new();
+                for (path, base) in self.restored_over.iter().filter(|it| !it.1.id().is_empty()) {
+                    if pull.tree.path(base.id())?.is_some_and(|now| now != *path) {
+                        moved.insert(base.id().to_owned(), base.is_folder());
+                    }
+                }
+                restrictions.look_up(client, moved).await?;
+            }
+            self.history.unlink(&self.restored_over);
+            edits.extend(self.history.take_edits());
+            edits.push(Edit::ForgetBase);
+            self.outcome.merged = true;
+        }
+        Ok(pull.commit(edits)?)
+    }
+
+    fn options(&self, other_folder: bool) -> Result<Options, Failure> {
+        let (pair, now) = (self.pair, time_in_name(self.engine.world.wall()));
+        Ok(Options {
+            policy: pair.policy,
+            folds_case: self.habits.folds_case,
+            needs_portable_names: pair.host.platform() == Platform::Windows,
+            keeps_marks: self.habits.keeps_marks,
+            mark: format!("{}{} {now})", index::CONFLICT_MARK, pair.device.name),
+            other_folder,
+            accept_deletions: pair.accept_deletions,
+            last_scan: self.since.map(|since| since.saturating_mul(1_000_000)),
+            held: self.state.held()?,
+            refused: self.move_failures.refused.clone(),
+            stuck: self.move_failures.stuck.clone(),
+        })
+    }
+
+    async fn make_moves(&mut self, round: Round, moves: &Arrangement) -> Result<Progress, Failure> {
+        self.move_passes += 1;
+        if self.move_passes > MOVE_PASSES_MAX {
+            self.outcome.problems.push(moving_too_fast());
+            return Ok(Progress::Stop);
+        }
+        let (feed, replacements) = (&mut self.feed, Replacements::default());
+        let executor = Executor::new(self.engine, self.pair, self.state, feed, round, replacements);
+        for (at, error) in moves::run(executor, &moves.steps).await? {
+            self.move_failures.take(&moves.steps[at], &moves.owners[at], error, &mut self.outcome);
+        }
+        Ok(Progress::Restart)
+    }
+
+    /// Removes the steps that are not to be tried in this pass, and stores what the guard holds.
+    fn omit(&mut self, round: &Round, plan: &mut Plan, options: &Options) -> Result<(), Failure> {
+        let (memory, outcome) = (&self.pair.memory, &mut self.outcome);
+        self.failures.leave_out(memory, &mut plan.steps, outcome);
+        // What vanished during an earlier pass may be only the start of a large deletion.
+        let is_early = self.content_passes > 1 || (self.move_passes > 0 && !round.scan.is_calm);
+        let mut edits = Vec::new();
+        if round.is_first && (memory.is_restless || (is_early && memory.watcher.is_some())) {
+            let is_new_hold = !plan.held_ids.is_subset(&options.held);
+            outcome.is_unfinished = drop_deletions(&mut plan.steps) || is_new_hold;
+            if is_new_hold {
+                outcome.held.paths.clear();
+            }
+        } else if round.is_first && plan.held_ids != options.held {
+            edits.push(Edit::Held(std::mem::take(&mut plan.held_ids)));
+        }
+        if options.other_folder && !plan.steps.is_empty() {
+            edits.push(Edit::Folder(MIXED.to_owned()));
+        }
+        Ok(self.state.write(&edits)?)
+    }
+
+    /// The last pass decides what is reported as not synced.
+    fn report(&mut self, round: &Round, plan: &Plan, skipped: Vec<Skipped>) {
+        let outcome = &mut self.outcome;
+        if round.is_first {
+            outcome.held = HeldDeletions::of(plan);
+            outcome.left_alone.clone_from(&round.scan.left_alone);
+            outcome.copies.clone_from(&round.copies);
+            self.unread.clear();
+        }
+        self.unread.extend_from_slice(&round.scan.problems);
+        outcome.left_alone.extend(skipped.into_iter().map(|Skipped { path, reason }| LeftAlone {
+            path,
+            reason: reason.to_string(),
+            is_content: true,
+        }));
+        outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));
+    }
+}
+
+/// The server's ignore file decides what else is synced, so it is fetched first. Returns whether
+/// the steps fetch it.
+fn keep_only_ignore_file(steps: &mut Vec<Step>) -> bool {
+    let is_ignore_file = |step: &Step| match step {
+        Step::Download { path, .. } | Step::KeepBeside { from: path, .. } => path == IGNORE_FILE,
+        _ => false,
+    };
+    let is_fetched = steps.iter().any(is_ignore_file);
+    steps.retain(|step| !is_fetched || is_ignore_file(step));
+    is_fetched
+}
+
+/// Deletes partial downloads that the plan does not resume.
+fn clear_parts(host: &Host, parts: &[PathBuf], plan: &Plan) {
+    let wanted = plan.steps.iter().filter_map(|step| match step {
+        Step::Download { path, version_id, .. } => Some(scan::part_name(path, version_id)),
+        _ => None,
+    });
+    let wanted: BTreeSet<String> = wanted.collect();
+    let is_wanted = |part: &PathBuf| {
+        part.file_name().is_some_and(|name| wanted.contains(&*name.to_string_lossy()))
+    };
+    for part in parts.iter().filter(|part| !plan.is_paused && !is_wanted(part)) {
+        // Another run may be writing it.
+        let _ = host.clear_part(part);
+    }
+}
+
+/// Closes the conflicts that an upload raised by losing a race. Its content has been sent again as
+/// a conflict copy since.
+async fn settle_conflicts(engine: &Engine) {
+    for id in engine.take_raised() {
+        if let Err(error) = engine.client.resolve_conflict(&id, Strategy::ServerWins).await {
+            tracing::debug!(%error, id, "a conflict stays open");
+        }
+    }
+}

@@ -1,0 +1,475 @@
+//! What the server has: listed once, then followed by its changes.
+//!
+//! Nodes are kept by id, so that moving a folder is one row. Paths are made when they are needed;
+//! what hangs on nothing any more falls away then.
+//!
+//! What is not in the tree is taken for deleted, so nothing may be missing from it by accident: a
+//! thing in a folder that is not known is asked for, a folder that is told with `subtree` becomes
+//! what its snapshot says, and after each snapshot the rows that came meanwhile are taken too,
+//! because a walk can miss what moves while it lasts.
+
+use std::collections::BTreeSet;
+
+use api_client::{CallError, Client};
+use api_sync_core::RemoteFile;
+use api_types::v1::error::ErrorCode;
+use api_types::v1::files::File;
+use api_types::v1::folders::{Folder, FolderQuery};
+use api_types::v1::restrictions::ITEM_IDS_MAX;
+use api_types::v1::sync::{Change, ChangeType, ChangesQuery, SnapshotLine, SnapshotQuery};
+use api_types::v1::{Item, ResourceType};
+use node_base::limits::DEPTH_MAX;
+use node_base::{Name, NamePolicy, sha256};
+use node_world::World;
+
+use crate::failure::Failure;
+use crate::remote::read_ahead::ReadAhead;
+use crate::state::update::Update;
+use crate::state::{Edit, Node, State, StateError};
+
+const PAGE: u32 = node_base::limits::CHANGES_PAGE_MAX;
+/// How many items of a snapshot are stored together.
+const BATCH: usize = 1_024;
+
+#[derive(Debug, thiserror::Error)]
+pub enum PullError {
+    #[error(transparent)]
+    Call(#[from] CallError),
+    #[error(transparent)]
+    State(#[from] StateError),
+}
+
+impl From<PullError> for Failure {
+    fn from(error: PullError) -> Self {
+        match error {
+            PullError::Call(error) => error.into(),
+            PullError::State(error) => error.into(),
+        }
+    }
+}
+
+/// How a pull ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pulled {
+    /// The tree is as the server's.
+    UpToDate,
+    /// The tree is as the server's, but the server may have forgotten what came between: nothing
+    /// may be taken for deleted because it is absent.
+    HistoryLost,
+}
+
+/// The items whose restrictions may have changed.
+#[derive(Default)]
+pub struct Touched {
+    pub ids: BTreeSet<String>,
+    pub is_all: bool,
+    /// Items that went out of sight after a move or a change of their permissions.
+    pub hidden: BTreeSet<String>,
+}
+
+/// The server's tree.
+pub struct Feed {
+    share_id: String,
+    /// The folder that is kept in step; nothing for the whole share.
+    root: Option<String>,
+    /// Folders that were asked for and are none of ours: outside of the root, or closed.
+    elsewhere: BTreeSet<String>,
+    touched: Touched,
+    ahead: ReadAhead,
+    /// Not yet written down.
+    edits: Vec<Edit>,
+}
+
+/// A pull in progress. It has no effect on the state until it is committed.
+pub struct Pull<'a> {
+    feed: &'a mut Feed,
+    pub tree: Update<'a>,
+    stored_cursor: Option<String>,
+    cursor: Option<String>,
+    /// A snapshot was taken since the last page of changes.
+    walked: bool,
+}
+
+impl Feed {
+    pub fn new(share_id: String, root: Option<String>) -> Self {
+        let (elsewhere, touched, edits) = (BTreeSet::new(), Touched::default(), Vec::new());
+        Self { share_id, root, elsewhere, touched, ahead: ReadAhead::default(), edits }
+    }
+
+    /// Returns the edits that store what was noted.
+    pub fn take_edits(&mut self) -> Vec<Edit> {
+        std::mem::take(&mut self.edits)
+    }
+
+    /// Starts to fetch one more page for the next pull, which begins at `cursor`.
+    pub fn read_ahead(&mut self, world: &World, client: &Client, cursor: Option<String>) {
+        let share_id = Some(self.share_id.clone());
+        let query = ChangesQuery { cursor, share_id, limit: Some(PAGE), wait: None };
+        self.ahead.extend(world, client.clone(), query);
+    }
+
+    pub fn begin<'a>(&'a mut self, state: &'a State) -> Result<Pull<'a>, StateError> {
+        state.write(&self.take_edits())?;
+        let (tree, cursor) =
+            (state.update(self.root.as_deref().unwrap_or_default())?, state.cursor()?);
+        Ok(Pull { feed: self, tree, stored_cursor: cursor.clone(), cursor, walked: false })
+    }
+
+    /// Stores what came since the last pull. Where the server has forgotten that, it fails: only
+    /// [`Pull::run`] finds out whether absence may still be taken for deletion.
+    pub async fn catch_up(&mut self, client: &Client, state: &State) -> Result<(), PullError> {
+        let mut pull = self.begin(state)?;
+        if let Some(cursor) = pull.cursor.clone() {
+            pull.follow(client, cursor).await?;
+        }
+        Ok(pull.commit(Vec::new())?)
+    }
+
+    /// Records what this run did on the server, ahead of the feed's row about it.
+    pub fn note(&mut self, item: Item) {
+        let entry = self.entry(item);
+        self.edits.extend(entry.map(|(id, node)| Edit::Node { id, node: Some(node) }));
+    }
+
+    /// Like [`Feed::note`], for a file that this run uploaded.
+    pub fn note_upload(&mut self, parent: Option<String>, name: String, file: RemoteFile) {
+        let entry = validated(file.id.clone(), Node { parent, name, file: Some(file) });
+        self.edits.extend(entry.map(|(id, node)| Edit::Node { id, node: Some(node) }));
+    }
+
+    /// Returns the id and node of an item that belongs in the tree.
+    fn entry(&self, item: Item) -> Option<(String, Node)> {
+        if is_trashed(&item) || Some(item.id()) == self.root.as_deref() {
+            return None;
+        }
+        match item {
+            Item::Folder(Folder { id, parent_id, name, .. }) => {
+                validated(id, Node { parent: parent_id, name, file: None })
+            }
+            Item::File(file) => {
+                let known = Some(remote_file(&file));
+                validated(file.id, Node { parent: file.folder_id, name: file.name, file: known })
+            }
+        }
+    }
+}
+
+/// Rejects a name that could lead elsewhere on a disk, and the empty id, which is the root's.
+fn validated(id: String, node: Node) -> Option<(String, Node)> {
+    (!id.is_empty() && Name::new(&node.name, NamePolicy::Any).is_ok()).then_some((id, node))
+}
+
+/// A compact stand-in for an id.
+fn id_hash(id: &str) -> [u8; 16] {
+    let hash = sha256(id.as_bytes());
+    std::array::from_fn(|at| hash.0[at])
+}
+
+impl Pull<'_> {
+    pub fn take_touched(&mut self) -> Touched {
+        std::mem::take(&mut self.feed.touched)
+    }
+
+    pub fn share_id(&self) -> &str {
+        &self.feed.share_id
+    }
+
+    pub fn cursor(&self) -> Option<&str> {
+        self.cursor.as_deref()
+    }
+
+    /// Stores the tree and its cursor together with `edits`.
+    pub fn commit(self, mut edits: Vec<Edit>) -> Result<(), StateError> {
+        edits.extend((self.cursor != self.stored_cursor).then_some(Edit::Cursor(self.cursor)));
+        self.tree.commit(&edits)
+    }
+
+    /// Brings the tree up to date.
+    pub async fn run(&mut self, client: &Client) -> Result<Pulled, PullError> {
+        let Some(cursor) = self.cursor.clone() else {
+            self.list(client).await?;
+            return Ok(Pulled::UpToDate);
+        };
+        match self.follow(client, cursor).await {
+            Err(PullError::Call(CallError::Refused(refusal))) if refusal.status == 410 => {
+                let kept = refusal.body.and_then(|body| body.error.history_replaced);
+                self.list(client).await?;
+                // Only where the server says that the history is the old one, absence is deletion.
+                Ok(if kept == Some(false) { Pulled::UpToDate } else { Pulled::HistoryLost })
+            }
+            other => other.map(|()| Pulled::UpToDate),
+        }
+    }
+
+    async fn list(&mut self, client: &Client) -> Result<(), PullError> {
+        let cursor = self.snapshot(client, self.feed.root.clone()).await?;
+        self.follow(client, cursor).await
+    }
+
+    /// Replaces what is known of the share, or below a folder. Returns the cursor after it.
+    async fn snapshot(
+        &mut self,
+        client: &Client,
+        folder_id: Option<String>,
+    ) -> Result<String, PullError> {
+        (self.walked, self.feed.touched.is_all) = (true, true);
+        let top = folder_id.clone().unwrap_or_default();
+        let is_known = self.tree.has_children(&top)?;
+        let query = SnapshotQuery { share_id: self.feed.share_id.clone(), folder_id };
+        let mut lines = client.snapshot(&query).await?;
+        let (mut batch, mut listed, mut cursor) = (Vec::new(), Vec::new(), String::new());
+        while let Some(line) = lines.next().await? {
+            match line {
+                SnapshotLine::Item(item) => {
+                    listed.extend(is_known.then(|| id_hash(item.id())));
+                    batch.extend(self.feed.entry(item));
+                }
+                SnapshotLine::End(end) => cursor = end.cursor,
+            }
+            if batch.len() == BATCH {
+                self.tree.put(batch.drain(..))?;
+            }
+        }
+        self.tree.put(batch)?;
+        if is_known {
+            listed.sort_unstable();
+            self.tree.retain_below(&top, |id| listed.binary_search(&id_hash(id)).is_ok())?;
+        }
+        Ok(cursor)
+    }
+
+    async fn follow(&mut self, client: &Client, from: String) -> Result<(), PullError> {
+        let share_id = Some(self.feed.share_id.clone());
+        let query = |cursor: &str, limit| {
+            let (cursor, share_id) = (Some(cursor.to_owned()), share_id.clone());
+            ChangesQuery { cursor, share_id, limit: Some(limit), wait: None }
+        };
+        let mut cursor = from;
+        self.walked = false;
+        loop {
+            let page = self.feed.ahead.page(client, &query(&cursor, PAGE)).await?;
+            cursor = page.cursor;
+            page.changes.iter().try_for_each(|change| self.touch(change))?;
+            for change in page.changes {
+                if self.change(client, change).await? {
+                    // The list has what the other rows tell, too. Only by the old cursor the server
+                    // tells that its history was replaced meanwhile.
+                    let listed = self.snapshot(client, self.feed.root.clone()).await?;
+                    client.changes(&query(&cursor, 1)).await?;
+                    cursor = listed;
+                    break;
+                }
+            }
+            self.cursor = Some(cursor.clone());
+            let walked = std::mem::take(&mut self.walked);
+            if !page.has_more && !walked {
+                return Ok(self.tree.resolve()?);
+            }
+        }
+    }
+
+    fn touch(&mut self, change: &Change) -> Result<(), StateError> {
+        let id = &change.resource_id;
+        // Beyond this many, all restrictions are listed.
+        if change.resource_type != ResourceType::Share
+            && self.feed.touched.ids.len() <= ITEM_IDS_MAX
+        {
+            self.feed.touched.ids.insert(id.clone());
+        }
+        if change.change_type == ChangeType::Deleted
+            && change.name.is_none()
+            && self.tree.has(id)?
+        {
+            self.feed.touched.hidden.insert(id.clone());
+        }
+        Ok(())
+    }
+
+    /// Applies one row, as what is so now. Whether all has to be looked at again.
+    async fn change(&mut self, client: &Client, change: Change) -> Result<bool, PullError> {
+        let id = change.resource_id.clone();
+        let is_deleted = change.change_type == ChangeType::Deleted;
+        let is_top =
+            change.resource_type == ResourceType::Share || Some(&id) == self.feed.root.as_ref();
+        if is_top || is_deleted {
+            if !is_top {
+                self.tree.remove(&id)?;
+            }
+            // What lay below something closed may be anywhere else now.
+            return Ok(change.subtree || (is_top && is_deleted));
+        }
+        if !self.holds(change.parent_id.as_deref())? {
+            self.ask_for(client, &change).await?;
+            return Ok(false);
+        }
+        let Some(name) = change.name.clone() else { return Ok(false) };
+        match change.resource_type {
+            ResourceType::Folder => {
+                // What is put into a folder that was just made is told by later rows.
+                let is_full = !self.tree.has(&id)? && change.change_type != ChangeType::Created;
+                let node = Node { parent: change.parent_id, name, file: None };
+                self.tree.put(validated(id.clone(), node))?;
+                if change.subtree || is_full {
+                    self.refresh(client, &id).await?;
+                }
+            }
+            ResourceType::File => self.change_of_file(client, change, id, name).await?,
+            ResourceType::Share => {}
+        }
+        Ok(false)
+    }
+
+    /// A thing in a folder that is not known is taken as it is now, or not at all.
+    async fn ask_for(&mut self, client: &Client, change: &Change) -> Result<(), PullError> {
+        let id = &change.resource_id;
+        let is_ours = match &change.parent_id {
+            Some(parent) => !self.feed.elsewhere.contains(parent),
+            None => false,
+        };
+        let asked = match change.resource_type {
+            _ if !is_ours => None,
+            ResourceType::Folder => {
+                let asked = client.folder(id, &FolderQuery::default()).await;
+                seen(asked)?
+                    .filter(|folder| folder.share_id == self.feed.share_id)
+                    .map(Item::Folder)
+            }
+            ResourceType::File => {
+                let asked = client.file(id).await;
+                seen(asked)?.filter(|file| file.share_id == self.feed.share_id).map(Item::File)
+            }
+            ResourceType::Share => None,
+        };
+        let Some(item) = asked.filter(|item| !is_trashed(item)) else {
+            self.tree.remove(id)?;
+            return Ok(());
+        };
+        let parent = match &item {
+            Item::Folder(folder) => folder.parent_id.clone(),
+            Item::File(file) => file.folder_id.clone(),
+        };
+        if !self.learn(client, parent).await? {
+            self.tree.remove(id)?;
+            return Ok(());
+        }
+        let is_new = !self.tree.has(id)?;
+        let is_folder = matches!(item, Item::Folder(_));
+        self.tree.put(self.feed.entry(item))?;
+        if is_folder && (is_new || change.subtree) {
+            self.refresh(client, id).await?;
+        }
+        Ok(())
+    }
+
+    /// Takes in a folder that something lies in, and what is not known of those above it; whether
+    /// it lies in what is kept in step and can be seen.
+    async fn learn(&mut self, client: &Client, folder: Option<String>) -> Result<bool, PullError> {
+        let mut chain = Vec::new();
+        let mut next = folder.clone();
+        while !self.holds(next.as_deref())? {
+            let id = next.filter(|id| !self.feed.elsewhere.contains(id) && chain.len() < DEPTH_MAX);
+            let found = match &id {
+                Some(id) => seen(client.folder(id, &FolderQuery::default()).await)?,
+                None => None,
+            };
+            let ours =
+                found.filter(|found| found.share_id == self.feed.share_id && !found.is_deleted);
+            let Some(found) = ours else {
+                let closed = chain.into_iter().map(|folder: Folder| folder.id).chain(id);
+                self.feed.elsewhere.extend(closed);
+                return Ok(false);
+            };
+            next = found.parent_id.clone();
+            chain.push(found);
+        }
+        // The snapshot of the outermost one has the others.
+        if let Some(outermost) = chain.pop() {
+            let id = outermost.id.clone();
+            self.tree.put(self.feed.entry(Item::Folder(outermost)))?;
+            self.refresh(client, &id).await?;
+        }
+        Ok(self.holds(folder.as_deref())?)
+    }
+
+    /// Puts the snapshot of a folder in the place of all that is known below it.
+    async fn refresh(&mut self, client: &Client, folder: &str) -> Result<(), PullError> {
+        match self.snapshot(client, Some(folder.to_owned())).await {
+            // It went again since; a later row says so too.
+            Err(PullError::Call(error)) if is_unreadable(&error) => Ok(self.tree.remove(folder)?),
+            other => other.map(drop),
+        }
+    }
+
+    async fn change_of_file(
+        &mut self,
+        client: &Client,
+        change: Change,
+        id: String,
+        name: String,
+    ) -> Result<(), PullError> {
+        let old = self.tree.get(&id)?.and_then(|node| node.file);
+        let old = old.filter(|old| change.version_id.as_ref() == Some(&old.version_id));
+        let file = match (old, change.version_id, change.metadata) {
+            // Without a new content, only `updated` can mean that the Unix bit changed.
+            (Some(old), _, Some(told)) if told.executable.is_some() => {
+                RemoteFile { executable: told.executable, ..old }
+            }
+            (Some(old), _, _) if change.change_type != ChangeType::Updated => old,
+            (None, Some(version_id), Some(told)) if told.size.is_some() => RemoteFile {
+                id: id.clone(),
+                version_id,
+                size: told.size.unwrap_or_default(),
+                checksum: told.checksum_sha256.map(|hash| hash.0),
+                modified: told.client_modified_at.map(|time| time.0),
+                executable: told.executable,
+            },
+            _ => match seen(client.file(&id).await)? {
+                Some(file) => remote_file(&file),
+                None => {
+                    self.tree.remove(&id)?;
+                    return Ok(());
+                }
+            },
+        };
+        self.tree.put(validated(id, Node { parent: change.parent_id, name, file: Some(file) }))?;
+        Ok(())
+    }
+
+    /// Whether a folder is in the tree.
+    fn holds(&self, parent: Option<&str>) -> Result<bool, StateError> {
+        Ok(parent == self.feed.root.as_deref()
+            || self.tree.get(parent.unwrap_or_default())?.is_some_and(|node| node.file.is_none()))
+    }
+}
+
+/// Returns whether the server itself says that there is nothing for this user to read.
+fn is_unreadable(error: &CallError) -> bool {
+    use ErrorCode::{NotFound, PermissionDenied, Trashed};
+    matches!(error.code(), Some(NotFound | PermissionDenied | Trashed))
+}
+
+fn seen<T>(answer: Result<T, CallError>) -> Result<Option<T>, CallError> {
+    match answer {
+        Err(error) if is_unreadable(&error) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+fn is_trashed(item: &Item) -> bool {
+    match item {
+        Item::File(file) => file.is_deleted,
+        Item::Folder(folder) => folder.is_deleted,
+    }
+}
+
+/// What is kept of a file.
+pub fn remote_file(file: &File) -> RemoteFile {
+    RemoteFile {
+        id: file.id.clone(),
+        version_id: file.version_id.clone(),
+        size: file.size,
+        checksum: file.checksum_sha256.map(|hash| hash.0),
+        modified: file.client_modified_at.map(|time| time.0),
+        executable: Some(file.executable),
+    }
+}

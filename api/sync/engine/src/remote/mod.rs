@@ -1,0 +1,6 @@
+//! The server's tree, as known from listings and the change feed.
+
+pub mod device;
+pub mod feed;
+pub mod read_ahead;
+pub(crate) mod restrictions;

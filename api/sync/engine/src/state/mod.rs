@@ -1,0 +1,602 @@
+//! What must outlive a run: the base tree, what the server had, the cursor, which chunks are where,
+//! sessions that are not finished. One database for each pair of folder and share.
+
+mod anchor;
+pub mod changes;
+pub mod nodes;
+pub mod peek;
+pub mod records;
+mod rows;
+pub mod status;
+pub mod update;
+mod upgrade;
+pub mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use api_sync_core::{Base, BaseFile, RemoteFile, Stamp, rebased, split};
+use node_base::Sha256;
+use redb::{
+    Database, DatabaseError, Durability, ReadableDatabase, ReadableTable, TableDefinition,
+    WriteTransaction,
+};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::failure::{Cause, Exit, Failure, FailureKind, is_disk_full};
+use crate::host::Host;
+use crate::local::disk::Habits;
+use crate::state::changes::{CHANGED, CHANGED_IDS, SUMMARIES, Summary};
+use crate::state::nodes::CHILDREN;
+use crate::state::records::{DepartureRecord, Filters, Marks, PlannedDownload, Unsent};
+
+/// The size of the page cache. The operating system caches the file too.
+pub const CACHE_BYTES: usize = 32 << 20;
+/// The same in a process that keeps several folders open.
+pub const SMALL_CACHE_BYTES: usize = 1 << 20;
+
+/// `case`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `restrictions`,
+/// `restrictions_cursor`, `seen`, `settings`, `unsent`.
+const META: TableDefinition<'_, &str, &str> = TableDefinition::new("meta");
+/// path → [`Base`].
+const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
+/// path → [`Chunk`]s of the content that was last in step.
+const CHUNKS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("chunks");
+/// SHA-256 of a chunk → [`Place`]. A hint: what is read there is hashed before it is used.
+const PLACES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("places");
+/// One row with the empty key: all [`PlannedDownload`]s.
+const DOWNLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("downloads");
+/// An opaque key → [`DepartureRecord`].
+const DEPARTURES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("departures");
+/// id → [`Node`].
+const NODES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("nodes");
+/// What names the file's place on the server → [`Resume`].
+const UPLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("uploads");
+
+/// path → when the machine noted that this program itself wrote the file, in milliseconds.
+const OWN: TableDefinition<'_, &str, i64> = TableDefinition::new("own");
+
+/// A piece of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chunk {
+    pub hash: Sha256,
+    pub size: u32,
+}
+
+/// Where a chunk was seen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Place {
+    pub path: String,
+    pub offset: u64,
+}
+
+/// Something on the server, by id.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Node {
+    /// The folder it is in; nothing for the root of what is kept in step.
+    pub parent: Option<String>,
+    pub name: String,
+    /// Nothing for a folder.
+    pub file: Option<RemoteFile>,
+}
+
+/// An upload that was begun.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Resume {
+    pub session_id: String,
+    /// Of the content that it was begun with.
+    pub stamp: Stamp,
+    /// The version that the content is to follow.
+    pub base_version_id: Option<String>,
+}
+
+/// One change of the state.
+#[derive(Debug, Clone)]
+pub enum Edit {
+    /// Both sides have this; the chunks are of the new content, or as they were.
+    Base {
+        path: String,
+        base: Base,
+        chunks: Option<Vec<Chunk>>,
+    },
+    /// Neither side has what was at and below the path.
+    Forget {
+        path: String,
+    },
+    /// Moves base entries, all at once: see [`rebased`].
+    Rebase(BTreeMap<String, Option<String>>),
+    /// These folders have to be compared.
+    Changed(Vec<String>),
+    /// The trees agree in these folders. One that does not exist locally has no summary.
+    Settled(Vec<(String, Option<Summary>)>),
+    /// The digest of new settings, under which every folder has to be compared again.
+    Settings(String),
+    Filters(Filters),
+    /// The ids whose deletion waits for confirmation.
+    Held(BTreeSet<String>),
+    Unsent(Unsent),
+    Marks(Marks),
+    /// The position in the change feed at which the marks were current.
+    MarksCursor(String),
+    Departure {
+        key: String,
+        record: Option<DepartureRecord>,
+    },
+    Downloads(Vec<PlannedDownload>),
+    /// The server has it elsewhere now, where it could not be moved to here: what was in step at
+    /// and below the path is the server's no more.
+    LeftBehind {
+        path: String,
+    },
+    ForgetAll,
+    /// What was in step; not what the server has.
+    ForgetBase,
+    Node {
+        id: String,
+        node: Option<Node>,
+    },
+    Cursor(Option<String>),
+    /// What tells the folder from another one at its path.
+    Folder(String),
+    /// Those of the folder's file system.
+    Habits(Habits),
+    /// When the last look at the folder began, in milliseconds.
+    Seen(i64),
+    /// What this program wrote before then is not asked for any more.
+    ForgetOwn(i64),
+    /// This program wrote the file here, and the machine noted it then.
+    Own {
+        path: String,
+        noted: i64,
+    },
+    Upload {
+        path: String,
+        resume: Option<Resume>,
+    },
+}
+
+/// Why the state cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum StateError {
+    #[error("another scaidrive process is using it")]
+    InUse,
+    #[error("the folder was moved or unmounted")]
+    Displaced(PathBuf),
+    #[error(
+        "it has format version {}, and this scaidrive reads versions up to {}",
+        .0,
+        upgrade::VERSION
+    )]
+    Format(String),
+    #[error("database error: {0}")]
+    Database(redb::Error),
+    #[error("an entry is corrupt")]
+    Entry(#[from] postcard::Error),
+    #[error("an index is corrupt")]
+    Index,
+    #[error("a record is corrupt")]
+    Record(#[from] serde_json::Error),
+}
+
+impl From<StateError> for Failure {
+    fn from(error: StateError) -> Self {
+        let text = format!("cannot use the sync state of this folder: {error}");
+        let failure = Self::new(Exit::Failed, text).hint(match &error {
+            StateError::InUse => "wait for the other process to end, or stop it",
+            StateError::Format(_) => "a newer scaidrive wrote it: upgrade this one",
+            StateError::Displaced(root) => return Self::missing_folder(root),
+            StateError::Database(redb::Error::Io(source)) if is_disk_full(source) => {
+                return Self::new(Exit::Failed, "cannot save the sync state: the disk is full")
+                    .hint("free some space on the disk of your home folder")
+                    .of_kind(FailureKind::DiskFull)
+                    .with_cause(Cause::State(error));
+            }
+            StateError::Database(redb::Error::PreviousIo) => {
+                "check that the disk of your home folder is not full"
+            }
+            StateError::Database(_)
+            | StateError::Entry(_)
+            | StateError::Index
+            | StateError::Record(_) => {
+                "if it is corrupt, delete it from ~/.local/state/scaidrive/sync and pass your \
+                 filters again. The next sync merges both sides and deletes nothing"
+            }
+        });
+        failure.with_cause(Cause::State(error))
+    }
+}
+
+fn failed(error: impl Into<redb::Error>) -> StateError {
+    StateError::Database(error.into())
+}
+
+/// The state of one pair.
+pub struct State {
+    pub host: Host,
+    database: Database,
+    has_failed: AtomicBool,
+    anchor: Mutex<Option<anchor::Anchor>>,
+}
+
+impl State {
+    /// Opens the state, or makes it.
+    ///
+    /// # Errors
+    /// [`StateError::InUse`] while another process has it.
+    pub fn open(host: &Host, path: &Path) -> Result<Self, StateError> {
+        Self::open_with(host, path, CACHE_BYTES)
+    }
+
+    pub fn open_with(host: &Host, path: &Path, cache_bytes: usize) -> Result<Self, StateError> {
+        let is_new = matches!(host.look(path), Ok(None));
+        let database =
+            host.files().open_database(Database::builder().set_cache_size(cache_bytes), path);
+        let database = database.map_err(|error| match error {
+            DatabaseError::DatabaseAlreadyOpen => StateError::InUse,
+            other => {
+                // On a full disk, a file without a header is left, which would never open.
+                if is_new {
+                    let _ = host.remove_private(path);
+                }
+                failed(other)
+            }
+        })?;
+        // The state lists every file name. A file system without modes refuses this.
+        let _ = host.files().make_private(path);
+        let mut write = database.begin_write().map_err(failed)?;
+        write.set_quick_repair(true);
+        upgrade::run(&write)?;
+        for table in [BASE, CHUNKS, DEPARTURES, DOWNLOADS, NODES, SUMMARIES, UPLOADS] {
+            write.open_table(table).map_err(failed)?;
+        }
+        for set in [CHANGED, CHANGED_IDS, CHILDREN] {
+            write.open_table(set).map_err(failed)?;
+        }
+        write.open_table(PLACES).map_err(failed)?;
+        write.open_table(OWN).map_err(failed)?;
+        write.commit().map_err(failed)?;
+        Ok(Self {
+            host: host.clone(),
+            database,
+            has_failed: AtomicBool::new(false),
+            anchor: Mutex::default(),
+        })
+    }
+
+    fn all<T: DeserializeOwned>(
+        &self,
+        table: TableDefinition<'_, &str, &[u8]>,
+    ) -> Result<BTreeMap<String, T>, StateError> {
+        let read = self.database.begin_read().map_err(failed)?;
+        let table = read.open_table(table).map_err(failed)?;
+        let mut all = BTreeMap::new();
+        for entry in table.iter().map_err(failed)? {
+            let (key, value) = entry.map_err(failed)?;
+            all.insert(key.value().to_owned(), postcard::from_bytes(value.value())?);
+        }
+        Ok(all)
+    }
+
+    fn one<T: DeserializeOwned>(
+        &self,
+        table: TableDefinition<'_, &str, &[u8]>,
+        key: &str,
+    ) -> Result<Option<T>, StateError> {
+        let read = self.database.begin_read().map_err(failed)?;
+        decode(&read.open_table(table).map_err(failed)?, key)
+    }
+
+    /// Loads the entire base. A pass reads it through [`State::view`].
+    pub fn base(&self) -> Result<BTreeMap<String, Base>, StateError> {
+        self.all(BASE)
+    }
+
+    pub fn nodes(&self) -> Result<BTreeMap<String, Node>, StateError> {
+        self.all(NODES)
+    }
+
+    pub fn chunks(&self, path: &str) -> Result<Option<Vec<Chunk>>, StateError> {
+        self.one(CHUNKS, path)
+    }
+
+    pub fn upload(&self, path: &str) -> Result<Option<Resume>, StateError> {
+        self.one(UPLOADS, path)
+    }
+
+    pub fn cursor(&self) -> Result<Option<String>, StateError> {
+        self.meta("cursor")
+    }
+
+    /// What told the folder from others when it was last in step.
+    pub fn folder(&self) -> Result<Option<String>, StateError> {
+        self.meta("folder")
+    }
+
+    /// Those of the folder's file system, if they were tried.
+    pub fn habits(&self) -> Result<Option<Habits>, StateError> {
+        let known = self.meta("marks")?.zip(self.meta("case")?);
+        Ok(known.map(|(marks, case)| Habits {
+            keeps_marks: marks == "kept",
+            folds_case: case == "lost",
+        }))
+    }
+
+    /// When the last look of the last run began, in milliseconds.
+    pub fn seen(&self) -> Result<Option<i64>, StateError> {
+        Ok(self.meta("seen")?.and_then(|at| at.parse().ok()))
+    }
+
+    pub fn filters(&self) -> Result<Filters, StateError> {
+        self.record("filters")
+    }
+
+    /// The ids whose deletion waits for confirmation.
+    pub fn held(&self) -> Result<BTreeSet<String>, StateError> {
+        self.record("held")
+    }
+
+    pub fn downloads(&self) -> Result<Vec<PlannedDownload>, StateError> {
+        Ok(self.one(DOWNLOADS, "")?.unwrap_or_default())
+    }
+
+    pub fn unsent(&self) -> Result<Unsent, StateError> {
+        self.record("unsent")
+    }
+
+    /// Returns the marks, and the cursor at which they were current.
+    pub fn marks(&self) -> Result<(Marks, Option<String>), StateError> {
+        Ok((self.record("restrictions")?, self.meta("restrictions_cursor")?))
+    }
+
+    pub fn departures(&self) -> Result<BTreeMap<String, DepartureRecord>, StateError> {
+        self.all(DEPARTURES)
+    }
+
+    fn record<T: DeserializeOwned + Default>(&self, key: &str) -> Result<T, StateError> {
+        let record = self.meta(key)?.map(|json| serde_json::from_str(&json));
+        Ok(record.transpose()?.unwrap_or_default())
+    }
+
+    fn meta(&self, key: &str) -> Result<Option<String>, StateError> {
+        let read = self.database.begin_read().map_err(failed)?;
+        let meta = read.open_table(META).map_err(failed)?;
+        Ok(meta.get(key).map_err(failed)?.map(|value| value.value().to_owned()))
+    }
+
+    /// Where chunks were last seen, for those that were.
+    pub fn places(&self, hashes: &[Sha256]) -> Result<Vec<Option<Place>>, StateError> {
+        let read = self.database.begin_read().map_err(failed)?;
+        let table = read.open_table(PLACES).map_err(failed)?;
+        let place = |hash: &Sha256| -> Result<Option<Place>, StateError> {
+            let value = table.get(hash.0.as_slice()).map_err(failed)?;
+            value.map(|value| postcard::from_bytes(value.value())).transpose().map_err(Into::into)
+        };
+        hashes.iter().map(place).collect()
+    }
+
+    /// Does all of the edits or none, durably.
+    pub fn write(&self, edits: &[Edit]) -> Result<(), StateError> {
+        if edits.is_empty() {
+            return Ok(());
+        }
+        self.check_anchor()?;
+        self.checked(self.begin().and_then(|write| apply_all(write, edits)))
+    }
+
+    /// Like [`State::write`], but the edits become durable only with the next such write.
+    pub fn write_unsynced(&self, edits: &[Edit]) -> Result<(), StateError> {
+        if edits.is_empty() {
+            return Ok(());
+        }
+        self.check_anchor()?;
+        self.checked(self.database.begin_write().map_err(failed).and_then(|mut write| {
+            write.set_durability(Durability::None).map_err(failed)?;
+            apply_all(write, edits)
+        }))
+    }
+
+    fn begin(&self) -> Result<WriteTransaction, StateError> {
+        let mut write = self.database.begin_write().map_err(failed)?;
+        write.set_quick_repair(true);
+        Ok(write)
+    }
+
+    /// Records a failure for [`State::has_failed`].
+    fn checked<T>(&self, result: Result<T, StateError>) -> Result<T, StateError> {
+        self.has_failed.fetch_or(result.is_err(), Ordering::Relaxed);
+        result
+    }
+
+    /// Brings [`State::has_failed`] up to date. A read or a pull can break the database too.
+    pub fn probe(&self) {
+        drop(self.checked(self.begin()));
+    }
+
+    /// Whether something could not be written: the database takes nothing more until it is opened
+    /// again.
+    pub fn has_failed(&self) -> bool {
+        self.has_failed.load(Ordering::Relaxed)
+    }
+}
+
+fn decode<T: DeserializeOwned>(
+    table: &impl ReadableTable<&'static str, &'static [u8]>,
+    key: &str,
+) -> Result<Option<T>, StateError> {
+    let value = table.get(key).map_err(failed)?;
+    Ok(value.map(|value| postcard::from_bytes(value.value())).transpose()?)
+}
+
+/// Applies the edits and commits.
+fn apply_all(write: WriteTransaction, edits: &[Edit]) -> Result<(), StateError> {
+    for run in edits.chunk_by(|a, b| rows::is_row_edit(a) && rows::is_row_edit(b)) {
+        match run {
+            [edit] => apply(&write, edit)?,
+            run => rows::apply(&write, run)?,
+        }
+    }
+    write.commit().map_err(failed)
+}
+
+fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
+    match edit {
+        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Departure { .. } => {
+            rows::apply(write, std::slice::from_ref(edit))
+        }
+        Edit::Forget { path } => forget(write, path),
+        Edit::Rebase(paths) => {
+            [BASE, CHUNKS].into_iter().try_for_each(|it| rebase(write, it, paths))
+        }
+        Edit::Changed(folders) => changes::mark(write, CHANGED, folders),
+        Edit::Settled(folders) => changes::settle(write, folders),
+        Edit::Settings(digest) => {
+            changes::reset(write)?;
+            set_meta(write, "settings", digest)
+        }
+        Edit::Filters(filters) => set_meta(write, "filters", &serde_json::to_string(filters)?),
+        Edit::Downloads(planned) => put(write, DOWNLOADS, "", planned),
+        Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
+        Edit::Unsent(unsent) => set_meta(write, "unsent", &serde_json::to_string(unsent)?),
+        Edit::Marks(marks) => set_meta(write, "restrictions", &serde_json::to_string(marks)?),
+        Edit::MarksCursor(cursor) => set_meta(write, "restrictions_cursor", cursor),
+        Edit::LeftBehind { path } => {
+            for (key, value) in below(write, BASE, path)? {
+                let mut base: Base = postcard::from_bytes(&value)?;
+                match &mut base {
+                    Base::Folder { id, .. } | Base::File(BaseFile { id, .. }) => id.clear(),
+                }
+                put(write, BASE, &key, &base)?;
+                changes::mark(write, CHANGED, [split(&key).0])?;
+            }
+            Ok(())
+        }
+        Edit::ForgetAll => {
+            clear(write, &[BASE, CHUNKS, DOWNLOADS, NODES])?;
+            write.delete_table(CHILDREN).map_err(failed)?;
+            write.open_table(CHILDREN).map_err(failed)?;
+            changes::reset(write)?;
+            set_cursor(write, None)
+        }
+        Edit::ForgetBase => {
+            changes::reset(write)?;
+            clear(write, &[BASE, CHUNKS, DOWNLOADS])
+        }
+        Edit::Folder(folder) => set_meta(write, "folder", folder),
+        Edit::Habits(Habits { keeps_marks, folds_case }) => {
+            let told = |kept| if kept { "kept" } else { "lost" };
+            set_meta(write, "marks", told(*keeps_marks))?;
+            set_meta(write, "case", told(!folds_case))
+        }
+        Edit::Seen(at) => set_meta(write, "seen", &at.to_string()),
+        Edit::ForgetOwn(at) => {
+            let mut own = write.open_table(OWN).map_err(failed)?;
+            own.retain(|_, noted| noted >= *at).map_err(failed)
+        }
+        Edit::Cursor(cursor) => set_cursor(write, cursor.as_deref()),
+        Edit::Upload { path, resume: Some(resume) } => put(write, UPLOADS, path, resume),
+        Edit::Upload { path, resume: None } => take(write, UPLOADS, path),
+    }
+}
+
+fn clear(
+    write: &WriteTransaction,
+    tables: &[TableDefinition<'_, &str, &[u8]>],
+) -> Result<(), StateError> {
+    for table in tables {
+        write.delete_table(*table).map_err(failed)?;
+        write.open_table(*table).map_err(failed)?;
+    }
+    Ok(())
+}
+
+fn put<T: Serialize>(
+    write: &WriteTransaction,
+    table: TableDefinition<'_, &str, &[u8]>,
+    key: &str,
+    value: &T,
+) -> Result<(), StateError> {
+    let bytes = postcard::to_allocvec(value)?;
+    let mut table = write.open_table(table).map_err(failed)?;
+    table.insert(key, bytes.as_slice()).map_err(failed)?;
+    Ok(())
+}
+
+fn take(
+    write: &WriteTransaction,
+    table: TableDefinition<'_, &str, &[u8]>,
+    key: &str,
+) -> Result<(), StateError> {
+    write.open_table(table).map_err(failed)?.remove(key).map_err(failed)?;
+    Ok(())
+}
+
+fn set_meta(write: &WriteTransaction, key: &str, value: &str) -> Result<(), StateError> {
+    write.open_table(META).map_err(failed)?.insert(key, value).map_err(failed)?;
+    Ok(())
+}
+
+fn set_cursor(write: &WriteTransaction, cursor: Option<&str>) -> Result<(), StateError> {
+    let mut meta = write.open_table(META).map_err(failed)?;
+    match cursor {
+        Some(cursor) => meta.insert("cursor", cursor).map_err(failed)?,
+        None => meta.remove("cursor").map_err(failed)?,
+    };
+    Ok(())
+}
+
+/// The keys at and below a path.
+fn below(
+    write: &WriteTransaction,
+    table: TableDefinition<'_, &str, &[u8]>,
+    path: &str,
+) -> Result<Vec<(String, Vec<u8>)>, StateError> {
+    let table = write.open_table(table).map_err(failed)?;
+    let mut found = Vec::new();
+    if let Some(value) = table.get(path).map_err(failed)? {
+        found.push((path.to_owned(), value.value().to_vec()));
+    }
+    // What follows a slash sorts before what follows the character behind it.
+    let (first, end) = (format!("{path}/"), format!("{path}0"));
+    for entry in table.range(first.as_str()..end.as_str()).map_err(failed)? {
+        let (key, value) = entry.map_err(failed)?;
+        found.push((key.value().to_owned(), value.value().to_vec()));
+    }
+    Ok(found)
+}
+
+fn forget(write: &WriteTransaction, path: &str) -> Result<(), StateError> {
+    for table in [BASE, CHUNKS] {
+        let rows = below(write, table, path)?;
+        changes::mark(write, CHANGED, rows.iter().map(|(key, _)| split(key).0))?;
+        for (key, _) in rows {
+            take(write, table, &key)?;
+        }
+    }
+    Ok(())
+}
+
+fn rebase(
+    write: &WriteTransaction,
+    table: TableDefinition<'_, &str, &[u8]>,
+    paths: &BTreeMap<String, Option<String>>,
+) -> Result<(), StateError> {
+    let mut rows = BTreeMap::new();
+    for from in paths.keys() {
+        rows.extend(below(write, table, from)?);
+    }
+    let mut open = write.open_table(table).map_err(failed)?;
+    let mut changed: BTreeSet<String> = rows.keys().map(|key| split(key).0.to_owned()).collect();
+    for key in rows.keys() {
+        open.remove(key.as_str()).map_err(failed)?;
+    }
+    for (key, value) in rows {
+        if let Some(to) = rebased(paths, &key) {
+            open.insert(to.as_str(), value.as_slice()).map_err(failed)?;
+            changed.insert(split(&to).0.to_owned());
+        }
+    }
+    changes::mark(write, CHANGED, changed)
+}

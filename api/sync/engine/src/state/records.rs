@@ -1,0 +1,100 @@
+//! The records of a synced folder that are read and written as a whole.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_sync_core::{Departure, Inode};
+use node_base::{Sha256, Timestamp};
+use serde::{Deserialize, Serialize};
+
+/// The filters that are remembered for a folder.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Filters {
+    pub exclude: Vec<String>,
+    pub select: Vec<SelectedFolder>,
+    pub no_default_excludes: bool,
+    #[serde(default)]
+    pub unchecked: Vec<UncheckedFolder>,
+}
+
+/// A folder that is left out in the desktop client. Each of its paths has an exclude pattern.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UncheckedFolder {
+    /// Where it was last seen.
+    pub path: String,
+    /// `None` until it has been found on the server.
+    pub id: Option<String>,
+    /// Earlier paths at which local files remain.
+    pub former: Vec<String>,
+    /// It was synced, and its local files have not been removed yet.
+    pub needs_eviction: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SelectedFolder {
+    /// The path that the user gave. A service keeps passing it after the folder was renamed.
+    pub given: String,
+    /// Where it was last seen.
+    pub path: String,
+    /// `None` until the server has it.
+    pub id: Option<String>,
+}
+
+/// New local items that could not be sent, and the deletions that wait for them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unsent {
+    pub paths: BTreeSet<String>,
+    /// Ids of items that vanished from a folder when one of `paths` appeared in it.
+    pub predecessors: BTreeSet<String>,
+}
+
+/// The items that have restrictions of their own.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Marks {
+    pub items: BTreeMap<String, Mark>,
+    /// The server does not list restrictions, so only the items that were looked up are here.
+    pub is_unlisted: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Mark {
+    /// With the server's fingerprint of the restrictions.
+    Listed(String),
+    /// Known from its ACL, or from the way it left the change feed.
+    Assumed,
+    /// The server does not list restrictions, and the user may not read the ACL.
+    Unreadable,
+    /// A restore from a backup, noticed at `at` milliseconds, left it with other restrictions.
+    Lost { fingerprint: Option<String>, at: i64 },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DepartureRecord {
+    pub departure: Departure,
+    /// The temporary files that were beside a file when it was deleted.
+    pub drafts: Vec<Inode>,
+    /// When it was noticed, in milliseconds.
+    pub at: i64,
+    pub stage: Stage,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stage {
+    /// No round has ended since it was noticed.
+    New,
+    /// The trees still show it, as for a deletion that waits for confirmation.
+    Lingering,
+    Past,
+}
+
+/// A download of the pass that is running, or that was running when the process was killed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedDownload {
+    pub path: String,
+    pub id: String,
+    pub version_id: String,
+    pub size: u64,
+    pub checksum: Option<Sha256>,
+    pub modified: Option<Timestamp>,
+    /// The file that it replaces.
+    pub over: Option<Inode>,
+}

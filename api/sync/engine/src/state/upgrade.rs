@@ -1,0 +1,122 @@
+//! The versions of the stored state, and the upgrade from each older one.
+//!
+//! | version | change |
+//! |---|---|
+//! | 1 | the first release |
+//! | 2 | an inode has a birth time; filters and unfinished work are stored |
+//! | 3 | the server's items have an index by folder; changed folders are tracked |
+
+use std::collections::BTreeSet;
+
+use api_sync_core::{Base, BaseFile, Inode, Stamp, split};
+use redb::{ReadableTable, TableDefinition, WriteTransaction};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::changes::{self, CHANGED, CHANGED_IDS};
+use super::nodes::{OpenNodes, index_key};
+use super::{BASE, META, Node, Resume, StateError, UPLOADS, failed, put, set_meta};
+
+type Upgrade = fn(&WriteTransaction) -> Result<(), StateError>;
+
+/// The function at index `n` upgrades version `n + 1` to the next.
+const UPGRADES: [Upgrade; 2] = [from_version_1, from_version_2];
+
+/// The version that this client writes.
+pub(super) const VERSION: usize = UPGRADES.len() + 1;
+
+/// Brings the state to [`VERSION`] within the transaction.
+///
+/// # Errors
+/// [`StateError::Format`] if a newer client wrote it.
+pub(super) fn run(write: &WriteTransaction) -> Result<(), StateError> {
+    let stored = {
+        let meta = write.open_table(META).map_err(failed)?;
+        meta.get("format").map_err(failed)?.map(|value| value.value().to_owned())
+    };
+    if let Some(stored) = stored {
+        let version =
+            stored.parse::<usize>().ok().filter(|version| (1..=VERSION).contains(version));
+        let version = version.ok_or(StateError::Format(stored))?;
+        UPGRADES[version - 1..].iter().try_for_each(|upgrade| upgrade(write))?;
+    }
+    set_meta(write, "format", &VERSION.to_string())
+}
+
+fn convert<Old: DeserializeOwned, New: Serialize>(
+    write: &WriteTransaction,
+    table: TableDefinition<'_, &str, &[u8]>,
+    upgrade: fn(Old) -> New,
+) -> Result<(), StateError> {
+    let mut rows = Vec::new();
+    {
+        let open = write.open_table(table).map_err(failed)?;
+        for row in open.iter().map_err(failed)? {
+            let (key, value) = row.map_err(failed)?;
+            rows.push((key.value().to_owned(), upgrade(postcard::from_bytes(value.value())?)));
+        }
+    }
+    rows.iter().try_for_each(|(key, row)| put(write, table, key, row))
+}
+
+/// The rows of version 1 that changed later. Frozen.
+mod v1 {
+    use serde::Deserialize;
+
+    #[derive(Deserialize)]
+    pub(super) struct Stamp {
+        pub(super) size: u64,
+        pub(super) modified: i64,
+        pub(super) inode: u64,
+    }
+
+    #[derive(Deserialize)]
+    pub(super) enum Base {
+        Folder { id: String, inode: u64 },
+        File { id: String, version_id: String, stamp: Stamp, executable: bool },
+    }
+
+    #[derive(Deserialize)]
+    pub(super) struct Resume {
+        pub(super) session_id: String,
+        pub(super) stamp: Stamp,
+        pub(super) base_version_id: Option<String>,
+    }
+}
+
+/// Birth times stay unknown here. The next scan fills them in.
+fn from_version_1(write: &WriteTransaction) -> Result<(), StateError> {
+    fn stamp(v1::Stamp { size, modified, inode }: v1::Stamp) -> Stamp {
+        Stamp { size, modified, inode: Inode { number: inode, born: 0 } }
+    }
+    convert(write, BASE, |base: v1::Base| match base {
+        v1::Base::Folder { id, inode } => {
+            Base::Folder { id, inode: Inode { number: inode, born: 0 } }
+        }
+        v1::Base::File { id, version_id, stamp: old, executable } => {
+            Base::File(BaseFile { id, version_id, stamp: stamp(old), executable })
+        }
+    })?;
+    convert(write, UPLOADS, |old: v1::Resume| Resume {
+        session_id: old.session_id,
+        stamp: stamp(old.stamp),
+        base_version_id: old.base_version_id,
+    })
+}
+
+/// Builds the index, and marks every folder as changed.
+fn from_version_2(write: &WriteTransaction) -> Result<(), StateError> {
+    let (mut nodes, mut ids) = (OpenNodes::open(write)?, BTreeSet::new());
+    for row in nodes.rows.iter().map_err(failed)? {
+        let (id, value) = row.map_err(failed)?;
+        let node: Node = postcard::from_bytes(value.value())?;
+        nodes.index.insert(index_key(id.value(), &node).as_str(), ()).map_err(failed)?;
+        ids.insert(node.parent.unwrap_or_default());
+    }
+    let (base, mut paths) = (write.open_table(BASE).map_err(failed)?, BTreeSet::new());
+    for row in base.iter().map_err(failed)? {
+        paths.insert(split(row.map_err(failed)?.0.value()).0.to_owned());
+    }
+    changes::mark(write, CHANGED_IDS, ids)?;
+    changes::mark(write, CHANGED, paths)
+}

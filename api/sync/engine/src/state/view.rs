@@ -1,0 +1,102 @@
+//! Reads parts of the stored trees.
+
+use std::collections::BTreeMap;
+
+use api_sync_core::Base;
+use redb::{ReadOnlyTable, ReadableDatabase};
+
+use super::changes::{SUMMARIES, Summary};
+use super::nodes::{CHILDREN, StoredNodes};
+use super::{BASE, NODES, OWN, State, StateError, decode, failed};
+
+/// The state at one moment.
+pub struct View {
+    pub nodes: StoredNodes,
+    base: ReadOnlyTable<&'static str, &'static [u8]>,
+    summaries: ReadOnlyTable<&'static str, &'static [u8]>,
+    own: ReadOnlyTable<&'static str, i64>,
+}
+
+impl State {
+    pub fn view(&self) -> Result<View, StateError> {
+        let read = self.database.begin_read().map_err(failed)?;
+        let rows = read.open_table(NODES).map_err(failed)?;
+        Ok(View {
+            nodes: StoredNodes { rows, index: read.open_table(CHILDREN).map_err(failed)? },
+            base: read.open_table(BASE).map_err(failed)?,
+            summaries: read.open_table(SUMMARIES).map_err(failed)?,
+            own: read.open_table(OWN).map_err(failed)?,
+        })
+    }
+
+    /// Returns whether there are synced files with at least this total size.
+    pub fn holds_bytes(&self, size: u64) -> Result<bool, StateError> {
+        let mut total = 0_u64;
+        let last = self.view()?.find_base("", |_, base| {
+            if let Base::File(file) = base {
+                total = total.saturating_add(file.stamp.size);
+            }
+            total >= size
+        })?;
+        Ok(last.is_some())
+    }
+}
+
+fn prefix(folder: &str) -> String {
+    if folder.is_empty() { String::new() } else { format!("{folder}/") }
+}
+
+impl View {
+    pub fn summary(&self, folder: &str) -> Result<Option<Summary>, StateError> {
+        decode(&self.summaries, folder)
+    }
+
+    /// Returns the change time, in milliseconds, of this program's own recent write to a file.
+    pub fn own_write(&self, path: &str) -> Result<Option<i64>, StateError> {
+        Ok(self.own.get(path).map_err(failed)?.map(|time| time.value()))
+    }
+
+    pub fn base(&self, path: &str) -> Result<Option<Base>, StateError> {
+        decode(&self.base, path)
+    }
+
+    /// Returns the base entries directly in a folder. Each subtree costs one seek.
+    pub fn base_children(&self, folder: &str) -> Result<BTreeMap<String, Base>, StateError> {
+        let (prefix, mut found) = (prefix(folder), Vec::new());
+        let mut next = Some(prefix.clone());
+        while let Some(first) = next.take() {
+            for row in self.base.range(first.as_str()..).map_err(failed)? {
+                let (key, value) = row.map_err(failed)?;
+                let path = key.value();
+                let Some(rest) = path.strip_prefix(&prefix) else { break };
+                if let Some((subfolder, _)) = rest.split_once('/') {
+                    // '0' is the character after '/'.
+                    next = Some(format!("{prefix}{subfolder}0"));
+                    break;
+                }
+                found.push((path.to_owned(), postcard::from_bytes(value.value())?));
+            }
+        }
+        Ok(BTreeMap::from_iter(found))
+    }
+
+    /// Returns the first base entry at any depth below a folder that `is_wanted` accepts.
+    pub fn find_base(
+        &self,
+        folder: &str,
+        mut is_wanted: impl FnMut(&str, &Base) -> bool,
+    ) -> Result<Option<(String, Base)>, StateError> {
+        let prefix = prefix(folder);
+        for row in self.base.range(prefix.as_str()..).map_err(failed)? {
+            let (path, value) = row.map_err(failed)?;
+            if !path.value().starts_with(&prefix) {
+                break;
+            }
+            let base = postcard::from_bytes(value.value())?;
+            if is_wanted(path.value(), &base) {
+                return Ok(Some((path.value().to_owned(), base)));
+            }
+        }
+        Ok(None)
+    }
+}

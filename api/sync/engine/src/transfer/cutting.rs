@@ -1,0 +1,168 @@
+//! Cutting a file and naming the pieces, and telling whether a file still is what its pieces say.
+
+use std::io;
+use std::path::Path;
+
+use bytes::Bytes;
+use chunkstore_core::cut::Cutter;
+use node_base::buffer::Buffers;
+use node_base::limits::{CDC_MAX, CDC_MIN};
+use node_base::{Sha256, sha256, sha256_each};
+
+use crate::host::Host;
+use crate::local::disk::{Reader, Seen};
+use crate::state::Chunk;
+
+/// A file up to here is one chunk.
+pub const SMALL_MAX: u64 = CDC_MIN as u64;
+
+/// Bytes read at once. The pieces are slices of what was read, so nothing is copied again.
+pub(super) const READ: usize = 4 << 20;
+
+/// Pieces that follow each other in a file, with their bytes.
+pub type Group = Vec<(Chunk, Bytes)>;
+
+/// Cuts all of a file and gives the pieces to `take` in groups; how long the file was. Ends early
+/// when `take` answers that nobody wants more.
+pub fn cut(host: &Host, path: &Path, mut take: impl FnMut(Group) -> bool) -> io::Result<u64> {
+    let mut splitter = Splitter::open(host, path, Buffers::keeping(2 * (READ + CDC_MAX)))?;
+    while !splitter.is_done() {
+        let group = hashed(splitter.read()?);
+        if !group.is_empty() && !take(group) {
+            break;
+        }
+    }
+    Ok(splitter.offset())
+}
+
+/// Reads a file once and splits it at chunk boundaries.
+pub(super) struct Splitter {
+    reader: Reader,
+    buffers: Buffers,
+    cutter: Cutter,
+    /// The bytes after the last boundary: fewer than the longest chunk.
+    pending: Bytes,
+    /// Bytes per read. A short file gets a short buffer.
+    step: usize,
+    offset: u64,
+    is_done: bool,
+}
+
+impl Splitter {
+    pub(super) fn open(host: &Host, path: &Path, buffers: Buffers) -> io::Result<Self> {
+        let reader = Reader::open(host, path)?;
+        // One byte more finds the end in the first read.
+        let step = reader.size()?.saturating_add(1).clamp(SMALL_MAX, READ as u64) as usize;
+        let (cutter, pending) = (Cutter::by_content(), Bytes::new());
+        Ok(Self { reader, buffers, cutter, pending, step, offset: 0, is_done: false })
+    }
+
+    pub(super) fn is_done(&self) -> bool {
+        self.is_done
+    }
+
+    /// Returns how many bytes have been read.
+    pub(super) fn offset(&self) -> u64 {
+        self.offset
+    }
+
+    /// Reads up to [`READ`] bytes, and returns the chunks that end in them.
+    pub(super) fn read(&mut self) -> io::Result<Vec<Bytes>> {
+        let carried = self.pending.len();
+        // Buffers of one size can be reused.
+        let room = if self.step == READ { CDC_MAX } else { carried };
+        let mut buffer = self.buffers.take(room + self.step);
+        let (before, new) = buffer.as_mut().split_at_mut(carried);
+        before.copy_from_slice(&self.pending);
+        let read = self.reader.read_at(&mut new[..self.step], self.offset)?;
+        let mut lengths = Vec::new();
+        self.cutter.feed(&new[..read], &mut lengths);
+        self.offset += read as u64;
+        self.is_done = read < self.step;
+        self.pending = buffer.freeze(carried + read);
+        let mut pieces: Vec<Bytes> =
+            lengths.into_iter().map(|len| self.pending.split_to(len)).collect();
+        if self.is_done && !self.pending.is_empty() {
+            pieces.push(std::mem::take(&mut self.pending));
+        }
+        Ok(pieces)
+    }
+}
+
+pub(super) fn hashed(pieces: Vec<Bytes>) -> Group {
+    let hashes = sha256_each(pieces.iter().map(|piece| &piece[..]));
+    pieces.into_iter().zip(hashes).map(|(piece, hash)| (named(&piece, hash), piece)).collect()
+}
+
+/// The hashes of a file that is in memory.
+pub(super) struct Hashes {
+    pub(super) file: Sha256,
+    pub(super) chunks: Vec<Chunk>,
+}
+
+/// Hashes files together, which is faster than one by one. A file of one chunk is hashed once.
+pub(super) fn hash_files(files: &[Bytes]) -> Vec<Hashes> {
+    let split: Vec<Vec<&[u8]>> = files.iter().map(|file| split(file)).collect();
+    let others = files.iter().zip(&split).filter(|(_, pieces)| pieces.len() != 1);
+    let mut of_files = sha256_each(others.map(|(file, _)| &file[..])).into_iter();
+    let mut of_chunks = sha256_each(split.iter().flatten().copied()).into_iter();
+    let hashes = |pieces: &Vec<&[u8]>| {
+        let chunks: Vec<Chunk> =
+            pieces.iter().zip(&mut of_chunks).map(|(piece, hash)| named(piece, hash)).collect();
+        let file = match chunks[..] {
+            [only] => only.hash,
+            _ => of_files.next().expect("each such file was hashed"),
+        };
+        Hashes { file, chunks }
+    };
+    split.iter().map(hashes).collect()
+}
+
+fn split(mut bytes: &[u8]) -> Vec<&[u8]> {
+    let mut lengths = Vec::new();
+    if bytes.len() as u64 > SMALL_MAX {
+        Cutter::by_content().feed(bytes, &mut lengths);
+    }
+    let mut pieces: Vec<&[u8]> =
+        lengths.into_iter().map_while(|len| bytes.split_off(..len)).collect();
+    pieces.extend((!bytes.is_empty()).then_some(bytes));
+    pieces
+}
+
+fn named(bytes: &[u8], hash: Sha256) -> Chunk {
+    let size = u32::try_from(bytes.len()).expect("a chunk is at most 8 MiB");
+    Chunk { hash, size }
+}
+
+/// Whether a file consists of these pieces and nothing else.
+pub fn consists_of(host: &Host, path: &Path, chunks: &[Chunk]) -> io::Result<bool> {
+    let reader = Reader::open(host, path)?;
+    let mut offset = 0;
+    for piece in chunks {
+        match reader.part(offset, piece.size as usize)? {
+            Some(bytes) if sha256(&bytes) == piece.hash => offset += u64::from(piece.size),
+            Some(_) | None => return Ok(false),
+        }
+    }
+    Ok(reader.read_at(&mut [0], offset)? == 0)
+}
+
+/// What was seen of a file; or what is to be seen of it now, if it still consists of these pieces.
+/// Another name, other permissions, a mark of some program are noted like an edit.
+pub fn seen_again(
+    host: &Host,
+    path: &Path,
+    was: Seen,
+    chunks: impl FnOnce() -> Vec<Chunk>,
+) -> Seen {
+    match host.seen(path) {
+        Some(now)
+            if now != was
+                && now.stamp == was.stamp
+                && consists_of(host, path, &chunks()).unwrap_or(false) =>
+        {
+            now
+        }
+        _ => was,
+    }
+}

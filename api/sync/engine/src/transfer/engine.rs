@@ -1,0 +1,487 @@
+//! What moves content: the connection, the machine, the figures.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use api_client::{CallError, Client, Machine, Traffic};
+use api_sync_core::Step;
+use api_types::v1::conflicts::Conflict;
+use api_types::v1::error::{ErrorCode, ItemError};
+use node_base::{Duration, Sha256};
+use node_world::{Instant, World};
+use serde::Serialize;
+use tokio::sync::Semaphore;
+
+use crate::failure::{self, Cause, Exit, Failure};
+use crate::host::Host;
+use crate::state::Chunk;
+use crate::transfer::cutting::{self, SMALL_MAX};
+use crate::transfer::pipeline::Pipeline;
+use crate::transfer::progress::{ByteProgress, ProgressDisplay};
+use crate::transfer::scope::Scope;
+
+/// The client's pauses and random bits come from the world, too.
+pub struct WorldMachine {
+    world: World,
+    compressors: Arc<Semaphore>,
+}
+
+impl WorldMachine {
+    pub fn new(world: World, host: &Host) -> Self {
+        Self { world, compressors: Arc::clone(&host.process.compressors) }
+    }
+}
+
+impl Machine for WorldMachine {
+    fn pause(&self, span: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        let world = self.world.clone();
+        Box::pin(async move { world.sleep(span).await })
+    }
+
+    fn compute(&self, work: Box<dyn FnOnce() + Send>) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        let world = self.world.clone();
+        let compressors = Arc::clone(&self.compressors);
+        Box::pin(async move {
+            let permit = compressors.acquire_owned().await;
+            world
+                .blocking(move || {
+                    work();
+                    drop(permit);
+                })
+                .await;
+        })
+    }
+
+    fn random(&self) -> u128 {
+        self.world.random()
+    }
+}
+
+/// What a run did, as people and programs are told.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+pub struct Figures {
+    pub files: u64,
+    pub bytes: u64,
+    pub sent_bytes: u64,
+    pub received_bytes: u64,
+    pub chunks_sent: u64,
+    pub chunks_known: u64,
+    pub conflicts: u64,
+    pub seconds: f64,
+}
+
+#[derive(Default)]
+struct Tally {
+    files_planned: AtomicU64,
+    files_ended: AtomicU64,
+    files: AtomicU64,
+    bytes: AtomicU64,
+    chunks_sent: AtomicU64,
+    chunks_known: AtomicU64,
+    conflicts: AtomicU64,
+    steps: AtomicU64,
+}
+
+/// Called after each step.
+pub type Listener = Arc<dyn Fn(&Step) + Send + Sync>;
+
+/// Cheap to clone; clones count together.
+#[derive(Clone)]
+pub struct Engine {
+    pub client: Client,
+    pub world: Scope,
+    pub host: Host,
+    pub progress: Arc<ByteProgress>,
+    pub(crate) pipeline: Pipeline,
+    tally: Arc<Tally>,
+    /// The smallest file that a quota had no room for.
+    refused: Arc<AtomicU64>,
+    /// A disk here had no room for what came.
+    disk_full: Arc<AtomicBool>,
+    /// The server, or a proxy before it, does not serve batch downloads.
+    no_batch_download: Arc<AtomicBool>,
+    /// What the connection had moved before this run.
+    before: Traffic,
+    /// Who is told of each step.
+    listener: Option<Listener>,
+    /// Conflicts that the server has noted down of what this run sent.
+    raised: Arc<Mutex<Vec<String>>>,
+    /// The conflict copies that this run made, with the paths of their originals.
+    copies: Arc<Mutex<BTreeMap<String, String>>>,
+    warnings: Arc<Mutex<BTreeSet<String>>>,
+    started: Instant,
+}
+
+impl Engine {
+    pub fn new(client: Client, world: World, host: Host) -> Self {
+        let started = world.now();
+        let refused = Arc::new(AtomicU64::new(u64::MAX));
+        let (tally, raised, copies) = (Arc::default(), Arc::default(), Arc::default());
+        let (disk_full, before) = (Arc::default(), client.traffic());
+        let listener = None;
+        Self {
+            client,
+            world: Scope::new(world),
+            host,
+            progress: Arc::default(),
+            pipeline: Pipeline::new(),
+            tally,
+            refused,
+            disk_full,
+            no_batch_download: Arc::default(),
+            before,
+            listener,
+            raised,
+            copies,
+            warnings: Arc::default(),
+            started,
+        }
+    }
+
+    /// Draws the progress on a display.
+    #[must_use]
+    pub fn showing(self, display: Box<dyn ProgressDisplay>) -> Self {
+        Self { progress: Arc::new(ByteProgress::shown_on(display)), ..self }
+    }
+
+    /// Has each step told as it is done.
+    #[must_use]
+    pub fn telling(self, listener: Listener) -> Self {
+        Self { listener: Some(listener), ..self }
+    }
+
+    /// Takes note of a step that was done.
+    pub fn did(&self, step: &Step) {
+        self.tally.steps.fetch_add(1, Ordering::Relaxed);
+        if let Some(listener) = &self.listener {
+            self.progress.suspend(|| listener(step));
+        }
+    }
+
+    /// Whether either side was changed.
+    pub fn has_done_anything(&self) -> bool {
+        self.tally.steps.load(Ordering::Relaxed) > 0
+    }
+
+    /// Counts and records a conflict copy.
+    pub fn note_copy(&self, original: &str, copy: &str) {
+        self.tally.conflicts.fetch_add(1, Ordering::Relaxed);
+        self.copies().insert(copy.to_owned(), original.to_owned());
+    }
+
+    /// Follows a conflict copy of this run to another path; others are ignored.
+    pub fn rename_copy(&self, from: &str, to: &str) {
+        let mut copies = self.copies();
+        if let Some(original) = copies.remove(from) {
+            copies.insert(to.to_owned(), original);
+        }
+    }
+
+    pub fn take_copies(&self) -> BTreeMap<String, String> {
+        std::mem::take(&mut self.copies())
+    }
+
+    fn copies(&self) -> std::sync::MutexGuard<'_, BTreeMap<String, String>> {
+        self.copies.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a warning to the run's report.
+    pub fn warn(&self, text: String) {
+        self.warnings.lock().unwrap_or_else(PoisonError::into_inner).insert(text);
+    }
+
+    pub fn take_warnings(&self) -> BTreeSet<String> {
+        std::mem::take(&mut self.warnings.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Takes note that there was no room for a file of this size.
+    pub fn note_full(&self, size: u64) {
+        self.refused.fetch_min(size, Ordering::Relaxed);
+    }
+
+    /// Whether it makes sense to send a file of this size.
+    pub fn fits(&self, size: u64) -> bool {
+        size < self.refused.load(Ordering::Relaxed)
+    }
+
+    /// Takes note that a disk here has no room: what else comes would be fetched for nothing.
+    pub fn note_disk_full(&self) {
+        self.disk_full.store(true, Ordering::Relaxed);
+    }
+
+    pub fn is_disk_full(&self) -> bool {
+        self.disk_full.load(Ordering::Relaxed)
+    }
+
+    /// Makes the rest of this run download files one by one.
+    pub fn note_no_batch_download(&self) {
+        self.no_batch_download.store(true, Ordering::Relaxed);
+    }
+
+    pub fn lacks_batch_download(&self) -> bool {
+        self.no_batch_download.load(Ordering::Relaxed)
+    }
+
+    /// Takes note of a conflict that the server keeps open.
+    pub fn note_conflict(&self, conflict: &Conflict) {
+        self.raised.lock().unwrap_or_else(PoisonError::into_inner).push(conflict.id.clone());
+    }
+
+    /// The conflicts that this run raised and nobody has settled.
+    pub fn take_raised(&self) -> Vec<String> {
+        std::mem::take(&mut self.raised.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Adds transfers to the run's progress.
+    pub fn count_planned(&self, files: u64, bytes: u64) {
+        self.tally.files_planned.fetch_add(files, Ordering::Relaxed);
+        self.progress.inc_length(bytes);
+    }
+
+    /// Counts a planned transfer that succeeded or failed.
+    pub fn count_ended(&self) {
+        self.tally.files_ended.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Returns how many transfers have ended, and how many are planned.
+    pub fn file_progress(&self) -> (u64, u64) {
+        let Tally { files_ended, files_planned, .. } = &*self.tally;
+        (files_ended.load(Ordering::Relaxed), files_planned.load(Ordering::Relaxed))
+    }
+
+    /// A whole file came or went.
+    pub fn count_file(&self, bytes: u64) {
+        self.tally.files.fetch_add(1, Ordering::Relaxed);
+        self.tally.bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub fn count_sent(&self, chunks: u64) {
+        self.tally.chunks_sent.fetch_add(chunks, Ordering::Relaxed);
+    }
+
+    /// The pieces that a file on the server consists of.
+    pub async fn pieces(
+        &self,
+        id: &str,
+        version: Option<u32>,
+        size: u64,
+        checksum: Option<Sha256>,
+    ) -> Result<Vec<Chunk>, CallError> {
+        match checksum {
+            _ if size == 0 => Ok(Vec::new()),
+            Some(hash) if size <= SMALL_MAX => Ok(vec![Chunk { hash, size: size as u32 }]),
+            _ => {
+                let chunks = self.client.manifest(id, version).await?.chunks.into_iter();
+                Ok(chunks.map(|chunk| Chunk { hash: chunk.sha256.0, size: chunk.size }).collect())
+            }
+        }
+    }
+
+    /// Whether a file here consists of these pieces, which need not be moved then.
+    pub async fn has_all(&self, path: PathBuf, pieces: Vec<Chunk>) -> bool {
+        let (count, host) = (pieces.len() as u64, self.host.clone());
+        let consists =
+            self.world.blocking(move || cutting::consists_of(&host, &path, &pieces)).await;
+        let has_all = consists.unwrap_or(false);
+        self.count_known(if has_all { count } else { 0 });
+        has_all
+    }
+
+    /// Chunks that did not have to travel.
+    pub fn count_known(&self, chunks: u64) {
+        self.tally.chunks_known.fetch_add(chunks, Ordering::Relaxed);
+    }
+
+    pub fn figures(&self) -> Figures {
+        let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let traffic = self.client.traffic();
+        Figures {
+            files: load(&self.tally.files),
+            bytes: load(&self.tally.bytes),
+            sent_bytes: traffic.sent - self.before.sent,
+            received_bytes: traffic.received - self.before.received,
+            chunks_sent: load(&self.tally.chunks_sent),
+            chunks_known: load(&self.tally.chunks_known),
+            conflicts: load(&self.tally.conflicts),
+            seconds: self.world.now().since(self.started).as_secs_f64(),
+        }
+    }
+}
+
+/// Why one file did not come or go.
+#[derive(Debug, thiserror::Error)]
+pub enum TransferError {
+    #[error(transparent)]
+    Call(#[from] CallError),
+    #[error("{doing} {path}")]
+    File { doing: &'static str, path: String, source: std::io::Error },
+    #[error("{0} changed locally during the transfer")]
+    ChangedHere(String),
+    #[error("{0} changed on the server during the transfer")]
+    ChangedThere(String),
+    /// Perhaps something that the caller may not see.
+    #[error("{0}: the name is taken on the server, possibly by an item that you cannot access")]
+    NameTaken(String),
+    #[error("{path}: {detail}")]
+    Rejected { path: String, detail: String, exit: Exit },
+    #[error("{0}: the server's response does not match the file's size or checksum")]
+    NotAsAnnounced(String),
+    /// It arrived in a folder that the caller may write to and not read.
+    #[error("{0} was uploaded, but you have no permission to read it there")]
+    Unseen(String),
+    #[error("{0}: its folder could not be created on the server")]
+    NoFolder(String),
+    #[error("{0}: the transfer was interrupted")]
+    Ended(String),
+    #[error("cannot write the sync state")]
+    State(#[from] crate::state::StateError),
+}
+
+impl TransferError {
+    /// Whether the next run will see to it by itself: somebody was quicker.
+    pub fn is_overtaken(&self) -> bool {
+        match self {
+            Self::ChangedHere(_) | Self::ChangedThere(_) | Self::NameTaken(_) => true,
+            Self::Call(error) => matches!(error.status(), Some(404 | 409 | 410 | 412)),
+            Self::File { .. }
+            | Self::Rejected { .. }
+            | Self::NotAsAnnounced(_)
+            | Self::Unseen(_)
+            | Self::NoFolder(_)
+            | Self::Ended(_)
+            | Self::State(_) => false,
+        }
+    }
+
+    /// Whether the server would say the same again.
+    pub fn is_refusal(&self) -> bool {
+        match self {
+            // A lock ends by itself.
+            Self::Call(error) if error.status() == Some(423) => false,
+            // Without a code it is a proxy's word.
+            Self::Call(error) => {
+                error.code().is_some() && error.status().is_some_and(|status| status < 500)
+            }
+            Self::Rejected { exit, .. } => *exit != Exit::Unavailable,
+            Self::File { .. }
+            | Self::ChangedHere(_)
+            | Self::ChangedThere(_)
+            | Self::NameTaken(_)
+            | Self::NotAsAnnounced(_)
+            | Self::Unseen(_)
+            | Self::NoFolder(_)
+            | Self::Ended(_)
+            | Self::State(_) => false,
+        }
+    }
+
+    /// Whether every other file would meet the same.
+    pub fn ends_the_run(&self) -> bool {
+        match self {
+            Self::Call(error) => error.is_transient() || error.status() == Some(401),
+            Self::State(_) => true,
+            Self::File { .. }
+            | Self::Rejected { .. }
+            | Self::ChangedHere(_)
+            | Self::ChangedThere(_)
+            | Self::NameTaken(_)
+            | Self::NotAsAnnounced(_)
+            | Self::Unseen(_)
+            | Self::NoFolder(_)
+            | Self::Ended(_) => false,
+        }
+    }
+}
+
+impl TransferError {
+    /// The error of one entry of a batch.
+    pub fn of_item(path: &str, error: Option<ItemError>) -> Self {
+        let path = path.to_owned();
+        let Some(ItemError { code, detail }) = error else { return Self::NotAsAnnounced(path) };
+        match code {
+            ErrorCode::NameConflict => Self::NameTaken(path),
+            ErrorCode::VersionConflict => Self::ChangedThere(path),
+            // A job or another user's lock holds the item for a while.
+            ErrorCode::AlreadyRunning => Self::Rejected { path, detail, exit: Exit::Unavailable },
+            _ => Self::Rejected { path, detail, exit: failure::exit_of_item(code) },
+        }
+    }
+
+    /// There is no room on the server for a file.
+    pub fn no_room(path: String) -> Self {
+        let detail = "it exceeds the quota".to_owned();
+        Self::Rejected { path, detail, exit: Exit::Quota }
+    }
+
+    /// Whether a quota has no room.
+    pub fn is_quota(&self) -> bool {
+        match self {
+            Self::Call(error) => failure::exit_of(error) == Exit::Quota,
+            Self::Rejected { exit, .. } => *exit == Exit::Quota,
+            Self::File { .. }
+            | Self::ChangedHere(_)
+            | Self::ChangedThere(_)
+            | Self::NameTaken(_)
+            | Self::NotAsAnnounced(_)
+            | Self::Unseen(_)
+            | Self::NoFolder(_)
+            | Self::Ended(_)
+            | Self::State(_) => false,
+        }
+    }
+
+    /// Whether a disk here has no room.
+    pub fn is_disk_full(&self) -> bool {
+        use std::io::ErrorKind::{QuotaExceeded, StorageFull};
+        let Self::File { source, .. } = self else { return false };
+        matches!(source.kind(), StorageFull | QuotaExceeded)
+    }
+
+    /// The conflict that the server has noted down.
+    pub fn conflict(&self) -> Option<&Conflict> {
+        let Self::Call(CallError::Refused(refusal)) = self else { return None };
+        refusal.body.as_ref()?.error.conflict.as_deref()
+    }
+
+    /// The failure of one file among many: it names the file.
+    pub fn of(self, path: &str) -> Failure {
+        Failure::from(self).about(path)
+    }
+}
+
+impl From<TransferError> for Failure {
+    fn from(error: TransferError) -> Self {
+        let failure = match error {
+            TransferError::Call(error) => return error.into(),
+            TransferError::State(error) => return error.into(),
+            TransferError::File { doing, path, source } => {
+                return Self::file(doing, std::path::Path::new(&path), &source);
+            }
+            TransferError::Rejected { exit, .. } => {
+                // An entry of a batch has no status of its own.
+                let status = (exit == Exit::Unavailable).then_some(423);
+                let failure = Self { status, ..Self::new(exit, error.to_string()) };
+                if exit == Exit::Quota { failure.hint(failure::QUOTA_HINT) } else { failure }
+            }
+            TransferError::ChangedHere(_) | TransferError::ChangedThere(_) => {
+                Self::new(Exit::Conflict, error.to_string()).hint("run the command again")
+            }
+            TransferError::NameTaken(_) => Self {
+                status: Some(409),
+                ..Self::new(Exit::Conflict, error.to_string())
+            }
+            .hint(
+                "your local files are kept. Rename them, or ask an admin of the share for access",
+            ),
+            TransferError::Unseen(_) => Self::new(Exit::NotAllowed, error.to_string()),
+            TransferError::NoFolder(_) => Self::new(Exit::Failed, error.to_string()),
+            TransferError::NotAsAnnounced(_) | TransferError::Ended(_) => {
+                Self::new(Exit::Failed, error.to_string()).hint("run the command again")
+            }
+        };
+        failure.with_cause(Cause::Transfer(error))
+    }
+}

@@ -1,0 +1,370 @@
+//! The pieces of work that move content, each on its own.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use api_client::Client;
+use api_sync_core::{RemoteFile, Step};
+use api_types::Patch;
+use api_types::v1::files::PatchFile;
+use node_base::Sha256;
+use node_world::BoxFuture;
+use tokio::sync::watch;
+
+use crate::failure::{self, Exit};
+use crate::local::disk::Seen;
+use crate::local::scan;
+use crate::remote::device::Device;
+use crate::remote::feed::remote_file;
+use crate::state::{Edit, State};
+use crate::transfer::batch_download;
+use crate::transfer::conflict_copy::{self, Original};
+use crate::transfer::download::{self, Fetched, Finder, Here, Wanted};
+use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::upload::{self, Destination, LARGE_MIN, Sent, Small, Source};
+
+/// Small files in one request.
+const BATCH_FILES: usize = 250;
+const BATCH_BYTES: u64 = 4 << 20;
+
+/// What became of a file.
+pub enum Moved {
+    Up(Box<Sent>),
+    /// A conflict copy under the name that the server gave it; `None` if none was needed.
+    Copy(Option<Box<Sent>>),
+    Down(RemoteFile, Fetched),
+    /// A batch did not bring it, so it needs a download of its own.
+    Deferred,
+    /// Its Unix bit went up.
+    Marked,
+    Nothing,
+}
+
+/// Jobs wait only for others in their lane, so that those that mostly wait for round trips do not
+/// hold up those that fill the link.
+#[derive(Clone, Copy)]
+pub(super) enum Lane {
+    Batch,
+    Single,
+    Large,
+}
+
+impl Lane {
+    fn of_file(size: u64) -> Self {
+        if size >= LARGE_MIN { Self::Large } else { Self::Single }
+    }
+}
+
+/// Work that begins when it is its turn: of hundreds of thousands of files, few are on their way.
+pub struct Job {
+    pub(super) lane: Lane,
+    pub(super) work: Box<dyn FnOnce() -> BoxFuture<Results> + Send>,
+}
+
+/// The result of each step that a job started.
+pub type Results = Vec<(Step, Result<Moved, TransferError>)>;
+
+pub(super) fn job<F>(lane: Lane, work: impl FnOnce() -> F + Send + 'static) -> Job
+where
+    F: Future<Output = Results> + Send + 'static,
+{
+    Job { lane, work: Box::new(move || Box::pin(work())) }
+}
+
+/// Small files that go together.
+#[derive(Default)]
+pub struct Batch {
+    pub files: Vec<(Step, Small)>,
+    bytes: u64,
+}
+
+impl Batch {
+    /// Takes a file; the batch so far, if it is full now.
+    pub fn push(
+        &mut self,
+        step: Step,
+        small: Small,
+        size: u64,
+        client: &Client,
+    ) -> Option<Vec<(Step, Small)>> {
+        self.files.push((step, small));
+        self.bytes += size;
+        let bytes_max = client.upload_request_max().min(BATCH_BYTES);
+        let full = self.files.len() >= BATCH_FILES || self.bytes >= bytes_max;
+        full.then(|| std::mem::take(self).files)
+    }
+}
+
+/// Changes the Unix bit on the server.
+pub fn mark(client: Client, step: Step, id: String, executable: bool) -> Job {
+    job(Lane::Single, move || async move {
+        let patch = PatchFile { executable: Patch::Set(executable), ..PatchFile::default() };
+        let result = client.patch_file(&id, &patch).await;
+        vec![(step, result.map(|_| Moved::Marked).map_err(Into::into))]
+    })
+}
+
+/// Sends small files together.
+pub fn small(engine: Engine, share_id: String, files: Vec<(Step, Small)>) -> Job {
+    job(Lane::Batch, move || async move {
+        let (fit, too_large): (Vec<_>, Vec<_>) =
+            files.into_iter().partition(|(_, small)| engine.fits(small.source.stamp.size));
+        let (steps, files): (Vec<Step>, Vec<Small>) = fit.into_iter().unzip();
+        let sizes: Vec<u64> = files.iter().map(|small| small.source.stamp.size).collect();
+        let mut results = match upload::send_small(&engine, &share_id, files).await {
+            Ok(results) => {
+                let moved = |sent| Moved::Up(Box::new(sent));
+                let results = results.into_iter().map(|result| result.map(moved));
+                steps.into_iter().zip(results).collect()
+            }
+            Err(error) => refused_together(steps, error),
+        };
+        for ((_, result), size) in results.iter().zip(sizes) {
+            note(&engine, result, size);
+        }
+        results.extend(too_large.into_iter().map(|(step, _)| no_room(step)));
+        results
+    })
+}
+
+/// Takes note of what else depends on how a file's way up ended.
+fn note<T>(engine: &Engine, result: &Result<T, TransferError>, size: u64) {
+    let Err(error) = result else { return };
+    if error.is_quota() {
+        engine.note_full(size);
+    }
+    if let Some(conflict) = error.conflict() {
+        engine.note_conflict(conflict);
+    }
+}
+
+fn no_room(step: Step) -> (Step, Result<Moved, TransferError>) {
+    let error = TransferError::no_room(step.path().to_owned());
+    (step, Err(error))
+}
+
+/// Sends one file in pieces.
+pub fn large(
+    engine: Engine,
+    state: Arc<State>,
+    step: Step,
+    source: Source,
+    destination: Destination,
+) -> Job {
+    let size = source.stamp.size;
+    job(Lane::of_file(size), move || async move {
+        if !engine.fits(size) {
+            return vec![no_room(step)];
+        }
+        let result = send_large(&engine, &state, &source, &destination).await;
+        note(&engine, &result, size);
+        vec![(step, result.map(|sent| Moved::Up(Box::new(sent))))]
+    })
+}
+
+/// Sends one conflict copy.
+pub fn copy(
+    engine: Engine,
+    device: Device,
+    step: Step,
+    (source, destination): (Source, Destination),
+    original: Original,
+) -> Job {
+    let size = source.stamp.size;
+    job(Lane::of_file(size), move || async move {
+        let result = conflict_copy::send(&engine, &device, &source, &destination, original).await;
+        note(&engine, &result, size);
+        vec![(step, result.map(|sent| Moved::Copy(sent.map(Box::new))))]
+    })
+}
+
+/// Where a file comes to.
+pub struct Target {
+    /// The folder that is kept in step.
+    pub root: PathBuf,
+    pub path: PathBuf,
+    /// What was there when it was last looked at.
+    pub over: Option<Seen>,
+}
+
+/// Fetches one file.
+pub fn download(engine: Engine, state: Arc<State>, step: Step, target: Target) -> Job {
+    let size = if let Step::Download { size, .. } = &step { *size } else { 0 };
+    job(Lane::of_file(size), move || async move {
+        if engine.is_disk_full() {
+            let source = ErrorKind::StorageFull.into();
+            let path = step.path().to_owned();
+            return vec![(step, Err(TransferError::File { doing: "writing", path, source }))];
+        }
+        let result = fetch(&engine, &state, target, &step).await;
+        if matches!(&result, Err(error) if error.is_disk_full()) {
+            engine.note_disk_full();
+        }
+        vec![(step, result)]
+    })
+}
+
+/// Fetches small files together. They wait in memory until `may_write` is true, and are dropped if
+/// it closes before that.
+pub fn download_batch(
+    engine: Engine,
+    state: Arc<State>,
+    files: Vec<(Step, Target)>,
+    mut may_write: watch::Receiver<bool>,
+) -> Job {
+    job(Lane::Batch, move || async move {
+        let (mut results, mut batched, mut wanted) = (Vec::new(), Vec::new(), Vec::new());
+        for (step, target) in files {
+            let Some(remote) = planned_version(&step) else { continue };
+            match describe(&state, target, &step, &remote) {
+                Ok(file) => {
+                    wanted.push(file);
+                    batched.push((step, remote));
+                }
+                Err(error) => results.push((step, Err(error))),
+            }
+        }
+        match batch_download::request(&engine, wanted).await {
+            Ok(received) => {
+                if may_write.wait_for(|may| *may).await.is_err() {
+                    return results;
+                }
+                let fetched = received.write(&engine).await;
+                for ((step, remote), (_, fetched)) in batched.into_iter().zip(fetched) {
+                    let moved = fetched.map_or(Moved::Deferred, |it| Moved::Down(remote, it));
+                    results.push((step, Ok(moved)));
+                }
+            }
+            // The error ends the run, so the other files count as not started.
+            Err(error) => results.extend(batched.pop().map(|(step, _)| (step, Err(error)))),
+        }
+        results
+    })
+}
+
+fn refused_together(
+    steps: Vec<Step>,
+    error: TransferError,
+) -> Vec<(Step, Result<Moved, TransferError>)> {
+    // What befell the request need not befall each file in it: they are tried again.
+    let is_lasting = error.is_refusal() || error.is_quota();
+    let exit = if is_lasting { exit_of(&error) } else { Exit::Unavailable };
+    let detail = error.to_string();
+    let ends = error.ends_the_run();
+    let mut results: Vec<_> = steps
+        .into_iter()
+        .map(|step| {
+            let path = step.path().to_owned();
+            let detail = detail.clone();
+            (step, Err(TransferError::Rejected { path, detail, exit }))
+        })
+        .collect();
+    // One of them carries the error itself, so that what ends the run is seen as that.
+    if let Some(first) = results.first_mut().filter(|_| ends) {
+        first.1 = Err(error);
+    }
+    results
+}
+
+async fn send_large(
+    engine: &Engine,
+    state: &Arc<State>,
+    source: &Source,
+    destination: &Destination,
+) -> Result<Sent, TransferError> {
+    // A session brings its file to the folder that it was begun for, wherever that is by now. So
+    // it is found by that folder: another one may have come to be at the same path.
+    let folder = destination.folder_id.as_deref().unwrap_or_default();
+    let place = format!("{folder}/{}", destination.name);
+    let resume = state.upload(&place)?;
+    let keep = |resume| Ok(state.write(&[Edit::Upload { path: place.clone(), resume }])?);
+    upload::send(engine, source, destination, resume, &keep).await
+}
+
+async fn fetch(
+    engine: &Engine,
+    state: &Arc<State>,
+    here: Target,
+    step: &Step,
+) -> Result<Moved, TransferError> {
+    let Some(mut remote) = planned_version(step) else { return Ok(Moved::Nothing) };
+    if remote.executable.is_none() {
+        remote = remote_file(&engine.client.file(&remote.id).await?);
+    }
+    let finder = finder(state, &here.root);
+    let wanted = describe(state, here, step, &remote)?;
+    let fetched = download::fetch(engine, wanted, Some(finder)).await?;
+    Ok(Moved::Down(remote, fetched))
+}
+
+/// Returns the version that a step downloads, or `None` for other steps.
+fn planned_version(step: &Step) -> Option<RemoteFile> {
+    let Step::Download { id, version_id, size, checksum, modified, executable, .. } = step else {
+        return None;
+    };
+    Some(RemoteFile {
+        id: id.clone(),
+        version_id: version_id.clone(),
+        size: *size,
+        checksum: *checksum,
+        modified: *modified,
+        executable: *executable,
+    })
+}
+
+fn describe(
+    state: &State,
+    here: Target,
+    step: &Step,
+    remote: &RemoteFile,
+) -> Result<Wanted, TransferError> {
+    let Target { path: target, over: seen, .. } = here;
+    let path = step.path();
+    let over = if let Step::Download { over, .. } = step { *over } else { None };
+    let mut sources = Vec::new();
+    if seen.is_some() {
+        let chunks = state.chunks(path)?.unwrap_or_default();
+        sources.push(Here { disk: target.clone(), chunks });
+    }
+    Ok(Wanted {
+        path: path.to_owned(),
+        id: remote.id.clone(),
+        version: None,
+        version_id: Some(remote.version_id.clone()),
+        size: remote.size,
+        checksum: remote.checksum,
+        modified: remote.modified,
+        executable: remote.executable.unwrap_or_default(),
+        sources,
+        part: target.with_file_name(scan::part_name(path, &remote.version_id)),
+        target,
+        over: seen.filter(|seen| over == Some(seen.stamp)),
+    })
+}
+
+/// Looks chunks up in what was in step before.
+fn finder(state: &Arc<State>, root: &Path) -> Finder {
+    let (state, root) = (Arc::clone(state), root.to_owned());
+    Arc::new(move |hashes: &[Sha256]| {
+        // A hint that cannot be read costs a transfer, no more.
+        let places = state.places(hashes).unwrap_or_default();
+        places.into_iter().map(|place| place.map(|at| (root.join(at.path), at.offset))).collect()
+    })
+}
+
+fn exit_of(error: &TransferError) -> Exit {
+    match error {
+        TransferError::Rejected { exit, .. } => *exit,
+        TransferError::Call(error) => failure::exit_of(error),
+        TransferError::File { .. }
+        | TransferError::ChangedHere(_)
+        | TransferError::ChangedThere(_)
+        | TransferError::NameTaken(_)
+        | TransferError::NotAsAnnounced(_)
+        | TransferError::Unseen(_)
+        | TransferError::NoFolder(_)
+        | TransferError::Ended(_)
+        | TransferError::State(_) => Exit::Failed,
+    }
+}

@@ -1,0 +1,14 @@
+//! Uploads and downloads of file content.
+
+pub mod batch_download;
+pub mod conflict_copy;
+pub mod cutting;
+mod delta;
+pub mod download;
+pub mod engine;
+pub mod jobs;
+mod pipeline;
+pub mod progress;
+pub mod queue;
+pub mod scope;
+pub mod upload;

@@ -1,0 +1,697 @@
+//! Content to the server: cut, ask what is missing, send only that.
+//!
+//! A large file is cut while its first pieces already travel. It is read once, a few groups of
+//! pieces ahead of what is sent, so memory holds those and not the file. What the server holds
+//! by now is kept by its session, so a run that was killed goes on where it was.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use api_client::{CallError, ChunkFrame};
+use api_sync_core::{RemoteFile, Stamp};
+use api_types::v1::delta::DeclareDelta;
+use api_types::v1::error::ErrorCode;
+use api_types::v1::files::File;
+use api_types::v1::uploads::{
+    BatchItem, BatchStatus, ChunkStatus, CompleteUpload, CreateUpload, DeclareChunks,
+    DeclaredChunk, MinimalFile, UploadStatus,
+};
+use api_types::{Hash, Time};
+use bytes::Bytes;
+use futures_util::stream::{self, Stream, StreamExt};
+use node_base::buffer::Buffers;
+use tokio::sync::mpsc;
+
+use crate::failure::Exit;
+use crate::host::Host;
+use crate::local::disk::{self, Reader};
+use crate::remote::feed::remote_file;
+use crate::state::{Chunk, Resume};
+use crate::transfer::cutting::{self, Group, Hashes, SMALL_MAX};
+use crate::transfer::delta::{self, BaseVersion, Hint, Search};
+use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::pipeline::Reservation;
+
+/// A file from this size on has several requests in flight, and is resumed after a crash.
+pub const LARGE_MIN: u64 = 4 << 20;
+/// Bytes of chunks in one request.
+const BATCH_BYTES: usize = 4 << 20;
+/// How often a completion may find that chunks went away meanwhile.
+const COMPLETIONS_MAX: u32 = 3;
+/// Requests under way for one file.
+const IN_FLIGHT: usize = 8;
+/// Requests that are ready to go while the chunks behind them are declared: a group of them.
+const DECLARED_AHEAD: usize = 4;
+/// Chunks that are read again from the file together.
+const PLACES_AT_ONCE: usize = 16;
+/// A new file up to this size travels in a batch. A session could skip chunks that the server has,
+/// but it takes three round trips and three commits.
+const NEW_IN_BATCH_MAX: u64 = 256 << 10;
+
+/// Whether a file is sent in a batch with others, instead of in a session of its own.
+pub fn fits_batch(size: u64, is_new: bool) -> bool {
+    size <= if is_new { NEW_IN_BATCH_MAX } else { SMALL_MAX }
+}
+
+/// A file here, as it was seen.
+#[derive(Debug, Clone)]
+pub struct Source {
+    /// How messages name it.
+    pub path: String,
+    pub disk: PathBuf,
+    pub stamp: Stamp,
+    pub executable: bool,
+}
+
+/// Where its content goes.
+#[derive(Debug, Clone)]
+pub struct Destination {
+    pub share_id: String,
+    /// Nothing: the share's root.
+    pub folder_id: Option<String>,
+    pub name: String,
+    /// The file and its version that the content follows.
+    pub replaces: Option<(String, String)>,
+}
+
+/// Content that arrived.
+#[derive(Debug, Clone)]
+pub struct Sent {
+    pub file: RemoteFile,
+    /// The file's folder and name on the server.
+    pub folder_id: Option<String>,
+    pub name: String,
+    pub chunks: Vec<Chunk>,
+}
+
+impl Sent {
+    pub fn new(file: File, chunks: Vec<Chunk>) -> Self {
+        Self { file: remote_file(&file), folder_id: file.folder_id, name: file.name, chunks }
+    }
+
+    /// Completes a batch's result with what the client sent.
+    fn in_batch(file: MinimalFile, source: &Source, hashes: Hashes) -> Self {
+        let MinimalFile { id, folder_id, name, version_id } = file;
+        let file = RemoteFile {
+            id,
+            version_id,
+            size: source.stamp.size,
+            checksum: Some(hashes.file),
+            modified: Some(disk::moment_of(&source.stamp)),
+            executable: Some(source.executable),
+        };
+        Self { file, folder_id, name, chunks: hashes.chunks }
+    }
+}
+
+/// A session, and what it lacks.
+struct Session {
+    id: String,
+    /// Chunks the server has been told of.
+    declared: usize,
+    /// Of those, the ones that must still be sent; known only for a session taken up again.
+    missing: BTreeSet<u64>,
+}
+
+/// Takes note of a session, before its first chunk is sent.
+pub type Keep<'a> = &'a (dyn Fn(Option<Resume>) -> Result<(), TransferError> + Sync);
+
+/// Sends a file of any size. The session of a short file is passed to `keep` only if it fails:
+/// resuming is not worth two synced writes for each, but an open session counts against the quota.
+pub async fn send(
+    engine: &Engine,
+    source: &Source,
+    destination: &Destination,
+    resume: Option<Resume>,
+    keep: Keep<'_>,
+) -> Result<Sent, TransferError> {
+    let is_kept = source.stamp.size >= LARGE_MIN || resume.is_some();
+    let begun = Mutex::new(None);
+    let hold = |resume| {
+        *begun.lock().unwrap_or_else(PoisonError::into_inner) = resume;
+        Ok(())
+    };
+    let sent =
+        resume_or_send(engine, source, destination, resume, if is_kept { keep } else { &hold })
+            .await;
+    if let Some(left) = begun.into_inner().unwrap_or_else(PoisonError::into_inner) {
+        keep(Some(left))?;
+    }
+    sent
+}
+
+async fn resume_or_send(
+    engine: &Engine,
+    source: &Source,
+    destination: &Destination,
+    resume: Option<Resume>,
+    keep: Keep<'_>,
+) -> Result<Sent, TransferError> {
+    let base = destination.replaces.as_ref().map(|(_, version_id)| version_id.clone());
+    // As it is before a byte of it is read: whoever edits it from here on makes it another file.
+    let stamp = engine.host.strict(&source.disk, source.stamp);
+    let is_current = |resume: &&Resume| resume.stamp == stamp && resume.base_version_id == base;
+    let session = match resume.as_ref().filter(is_current) {
+        Some(resume) => take_up(engine, resume).await?,
+        None => None,
+    };
+    let taken_up = session.is_some();
+    let mut sent = pump(engine, source, stamp, destination, session, keep).await;
+    let is_outdated = match &sent {
+        Err(error) if error.ends_the_run() => false,
+        // The file is not what the old session was told, though its stamp is.
+        Err(TransferError::Call(error)) if taken_up => is_stale(error),
+        _ => !taken_up,
+    };
+    if let Some(old) = resume.filter(|_| is_outdated) {
+        if taken_up {
+            sent = pump(engine, source, stamp, destination, None, keep).await;
+        }
+        // Not before: what it has of the file need not be sent again.
+        abandon(engine, &old.session_id).await;
+        if matches!(&sent, Err(error) if error.is_quota()) {
+            sent = pump(engine, source, stamp, destination, None, keep).await;
+        }
+    }
+    if sent.is_ok() {
+        keep(None)?;
+    }
+    let sent = sent?;
+    engine.count_file(source.stamp.size);
+    Ok(sent)
+}
+
+/// Gives up a session. What it takes of a quota would be missing for a day.
+pub async fn abandon(engine: &Engine, session: &str) {
+    if let Err(error) = engine.client.abort_upload(session).await {
+        tracing::debug!(%error, session, "the upload session stays until it expires");
+    }
+}
+
+fn is_stale(error: &CallError) -> bool {
+    use ErrorCode::{ChecksumMismatch, Expired, NotFound, Validation};
+    matches!(error.code(), Some(ChecksumMismatch | Expired | NotFound | Validation))
+}
+
+/// The session of an earlier run, if it still is one.
+async fn take_up(engine: &Engine, resume: &Resume) -> Result<Option<Session>, TransferError> {
+    match engine.client.upload_state(&resume.session_id).await {
+        Ok(state) if state.status == UploadStatus::Open => Ok(Some(Session {
+            id: resume.session_id.clone(),
+            declared: usize::try_from(state.total_chunks).unwrap_or(usize::MAX),
+            missing: state.missing.into_iter().collect(),
+        })),
+        Ok(_) => Ok(None),
+        Err(error) if matches!(error.status(), Some(404 | 410)) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Sends the chunks and completes the session.
+async fn pump(
+    engine: &Engine,
+    source: &Source,
+    stamp: Stamp,
+    destination: &Destination,
+    session: Option<Session>,
+    keep: Keep<'_>,
+) -> Result<Sent, TransferError> {
+    fill(engine, source, stamp, destination, session, keep).await?.complete().await
+}
+
+/// Sends a file's chunks to a new session and leaves it open, for a sync change to take. Returns
+/// the session's id and the chunks.
+pub async fn stage(
+    engine: &Engine,
+    source: &Source,
+    destination: &Destination,
+) -> Result<(String, Vec<Chunk>), TransferError> {
+    let opened = OnceLock::new();
+    let keep = |resume: Option<Resume>| {
+        opened.get_or_init(|| resume.map(|resume| resume.session_id));
+        Ok(())
+    };
+    let filled = fill(engine, source, source.stamp, destination, None, &keep).await;
+    let chunks = filled.map(|sender| sender.chunks);
+    let session = opened.into_inner().flatten().unwrap_or_default();
+    if chunks.is_err() && !session.is_empty() {
+        abandon(engine, &session).await;
+    }
+    Ok((session, chunks?))
+}
+
+/// Cuts and sends at the same time.
+async fn fill<'a>(
+    engine: &'a Engine,
+    source: &'a Source,
+    stamp: Stamp,
+    destination: &'a Destination,
+    session: Option<Session>,
+    keep: Keep<'_>,
+) -> Result<Sender<'a>, TransferError> {
+    let replaces = destination.replaces.as_ref();
+    let base = BaseVersion::fetch(engine, replaces, source.stamp.size).await?;
+    let (groups, taken) = mpsc::channel(1);
+    let (host, path) = (engine.host.clone(), source.disk.clone());
+    let cutting = Box::pin(engine.pipeline.run(&engine.world, host, path, stamp.size, groups));
+    let chunks = Vec::new();
+    let mut sender = Sender { engine, source, stamp, destination, session, chunks, base };
+    let (cut, sent) = tokio::join!(cutting, sender.send_groups(taken, keep));
+    let total = cut.map_err(|error| reading(source, error))?;
+    // The server refuses what is longer than it was told: that is no fault of the request's.
+    if still(&engine.host, source)? != Some(source.stamp)
+        || (sent.is_ok() && total != source.stamp.size)
+    {
+        return Err(TransferError::ChangedHere(source.path.clone()));
+    }
+    sent?;
+    if sender.session.is_none() {
+        // An empty file has no group that would have opened it.
+        sender.declare(0, keep).await?;
+    }
+    Ok(sender)
+}
+
+fn reading(source: &Source, error: std::io::Error) -> TransferError {
+    if error.kind() == std::io::ErrorKind::NotFound {
+        return TransferError::ChangedHere(source.path.clone());
+    }
+    TransferError::File { doing: "reading", path: source.path.clone(), source: error }
+}
+
+/// The stamp that the file has now.
+fn still(host: &Host, source: &Source) -> Result<Option<Stamp>, TransferError> {
+    match host.look(&source.disk).map_err(|error| reading(source, error))? {
+        Some(disk::Kind::File { seen, .. }) => Ok(Some(seen.stamp)),
+        Some(_) | None => Ok(None),
+    }
+}
+
+struct Sender<'a> {
+    engine: &'a Engine,
+    source: &'a Source,
+    /// What tells the content that is read from a later one.
+    stamp: Stamp,
+    destination: &'a Destination,
+    session: Option<Session>,
+    /// All that was cut so far.
+    chunks: Vec<Chunk>,
+    /// The version that it replaces, if a delta against that is possible.
+    base: Option<BaseVersion>,
+}
+
+/// Chunks that travel in one request, and their session.
+struct Batch {
+    session: String,
+    frames: Vec<ChunkFrame>,
+    search: Option<Search>,
+    reservation: Reservation,
+}
+
+impl Sender<'_> {
+    /// Declares a group while the chunks of those before it are sent: the server has both agreed on
+    /// by all its nodes, and neither need wait for the other.
+    async fn send_groups(
+        &mut self,
+        mut groups: mpsc::Receiver<(Group, Reservation)>,
+        keep: Keep<'_>,
+    ) -> Result<(), TransferError> {
+        let (declared, mut wanted) = mpsc::channel(DECLARED_AHEAD);
+        let wanted = stream::poll_fn(move |context| wanted.poll_recv(context));
+        let sending = send_batches(self.engine, self.source, wanted);
+        let declaring = async move {
+            while let Some((group, reservation)) = groups.recv().await {
+                for mut batch in self.declare_group(group, keep).await? {
+                    batch.reservation.clone_from(&reservation);
+                    // Nobody takes them only where sending has failed, and that is told there.
+                    if declared.send(batch).await.is_err() {
+                        return Ok(());
+                    }
+                }
+            }
+            Ok(())
+        };
+        tokio::try_join!(declaring, sending)?;
+        Ok(())
+    }
+
+    /// Tells the server of a group's chunks; those it wants.
+    async fn declare_group(
+        &mut self,
+        group: Group,
+        keep: Keep<'_>,
+    ) -> Result<Vec<Batch>, TransferError> {
+        let first = self.chunks.len();
+        self.chunks.extend(group.iter().map(|(chunk, _)| *chunk));
+        let missing = self.declare(first, keep).await?;
+        let frame = |&index: &u64| {
+            let bytes = group[index as usize - first].1.clone();
+            ChunkFrame { index: index as u32, bytes }
+        };
+        let frames: Vec<ChunkFrame> = missing.iter().map(frame).collect();
+        let all: usize = group.iter().map(|(_, bytes)| bytes.len()).sum();
+        let sent: usize = frames.iter().map(|frame| frame.bytes.len()).sum();
+        self.engine.count_known((group.len() - missing.len()) as u64);
+        self.engine.progress.inc((all - sent) as u64);
+        let mut batches = self.batches(frames);
+        if let Some(base) = &mut self.base {
+            let hints = base.align(&self.chunks[first..]);
+            for batch in &mut batches {
+                let indexes = batch.frames.iter().map(|frame| frame.index as usize - first);
+                let hints: Vec<&Hint> = indexes.map(|at| &hints[at]).collect();
+                batch.search = base.search(&hints);
+            }
+        }
+        Ok(batches)
+    }
+
+    /// Tells the server of the chunks from `first` on; the indexes it wants.
+    async fn declare(&mut self, first: usize, keep: Keep<'_>) -> Result<Vec<u64>, TransferError> {
+        let end = self.chunks.len();
+        let Some(session) = &mut self.session else { return self.open(keep).await };
+        let told = session.declared.clamp(first, end);
+        let missing = session.missing.range(first as u64..end as u64);
+        let mut missing: Vec<u64> = missing.copied().collect();
+        if told < end {
+            let (base, chunks) = (self.base.as_ref(), &self.chunks[told..]);
+            missing.extend(declare_more(self.engine, &session.id, base, chunks).await?);
+            session.declared = end;
+        }
+        self.checked(missing, first)
+    }
+
+    /// Indexes come from outside: only those from `first` on are taken.
+    fn checked(&self, missing: Vec<u64>, first: usize) -> Result<Vec<u64>, TransferError> {
+        let within = |index: &u64| (first as u64..self.chunks.len() as u64).contains(index);
+        if missing.iter().all(within) {
+            let unique: BTreeSet<u64> = missing.into_iter().collect();
+            Ok(unique.into_iter().collect())
+        } else {
+            Err(TransferError::NotAsAnnounced(self.source.path.clone()))
+        }
+    }
+
+    async fn open(&mut self, keep: Keep<'_>) -> Result<Vec<u64>, TransferError> {
+        let replaces = self.destination.replaces.clone();
+        let stamp = self.source.stamp;
+        let upload = CreateUpload {
+            share_id: self.destination.share_id.clone(),
+            file_name: self.destination.name.clone(),
+            file_size: stamp.size,
+            folder_id: self.destination.folder_id.clone(),
+            chunk_size: None,
+            chunks: Some(declared(&self.chunks)),
+            mime_type: None,
+            checksum_sha256: None,
+            replace_file_id: replaces.as_ref().map(|(id, _)| id.clone()),
+            base_version_id: replaces.as_ref().map(|(_, version_id)| version_id.clone()),
+            client_modified_at: Some(Time(disk::moment_of(&stamp))),
+            executable: Some(self.source.executable),
+        };
+        let answer = self.engine.client.create_upload(&upload).await?;
+        keep(Some(Resume {
+            session_id: answer.session_id.clone(),
+            stamp: self.stamp,
+            base_version_id: upload.base_version_id,
+        }))?;
+        let (id, declared) = (answer.session_id, self.chunks.len());
+        self.session = Some(Session { id, declared, missing: BTreeSet::new() });
+        self.checked(answer.missing, 0)
+    }
+
+    async fn complete(self) -> Result<Sent, TransferError> {
+        let mut sender = self;
+        let id = sender.session.as_ref().map(|session| session.id.clone()).unwrap_or_default();
+        for _ in 0..COMPLETIONS_MAX {
+            let complete = CompleteUpload::default();
+            match sender.engine.client.complete_upload(&id, &complete).await {
+                Ok(Some(done)) => return Ok(Sent::new(done.file, sender.chunks)),
+                Ok(None) => {
+                    sender.engine.count_file(sender.source.stamp.size);
+                    return Err(TransferError::Unseen(sender.source.path.clone()));
+                }
+                Err(error) => {
+                    let gone = gone(&error).ok_or(error)?;
+                    sender.send_again(&gone).await?;
+                }
+            }
+        }
+        Err(TransferError::Ended(sender.source.path.clone()))
+    }
+
+    /// Sends chunks that the server had and has lost since.
+    async fn send_again(&mut self, gone: &[u64]) -> Result<(), TransferError> {
+        let gone: BTreeSet<u64> = gone.iter().copied().collect();
+        let mut offset = 0;
+        let mut places = Vec::new();
+        for (index, chunk) in self.chunks.iter().enumerate() {
+            if gone.contains(&(index as u64)) {
+                places.push(Place { index: index as u32, offset, chunk: *chunk });
+            }
+            offset += u64::from(chunk.size);
+        }
+        for some in places.chunks(PLACES_AT_ONCE) {
+            let host = self.engine.host.clone();
+            let (disk, some) = (self.source.disk.clone(), some.to_vec());
+            let read = self.engine.world.blocking(move || read_frames(&host, &disk, &some)).await;
+            let frames = read
+                .map_err(|error| reading(self.source, error))?
+                .ok_or_else(|| TransferError::ChangedHere(self.source.path.clone()))?;
+            let batches = stream::iter(self.batches(frames));
+            send_batches(self.engine, self.source, batches).await?;
+        }
+        Ok(())
+    }
+
+    /// Chunks of the session, in requests of about [`BATCH_BYTES`].
+    fn batches(&self, frames: Vec<ChunkFrame>) -> Vec<Batch> {
+        let Some(Session { id, .. }) = &self.session else { return Vec::new() };
+        let mut batches: Vec<Batch> = Vec::new();
+        let mut room = 0;
+        for frame in frames {
+            let size = frame.bytes.len();
+            match batches.last_mut() {
+                Some(batch) if size <= room => {
+                    room -= size;
+                    batch.frames.push(frame);
+                }
+                _ => {
+                    let limit = self.engine.client.upload_request_max().min(BATCH_BYTES as u64);
+                    room = (limit as usize).saturating_sub(size);
+                    batches.push(Batch {
+                        session: id.clone(),
+                        frames: vec![frame],
+                        search: None,
+                        reservation: Vec::new(),
+                    });
+                }
+            }
+        }
+        batches
+    }
+}
+
+/// Appends chunks to a session, by reference to the base version where it has them. Returns the
+/// indexes that the server wants.
+async fn declare_more(
+    engine: &Engine,
+    session: &str,
+    base: Option<&BaseVersion>,
+    chunks: &[Chunk],
+) -> Result<Vec<u64>, CallError> {
+    let segments = base.map(|base| base.segments(chunks)).unwrap_or_default();
+    if segments.iter().any(|segment| segment.base_count > 0) {
+        match engine.client.declare_delta(session, &DeclareDelta { segments }).await {
+            // The node is older, or the base version is no longer readable.
+            Err(error) if matches!(error.status(), Some(403 | 404 | 405 | 410)) => {}
+            result => return result.map(|session| session.missing),
+        }
+    }
+    let chunks = DeclareChunks { chunks: declared(chunks) };
+    Ok(engine.client.declare_chunks(session, &chunks).await?.missing)
+}
+
+/// The chunks that a completion found missing.
+fn gone(error: &CallError) -> Option<Vec<u64>> {
+    let CallError::Refused(refusal) = error else { return None };
+    let missing = refusal.body.as_ref()?.error.missing.clone()?;
+    (!missing.is_empty()).then_some(missing)
+}
+
+fn declared(chunks: &[Chunk]) -> Vec<DeclaredChunk> {
+    chunks
+        .iter()
+        .map(|chunk| DeclaredChunk { sha256: Hash(chunk.hash), size: chunk.size })
+        .collect()
+}
+
+/// A chunk that is to be sent again, and where it is read.
+#[derive(Debug, Clone, Copy)]
+struct Place {
+    index: u32,
+    offset: u64,
+    chunk: Chunk,
+}
+
+/// Sends batches, several at a time.
+async fn send_batches(
+    engine: &Engine,
+    source: &Source,
+    batches: impl Stream<Item = Batch>,
+) -> Result<(), TransferError> {
+    let send = |batch| engine.world.spawn(send_batch(engine.clone(), source.path.clone(), batch));
+    let mut under_way = std::pin::pin!(batches.map(send).buffer_unordered(IN_FLIGHT));
+    while let Some(ended) = under_way.next().await {
+        ended.map_err(|_| TransferError::Ended(source.path.clone()))??;
+    }
+    Ok(())
+}
+
+async fn send_batch(engine: Engine, path: String, batch: Batch) -> Result<(), TransferError> {
+    let Batch { session, frames, search, reservation } = batch;
+    let chunks = frames.len() as u64;
+    let bytes = frames.iter().map(|frame| frame.bytes.len() as u64).sum();
+    let is_sent = match search {
+        Some(search) => Box::pin(delta::send(&engine, &session, frames.clone(), search)).await?,
+        None => false,
+    };
+    let results = match is_sent {
+        true => Vec::new(),
+        false => engine.client.put_chunks(&session, frames).await?.results,
+    };
+    drop(reservation);
+    for result in &results {
+        if result.status == ChunkStatus::Rejected {
+            let error = result.error.as_ref();
+            if error.is_some_and(|error| error.code == ErrorCode::ChecksumMismatch) {
+                return Err(TransferError::ChangedHere(path));
+            }
+            let detail = error.map(|error| error.detail.clone()).unwrap_or_default();
+            return Err(TransferError::Rejected { path, detail, exit: Exit::Failed });
+        }
+    }
+    engine.count_sent(chunks);
+    engine.progress.inc(bytes);
+    Ok(())
+}
+
+fn read_frames(
+    host: &Host,
+    disk: &std::path::Path,
+    places: &[Place],
+) -> std::io::Result<Option<Vec<ChunkFrame>>> {
+    let reader = Reader::open(host, disk)?;
+    let mut frames = Vec::with_capacity(places.len());
+    for place in places {
+        let Some(bytes) = reader.part(place.offset, place.chunk.size as usize)? else {
+            return Ok(None);
+        };
+        frames.push(ChunkFrame { index: place.index, bytes: Bytes::from(bytes) });
+    }
+    Ok(Some(frames))
+}
+
+/// A small file of a batch.
+#[derive(Debug, Clone)]
+pub struct Small {
+    pub source: Source,
+    /// Below `folder_id`, or the share's root.
+    pub path: String,
+    pub folder_id: Option<String>,
+    pub replaces: Option<(String, String)>,
+}
+
+/// Sends many small files in one request. Each has its own outcome, in order.
+pub async fn send_small(
+    engine: &Engine,
+    share_id: &str,
+    files: Vec<Small>,
+) -> Result<Vec<Result<Sent, TransferError>>, TransferError> {
+    // The request's body is held both plain and compressed.
+    let size: u64 = files.iter().map(|small| small.source.stamp.size).sum();
+    let _reservation = engine.pipeline.reserve(2 * size).await;
+    let reader = engine.host.process.readers.acquire().await;
+    let (buffers, host) = (engine.pipeline.buffers(), engine.host.clone());
+    let read = move || {
+        let (contents, errors) = read_all(&host, &files, &buffers);
+        (cutting::hash_files(&contents), contents, errors, files)
+    };
+    let (all_hashes, contents, errors, files) = engine.world.blocking(read).await;
+    drop(reader);
+    let readable = files.iter().enumerate().filter(|(at, _)| errors[*at].is_none());
+    let items: Vec<BatchItem> = readable.map(|(at, small)| item(at, small)).collect();
+    let mut outcomes: Vec<Option<Result<Sent, TransferError>>> =
+        errors.into_iter().map(|error| error.map(Err)).collect();
+    if !items.is_empty() {
+        let answer = engine.client.put_files_minimal(share_id, &items, contents).await?;
+        for (result, hashes) in answer.results.into_iter().zip(all_hashes) {
+            let at: Option<usize> = result.client_ref.parse().ok();
+            let Some(at) = at.filter(|&at| at < files.len()) else { continue };
+            let source = &files[at].source;
+            let outcome = match (result.status, result.file, result.error) {
+                (BatchStatus::Created | BatchStatus::Replaced, file, _) => {
+                    engine.count_file(source.stamp.size);
+                    engine.count_sent(hashes.chunks.len() as u64);
+                    engine.progress.inc(source.stamp.size);
+                    let sent = file.map(|file| Sent::in_batch(file, source, hashes));
+                    sent.ok_or_else(|| TransferError::Unseen(source.path.clone()))
+                }
+                (BatchStatus::Conflict, _, _) => {
+                    if let Some(conflict) = &result.conflict {
+                        engine.note_conflict(conflict);
+                    }
+                    Err(TransferError::ChangedThere(source.path.clone()))
+                }
+                (_, _, error) => Err(TransferError::of_item(&source.path, error)),
+            };
+            outcomes[at] = Some(outcome);
+        }
+    }
+    let silent = |small: &Small| TransferError::NotAsAnnounced(small.source.path.clone());
+    let pairs = outcomes.into_iter().zip(&files);
+    Ok(pairs.map(|(outcome, small)| outcome.unwrap_or_else(|| Err(silent(small)))).collect())
+}
+
+fn item(at: usize, small: &Small) -> BatchItem {
+    BatchItem {
+        client_ref: at.to_string(),
+        path: small.path.clone(),
+        folder_id: small.folder_id.clone(),
+        replace_file_id: small.replaces.as_ref().map(|(id, _)| id.clone()),
+        base_version_id: small.replaces.as_ref().map(|(_, version_id)| version_id.clone()),
+        client_modified_at: Some(Time(disk::moment_of(&small.source.stamp))),
+        executable: Some(small.source.executable),
+    }
+}
+
+/// Returns the contents of the files that could be read, and for each file its error, if any.
+fn read_all(
+    host: &Host,
+    files: &[Small],
+    buffers: &Buffers,
+) -> (Vec<Bytes>, Vec<Option<TransferError>>) {
+    let size = |small: &Small| small.source.stamp.size as usize;
+    let mut buffer = buffers.take(files.iter().map(size).sum::<usize>() + 1);
+    let (mut ranges, mut errors, mut end) = (Vec::new(), Vec::new(), 0);
+    for small in files {
+        let range = end..end + size(small);
+        let read =
+            read_unchanged(host, &small.source, &mut buffer.as_mut()[range.start..=range.end]);
+        end = range.end;
+        ranges.extend(read.is_ok().then_some(range));
+        errors.push(read.err());
+    }
+    let all = buffer.freeze(end);
+    (ranges.into_iter().map(|range| all.slice(range)).collect(), errors)
+}
+
+/// Reads a file into a buffer that is one byte longer, which shows whether it ends where it should.
+fn read_unchanged(host: &Host, source: &Source, buffer: &mut [u8]) -> Result<(), TransferError> {
+    let read = Reader::open(host, &source.disk).and_then(|reader| reader.read_at(buffer, 0));
+    let len = read.map_err(|error| reading(source, error))?;
+    if len as u64 != source.stamp.size || still(host, source)? != Some(source.stamp) {
+        return Err(TransferError::ChangedHere(source.path.clone()));
+    }
+    Ok(())
+}

@@ -1,0 +1,222 @@
+//! The operating system's files.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::fs::{self, File, Metadata};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use api_sync_engine::host::{
+    EventSource, FileSystem, FileType, LockMode, Names, OpenFile, OpenMode, RenameMode, Stat,
+};
+use node_os::uncached::{self, Stretch};
+use redb::{Builder, Database, DatabaseError};
+
+use super::platform::{self, Details};
+use super::{events, permissions, volume, writers};
+
+pub struct NativeFileSystem;
+
+fn stat(metadata: &Metadata, details: Details) -> Stat {
+    let file_type = match (metadata.is_dir(), metadata.is_file()) {
+        (true, _) => FileType::Folder,
+        (_, true) => FileType::File,
+        _ => FileType::Other,
+    };
+    let Details { inode, changed, links, executable } = details;
+    let (size, modified) = (metadata.len(), metadata.modified().map_or(0, nanos));
+    Stat { file_type, inode, size, modified, changed, links, executable }
+}
+
+fn nanos(time: SystemTime) -> i64 {
+    match time.duration_since(UNIX_EPOCH) {
+        Ok(since) => i64::try_from(since.as_nanos()).unwrap_or(i64::MAX),
+        Err(before) => i64::try_from(before.duration().as_nanos()).map_or(i64::MIN, |nanos| -nanos),
+    }
+}
+
+fn system_time(millis: i64) -> SystemTime {
+    let span = Duration::from_millis(millis.unsigned_abs());
+    if millis < 0 { UNIX_EPOCH - span } else { UNIX_EPOCH + span }
+}
+
+impl FileSystem for NativeFileSystem {
+    fn stat(&self, path: &Path) -> io::Result<Stat> {
+        fs::symlink_metadata(path).map(|found| stat(&found, platform::inspect_path(path, &found)))
+    }
+
+    fn list(
+        &self,
+        folder: &Path,
+        visit: &mut dyn FnMut(OsString, io::Result<Stat>),
+    ) -> io::Result<()> {
+        for entry in fs::read_dir(folder)? {
+            let entry = entry?;
+            let inspect = |found| stat(&found, platform::inspect_path(&entry.path(), &found));
+            visit(entry.file_name(), platform::entry_metadata(&entry).map(inspect));
+        }
+        Ok(())
+    }
+
+    fn names(&self, folder: &Path) -> io::Result<Names> {
+        Ok(Box::new(fs::read_dir(folder)?.map(|entry| {
+            entry.map(|it| (it.file_name(), it.file_type().is_ok_and(|kind| kind.is_dir())))
+        })))
+    }
+
+    fn canonicalize(&self, path: &Path) -> io::Result<PathBuf> {
+        fs::canonicalize(path)
+    }
+
+    fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Box<dyn OpenFile>> {
+        let file = match mode {
+            OpenMode::Read => File::open(path),
+            OpenMode::Write { private: true, must_be_new } => {
+                platform::open_private(path, must_be_new)
+            }
+            OpenMode::Write { private: false, must_be_new } => {
+                let mut options = File::options();
+                options.read(true).write(true).create(true).truncate(false);
+                options.create_new(must_be_new).open(path)
+            }
+        };
+        Ok(Box::new(NativeFile(file?)))
+    }
+
+    fn rename(&self, from: &Path, to: &Path, mode: RenameMode) -> io::Result<()> {
+        match mode {
+            RenameMode::Replace => fs::rename(from, to),
+            RenameMode::ReplaceFile => platform::replace(from, to),
+            RenameMode::NoReplace => platform::rename_to_free(from, to),
+        }
+    }
+
+    fn exchange(&self, a: &Path, b: &Path) -> io::Result<()> {
+        platform::exchange(a, b)
+    }
+
+    fn copy(&self, from: &Path, to: &Path) -> io::Result<()> {
+        fs::copy(from, to)?;
+        // Windows flushes only a file that is open for writing.
+        platform::sync_file(&File::options().read(true).write(cfg!(windows)).open(to)?)
+    }
+
+    fn create_folder(&self, path: &Path) -> io::Result<()> {
+        fs::create_dir(path)
+    }
+
+    fn create_folders(&self, path: &Path, private: bool) -> io::Result<()> {
+        if private { platform::make_private_folder(path) } else { fs::create_dir_all(path) }
+    }
+
+    fn remove_file(&self, path: &Path) -> io::Result<()> {
+        fs::remove_file(path)
+    }
+
+    fn remove_folder(&self, path: &Path) -> io::Result<()> {
+        fs::remove_dir(path)
+    }
+
+    fn remove_tree(&self, path: &Path) -> io::Result<()> {
+        fs::remove_dir_all(path)
+    }
+
+    fn set_modified(&self, path: &Path, millis: i64) -> io::Result<()> {
+        platform::open_for_times(path)?.set_modified(system_time(millis))
+    }
+
+    fn set_executable(&self, path: &Path, executable: bool) -> io::Result<()> {
+        platform::set_executable(path, executable)
+    }
+
+    fn make_private(&self, path: &Path) -> io::Result<()> {
+        platform::make_private(path)
+    }
+
+    fn sync_folder(&self, path: &Path) -> io::Result<()> {
+        platform::sync_folder(path)
+    }
+
+    fn volume(&self, folder: &Path) -> io::Result<u64> {
+        platform::volume(folder)
+    }
+
+    fn free_bytes(&self, path: &Path) -> io::Result<u64> {
+        platform::free_bytes(path)
+    }
+
+    fn room(&self, path: &Path) -> Option<u64> {
+        volume::room(path)
+    }
+
+    fn is_open_for_writing(&self, path: &Path) -> bool {
+        writers::exist(path)
+    }
+
+    fn events(&self) -> io::Result<Box<dyn EventSource>> {
+        events::source()
+    }
+
+    /// redb's own backend takes the locks that earlier releases take.
+    fn open_database(&self, builder: &Builder, path: &Path) -> Result<Database, DatabaseError> {
+        builder.create(path)
+    }
+}
+
+struct NativeFile(File);
+
+impl OpenFile for NativeFile {
+    fn stat(&self) -> io::Result<Stat> {
+        self.0.metadata().map(|found| stat(&found, platform::inspect_file(&self.0, &found)))
+    }
+
+    fn size(&self) -> io::Result<u64> {
+        Ok(self.0.metadata()?.len())
+    }
+
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+        platform::read_at(&self.0, buffer, offset)
+    }
+
+    fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        uncached::write_at(&self.0, &[bytes], offset)
+    }
+
+    fn write_uncached(&self, stretch: &Stretch, len: usize, _offset: u64) -> io::Result<()> {
+        stretch.write_to(&self.0, len)
+    }
+
+    fn drop_cache(&self) {
+        uncached::forget(&self.0);
+    }
+
+    fn set_len(&self, size: u64) -> io::Result<()> {
+        self.0.set_len(size)
+    }
+
+    fn set_modified(&self, millis: i64) -> io::Result<()> {
+        self.0.set_modified(system_time(millis))
+    }
+
+    fn copy_permissions(&self, path: &Path, like: &Path) -> io::Result<()> {
+        let old = fs::symlink_metadata(like).ok().filter(Metadata::is_file);
+        old.map_or(Ok(()), |old| permissions::copy(like, &old, &self.0, path))
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        platform::sync_file(&self.0)
+    }
+
+    fn sync_volume(&self, synced: &mut BTreeSet<u64>) -> io::Result<bool> {
+        volume::sync_once(&self.0, synced)
+    }
+
+    fn lock(&self, mode: LockMode) -> io::Result<()> {
+        match mode {
+            LockMode::Wait => self.0.lock(),
+            LockMode::TryExclusive => Ok(self.0.try_lock()?),
+            LockMode::TryShared => Ok(self.0.try_lock_shared()?),
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! The real machine behind the engine's [`Host`].
+#![expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
+
+mod events;
+mod file_system;
+mod permissions;
+mod platform;
+mod volume;
+mod writers;
+
+use std::sync::{Arc, LazyLock};
+
+use api_sync_engine::host::{Directories, Host, HostConfig, Platform};
+use directories::{BaseDirs, ProjectDirs};
+
+pub use self::file_system::NativeFileSystem;
+
+/// Returns the host of this process.
+pub fn host() -> &'static Host {
+    static HOST: LazyLock<Host> = LazyLock::new(|| {
+        let platform = match std::env::consts::OS {
+            "windows" => Platform::Windows,
+            "macos" => Platform::MacOs,
+            _ => Platform::Linux,
+        };
+        let config = HostConfig { device: device(), platform, directories: directories() };
+        Host::new(Arc::new(NativeFileSystem), config)
+    });
+    &HOST
+}
+
+fn directories() -> Option<Directories> {
+    let own = ProjectDirs::from("", "", "scaidrive")?;
+    Some(Directories {
+        home: BaseDirs::new()?.home_dir().to_owned(),
+        config: own.config_dir().to_owned(),
+        state: own.state_dir().unwrap_or_else(|| own.data_local_dir()).to_owned(),
+    })
+}
+
+/// Returns the machine's name, in characters that names and ids may have.
+fn device() -> String {
+    let given = std::env::var("SCAIDRIVE_DEVICE").or_else(|_| std::env::var("HOSTNAME"));
+    let name = given.ok().or_else(platform::host_name);
+    let plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
+    let name: String = name.unwrap_or_default().chars().filter(plain).take(40).collect();
+    if name.is_empty() { "computer".to_owned() } else { name }
+}

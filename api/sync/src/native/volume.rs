@@ -1,0 +1,75 @@
+//! Operations on an entire file system, which only Linux has.
+
+use std::path::Path;
+
+pub(super) use system::sync_once;
+
+/// Bytes that this user may still write where a file is, if its file system tells. One that makes
+/// files smaller does not: more may fit.
+#[cfg(target_os = "linux")]
+pub(super) fn room(path: &Path) -> Option<u64> {
+    /// Of btrfs, ZFS and bcachefs, as `statfs` tells them.
+    const COMPRESSING: [u64; 3] = [0x9123_683E, 0x2FC1_2FC1, 0xCA45_1A4E];
+    let kind = rustix::fs::statfs(path).ok()?.f_type;
+    let told = rustix::fs::statvfs(path).ok()?;
+    let tells = told.f_blocks > 0 && !COMPRESSING.contains(&(kind as u64 & 0xFFFF_FFFF));
+    tells.then(|| told.f_bavail.saturating_mul(told.f_frsize))
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn room(_path: &Path) -> Option<u64> {
+    None
+}
+
+#[cfg(target_os = "linux")]
+mod system {
+    use std::collections::BTreeSet;
+    use std::fs::File;
+    use std::io;
+    use std::os::unix::fs::MetadataExt;
+    use std::sync::LazyLock;
+
+    /// The magic numbers of ext4, XFS and Btrfs. On FUSE and network file systems, `syncfs` may
+    /// return before the data is durable.
+    const SUPPORTED: [u64; 3] = [0xEF53, 0x5846_5342, 0x9123_683E];
+
+    /// Before Linux 5.8, `syncfs` does not report write errors.
+    static REPORTS_ERRORS: LazyLock<bool> =
+        LazyLock::new(|| kernel_version().is_some_and(|version| version >= (5, 8)));
+
+    fn kernel_version() -> Option<(u32, u32)> {
+        let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").ok()?;
+        let mut numbers = release.split(|c: char| !c.is_ascii_digit());
+        Some((numbers.next()?.parse().ok()?, numbers.next()?.parse().ok()?))
+    }
+
+    pub(crate) fn sync_once(item: &File, synced: &mut BTreeSet<u64>) -> io::Result<bool> {
+        let device = item.metadata()?.dev();
+        if synced.contains(&device) {
+            return Ok(true);
+        }
+        let kind = rustix::fs::fstatfs(item).map(|stats| stats.f_type as u64 & 0xFFFF_FFFF);
+        if !*REPORTS_ERRORS || !kind.is_ok_and(|kind| SUPPORTED.contains(&kind)) {
+            return Ok(false);
+        }
+        match rustix::fs::syncfs(item) {
+            Ok(()) => {}
+            // A sandbox forbids the call.
+            Err(rustix::io::Errno::NOSYS | rustix::io::Errno::PERM) => return Ok(false),
+            Err(error) => return Err(error.into()),
+        }
+        synced.insert(device);
+        Ok(true)
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+mod system {
+    use std::collections::BTreeSet;
+    use std::fs::File;
+    use std::io;
+
+    pub(crate) fn sync_once(_item: &File, _synced: &mut BTreeSet<u64>) -> io::Result<bool> {
+        Ok(false)
+    }
+}
