@@ -17,6 +17,7 @@ mod process;
 pub(crate) mod proxy;
 mod rounds;
 mod row;
+mod save;
 mod scale;
 mod scenario;
 mod search;

@@ -93,6 +93,15 @@ impl Node {
         self.running.pid()
     }
 
+    pub(crate) fn port(&self) -> Result<u16, Failure> {
+        let port = self.url().rsplit(':').next().and_then(|port| port.parse().ok());
+        port.ok_or_else(|| Failure::Answer {
+            from: "scaidrived serve".to_owned(),
+            wanted: "a URL with a port",
+            got: self.url().to_owned(),
+        })
+    }
+
     pub(crate) fn bytes_on_disk(&self) -> Result<u64, Failure> {
         Ok(bytes_on_disk(std::slice::from_ref(&self.data))? + process::unlinked_bytes(self.pid())?)
     }

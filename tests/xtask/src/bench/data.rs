@@ -15,6 +15,8 @@ pub(crate) struct Sizes {
     pub(crate) large: u64,
     /// Bytes of the file that is edited.
     pub(crate) edited: u64,
+    /// Bytes of the file that is transferred beside small saves.
+    pub(crate) beside_save: u64,
     /// Bytes of one edit.
     pub(crate) edit: u64,
     /// How many small files.
@@ -43,6 +45,7 @@ impl Sizes {
         Self {
             large: (1 << 30) / by,
             edited: 500_000_000 / by,
+            beside_save: 5_000_000_000 / by,
             edit: 2_000_000 / by,
             small_files: 10_000 / by,
             small: 4096,

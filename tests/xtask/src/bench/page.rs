@@ -20,7 +20,7 @@ A variable in front of a command replaces the size that the section describes.
 ";
 
 /// What each scenario measures at full size.
-const SUBJECTS: [(&str, &str); 30] = [
+const SUBJECTS: [(&str, &str); 31] = [
     ("large", "Uploading 1 GiB to one node, and downloading it to the same disk."),
     ("memory", "A node's peak memory after its start, and during ten uploads of 1 GiB."),
     ("delta", "Bytes transferred for a 500 MB file after 2 MB edits, a copy and a one-byte edit."),
@@ -30,6 +30,7 @@ const SUBJECTS: [(&str, &str); 30] = [
     ("wake", "The time until a change reaches its long poll, beside 4,000 idle polls."),
     ("link-downloads", "Downloading 1 GiB, and a ZIP of 20,000 files and 5 GB, through a link."),
     ("source-tree", "Syncing a source tree of 200 MB at 100 Mbit/s and a round trip of 50 ms."),
+    ("save", "A small save until it is on another device, at 50 ms, also beside a 5 GB transfer."),
     ("scale", "The client at 1,000,000 empty files, and a node in steps of that many."),
     ("desktop-idle", "The desktop client with five folders and 100,000 files, idle for 600 s."),
     ("bandwidth", "Bytes above or below the desktop client's limits of 10 KB/s to 2 MB/s."),

@@ -29,7 +29,7 @@ struct Bench {
 /// Takes the folder of the binaries and an empty folder.
 type Scenario = fn(&Path, &Path, Sizes) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 12] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 13] = [
     ("large", large),
     ("memory", |binaries, scratch, sizes| memory(&mut Bench::start(binaries, scratch, sizes)?)),
     ("delta", |binaries, scratch, sizes| delta(&mut Bench::start(binaries, scratch, sizes)?)),
@@ -39,6 +39,7 @@ pub(crate) const SCENARIOS: [(&str, Scenario); 12] = [
     ("wake", |binaries, scratch, _| super::wake::measure(binaries, &scratch.join("node"))),
     ("link-downloads", super::link_downloads::rows),
     ("source-tree", super::source_tree::rows),
+    ("save", super::save::rows),
     ("scale", super::scale::rows),
     ("desktop-idle", super::desktop_idle::rows),
     ("bandwidth", super::bandwidth::rows),

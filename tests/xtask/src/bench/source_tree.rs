@@ -113,13 +113,7 @@ fn measure_ours(binaries: &Path, scratch: &Path, tree: &Path) -> Result<[Cost; 2
     let remote = format!("{}:/tree", share["id"].as_str().unwrap_or_default());
     node.client(scratch.join("setup")).ask(&["mkdir", &remote])?;
 
-    let port = node.url().rsplit(':').next().and_then(|port| port.parse().ok());
-    let port = port.ok_or_else(|| Failure::Answer {
-        from: "scaidrived serve".to_owned(),
-        wanted: "a URL with a port",
-        got: node.url().to_owned(),
-    })?;
-    let proxy = Proxy::start(port, LINK)?;
+    let proxy = Proxy::start(node.port()?, LINK)?;
     let url = format!("http://127.0.0.1:{}", proxy.port);
     let sync = |home: &str, folder: &Path| {
         Client::new(binaries, scratch.join(home), &url, &node.token).sync(folder, &remote)
