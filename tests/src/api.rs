@@ -115,6 +115,24 @@ impl Api {
         answered(request.send().await).await
     }
 
+    /// Returns the current end of a share's change feed.
+    pub async fn latest_cursor(&self, share: &str) -> String {
+        let page = self.json(&format!("/sync/changes?share_id={share}&cursor=latest")).await;
+        page["cursor"].as_str().expect("a cursor").to_owned()
+    }
+
+    pub async fn changes_since(&self, share: &str, cursor: &str) -> Vec<Value> {
+        let (mut changes, mut cursor) = (Vec::new(), cursor.to_owned());
+        loop {
+            let page = self.json(&format!("/sync/changes?share_id={share}&cursor={cursor}")).await;
+            changes.extend_from_slice(page["changes"].as_array().expect("a list"));
+            if page["has_more"] != true {
+                return changes;
+            }
+            cursor = page["cursor"].as_str().expect("a cursor").to_owned();
+        }
+    }
+
     /// All that is in the root of a share, page by page.
     pub async fn children(&self, share: &str) -> Vec<Value> {
         let mut all = Vec::new();

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use serde_json::Value;
 
 use crate::server::{Server, binary};
@@ -43,6 +44,7 @@ pub struct Client {
     home: tempfile::TempDir,
     url: String,
     token: String,
+    device: Option<&'static str>,
 }
 
 impl Client {
@@ -50,13 +52,19 @@ impl Client {
     pub fn new(server: &Server, email: &str) -> Self {
         let home = tempfile::tempdir().expect("a temporary folder");
         let program = binary("scaidrive");
-        Self { program, home, url: server.url.clone(), token: server.token(email) }
+        Self { program, home, url: server.url.clone(), token: server.token(email), device: None }
     }
 
     /// Runs the client of another build, with the same home folder.
     #[must_use]
     pub fn with_binaries(self, binaries: &Path) -> Self {
         Self { program: binaries.join("scaidrive"), ..self }
+    }
+
+    /// Uses this device name instead of the host name.
+    #[must_use]
+    pub fn with_device(self, name: &'static str) -> Self {
+        Self { device: Some(name), ..self }
     }
 
     /// Uses another bearer token, with the same home folder.
@@ -107,6 +115,7 @@ impl Client {
             .env_remove("XDG_DATA_HOME")
             .env("SCAIDRIVE_URL", &self.url)
             .env("SCAIDRIVE_TOKEN", &self.token)
+            .envs(self.device.map(|name| ("SCAIDRIVE_DEVICE", name)))
             .stdin(Stdio::null());
         command
     }
@@ -151,6 +160,22 @@ impl Client {
 pub struct Running(Child);
 
 impl Running {
+    pub fn pid(&self) -> u32 {
+        self.0.id()
+    }
+
+    /// Returns once all threads of the command have stopped.
+    pub fn suspend(&self) {
+        let pid = Pid::from_child(&self.0);
+        kill_process(pid, Signal::STOP).expect("a child can be signalled");
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        waitid(WaitId::Pid(pid), options).expect("a child can be waited for");
+    }
+
+    pub fn resume(&self) {
+        kill_process(Pid::from_child(&self.0), Signal::CONT).expect("a child can be signalled");
+    }
+
     /// Returns the exit status if the command has exited.
     pub fn exit_status(&mut self) -> Option<ExitStatus> {
         self.0.try_wait().expect("a child can be polled")

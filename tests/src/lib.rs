@@ -1,7 +1,7 @@
 //! Black box: real processes, real sockets, real clients.
 //!
 //! [`Server`] is a running `scaidrived` with a data directory of its own; [`Client`] is `scaidrive`
-//! signed in to it. The tests stand in `tests/tests/main.rs`, one binary for all.
+//! signed in to it. The test programs are `tests/tests/main.rs` and `tests/tests/sync`.
 //!
 //! Never here: any package of the server.
 
@@ -16,18 +16,23 @@
 mod api;
 mod bench;
 mod client;
+mod device;
 mod figure;
 mod link;
 mod ports;
+mod proxy;
 mod recording;
 pub mod retrieval;
 mod server;
 pub mod smtp;
+pub mod tree;
 
 pub use api::{Api, Sent, root_children};
 pub use bench::{Bench, Member, PATIENCE, wait};
 pub use client::{Client, Ran, Running};
+pub use device::{Device, SyncNode, wait_until_resolved};
 pub use figure::{is_benchmark, report_figure};
 pub use ports::free_port;
+pub use proxy::{Hold, Proxy};
 pub use recording::{Recording, sign_in};
 pub use server::{Server, Start, binaries, binary};

@@ -67,6 +67,13 @@ impl Start {
         Self { binaries: binaries.to_owned(), ..self }
     }
 
+    /// Saves the CPU time of indexing.
+    #[must_use]
+    pub fn without_search(mut self) -> Self {
+        self.environment.push(("SCAIDRIVE_SEARCH_ENABLED".to_owned(), "false".to_owned()));
+        self
+    }
+
     fn command(&self) -> Command {
         self.order(&[])
     }

@@ -1,4 +1,4 @@
-//! All black-box tests, in one binary.
+//! All black-box tests but those in `sync/`, in one binary.
 
 #![allow(
     clippy::disallowed_methods,

@@ -12,8 +12,7 @@ use std::path::{Path, PathBuf};
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
-
-use super::tree::{digest, walk};
+use tests::tree::{digest, walk};
 
 /// Occurs in every line written in the denied folder, and in the names created there.
 pub(super) const MARKER: &str = "classified";

@@ -6,8 +6,6 @@
 //! server must never send the denied member a name or a byte from the denied folder (promise P7).
 
 mod edits;
-mod proxy;
-mod tree;
 
 use std::fs;
 use std::io::Write;
@@ -15,12 +13,11 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde_json::json;
-use tests::{Api, Client, PATIENCE, Running, Server, Start};
+use tests::tree::{self, differences};
+use tests::{Api, Client, PATIENCE, Proxy, Running, Server, Start};
 use tokio::runtime::Runtime;
 
 use edits::{Editor, MARKER, VAULT};
-use proxy::Proxy;
-use tree::differences;
 
 /// The synced directory in each user's home.
 const FOLDER: &str = "team";
@@ -47,7 +44,7 @@ struct Device {
 impl Device {
     fn new(name: &'static str, runtime: &Runtime, server: &Server) -> Self {
         let mut client = Client::new(server, &format!("{name}@example.com"));
-        let proxy = Proxy::start(runtime, &server.url, MARKER);
+        let proxy = Proxy::start(runtime, &server.url, Some(MARKER));
         client.turn_to_any(&[&proxy.url]);
         fs::create_dir(client.path(FOLDER)).expect("writable");
         let api = Api::new(&server.url, client.token(), PATIENCE);

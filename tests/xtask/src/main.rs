@@ -37,12 +37,14 @@ usage: cargo xtask TASK
 
   ci                        check formatting and lints, build, and run every test
   soak --minutes N          run fresh simulator seeds for N minutes
+  sync-soak [--runs N] [--from SEED] [--parallel N]
+                            run three real sync clients under random work and faults
   stress [FILTER]...        run the Rust tests with more repetitions than in CI
   dist [server | desktop | windows]... [--profile NAME] [--binaries DIR]
                             build packages in target/dist: the server's tarball and
                             .deb, the desktop .deb (both by default) or the Windows
                             installer; --binaries packages the programs in DIR
-  upgrade [--from DIR] [rolling | tree FOLDER | fixture FILE]
+  upgrade [--from DIR] [rolling | tree FOLDER | clients FOLDER [OLDER_DIR]... | fixture FILE]
                             check an upgrade from the last release, whose binaries
                             are in DIR or are built from this repository
   bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--yardsticks]
@@ -97,6 +99,7 @@ fn main() -> ExitCode {
         }
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
+        Some("sync-soak") => Project::find().and_then(|project| soak::sync(&project, rest)),
         Some("stress") => Project::find().and_then(|project| stress::check(&project, rest)),
         Some("upgrade") => Project::find().and_then(|project| upgrade::check(&project, rest)),
         Some("dist") => Project::find().and_then(|project| package::build(&project, rest)),

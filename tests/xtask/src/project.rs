@@ -34,6 +34,14 @@ impl Project {
         Ok(Self { root: path("workspace_root")?, target: path("target_directory")? })
     }
 
+    /// Builds all programs of the workspace, and returns their folder.
+    pub(crate) fn build_test_tools(&self) -> Result<PathBuf, Failure> {
+        // With the examples, dependencies have the tests' features, and are not rebuilt.
+        let mut build = cargo(&["build", "--locked", "--workspace", "--bins", "--examples"]);
+        run(build.current_dir(&self.root))?;
+        Ok(self.target.join("debug"))
+    }
+
     /// Builds the server and the client with a Cargo profile, and returns their folder.
     pub(crate) fn build_binaries(&self, profile: &str) -> Result<PathBuf, Failure> {
         let mut build = cargo(&["build", "--locked", "--bin", "scaidrived", "--bin", "scaidrive"]);

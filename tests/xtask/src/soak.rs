@@ -1,7 +1,15 @@
-//! Long simulator runs, which CI has no time for.
+//! Long random runs, which CI has no time for.
+
+use std::process::Command;
 
 use crate::failure::Failure;
 use crate::project::{Project, cargo, run};
+
+/// Runs real sync clients. The checks are in `tests/src/bin/sync_soak`.
+pub(crate) fn sync(project: &Project, arguments: &[String]) -> Result<(), Failure> {
+    let mut soak = Command::new(project.build_test_tools()?.join("sync-soak"));
+    run(soak.arg(project.target.join("sync-soak")).args(arguments))
+}
 
 /// Runs fresh seeds for the given time and reports every one that violates an invariant.
 pub(crate) fn simulate(project: &Project, arguments: &[String]) -> Result<(), Failure> {

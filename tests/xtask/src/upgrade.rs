@@ -17,10 +17,7 @@ pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failu
         [flag, folder, rest @ ..] if flag == "--from" => (PathBuf::from(folder), rest),
         rest => (build_release(project)?, rest),
     };
-    // With the examples, dependencies have the same features as in the tests, and are not rebuilt.
-    let mut build = cargo(&["build", "--locked", "--workspace", "--bins", "--examples"]);
-    run(build.current_dir(&project.root))?;
-    let mut check = Command::new(project.target.join("debug/upgrade-check"));
+    let mut check = Command::new(project.build_test_tools()?.join("upgrade-check"));
     // The device name keeps the host name out of fixtures.
     run(check.env("SCAIDRIVE_DEVICE", "upgrade-check").arg(released).args(rest))
 }

@@ -8,6 +8,7 @@
     reason = "a test tool: it handles real files and processes and prints what it found"
 )]
 
+mod clients;
 #[expect(dead_code, reason = "the desktop tests use the rest of their harness")]
 #[path = "../../../tests/desktop/harness.rs"]
 mod desktop;
@@ -24,6 +25,9 @@ usage: upgrade-check RELEASED_BINARIES [CHECK]
 
   rolling        upgrade three nodes one at a time under load (the default)
   tree FOLDER    store FOLDER with the release, then read it back with this build
+  clients FOLDER [OLDER_BINARIES]...
+                 sync 20,000 files of FOLDER with each release's client, and continue with this
+                 build's; also sync this build's client with the released server
   fixture FILE   write the release's server and client data that CI opens, as a .tar.gz";
 
 fn main() -> ExitCode {
@@ -35,6 +39,10 @@ fn main() -> ExitCode {
         [released] | [released, "rolling"] => runtime.block_on(rolling::check(&absolute(released))),
         [released, "tree", tree] => {
             runtime.block_on(stored::check_tree(&absolute(released), &absolute(tree)));
+        }
+        [released, "clients", tree, ref older @ ..] => {
+            let releases: Vec<_> = [released].iter().chain(older).map(|it| absolute(it)).collect();
+            runtime.block_on(clients::check(&releases, &absolute(tree)));
         }
         [released, "fixture", file] => {
             runtime.block_on(fixture::write(&absolute(released), &absolute(file)));

@@ -2,23 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 
-use tests::Api;
+use serde_json::Value;
+
+use crate::Api;
 
 /// Relative paths, each with the digest of a file or `None` for a folder.
-pub(super) type Tree = BTreeMap<PathBuf, Option<u64>>;
+pub type Tree = BTreeMap<PathBuf, Option<u64>>;
 
-pub(super) fn digest(content: &[u8]) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    content.hash(&mut hasher);
-    hasher.finish()
+/// Returns the first 64 bits of the SHA-256.
+pub fn digest(content: &[u8]) -> u64 {
+    u64::from_be_bytes(*node_base::sha256(content).0.first_chunk().expect("32 bytes"))
+}
+
+/// Returns the digest in the server's description of a file.
+pub fn listed_digest(file: &Value) -> Option<u64> {
+    u64::from_str_radix(file["checksum_sha256"].as_str()?.get(..16)?, 16).ok()
 }
 
 /// Lists everything below `root`, in order, except the client's own files. A client may be
 /// changing the directory, so entries that vanish are skipped.
-pub(super) fn walk(root: &Path) -> Vec<PathBuf> {
+pub fn walk(root: &Path) -> Vec<PathBuf> {
     let mut paths = Vec::new();
     let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
@@ -36,7 +41,7 @@ pub(super) fn walk(root: &Path) -> Vec<PathBuf> {
     paths
 }
 
-pub(super) fn local(root: &Path) -> Tree {
+pub fn local(root: &Path) -> Tree {
     let entry = |path: PathBuf| {
         let content = fs::read(&path).ok().map(|content| digest(&content));
         (path.strip_prefix(root).expect("it is below the root").to_owned(), content)
@@ -45,7 +50,7 @@ pub(super) fn local(root: &Path) -> Tree {
 }
 
 /// Downloads what a user may read, without the sync client. Returns `None` if an item vanishes.
-pub(super) async fn remote(api: &Api, share: &str) -> Option<Tree> {
+pub async fn remote(api: &Api, share: &str) -> Option<Tree> {
     let mut tree = Tree::new();
     let mut folders = vec![("root".to_owned(), PathBuf::new())];
     while let Some((folder, parent)) = folders.pop() {
@@ -66,8 +71,20 @@ pub(super) async fn remote(api: &Api, share: &str) -> Option<Tree> {
     Some(tree)
 }
 
+/// Lists what a user may read in one request, with the server's checksums.
+pub async fn listed(api: &Api, share: &str) -> Tree {
+    let response = api.get(&format!("/sync/snapshot?share_id={share}")).await;
+    let lines = response.error_for_status().expect("a snapshot").text().await.expect("a body");
+    let entry = |line: &str| {
+        let item: Value = serde_json::from_str(line).expect("JSON");
+        let path = item["path"].as_str()?.trim_start_matches('/');
+        (!path.is_empty()).then(|| (path.into(), listed_digest(&item)))
+    };
+    lines.lines().filter_map(entry).collect()
+}
+
 /// Describes each path at which two trees differ.
-pub(super) fn differences(names: [&str; 2], left: &Tree, right: &Tree) -> Vec<String> {
+pub fn differences(names: [&str; 2], left: &Tree, right: &Tree) -> Vec<String> {
     let paths: BTreeSet<&PathBuf> = left.keys().chain(right.keys()).collect();
     let describe = |path: &PathBuf| match (left.get(path), right.get(path)) {
         (left, right) if left == right => None,

@@ -1,0 +1,15 @@
+//! The sync guarantees C1 to C6 with real clients. Ann's client is under test, and Bob is her
+//! colleague.
+
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::print_stderr,
+    reason = "black-box tests handle the machine's files, clocks and processes themselves"
+)]
+
+mod concurrency;
+mod guard;
+mod identity;
+mod interruptions;
+mod team;
