@@ -1,6 +1,7 @@
 //! The client's machine as the engine sees it. Time, tasks and randomness come from `World`, and
 //! the network from `Client`.
 
+pub mod conformance;
 mod database;
 mod events;
 mod file_system;
