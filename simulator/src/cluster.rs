@@ -32,6 +32,8 @@ pub(crate) const PUBLIC_URL: &str = "http://127.0.0.1:8000";
 const CLIENTS: NodeId = NodeId(1_000);
 /// A client gives up waiting for an answer after this long.
 const CLIENT_LIMIT: Duration = Duration::from_secs(30);
+/// Sync clients have long polls, and a shorter timeout of their own.
+const SYNC_CLIENT_LIMIT: Duration = Duration::from_secs(120);
 
 /// The node that founds the cluster.
 const FOUNDER: NodeId = NodeId(1);
@@ -214,7 +216,8 @@ impl Cluster {
         }
         let (world, router) = self.listener(node).ok_or(Broken::Unreachable)?;
         let mut handling = Handling(world.spawn(answer(router, request)));
-        let answered = self.0.clients.within(CLIENT_LIMIT, &mut handling.0).await;
+        let limit = if self.0.options.sync.is_some() { SYNC_CLIENT_LIMIT } else { CLIENT_LIMIT };
+        let answered = self.0.clients.within(limit, &mut handling.0).await;
         let response = answered.ok().and_then(Result::ok).flatten().ok_or(Broken::Lost)?;
         self.travel().await;
         if breaks { Err(Broken::Lost) } else { Ok(response) }

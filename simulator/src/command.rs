@@ -52,6 +52,9 @@ pub(crate) enum Command {
         /// Skips the seeds of clusters that start at another feature level.
         #[arg(long, value_parser = clap::value_parser!(u32).range(LEVEL_RANGE))]
         level: Option<u32>,
+        /// Runs sync seeds, which have three real sync clients.
+        #[arg(long)]
+        sync: bool,
     },
     /// Runs one seed again, and shows what there is to see.
     Replay {
@@ -60,6 +63,9 @@ pub(crate) enum Command {
         /// Prints every line of the trace.
         #[arg(long)]
         trace: bool,
+        /// Prints the faults, and what the users and devices of a sync seed do.
+        #[arg(long, conflicts_with = "trace")]
+        devices: bool,
         /// Prints the trace up to this virtual second; a page ends there, too.
         #[arg(long, value_name = "SECONDS", value_parser = positive)]
         until: Option<f64>,
@@ -76,7 +82,7 @@ pub(crate) enum Command {
         #[arg(long, value_name = "BUG")]
         plant: Option<String>,
     },
-    /// Finds the fewest faults of a plan that still break a promise.
+    /// Finds the fewest faults and user actions that still violate a guarantee.
     Shrink {
         /// As a run prints it.
         seed: String,
@@ -149,8 +155,13 @@ fn seed(text: &str) -> Result<Seed, Failure> {
 impl Command {
     pub(crate) fn run(self) -> Result<(), Failure> {
         match self {
-            Self::Swarm { seeds, minutes, from, jobs, keep_going, nodes, level } => {
+            Self::Swarm { seeds, minutes, from, jobs, keep_going, nodes, level, sync } => {
                 let from = from.as_deref().map(seed).transpose()?.unwrap_or_else(fresh);
+                let from = if sync { from.to_sync() } else { from };
+                if from.is_sync() && (level.is_some() || !matches!(nodes, None | Some(1 | 3))) {
+                    let text = "sync seeds have 1 or 3 nodes, and take no --level";
+                    return Err(Failure::Called(text.to_owned()));
+                }
                 let amount = match (seeds, minutes) {
                     (_, Some(minutes)) => Amount::Minutes(minutes),
                     (seeds, None) => Amount::Seeds(seeds.unwrap_or(100)),
@@ -158,13 +169,13 @@ impl Command {
                 let jobs = jobs.unwrap_or_else(cores).max(1);
                 swarm(Swarm { from: from.0, amount, jobs, keep_going, nodes, level })
             }
-            Self::Replay { seed: text, trace, until, log, html, faults, plant } => {
+            Self::Replay { seed: text, trace, devices, until, log, html, faults, plant } => {
                 let until = until.map(Duration::try_from_secs_f64).transpose();
                 let until = until.map_err(|error| Failure::Called(error.to_string()))?;
                 let only = faults.map(|numbers| numbers.into_iter().collect());
                 let bug = plant.as_deref().map(bug).transpose()?;
                 let trace = trace || until.is_some() && html.is_none();
-                let replay = Replay { trace, until, only, log, bug, html: html.is_some() };
+                let replay = Replay { trace, devices, until, only, log, bug, html: html.is_some() };
                 replay_seed(seed(&text)?, &replay, html)
             }
             Self::Shrink { seed: text } => shrink(seed(&text)?),
@@ -188,8 +199,10 @@ fn swarm(swarm: Swarm) -> Result<(), Failure> {
     let Some((seed, found)) = tally.violated.iter().next() else { return Ok(()) };
     let run = Run::of(Options::draw(Seed(*seed)));
     let mut text = report::long(&run, found, &format!("simulator replay {}", Seed(*seed)));
-    for seed in tally.violated.keys().skip(1) {
-        text.push_str(&format!("\nalso: simulator replay {}", Seed(*seed)));
+    for (seed, found) in &tally.violated {
+        let Some(first) = found.violations.first() else { continue };
+        let what = first.what.lines().next().unwrap_or_default();
+        text.push_str(&format!("\nfailed {}: {}: {what}", Seed(*seed), first.promise));
     }
     Err(Failure::Broken(text))
 }

@@ -33,7 +33,11 @@ impl io::Write for Line {
 impl Drop for Line {
     fn drop(&mut self) {
         if let Some(sim) = self.lines.0.get() {
-            sim.note(format_args!("log {}", String::from_utf8_lossy(&self.bytes).trim_end()));
+            let text = String::from_utf8_lossy(&self.bytes);
+            match sim.running_node().and_then(crate::sync::device_name) {
+                Some(name) => sim.note(format_args!("log device {name} {}", text.trim())),
+                None => sim.note(format_args!("log {}", text.trim_end())),
+            }
         }
     }
 }

@@ -37,6 +37,7 @@ mod report;
 mod run;
 mod scenario;
 mod swarm;
+mod sync;
 mod timeline;
 mod workload;
 

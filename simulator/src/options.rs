@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use simulator_world::Chance;
 
 use crate::fault::Plan;
+use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
 pub(crate) const VERSION: u32 = 13;
@@ -25,9 +26,24 @@ const OLD_LEVEL_LENGTH_MS_MIN: u64 = 30_000;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Seed(pub(crate) u64);
 
+impl Seed {
+    /// Marks the seeds that run sync clients. They are written with an `s`, as in `s42`.
+    const SYNC: u64 = 1 << 63;
+
+    /// Returns the sync seed with the same number.
+    pub(crate) const fn to_sync(self) -> Self {
+        Self(self.0 | Self::SYNC)
+    }
+
+    pub(crate) const fn is_sync(self) -> bool {
+        self.0 & Self::SYNC != 0
+    }
+}
+
 impl fmt::Display for Seed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{VERSION}.{}", self.0)
+        let mark = if self.is_sync() { "s" } else { "" };
+        write!(f, "{VERSION}.{mark}{}", self.0 & !Self::SYNC)
     }
 }
 
@@ -49,7 +65,12 @@ impl FromStr for Seed {
     fn from_str(text: &str) -> Result<Self, SeedError> {
         let malformed = || SeedError::Malformed(text.to_owned());
         let (version, number) = text.split_once('.').unzip();
-        let seed = number.unwrap_or(text).parse().map(Self).map_err(|_| malformed())?;
+        let number = number.unwrap_or(text);
+        let seed = match number.strip_prefix('s') {
+            Some(number) => number.parse().map(Self).map(Self::to_sync),
+            None => number.parse().map(Self),
+        };
+        let seed = seed.map_err(|_| malformed())?;
         match version.map(str::parse::<u32>) {
             Some(Err(_)) => Err(malformed()),
             Some(Ok(theirs)) if theirs != VERSION => {
@@ -81,6 +102,9 @@ pub(crate) struct Options {
     pub(crate) workload: Workload,
     /// In the end a month passes, so that what clients left behind expires.
     pub(crate) expires: bool,
+    /// Present if sync clients run instead of `workload`.
+    #[serde(default)]
+    pub(crate) sync: Option<SyncOptions>,
 }
 
 /// Which nodes come and go.
@@ -169,7 +193,7 @@ pub(crate) enum Damages {
 }
 
 /// Who does what to the files: so many clients of each kind.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Workload {
     pub(crate) users: u64,
     pub(crate) shares: u64,
@@ -226,6 +250,9 @@ pub(crate) struct Workload {
 impl Options {
     /// What the seed decides.
     pub(crate) fn draw(seed: Seed) -> Self {
+        if seed.is_sync() {
+            return Self::draw_sync(seed);
+        }
         let (mut options, chance) =
             (Self::draw_at_newest_level(seed), Chance::new(seed.0, "level"));
         if chance.happens(OLD_LEVEL_SHARE) {
@@ -253,6 +280,50 @@ impl Options {
             damages: pick(&chance, &[Damages::Promised, Damages::Promised, Damages::Beyond]),
             workload: Workload::draw(&chance, &Chance::new(seed, "jobs")),
             expires: chance.happens(0.3),
+            sync: None,
+        }
+    }
+
+    /// A small cluster with little background work, because the clients are under test.
+    fn draw_sync(seed: Seed) -> Self {
+        let (drawn, chance) =
+            (Self::draw_at_newest_level(seed), Chance::new(seed.0, "sync cluster"));
+        let Rates { crash_ms, pause_ms, partition_ms, bad_network_ms, disk_slow_ms, .. } =
+            drawn.faults;
+        Self {
+            nodes: if chance.happens(0.1) { 3 } else { 1 },
+            drives: 1,
+            members: Members::default(),
+            length_ms: chance.range(6_000..16_001),
+            tuning: Tuning {
+                snapshot_entries: 20_000,
+                log_segment_bytes: 1 << 16,
+                durable_every_ms: 10_000,
+                out_after_ms: 600_000,
+                pack_bytes: 1 << 16,
+                care_seconds: 60,
+                round_ms: 2_000,
+                rows_per_command: 1_000,
+                lease_seconds: 3_600,
+                trash_seconds: 60,
+                orphan_seconds: 60,
+                ..drawn.tuning
+            },
+            // The devices' own faults lose responses, and those faults end.
+            network: Network { client_loss: 0.0, ..drawn.network },
+            faults: Rates {
+                crash_ms,
+                pause_ms,
+                partition_ms,
+                bad_network_ms,
+                disk_slow_ms,
+                ..Rates::default()
+            },
+            damages: Damages::Promised,
+            workload: Workload::default(),
+            expires: false,
+            sync: Some(SyncOptions::draw(seed.0)),
+            ..drawn
         }
     }
 
@@ -286,7 +357,7 @@ impl Options {
     }
 }
 
-fn pick<T: Copy>(chance: &Chance, from: &[T]) -> T {
+pub(crate) fn pick<T: Copy>(chance: &Chance, from: &[T]) -> T {
     from[chance.range(0..from.len() as u64) as usize]
 }
 
@@ -396,6 +467,7 @@ mod tests {
     fn a_seed_of_another_version_is_told_so() {
         assert_eq!("42".parse(), Ok(Seed(42)));
         assert_eq!(Seed(42).to_string().parse(), Ok(Seed(42)));
+        assert_eq!(Seed(42).to_sync().to_string().parse(), Ok(Seed(42).to_sync()));
         let other = format!("{}.42", VERSION + 1);
         let error = SeedError::Version { text: other.clone(), theirs: VERSION + 1 };
         assert_eq!(other.parse::<Seed>(), Err(error));

@@ -7,6 +7,7 @@ use node_base::plant::Bug;
 
 use crate::options::{Options, Seed, Workload};
 use crate::run::{Found, Run};
+use crate::sync::script::SyncOptions;
 
 /// What people call a bug, and what it is.
 pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
@@ -76,9 +77,20 @@ pub(crate) fn find(called: &str) -> Option<Bug> {
 /// After so many seeds without a finding, the checks have failed.
 pub(crate) const SEEDS_MAX: u64 = 300;
 
+/// Gives a sync seed the conditions that a bug needs.
+type SyncConditions = fn(&mut SyncOptions);
+
+/// The bugs of the sync client, which are hunted in sync seeds.
+const SYNC_BUGS: &[(Bug, SyncConditions)] = &[];
+
 /// A run with the bug in it. Some bugs can only bite under conditions that a seed may not draw:
 /// they are given to all.
 pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
+    if let Some((_, prepare)) = SYNC_BUGS.iter().find(|(known, _)| *known == bug) {
+        let mut options = Options::draw(seed.to_sync());
+        options.sync.iter_mut().for_each(prepare);
+        return Run { bug: Some(bug), ..Run::of(options) };
+    }
     let mut options = Options::draw_at_newest_level(seed);
     options.workload.encryption = bug == Bug::SkipConversion;
     options.workload.backups = bug == Bug::CompleteFailedBackup;

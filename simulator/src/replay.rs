@@ -16,6 +16,8 @@ use crate::{plant, report, timeline};
 pub(crate) struct Replay {
     /// Every line of the trace.
     pub(crate) trace: bool,
+    /// Only the faults, and what the users and devices of a sync seed do.
+    pub(crate) devices: bool,
     /// Up to this virtual time.
     pub(crate) until: Option<Duration>,
     /// These faults of the plan alone.
@@ -68,15 +70,26 @@ pub(crate) fn moment(line: &str) -> Option<Duration> {
     line.split(' ').next()?.parse().ok().map(Duration::from_nanos)
 }
 
+/// Formats a line for [`Replay::devices`], with its time in seconds.
+fn device_line(line: &str) -> Option<String> {
+    let what = line.split_once(' ')?.1.strip_prefix("- ")?;
+    let kinds = ["user ", "device ", "log device ", "fault ", "phase ", "up ", "failed "];
+    let seconds = moment(line)?.as_secs_f64();
+    kinds.iter().any(|kind| what.starts_with(kind)).then(|| format!("\n{seconds:.3} {what}"))
+}
+
 impl Seen {
     /// The run as text.
     pub(crate) fn text(&self, replay: &Replay) -> String {
         let Self { run, found, .. } = self;
         let mut text = report::head(run);
-        let is_shown = |line: &&String| replay.trace || line.contains(" - log ");
-        for line in found.lines.iter().filter(is_shown) {
-            text.push('\n');
-            text.push_str(line);
+        for line in &found.lines {
+            if replay.devices {
+                text.extend(device_line(line));
+            } else if replay.trace || line.contains(" - log ") {
+                text.push('\n');
+                text.push_str(line);
+            }
         }
         text.push_str(&format!(
             "\n{} events in {:.3} s, trace {}",

@@ -108,7 +108,10 @@ pub(crate) fn head(run: &Run) -> String {
     let _ = writeln!(text, "settings: {tuning:?}");
     let _ = writeln!(text, "milliseconds between faults, on average: {faults:?}");
     let _ = writeln!(text, "damages: {damages:?}");
-    let _ = writeln!(text, "workload: {workload:?}");
+    let _ = match run.options.sync {
+        Some(sync) => writeln!(text, "workload: {sync:?}"),
+        None => writeln!(text, "workload: {workload:?}"),
+    };
     if let Some(bug) = run.bug {
         let _ = writeln!(text, "planted: {bug:?}");
     }

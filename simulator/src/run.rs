@@ -19,7 +19,7 @@ use crate::fault::Plan;
 use crate::history::{History, UpgradeProgress};
 use crate::log;
 use crate::options::Options;
-use crate::workload;
+use crate::{sync, workload};
 
 /// How long nodes may take to be up after all is healed, or at the beginning.
 const UP_WITHIN: Duration = Duration::from_secs(60);
@@ -109,6 +109,11 @@ impl Run {
         if let Err(violation) = all_up(&cluster, "at the beginning").await {
             return Judged::broken(violation);
         }
+        if let Some(options) = self.options.sync {
+            let mut violations = Box::pin(sync::run(&cluster, self, options)).await;
+            violations.extend(unexcused(&cluster));
+            return Judged { violations, ..Judged::default() };
+        }
         cluster.note(format_args!("phase safety"));
         let history = tokio::select! {
             biased;
@@ -130,7 +135,7 @@ impl Run {
     async fn use_and_break(&self, cluster: &Cluster) -> Result<History, Violation> {
         let running = workload::start(cluster, &self.options);
         let faults = async {
-            self.plan.happen(cluster).await;
+            self.plan.happen(cluster, |_, _| {}).await;
             std::future::pending::<()>().await;
         };
         // Nothing of a plan is waited for when its time is over.
@@ -187,7 +192,7 @@ async fn watch_over(cluster: &Cluster) -> Violation {
     }
 }
 
-async fn within<T>(
+pub(crate) async fn within<T>(
     cluster: &Cluster,
     limit: Duration,
     future: impl Future<Output = T>,
@@ -200,7 +205,7 @@ async fn within<T>(
 }
 
 /// Waits until all nodes answer.
-async fn all_up(cluster: &Cluster, when: &str) -> Result<(), Violation> {
+pub(crate) async fn all_up(cluster: &Cluster, when: &str) -> Result<(), Violation> {
     all_up_but(cluster, None, when).await
 }
 

@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::replay::moment;
 use crate::report;
 use crate::run::{Found, Run};
+use crate::sync::NAMES;
 
 /// What the page draws; times are in milliseconds.
 #[derive(Serialize, Default)]
@@ -73,6 +74,8 @@ struct Reader {
     sent: BTreeMap<String, (usize, f64, String)>,
     /// By number of the request: lane of the client, when, what.
     asked: BTreeMap<String, (usize, f64, String)>,
+    /// The lanes of the clients that are devices, by number of the client.
+    devices: BTreeMap<String, usize>,
 }
 
 impl Reader {
@@ -121,7 +124,8 @@ impl Reader {
                 }
             }
             ["ask", number, client, node, what @ ..] => {
-                let lane = lane(drawing, &format!("client {client}"));
+                let device = self.devices.get(*client).copied();
+                let lane = device.unwrap_or_else(|| lane(drawing, &format!("client {client}")));
                 let what = format!("{} to node {node}", what.join(" "));
                 self.asked.insert((*number).to_owned(), (lane, self.now, what));
             }
@@ -130,6 +134,17 @@ impl Reader {
                     let what = format!("{what}: {}", how.join(" "));
                     drawing.spans.push((lane, since, self.now, "request", what));
                 }
+            }
+            ["client", number, "is", email, ..] => {
+                if let Some((name, _)) = email.split_once('@').filter(|it| NAMES.contains(&it.0)) {
+                    self.devices
+                        .insert((*number).to_owned(), lane(drawing, &format!("device {name}")));
+                }
+            }
+            [kind @ "user", name, ..]
+            | [kind @ "device", name, "starts" | "stops:" | "file", ..] => {
+                let lane = lane(drawing, &format!("{kind} {name}"));
+                drawing.marks.push((Some(lane), self.now, rest[2..].join(" ")));
             }
             ["failed" | "phase" | "up", ..] => {
                 if rest == ["phase", "liveness"] {

@@ -219,7 +219,7 @@ fn garbled(what: &str) -> Violation {
     }
 }
 
-async fn facts_of(cluster: &Cluster, tenant: node_base::TenantId) -> Option<Facts> {
+pub(crate) async fn facts_of(cluster: &Cluster, tenant: node_base::TenantId) -> Option<Facts> {
     for node in cluster.nodes() {
         // In a task of the node's, which may crash meanwhile.
         let asked = cluster.inspect(node, move |ops| async move {
@@ -233,7 +233,7 @@ async fn facts_of(cluster: &Cluster, tenant: node_base::TenantId) -> Option<Fact
 }
 
 /// The text of an item's id.
-fn text(item: &ItemId) -> String {
+pub(crate) fn text(item: &ItemId) -> String {
     match item {
         ItemId::Folder(folder) => folder.to_string(),
         ItemId::File(file) => file.to_string(),

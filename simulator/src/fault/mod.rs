@@ -24,6 +24,7 @@ use simulator_world::Chance;
 
 use crate::cluster::Cluster;
 use crate::options::{Damages, Members, Options};
+use crate::sync::script::{self, Step};
 
 pub(crate) use damage::profile;
 
@@ -37,6 +38,8 @@ pub(crate) enum Fault {
     Disk(disk::Disk),
     Damage(damage::Damage),
     Roster(roster::Roster),
+    /// A device's fault or a user's action, which the sync workload carries out.
+    Sync(Step),
 }
 
 impl fmt::Display for Fault {
@@ -49,6 +52,7 @@ impl fmt::Display for Fault {
             Self::Disk(fault) => fault.fmt(f),
             Self::Damage(fault) => fault.fmt(f),
             Self::Roster(fault) => fault.fmt(f),
+            Self::Sync(step) => step.fmt(f),
         }
     }
 }
@@ -63,6 +67,7 @@ impl Fault {
             Self::Disk(fault) => fault.begin(cluster),
             Self::Damage(fault) => fault.begin(cluster),
             Self::Roster(fault) => fault.begin(cluster),
+            Self::Sync(_) => {}
         }
     }
 
@@ -75,6 +80,7 @@ impl Fault {
             Self::Disk(fault) => fault.end(cluster),
             Self::Damage(fault) => fault.end(cluster),
             Self::Roster(fault) => fault.end(cluster),
+            Self::Sync(_) => {}
         }
     }
 }
@@ -103,10 +109,10 @@ impl fmt::Display for Planned {
 pub(crate) struct Plan(pub(crate) Vec<Planned>);
 
 /// When a fault is there, before it has a number.
-struct Span<F> {
-    at_ms: u64,
-    for_ms: u64,
-    fault: F,
+pub(crate) struct Span<F> {
+    pub(crate) at_ms: u64,
+    pub(crate) for_ms: u64,
+    pub(crate) fault: F,
 }
 
 impl Plan {
@@ -120,7 +126,11 @@ impl Plan {
         spans.extend(disk::draw(options).into_iter().map(|span| span.map(Fault::Disk)));
         spans.extend(damage::draw(options).into_iter().map(|span| span.map(Fault::Damage)));
         spans.extend(roster::draw(options).into_iter().map(|span| span.map(Fault::Roster)));
-        bear(options, &mut spans);
+        spans.extend(script::draw(options).into_iter().map(|span| span.map(Fault::Sync)));
+        // Sync seeds destroy no bytes.
+        if options.sync.is_none() {
+            bear(options, &mut spans);
+        }
         spans.sort_by_key(|span| span.at_ms);
         let number = |(number, span): (usize, Span<Fault>)| Planned {
             number,
@@ -163,7 +173,8 @@ impl Plan {
     }
 
     /// Has everything happen in its time, until the last fault has ended or somebody stops waiting.
-    pub(crate) async fn happen(&self, cluster: &Cluster) {
+    /// `observe` is called when an entry begins (`true`) and when it ends.
+    pub(crate) async fn happen(&self, cluster: &Cluster, observe: impl Fn(&Planned, bool)) {
         let start = cluster.now();
         let mut steps: Vec<(u64, bool, &Planned)> = Vec::new();
         for planned in &self.0 {
@@ -174,7 +185,9 @@ impl Plan {
         for (at, begins, planned) in steps {
             let due = start + Duration::from_millis(at);
             cluster.sleep(due.saturating_sub(cluster.now())).await;
-            if begins {
+            if matches!(planned.fault, Fault::Sync(Step::User { .. })) {
+                // The trace gets what the user did instead.
+            } else if begins {
                 cluster.note(format_args!("fault {} begins: {}", planned.number, planned.fault));
                 planned.fault.begin(cluster);
             } else {
@@ -188,6 +201,7 @@ impl Plan {
                 };
                 self.0.iter().filter(lasts).for_each(|other| other.fault.begin(cluster));
             }
+            observe(planned, begins);
         }
     }
 
@@ -231,9 +245,12 @@ impl Fault {
         match self {
             Self::Damage(_) => true,
             Self::Roster(fault) => fault.is_for_good(),
-            Self::Crash(_) | Self::Pause(_) | Self::Network(_) | Self::Clock(_) | Self::Disk(_) => {
-                false
-            }
+            Self::Crash(_)
+            | Self::Pause(_)
+            | Self::Network(_)
+            | Self::Clock(_)
+            | Self::Disk(_)
+            | Self::Sync(_) => false,
         }
     }
 
@@ -248,7 +265,7 @@ impl Fault {
             Self::Disk(fault) if options.nodes == 1 => fault.drive != drive,
             Self::Disk(fault) => is_other(fault.node),
             Self::Roster(fault) => fault.pauses().is_some_and(is_other),
-            Self::Clock(_) | Self::Damage(_) => false,
+            Self::Clock(_) | Self::Damage(_) | Self::Sync(_) => false,
         }
     }
 }
@@ -299,7 +316,7 @@ impl<F> Span<F> {
 }
 
 /// Faults of one kind: about every `mean_ms`, each for up to `longest_ms`.
-fn draw<F>(
+pub(crate) fn draw<F>(
     options: &Options,
     chance: &Chance,
     mean_ms: Option<u64>,

@@ -9,6 +9,7 @@ fn what_is_not_there_is_a_wrong_call() {
         (&["replay", "0.7"], "seed 0.7 is of options in version 0"),
         (&["swarm", "--from", "x"], "'x' is no seed"),
         (&["swarm", "--level", "0"], "0 is not in 1..="),
+        (&["swarm", "--sync", "--nodes", "2"], "sync seeds have 1 or 3 nodes"),
         (&["scenario", "none"], "there is no scenario 'none'"),
         (&["plant", "none"], "there is no bug 'none'"),
         (&["plant"], "name a bug"),

@@ -23,3 +23,13 @@ fn twice_compares_by_itself() {
     assert!(output.status.success(), "{}", text(&output.stderr));
     assert_eq!(text(&output.stdout).lines().count(), 1);
 }
+
+#[test]
+fn a_sync_seed_replays_exactly_and_shows_its_users_and_devices() {
+    let replay = || text(&simulator(&["replay", "s1", "--devices"]).stdout);
+    let first = replay();
+    for part in ["phase liveness", "user bob ", "device bob sends", "device bob file", ", trace "] {
+        assert!(first.contains(part), "no {part:?} in {first}");
+    }
+    assert_eq!(first, replay());
+}

@@ -107,7 +107,7 @@ const BROWSER_TESTS: Step =
     Step { name: "browser tests", program: Program::Npm, arguments: &["run", "e2e"] };
 
 /// These run beside the tests, on the CPU time that tests leave unused while they wait.
-const BACKGROUND: [Step; 8] = [
+const BACKGROUND: [Step; 9] = [
     Step { name: "web lints", program: Program::Npm, arguments: &["run", "lint"] },
     Step { name: "web types", program: Program::Npm, arguments: &["run", "typecheck"] },
     Step {
@@ -130,6 +130,11 @@ const BACKGROUND: [Step; 8] = [
         name: "fresh seeds",
         program: Program::Simulator,
         arguments: &["swarm", "--seeds", "8"],
+    },
+    Step {
+        name: "sync seeds",
+        program: Program::Simulator,
+        arguments: &["swarm", "--sync", "--from", "1", "--seeds", "8"],
     },
     Step { name: "stories", program: Program::Simulator, arguments: &["scenario", "--all"] },
     // Bugs planted in the product: checks that do not find them are none.

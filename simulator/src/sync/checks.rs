@@ -1,0 +1,192 @@
+//! Checks C2 to C4, which compare the ledger with the final state. They demand only what a correct
+//! client can know, however late it sees its user's changes.
+
+use std::collections::BTreeSet;
+
+use simulator_machine::MachineOptions;
+
+use super::files::brief;
+use super::ledger::{Change, Ledger, Role, item_of};
+use super::server::{ServerView, UNKNOWN_CONTENT};
+use super::{Tree, split};
+use crate::check::Violation;
+
+pub(super) const CONVERGENCE: &str = "C1 Convergence";
+pub(super) const NO_LOSS: &str = "C2 No loss";
+pub(super) const NO_INVENTION: &str = "C3 No invention";
+pub(super) const IDENTITY: &str = "C4 Identity";
+pub(super) const TRUE_STATUS: &str = "C5 True status";
+pub(super) const PROGRESS: &str = "C6 Progress";
+
+/// How many findings a violation lists.
+const LISTED_MAX: usize = 8;
+
+/// A path, and what is wrong with it.
+pub(super) type Finding = (String, String);
+
+/// Returns a violation unless there are no findings.
+pub(super) fn violation(
+    promise: &'static str,
+    summary: &str,
+    findings: &[Finding],
+) -> Option<Violation> {
+    let touching = vec![split(&findings.first()?.0).1.to_owned()];
+    let listed = findings.iter().take(LISTED_MAX).map(|(path, what)| format!("{path} {what}"));
+    let what = format!("{summary}: {}", Vec::from_iter(listed).join("\n    "));
+    Some(Violation { promise, promised_in: "ARCHITECTURE.md, Guarantees", what, touching })
+}
+
+pub(super) fn differences(expected: &Tree, actual: &Tree) -> Vec<Finding> {
+    let describe = |content: &Option<String>| brief(content.as_deref().unwrap_or("a folder"));
+    let paths = BTreeSet::from_iter(expected.keys().chain(actual.keys()));
+    let difference = |path: &String| {
+        let what = match (expected.get(path), actual.get(path)) {
+            (Some(expected), None) => format!("{} is missing", describe(expected)),
+            (None, Some(actual)) => format!("{} is extra", describe(actual)),
+            (Some(expected), Some(actual)) if expected != actual => {
+                format!("is {} instead of {}", describe(actual), describe(expected))
+            }
+            _ => return None,
+        };
+        Some((path.clone(), what))
+    };
+    paths.into_iter().filter_map(difference).collect()
+}
+
+/// `local` has the devices' synced folders and local trashes.
+pub(super) fn no_loss(ledger: &Ledger, server: &ServerView, local: &[Tree]) -> Option<Violation> {
+    let files = local.iter().flatten().filter_map(|(_, content)| content.as_ref());
+    let contents = files.chain(server.versions.iter().map(|(_, content)| content));
+    let kept = BTreeSet::from_iter(contents.flat_map(|content| content.lines()));
+    let lost = ledger.required.iter().filter(|(line, _)| !kept.contains(line.as_str()));
+    let lost = Vec::from_iter(lost.map(|(line, path)| (path.clone(), format!("lost {line}"))));
+    violation(NO_LOSS, "a write is in no file, version or trash", &lost)
+}
+
+/// C3 for users who work on different items.
+pub(super) fn exact_result(ledger: &Ledger, server: &ServerView) -> Option<Violation> {
+    let findings = differences(&ledger.expected(), &server.tree);
+    violation(NO_INVENTION, "the server differs from the users' changes", &findings)
+}
+
+/// C3 for users who contend. It covers the files for which they did not.
+pub(super) fn uncontended_files(ledger: &Ledger, server: &ServerView) -> Option<Violation> {
+    let files = || server.tree.iter().filter_map(|(path, content)| Some((path, content.as_ref()?)));
+    let unknown = files().filter(|(_, content)| *content == UNKNOWN_CONTENT);
+    let mut findings =
+        Vec::from_iter(unknown.map(|(path, it)| (path.clone(), format!("has {it}"))));
+    for (number, item) in ledger.items.iter().enumerate().filter(|it| it.1.content.is_some()) {
+        let users = &item.changed_by | &item.deleted_by;
+        // An exclusion may have kept a change from being sent.
+        if !users.is_disjoint(&ledger.excluders) {
+            continue;
+        }
+        let copies = Vec::from_iter(files().filter(|(_, it)| item_of(it) == Some(number)));
+        let is_only_written =
+            item.changes.iter().all(|it| [Change::Edited, Change::Saved].contains(it));
+        let has_one_author = users.len() <= 1 && is_only_written && item.deleted_by.is_empty();
+        let what = match copies[..] {
+            [_, ..] if item.changed_by.is_empty() && !item.deleted_by.is_empty() => {
+                "is back, although it was deleted and no user changed it"
+            }
+            [] if has_one_author => "is gone, although no user deleted it",
+            [_, _, ..] if has_one_author => "has a copy, although at most one user changed it",
+            [(_, content)] if has_one_author && Some(content) != item.content.as_ref() => {
+                "lacks the last write of its only author"
+            }
+            _ => continue,
+        };
+        findings.push((copies.first().map_or(&item.name, |it| it.0).clone(), what.to_owned()));
+    }
+    violation(NO_INVENTION, "the server has a change that no user made", &findings)
+}
+
+/// C4 for users who work on different items. `machines` has each user's machine.
+pub(super) fn identity(
+    ledger: &Ledger,
+    server: &ServerView,
+    machines: &[MachineOptions],
+) -> Option<Violation> {
+    let mut findings = Vec::new();
+    for (number, item) in ledger.items.iter().enumerate() {
+        let Some(path) = ledger.path(number) else { continue };
+        let (Some(id), machine) = (server.ids.get(&path), &machines[item.owner]) else { continue };
+        // A restriction needs only weak evidence, such as the name.
+        let is_traceable = !machine.lacks_birth_times || !item.changes.contains(&Change::Moved);
+        if item.role == Role::Restricted && is_traceable && !server.denied.contains(&path) {
+            let what = format!("is readable by the denied user after {:?}", item.changes);
+            findings.insert(0, (path.clone(), what));
+        }
+        let own = server.versions.iter().filter(|(_, content)| item_of(content) == Some(number));
+        let mut former_ids = own.map(|(id, _)| id).chain(&item.id);
+        if item.is_recognizable(machine) && former_ids.any(|former| former != id) {
+            findings.push((path, format!("has more than one id after {:?}", item.changes)));
+        }
+    }
+    violation(IDENTITY, "an item lost its identity", &findings)
+}
+
+#[cfg(test)]
+mod tests {
+    use simulator_machine::MachineOptions;
+
+    use super::{exact_result, no_loss, uncontended_files};
+    use crate::sync::ledger::{Change, Item, Ledger};
+    use crate::sync::server::ServerView;
+
+    /// One file, which is on the server as its user wrote it.
+    fn synced() -> (Ledger, ServerView) {
+        let mut ledger = Ledger::default();
+        ledger.items.push(Item::default());
+        let content = ledger.next_content(0);
+        ledger.record_write(0, "a.txt", &content);
+        ledger.place(0, "a.txt");
+        let tree = [("a.txt".to_owned(), Some(content))].into();
+        (ledger, ServerView { tree, ..ServerView::default() })
+    }
+
+    #[test]
+    fn a_write_must_survive_unless_a_user_discards_it() {
+        let ((mut ledger, view), empty) = (synced(), ServerView::default());
+        assert_eq!(no_loss(&ledger, &empty, &[view.tree]), None);
+        assert!(no_loss(&ledger, &empty, &[]).is_some());
+        ledger.discard("write-0001");
+        assert_eq!(no_loss(&ledger, &empty, &[]), None);
+    }
+
+    #[test]
+    fn a_copy_is_an_invention_unless_two_users_edited_the_file() {
+        let (mut ledger, mut view) = synced();
+        assert_eq!(exact_result(&ledger, &view), None);
+        view.tree.insert("copy.txt".to_owned(), view.tree["a.txt"].clone());
+        assert!(exact_result(&ledger, &view).is_some());
+        ledger.record_change(0, 0, Change::Edited);
+        assert!(uncontended_files(&ledger, &view).is_some());
+        ledger.record_change(0, 1, Change::Edited);
+        assert_eq!(uncontended_files(&ledger, &view), None);
+    }
+
+    #[test]
+    fn a_deleted_file_may_return_only_after_a_change() {
+        let (mut ledger, view) = synced();
+        ledger.items[0].deleted_by.insert(0);
+        assert!(uncontended_files(&ledger, &view).is_some());
+        ledger.record_change(0, 1, Change::Edited);
+        assert_eq!(uncontended_files(&ledger, &view), None);
+    }
+
+    #[test]
+    fn a_moved_file_is_recognizable_by_its_content_or_birth_time() {
+        use Change::{Edited, Moved, Saved};
+        for (change, lacks_birth_times, expected) in [
+            (Moved, true, true),
+            (Edited, false, true),
+            (Edited, true, false),
+            (Saved, false, false),
+        ] {
+            let item = Item { changes: [Moved, change].into(), ..synced().0.items.remove(0) };
+            let machine = MachineOptions { lacks_birth_times, ..MachineOptions::default() };
+            assert_eq!(item.is_recognizable(&machine), expected, "{change:?} on {machine:?}");
+        }
+    }
+}

@@ -1,0 +1,314 @@
+//! A simulated computer that runs the real sync engine on two shares, and starts it again
+//! whenever it ends.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use api_sync_engine::Host;
+use api_sync_engine::folder::{
+    Action, Config, FilterChange, Folder, RemoteFolder, Report, SyncedFolder,
+};
+use api_sync_engine::host::{Directories, HostConfig, Platform};
+use node_base::{Duration, NodeId, ShareId};
+use node_world::World;
+use simulator_machine::{MachineOptions, Operation, Process, SimMachine, WatchFaults};
+use simulator_world::Chance;
+use tokio::sync::Notify;
+
+use super::script::{DeviceFault, Ending, Trigger};
+use super::user::Users;
+use super::{HOME, NAMES, SHARES, SYNCED, Tree, absolute, link, split};
+use crate::client::Person;
+use crate::cluster::Cluster;
+
+/// Each device's tasks belong to a simulated node, numbered from here.
+const FIRST_NODE: u64 = 2_001;
+/// How often a user looks for deletions to confirm.
+const CONFIRM_EVERY: Duration = Duration::from_secs(1);
+
+/// Returns the name of the device that runs as this node.
+pub(crate) fn device_name(node: NodeId) -> Option<&'static str> {
+    NAMES.get(node.0.checked_sub(FIRST_NODE)? as usize).copied()
+}
+
+pub(super) struct Device {
+    pub(super) index: usize,
+    pub(super) cluster: Cluster,
+    pub(super) person: Person,
+    pub(super) machine: SimMachine,
+    pub(super) options: MachineOptions,
+    pub(super) chance: Chance,
+    shares: Vec<ShareId>,
+    /// Whether it excludes as the desktop app does, which removes the local files. Otherwise it
+    /// uses a pattern as the command line does, and they stay.
+    unchecks: bool,
+    state: Mutex<DeviceState>,
+    changed: Notify,
+}
+
+#[derive(Default)]
+pub(super) struct DeviceState {
+    process: Option<Process>,
+    folder_ids: Vec<String>,
+    folders: Vec<Folder>,
+    /// The current faults, by their number in the plan.
+    pub(super) faults: BTreeMap<usize, DeviceFault>,
+    /// How the process is ending, and for how many milliseconds it stays down.
+    ending: Option<(Ending, u64)>,
+    /// The excluded folder, which is at the top of the first share.
+    pub(super) excluded: Option<String>,
+    /// Whether the next transfer is the obstacle of the progress check.
+    pub(super) stalls_next_transfer: bool,
+    pub(super) has_user_changes: bool,
+    /// The first write that it sent before its user had changed anything.
+    pub(super) idle_write: Option<String>,
+}
+
+impl Device {
+    pub(super) fn new(
+        cluster: &Cluster,
+        seed: u64,
+        index: usize,
+        person: Person,
+        shares: &[ShareId],
+    ) -> Self {
+        let chance = Chance::new(seed, NAMES[index]);
+        let options = MachineOptions::draw(&chance);
+        let device = Self {
+            index,
+            cluster: cluster.clone(),
+            person,
+            machine: SimMachine::new(cluster.machine(), chance.range(0..u64::MAX), options),
+            options,
+            unchecks: chance.happens(0.5),
+            chance,
+            shares: shares.to_vec(),
+            state: Mutex::default(),
+            changed: Notify::new(),
+        };
+        device.note(format_args!("has {options:?}, unchecks: {}", device.unchecks));
+        for share in SHARES {
+            device.machine.user().create_folders(absolute(share)).expect("the disk is empty");
+        }
+        device
+    }
+
+    pub(super) fn state(&self) -> MutexGuard<'_, DeviceState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn note(&self, what: fmt::Arguments<'_>) {
+        self.cluster.note(format_args!("device {} {what}", NAMES[self.index]));
+    }
+
+    /// Returns everything below a folder of the machine.
+    pub(super) fn tree(&self, root: &str) -> Tree {
+        let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
+        let entries = self.machine.user().tree(root).into_iter();
+        entries.map(|(path, content)| (path, content.map(text))).collect()
+    }
+
+    /// Returns a share's report, unless its folder is not running.
+    pub(super) fn report(&self, share: usize) -> Option<Report> {
+        let state = self.state();
+        let folder = state.folders.get(share).filter(|_| state.ending.is_none())?;
+        Some(folder.reports().borrow().clone())
+    }
+
+    pub(super) fn exclude(&self, path: Option<String>) {
+        self.state().excluded = path;
+        self.changed.notify_one();
+    }
+
+    pub(super) fn has_fault(&self, fault: DeviceFault) -> bool {
+        self.state().faults.values().any(|current| *current == fault)
+    }
+
+    /// Begins a fault, or ends the one with this number.
+    pub(super) fn set_fault(&self, number: usize, fault: Option<DeviceFault>) {
+        match fault {
+            Some(fault) => self.state().faults.insert(number, fault),
+            None => self.state().faults.remove(&number),
+        };
+        self.machine.set_free_bytes(self.has_fault(DeviceFault::FullDisk).then_some(0));
+        let overflow = if self.has_fault(DeviceFault::WatcherOverflow) { 0.5 } else { 0.0 };
+        self.machine.set_watch_faults(WatchFaults { overflow, ..WatchFaults::default() });
+        self.trigger(Trigger::Now);
+    }
+
+    /// Stops the client if a fault waits for this moment, and returns whether it did.
+    pub(super) fn trigger(&self, moment: Trigger) -> bool {
+        let mut state = self.state();
+        let due = state.faults.iter().find_map(|(number, fault)| match *fault {
+            DeviceFault::Stop { how, when, down_ms } if when == moment => {
+                Some((*number, how, down_ms))
+            }
+            _ => None,
+        });
+        let Some((number, how, down_ms)) = due else { return false };
+        state.faults.remove(&number);
+        let Some(process) = state.process.clone() else { return false };
+        state.ending = Some((how, down_ms));
+        drop(state);
+        self.note(format_args!("stops: {how:?}"));
+        match how {
+            Ending::Graceful => self.changed.notify_one(),
+            Ending::Kill => process.kill(),
+            Ending::PowerLoss => self.machine.lose_power(),
+        }
+        true
+    }
+
+    /// Kills the client, which saves the time of closing its databases at the end of a run.
+    pub(super) fn kill(&self) {
+        let process = self.state().process.take();
+        process.iter().for_each(Process::kill);
+    }
+
+    pub(super) async fn keep_running(self: Arc<Self>, users: Weak<Users>) {
+        let (node, index) = (NodeId(FIRST_NODE + self.index as u64), self.index);
+        loop {
+            let (process, world) = (self.machine.start(), self.cluster.sim().world(node));
+            let (sim, (died, death)) =
+                (self.cluster.sim().clone(), tokio::sync::oneshot::channel());
+            // It may die inside a database call, where dropping its other tasks would deadlock.
+            process.on_death(move || {
+                sim.pause(node);
+                let _ = died.send(());
+            });
+            let users = users.clone();
+            process.before_operation(move |operation| {
+                if let Some(users) = users.upgrade() {
+                    users.devices[index].before_operation(operation, &users);
+                }
+            });
+            self.state().process = Some(process.clone());
+            self.note(format_args!("starts"));
+            drop(world.spawn(Box::pin(Arc::clone(&self).run(world.clone(), process))));
+            let _ = death.await;
+            self.cluster.sim().kill(node);
+            let down_ms = {
+                let mut state = self.state();
+                (state.process, state.folders) = (None, Vec::new());
+                state.ending.take().map_or(0, |(_, down_ms)| down_ms)
+            };
+            self.cluster.sleep(Duration::from_millis(down_ms)).await;
+        }
+    }
+
+    fn before_operation(&self, operation: &Operation<'_>, users: &Users) {
+        fn relative(path: &Path) -> Option<&str> {
+            path.to_str()?.strip_prefix(SYNCED)?.strip_prefix('/')
+        }
+        self.trigger(Trigger::AfterChanges(0));
+        let Some(path) = relative(operation.path) else { return };
+        let target = operation.target.and_then(relative);
+        let changes_tree = operation.target.is_some()
+            || ["remove", "create_folder"].iter().any(|name| operation.name.starts_with(name));
+        users.before_operation(self.index, [path, target.unwrap_or(path)], changes_tree);
+        if operation.is_change {
+            let target = target.or(operation.target.and_then(Path::to_str)).unwrap_or_default();
+            self.note(format_args!("file {} {path} {target}", operation.name));
+        }
+        for fault in self.state().faults.values_mut().filter(|_| changes_tree) {
+            if let DeviceFault::Stop { when: Trigger::AfterChanges(left), .. } = fault {
+                *left = left.saturating_sub(1);
+            }
+        }
+    }
+
+    /// One life of the client's process.
+    async fn run(self: Arc<Self>, world: World, process: Process) {
+        let host = Host::new(Arc::new(process.clone()), self.host_config());
+        if self.state().folder_ids.is_empty() {
+            Box::pin(self.register(&world, &host)).await;
+        }
+        let mut excluded = self.state().excluded.clone();
+        let mut folders = [0, 1].map(|share| self.start_folder(&world, &host, share));
+        while self.state().ending.is_none() {
+            self.state().folders = folders.to_vec();
+            let _ = world.within(CONFIRM_EVERY, self.changed.notified()).await;
+            if self.state().excluded != excluded {
+                self.state().folders.clear();
+                folders[0].stop().await;
+                excluded.clone_from(&self.state().excluded);
+                folders[0] = self.start_folder(&world, &host, 0);
+            }
+            for folder in &folders {
+                let Some(held) = folder.reports().borrow().held.clone() else { continue };
+                let name = NAMES[self.index];
+                self.cluster.note(format_args!("user {name} confirms deleting {:?}", held.paths));
+                // If the list has changed, the user sees the new one next time.
+                drop(folder.act(Action::ApplyDeletions { id: held.id }).await);
+            }
+        }
+        futures_util::future::join_all(folders.iter().map(Folder::stop)).await;
+        process.kill();
+    }
+
+    fn host_config(&self) -> HostConfig {
+        let home = Path::new(HOME);
+        let (config, state) = (home.join("config"), home.join("state"));
+        HostConfig {
+            device: NAMES[self.index].to_owned(),
+            platform: if self.options.is_windows { Platform::Windows } else { Platform::Linux },
+            directories: Some(Directories { home: home.into(), config, state }),
+        }
+    }
+
+    async fn register(self: &Arc<Self>, world: &World, host: &Host) {
+        let client = link::connect(self, world, host);
+        for (name, share) in SHARES.iter().zip(&self.shares) {
+            let servers = link::addresses(self);
+            let remote = RemoteFolder { servers, share_id: share.to_string(), folder_id: None };
+            let opened = SyncedFolder::open(world, host, &client, &absolute(name), &remote).await;
+            let id = opened.expect("no fault has begun yet").id().to_owned();
+            self.state().folder_ids.push(id);
+        }
+    }
+
+    fn start_folder(self: &Arc<Self>, world: &World, host: &Host, share: usize) -> Folder {
+        let excluded = self.state().excluded.clone().filter(|_| share == 0);
+        let excluded = Vec::from_iter(excluded.map(|path| split(&path).1.to_owned()));
+        let (client, device) = (link::connect(self, world, host), Arc::clone(self));
+        let config = Config {
+            id: self.state().folder_ids[share].clone(),
+            select: None,
+            excluded: self.unchecks.then(|| excluded.clone()),
+            rechecked: Vec::new(),
+            filters: FilterChange {
+                exclude: (!self.unchecks).then_some(excluded),
+                ..FilterChange::default()
+            },
+            connect: Arc::new(move || Ok(client.clone())),
+            on_event: Arc::new(move |event| {
+                device.note(format_args!("event {} {event:?}", SHARES[share]));
+            }),
+        };
+        let (folder, run) = Folder::new(world, host, config);
+        drop(world.spawn(run));
+        let (mut reports, device) = (folder.reports(), Arc::clone(self));
+        drop(world.spawn(async move {
+            let mut last = String::new();
+            while reports.changed().await.is_ok() {
+                let status = status(&reports.borrow());
+                if status != last {
+                    device.note(format_args!("status {} {status}", SHARES[share]));
+                    last = status;
+                }
+            }
+        }));
+        folder
+    }
+}
+
+/// Describes a report in one line.
+pub(super) fn status(report: &Report) -> String {
+    let mut parts = vec![format!("{:?}", report.state)];
+    parts.extend(report.message.clone());
+    parts.extend(report.held.iter().map(|held| format!("holds {:?}", held.paths)));
+    parts.extend(report.skipped.iter().map(|it| format!("skips {}: {}", it.path, it.message)));
+    parts.join("; ")
+}

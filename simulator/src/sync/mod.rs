@@ -1,0 +1,203 @@
+//! The workload of sync seeds: three users, each with the real sync engine on a simulated machine,
+//! work in two shares. It checks the guarantees C1 to C6 of ARCHITECTURE.md.
+//!
+//! Paths start with the share's name, as in `team/home-ann/f0003.txt`.
+
+mod checks;
+mod device;
+mod files;
+mod ledger;
+mod link;
+mod progress;
+pub(crate) mod script;
+mod server;
+mod settle;
+mod user;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use node_base::Duration;
+
+use crate::check::Violation;
+use crate::cluster::Cluster;
+use crate::fault::{Fault, Planned};
+use crate::run::{Run, all_up, within};
+use device::Device;
+use files::Files;
+use ledger::Role;
+use script::SyncOptions;
+use server::{Server, ServerView};
+use user::{BUSY_EVERY, Users};
+
+pub(crate) use device::device_name;
+
+/// The users, and their devices.
+pub(crate) const NAMES: [&str; 3] = ["ann", "bob", "cat"];
+const SHARES: [&str; 2] = ["team", "archive"];
+const HOME: &str = "/home/user";
+/// Has a synced folder for each share.
+const SYNCED: &str = "/home/user/sync";
+const LOCAL_TRASH: &str = "/home/user/state/trash";
+/// The file that the progress check deletes.
+const SPARE_FILE: &str = "team/spare.txt";
+/// More files than the deletion guard lets pass.
+const FULL_FOLDER_FILES: usize = 22;
+/// The final state must last this long, so that a late change by a client is seen.
+const QUIET: Duration = Duration::from_secs(3);
+
+/// Each file's content, or `None` for a folder.
+type Tree = BTreeMap<String, Option<String>>;
+
+/// The users, their devices and their server.
+struct Office {
+    cluster: Cluster,
+    server: Server,
+    users: Arc<Users>,
+}
+
+/// Runs a sync seed on a cluster that is up.
+pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> Vec<Violation> {
+    let server = Box::pin(Server::set_up(cluster)).await;
+    let devices = server.people.iter().cloned().enumerate().map(|(index, person)| {
+        Arc::new(Device::new(cluster, run.options.seed, index, person, &server.shares))
+    });
+    let users = Arc::new(Users::new(devices.collect(), options.contends));
+    let office = Office { cluster: cluster.clone(), server, users };
+    let mut violations = Box::pin(office.set_up(options)).await;
+    if violations.is_empty() {
+        violations = Box::pin(office.work(run)).await;
+    }
+    if let Some(obstacle) = options.obstacle.filter(|_| violations.is_empty()) {
+        cluster.note(format_args!("phase progress"));
+        violations.extend(Box::pin(office.check_progress(obstacle)).await);
+    }
+    office.users.devices.iter().for_each(|device| device.kill());
+    violations
+}
+
+impl Office {
+    /// Syncs the first items to all devices, and records their ids.
+    async fn set_up(&self, options: SyncOptions) -> Vec<Violation> {
+        self.users.with_files(0, |files| populate(files, options)).expect("the disk is empty");
+        for device in &self.users.devices {
+            drop(self.cluster.spawn(Arc::clone(device).keep_running(Arc::downgrade(&self.users))));
+        }
+        let (view, violations) = self.settle(Duration::ZERO).await;
+        let restricted = {
+            let ledger = &mut self.users.state().ledger;
+            for number in 0..ledger.items.len() {
+                ledger.items[number].id =
+                    ledger.path(number).and_then(|it| view.ids.get(&it).copied());
+                ledger.items[number].changed_by.clear();
+            }
+            ledger.items.iter().find(|item| item.role == Role::Restricted).and_then(|item| item.id)
+        };
+        if let Some(folder) = restricted {
+            self.server.restrict(folder).await;
+        }
+        // With coarse times, these items could otherwise share a birth time with later ones.
+        let steps = self.users.devices.iter().map(|device| device.options.time_step);
+        self.cluster.sleep(steps.fold(Duration::from_secs(1), Duration::max)).await;
+        violations
+    }
+
+    /// Runs the plan, ends its faults, and checks C1 to C5.
+    async fn work(&self, run: &Run) -> Vec<Violation> {
+        let cluster = &self.cluster;
+        let apply = |planned: &Planned, begins: bool| {
+            if let Fault::Sync(step) = planned.fault {
+                self.users.apply(planned.number, step, begins);
+            }
+        };
+        let busy_programs = async {
+            loop {
+                cluster.sleep(BUSY_EVERY).await;
+                self.users.run_busy_programs();
+            }
+        };
+        cluster.note(format_args!("phase safety"));
+        let plan = futures_util::future::join(run.plan.happen(cluster, &apply), busy_programs);
+        let _: Option<((), ())> = within(cluster, run.options.length(), Box::pin(plan)).await;
+        run.plan.0.iter().for_each(|planned| apply(planned, false));
+        run.plan.heal(cluster);
+        cluster.note(format_args!("phase liveness"));
+        if let Err(violation) = all_up(cluster, "after all was healed").await {
+            return vec![violation];
+        }
+        let (view, mut violations) = self.settle(QUIET).await;
+        violations.extend(self.check_result(&view, violations.is_empty()));
+        violations
+    }
+
+    fn check_result(&self, view: &ServerView, has_settled: bool) -> Vec<Violation> {
+        let (devices, ledger) = (&self.users.devices, &self.users.state().ledger);
+        let local = devices.iter().flat_map(|it| [it.tree(SYNCED), it.tree(LOCAL_TRASH)]);
+        let mut violations = Vec::from_iter(checks::no_loss(ledger, view, &Vec::from_iter(local)));
+        let idle_writes = Vec::from_iter(devices.iter().filter_map(|device| {
+            Some((
+                format!("device {} sends", NAMES[device.index]),
+                device.state().idle_write.clone()?,
+            ))
+        }));
+        let summary = "a device wrote before its user had changed anything";
+        violations.extend(checks::violation(checks::NO_INVENTION, summary, &idle_writes));
+        if has_settled && self.users.contends {
+            violations.extend(checks::uncontended_files(ledger, view));
+        } else if has_settled {
+            let machines = Vec::from_iter(devices.iter().map(|device| device.options));
+            let inexact = checks::exact_result(ledger, view);
+            violations.extend(inexact.or_else(|| checks::identity(ledger, view, &machines)));
+        }
+        violations
+    }
+}
+
+/// Creates the items that exist before the users begin.
+fn populate(files: &mut Files<'_>, options: SyncOptions) -> Option<()> {
+    // A synced folder without any file would look like a missing disk.
+    for path in ["team", "archive", "team/keep.txt", "archive/keep.txt", SPARE_FILE] {
+        files.create(path, 0, Role::Fixed)?;
+    }
+    if !options.contends {
+        files.create("team/shared", 1, Role::Shared)?;
+        files.create("team/shared/keep.txt", 1, Role::Fixed)?;
+    }
+    for user in 0..NAMES.len() {
+        let home = home_folder(user);
+        let folder = format!("{home}/d{:04}", files.ledger.next_serial());
+        let role = if user == 0 && !options.contends { Role::Restricted } else { Role::Ordinary };
+        files.create(&home, user, Role::Fixed)?;
+        files.create(&folder, user, role)?;
+        let count = if user == 1 && options.has_full_folder { FULL_FOLDER_FILES } else { 2 };
+        for parent in std::iter::repeat_n(&folder, count).chain([&home]) {
+            let path = format!("{parent}/f{:04}.txt", files.ledger.next_serial());
+            files.create(&path, user, Role::Ordinary)?;
+        }
+    }
+    Some(())
+}
+
+/// Returns the folder with a user's first items.
+fn home_folder(user: usize) -> String {
+    format!("team/home-{}", NAMES[user])
+}
+
+fn absolute(path: &str) -> PathBuf {
+    Path::new(SYNCED).join(path)
+}
+
+/// Returns a path's folder and name.
+fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+fn share_of(path: &str) -> &str {
+    path.split_once('/').map_or(path, |(share, _)| share)
+}
+
+/// Returns whether `path` is `top` or lies below it.
+fn is_within(path: &str, top: &str) -> bool {
+    path.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}

@@ -1,0 +1,218 @@
+//! What a sync seed decides: its options, its users' actions and its devices' faults.
+//!
+//! An action names no path. It picks one from the device's files when it happens, so it stays
+//! possible when `shrink` removes the actions before it.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use simulator_world::Chance;
+
+use super::NAMES;
+use crate::fault::Span;
+use crate::options::{Options, pick};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct SyncOptions {
+    /// Whether users work on the same items. Otherwise the exact result is known.
+    pub(crate) contends: bool,
+    /// Whether the last user changes no file.
+    pub(crate) has_idle_user: bool,
+    /// Whether one folder has enough files to trip the deletion guard.
+    pub(crate) has_full_folder: bool,
+    pub(crate) obstacle: Option<Obstacle>,
+}
+
+/// What small changes must overtake at the end of a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Obstacle {
+    SlowUpload,
+    SlowDownload,
+    BusyProgram,
+}
+
+impl SyncOptions {
+    pub(crate) fn draw(seed: u64) -> Self {
+        let chance = Chance::new(seed, "sync options");
+        let obstacles = [Obstacle::SlowUpload, Obstacle::SlowDownload, Obstacle::BusyProgram];
+        Self {
+            contends: seed % 2 == 1,
+            has_idle_user: chance.happens(0.4),
+            has_full_folder: chance.happens(0.05),
+            obstacle: chance.happens(0.3).then(|| pick(&chance, &obstacles)),
+        }
+    }
+}
+
+/// An entry of the plan that concerns one device.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Step {
+    User { device: usize, action: Action },
+    Fault { device: usize, fault: DeviceFault },
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::User { device, action } => {
+                write!(f, "user {}: {:?}", NAMES[*device], action.kind)
+            }
+            Self::Fault { device, fault } => write!(f, "device {}: {fault:?}", NAMES[*device]),
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Action {
+    pub(super) kind: ActionKind,
+    /// Decides which items it picks.
+    pub(super) seed: u64,
+    pub(super) timing: Timing,
+}
+
+/// When an action happens. One that still waits at the end of its time span happens then.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Timing {
+    Now,
+    /// Just before one of the engine's file operations, after skipping this many.
+    BeforeOperation(u64),
+    /// Just before the engine renames or removes an item.
+    BeforeChange,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum ActionKind {
+    Create,
+    Edit,
+    Save,
+    Rename,
+    Swap,
+    Move,
+    Delete,
+    MakeFolder,
+    MoveIntoNewFolder,
+    RenameFolder,
+    MoveFolder,
+    DeleteFolder,
+    EmptyFolder,
+    DragToOtherShare,
+    DragOutAndBack,
+    HoldAndAppend,
+    RunBusyProgram,
+    Exclude { is_permanent: bool },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum DeviceFault {
+    Stop {
+        how: Ending,
+        when: Trigger,
+        down_ms: u64,
+    },
+    Outage,
+    /// The outage begins between a write and its response.
+    OutageAfterWrite,
+    LostResponses,
+    LateResponses,
+    SlowTransfers,
+    FullDisk,
+    WatcherOverflow,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Ending {
+    Kill,
+    PowerLoss,
+    Graceful,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Trigger {
+    Now,
+    /// The server has applied a write, and the response has not arrived.
+    AfterWrite,
+    /// The engine has renamed, removed or made this many local items.
+    AfterChanges(u64),
+}
+
+pub(crate) fn draw(options: &Options) -> Vec<Span<Step>> {
+    let Some(sync) = options.sync else { return Vec::new() };
+    let mut spans = draw_actions(options, sync);
+    spans.extend(draw_faults(options));
+    spans
+}
+
+fn draw_actions(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
+    use ActionKind as Kind;
+    let chance = Chance::new(options.seed, "user actions");
+    let mut kinds = vec![
+        Kind::Create,
+        Kind::Save,
+        Kind::Rename,
+        Kind::Swap,
+        Kind::Move,
+        Kind::Delete,
+        Kind::MakeFolder,
+        Kind::MoveIntoNewFolder,
+        Kind::RenameFolder,
+        Kind::MoveFolder,
+        Kind::DeleteFolder,
+        Kind::DragToOtherShare,
+        Kind::DragOutAndBack,
+        Kind::HoldAndAppend,
+        Kind::Exclude { is_permanent: chance.happens(0.2) },
+    ];
+    // With few kinds in a run, the same ones meet more often.
+    let share = pick(&chance, &[0.25, 0.4, 0.8]);
+    kinds.retain(|_| chance.happens(share));
+    kinds.extend([Kind::Edit, pick(&chance, &[Kind::Edit, Kind::Create, Kind::Rename])]);
+    kinds.extend(chance.happens(0.1).then_some(Kind::RunBusyProgram));
+    kinds.extend(sync.has_full_folder.then_some(Kind::EmptyFolder));
+    let (mut spans, mut at_ms) = (Vec::new(), 0);
+    while at_ms < options.length_ms {
+        let kind = pick(&chance, &kinds);
+        let timings =
+            [Timing::BeforeOperation(chance.range(0..20)), Timing::BeforeChange, Timing::Now];
+        let (timing, for_ms) = match kind {
+            Kind::DragOutAndBack | Kind::HoldAndAppend | Kind::Exclude { .. } => {
+                (Timing::Now, chance.range(100..7_000))
+            }
+            Kind::RunBusyProgram => (Timing::Now, chance.range(500..2_000)),
+            _ if chance.happens(0.5) => (Timing::Now, 1),
+            _ => (pick(&chance, &timings), 3_000),
+        };
+        let spares_last = sync.has_idle_user && !matches!(kind, Kind::Exclude { .. });
+        let device = chance.range(0..NAMES.len() as u64 - u64::from(spares_last)) as usize;
+        let action = Action { kind, seed: chance.range(0..u64::MAX), timing };
+        spans.push(Span { at_ms, for_ms, fault: Step::User { device, action } });
+        at_ms += chance.range(1..pick(&chance, &[100, 1_200, 2_500]));
+    }
+    spans
+}
+
+fn draw_faults(options: &Options) -> Vec<Span<Step>> {
+    let chance = Chance::new(options.seed, "device faults");
+    let mean_ms = pick(&chance, &[1_200, 2_500, 6_000]);
+    crate::fault::draw(options, &chance, Some(mean_ms), 6_000, |chance| {
+        let changes = Trigger::AfterChanges(chance.range(1..3));
+        let stop = DeviceFault::Stop {
+            how: pick(chance, &[Ending::Kill, Ending::Kill, Ending::PowerLoss, Ending::Graceful]),
+            when: pick(
+                chance,
+                &[Trigger::Now, Trigger::AfterWrite, Trigger::AfterWrite, changes, changes],
+            ),
+            down_ms: chance.range(100..5_000),
+        };
+        let others = [
+            DeviceFault::Outage,
+            DeviceFault::OutageAfterWrite,
+            DeviceFault::LostResponses,
+            DeviceFault::LateResponses,
+            DeviceFault::SlowTransfers,
+            DeviceFault::FullDisk,
+            DeviceFault::WatcherOverflow,
+        ];
+        let fault = if chance.happens(0.45) { stop } else { pick(chance, &others) };
+        Step::Fault { device: chance.range(0..NAMES.len() as u64) as usize, fault }
+    })
+}

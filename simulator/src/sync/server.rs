@@ -1,0 +1,121 @@
+//! Sets up the users' shares, and reads what they hold.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use http::Method;
+use node_base::ShareId;
+use raft_meta::table::item::ItemId;
+use serde_json::{Value, json};
+
+use super::ledger::Ledger;
+use super::{NAMES, SHARES, Tree};
+use crate::check::facts::{Facts, Standing, Stuff};
+use crate::client::request::Request;
+use crate::client::{Client, Patience, Person, sign_in};
+use crate::cluster::Cluster;
+use crate::history::record::Recorder;
+
+/// Stands for content that is not in the ledger.
+pub(super) const UNKNOWN_CONTENT: &str = "content that no user wrote";
+
+pub(super) struct Server {
+    pub(super) people: Vec<Person>,
+    pub(super) shares: Vec<ShareId>,
+    /// The first user's client. That user owns the shares.
+    owner: Client,
+}
+
+/// The shares at one moment.
+#[derive(Default)]
+pub(super) struct ServerView {
+    pub(super) tree: Tree,
+    pub(super) ids: BTreeMap<String, ItemId>,
+    /// The content of each version, including those in the trash.
+    pub(super) versions: Vec<(ItemId, String)>,
+    /// The paths that the last user may not read.
+    pub(super) denied: BTreeSet<String>,
+}
+
+impl Server {
+    pub(super) async fn set_up(cluster: &Cluster) -> Self {
+        let mut people = Vec::new();
+        for name in NAMES {
+            people.push(Box::pin(sign_in(cluster, &format!("{name}@example.com"))).await);
+        }
+        let owner = Client::new(cluster, &people[0], &Recorder::default(), &Patience::default());
+        let mut server = Self { people, shares: Vec::new(), owner };
+        for name in SHARES {
+            let owner = server.people[0].user.to_string();
+            let share = json!({"name": name, "share_type": "project", "owner_id": owner});
+            let created = server.post("/shares".to_owned(), &share).await;
+            let id = created["id"].as_str().and_then(|id| id.parse().ok());
+            let id: ShareId = id.expect("a share has an id");
+            for person in &server.people[1..] {
+                let (user, role) = (person.user.to_string(), "contributor");
+                let member = json!({"principal_type": "user", "principal_id": user, "role": role});
+                server.post(format!("/shares/{id}/members"), &member).await;
+            }
+            server.shares.push(id);
+        }
+        server
+    }
+
+    async fn post(&self, path: String, body: &Value) -> Value {
+        let key = format!("setup-{}", self.owner.cluster.draw().range(0..u64::MAX));
+        let request = Request::json(Method::POST, path, body).with_key(key);
+        let reply = Box::pin(self.owner.send(&request)).await.reply.expect("it never gives up");
+        assert!(reply.status < 300, "{} failed: {reply:?}", request.path);
+        serde_json::from_slice(&reply.body).unwrap_or_default()
+    }
+
+    /// Denies the last user access to a folder.
+    pub(super) async fn restrict(&self, folder: ItemId) {
+        let entry = json!({
+            "principal_type": "user", "principal_id": self.people[NAMES.len() - 1].user.to_string(),
+            "ace_type": "deny", "permissions": ["READ"],
+        });
+        self.post(format!("/permissions/acl/folder/{}", crate::check::text(&folder)), &entry).await;
+    }
+
+    /// Returns the last user's listings of all shares, as text.
+    pub(super) async fn restricted_listing(&self) -> String {
+        let (client, mut listing) = (self.owner.of(&self.people[NAMES.len() - 1]), String::new());
+        for share in &self.shares {
+            let request = Request::get(format!("/sync/snapshot?share_id={share}"));
+            let reply = Box::pin(client.send(&request)).await.reply.expect("it never gives up");
+            listing.push_str(&String::from_utf8_lossy(&reply.body));
+        }
+        listing
+    }
+
+    /// Without a `listing`, every user is expected to read everything.
+    pub(super) fn view(&self, facts: &Facts, listing: Option<&str>, ledger: &Ledger) -> ServerView {
+        let content = |stuff: &Stuff| {
+            let hash = stuff.checksum.or(stuff.chunks.first().copied());
+            let known = hash.and_then(|hash| ledger.contents.get(&hash));
+            known.map_or(UNKNOWN_CONTENT, String::as_str).to_owned()
+        };
+        let mut view = ServerView::default();
+        view.tree.extend(SHARES.map(|name| (name.to_owned(), None)));
+        for (id, fact) in &facts.items {
+            let Some(path) = self.live_path(facts, *id) else { continue };
+            if listing.is_some_and(|listing| !listing.contains(&crate::check::text(id))) {
+                view.denied.insert(path.clone());
+            }
+            view.ids.insert(path.clone(), *id);
+            view.tree.insert(path, fact.version.map(|it| content(&facts.versions[&it].stuff)));
+        }
+        let versions = facts.versions.values();
+        view.versions.extend(versions.map(|it| (ItemId::File(it.file), content(&it.stuff))));
+        view
+    }
+
+    fn live_path(&self, facts: &Facts, id: ItemId) -> Option<String> {
+        let fact = facts.items.get(&id).filter(|fact| fact.state == Standing::Live)?;
+        let folder = match fact.parent {
+            Some(parent) => self.live_path(facts, ItemId::Folder(parent))?,
+            None => SHARES[self.shares.iter().position(|it| *it == fact.share)?].to_owned(),
+        };
+        Some(format!("{folder}/{}", fact.name))
+    }
+}

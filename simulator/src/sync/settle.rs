@@ -1,0 +1,98 @@
+//! Waits until the devices agree with the server, which checks C1 and C5.
+
+use std::collections::BTreeMap;
+
+use api_sync_engine::folder::{Report, SyncState};
+use node_base::Duration;
+
+use super::checks::{CONVERGENCE, Finding, TRUE_STATUS, differences, violation};
+use super::device::{Device, status};
+use super::server::ServerView;
+use super::{NAMES, Office, SHARES, SYNCED, Tree, is_within};
+use crate::check::{Violation, facts_of};
+
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// Allows for two of the engine's longest pauses between retries, but not for its periodic scan.
+const SETTLES_WITHIN: Duration = Duration::from_secs(150);
+/// How long a client may be unaware of a change: its long poll can be pausing between retries.
+const UNAWARE_MAX: Duration = Duration::from_secs(40);
+
+impl Office {
+    /// Returns the server's state once all devices have been up to date with it for `quiet`, or
+    /// with the violations if they never are.
+    pub(super) async fn settle(&self, quiet: Duration) -> (ServerView, Vec<Violation>) {
+        let start = self.cluster.now();
+        let mut settled_since = None;
+        // For each folder that is reported as up to date: what it hides, and since when.
+        let mut hidden: BTreeMap<(usize, usize), (Vec<Finding>, Duration)> = BTreeMap::new();
+        loop {
+            let pause = LOOK_EVERY + (self.cluster.now() - start) / 4;
+            self.cluster.sleep(if settled_since.is_some() { quiet } else { pause }).await;
+            let (view, now) = (Box::pin(self.view()).await, self.cluster.now());
+            let (mut unsettled, mut untrue) = (Vec::new(), Vec::new());
+            for (device, share) in self.users.devices.iter().flat_map(|it| [(it, 0), (it, 1)]) {
+                let (name, report) = (NAMES[device.index], device.report(share));
+                let mut findings = compare(device, share, &view);
+                let shown = report.as_ref().map_or("not running".to_owned(), status);
+                let before = hidden.remove(&(device.index, share));
+                if let Some(report) = report.filter(|it| it.state == SyncState::UpToDate) {
+                    let mut unlisted = findings.clone();
+                    unlisted.retain(|(path, _)| !is_listed(&report, share, path));
+                    let since = before.filter(|it| it.0 == unlisted).map_or(now, |it| it.1);
+                    if now - since > UNAWARE_MAX {
+                        let summary = format!("device {name} reports {shown}, but on its disk");
+                        untrue.extend(violation(TRUE_STATUS, &summary, &unlisted));
+                    }
+                    hidden.insert((device.index, share), (unlisted, since));
+                } else {
+                    findings.push((SHARES[share].to_owned(), "is not up to date".to_owned()));
+                }
+                let summary = format!("device {name} ({shown}) differs from the server");
+                unsettled.extend(violation(CONVERGENCE, &summary, &findings));
+            }
+            if !untrue.is_empty() {
+                return (view, untrue);
+            }
+            settled_since = unsettled.is_empty().then(|| settled_since.unwrap_or(now));
+            if settled_since.map_or(now - start > SETTLES_WITHIN, |since| now - since >= quiet) {
+                return (view, unsettled);
+            }
+        }
+    }
+
+    async fn view(&self) -> ServerView {
+        loop {
+            let listing = match self.users.contends {
+                true => None,
+                false => Some(self.server.restricted_listing().await),
+            };
+            if let Some(facts) = facts_of(&self.cluster, self.server.people[0].tenant).await {
+                return self.server.view(&facts, listing.as_deref(), &self.users.state().ledger);
+            }
+            self.cluster.sleep(LOOK_EVERY).await;
+        }
+    }
+}
+
+/// Compares a device's folder with what its user may read and has selected.
+fn compare(device: &Device, share: usize, view: &ServerView) -> Vec<Finding> {
+    let excluded = device.state().excluded.clone();
+    let selected = |mut tree: Tree| {
+        tree.retain(|path, _| {
+            is_within(path, SHARES[share]) && !excluded.iter().any(|top| is_within(path, top))
+        });
+        tree
+    };
+    let mut expected = selected(view.tree.clone());
+    expected.retain(|path, _| device.index + 1 < NAMES.len() || !view.denied.contains(path));
+    differences(&expected, &selected(device.tree(SYNCED)))
+}
+
+fn is_listed(report: &Report, share: usize, path: &str) -> bool {
+    let held = report.held.iter().flat_map(|held| &held.paths);
+    let mut listed = held.chain(report.skipped.iter().map(|skipped| &skipped.path));
+    listed.any(|top| {
+        let top = format!("{}/{top}", SHARES[share]);
+        is_within(path, &top) || is_within(&top, path)
+    })
+}
