@@ -1,6 +1,8 @@
 //! What goes wrong, for people: a sentence, its causes, what to do next, and an exit code.
 
 mod cause;
+mod state;
+mod transfer;
 
 use std::error::Error;
 use std::io;
@@ -11,7 +13,9 @@ use api_client::{CallError, Refusal, TlsProblem};
 use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
 pub use node_cli::Exit;
 
-pub use self::cause::{Cause, Mismatch};
+pub use self::cause::{Cause, Mismatch, counted};
+pub use self::state::StateError;
+pub use self::transfer::TransferError;
 
 /// The hint for an exceeded quota. Deleting a file does not free any space by itself.
 pub const QUOTA_HINT: &str = "the trash and old versions count too (see scaidrive quota); \
@@ -163,14 +167,6 @@ impl Failure {
             self.message = format!("{path}: {}", self.message);
         }
         self
-    }
-
-    /// Whether a hint about roles or permissions would help. No role can change the permissions
-    /// that a connector imports, and those rejections have no error code of their own.
-    pub fn needs_permission_hint(&self) -> bool {
-        let phrases = ["A connector imports", "a connector would restore"];
-        let is_imported = phrases.iter().any(|phrase| self.message.contains(phrase));
-        self.exit == Exit::NotAllowed && self.hint.is_none() && !is_imported
     }
 
     /// The sentence with its causes, in one line.

@@ -8,6 +8,9 @@ mod platform;
 mod volume;
 mod writers;
 
+#[cfg(test)]
+mod tests;
+
 use std::sync::{Arc, LazyLock};
 
 use api_sync_engine::host::{Directories, Host, HostConfig, Platform};

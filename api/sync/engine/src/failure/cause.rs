@@ -7,10 +7,10 @@ use std::sync::Arc;
 use api_client::CallError;
 use bytesize::ByteSize;
 
-use crate::failure::{Exit, Failure, FailureKind};
-use crate::reconcile::outcome::{HeldDeletions, counted};
-use crate::state::StateError;
-use crate::transfer::engine::TransferError;
+use crate::failure::{Exit, Failure, FailureKind, StateError, TransferError};
+
+/// Held paths that a message names.
+const NAMED_MAX: usize = 3;
 
 #[derive(Debug, thiserror::Error)]
 pub enum Cause {
@@ -97,8 +97,8 @@ pub enum Cause {
     ReplacementUnsent { path: String, unsent: String },
     #[error("{path}: {detail}; it was not deleted, and is downloaded again")]
     DeletionDenied { path: String, detail: String },
-    #[error("{}", .0.message())]
-    DeletionsHeld(HeldDeletions),
+    #[error("{}", held_message(.paths, *.files, *.is_paused))]
+    DeletionsHeld { paths: Vec<String>, files: usize, is_paused: bool },
     #[error("{} could not be synced", counted(*.changes, "change"))]
     Unsynced { changes: usize, exit: Exit },
     #[error("the sync was interrupted")]
@@ -192,7 +192,7 @@ impl Cause {
             Self::DeletionDenied { .. } => {
                 "to remove it from this device only, leave it out with --exclude and then delete it"
             }
-            Self::DeletionsHeld(_) => {
+            Self::DeletionsHeld { .. } => {
                 "stop any running sync of this folder, then run it with --once --accept-deletions \
                  to delete on the server too, or with --once --merge to download the files again"
             }
@@ -224,4 +224,30 @@ impl From<Cause> for Failure {
             (cause.hint().map(str::to_owned), Self::new(cause.exit(), cause.to_string()));
         Self { kind, needs_a_person, hint, cause: Arc::new(cause), ..plain }
     }
+}
+
+fn held_message(paths: &[String], files: usize, is_paused: bool) -> String {
+    let mut named = paths[..paths.len().min(NAMED_MAX)].join(", ");
+    if paths.len() > NAMED_MAX {
+        named.push_str(", ...");
+    }
+    let what = match (files, paths.len()) {
+        (0, folders) => counted(folders, "folder"),
+        (files, _) => counted(files, "file"),
+    };
+    let rest = if is_paused {
+        "The folder is empty and not the one that was synced, so sync is paused: is its disk \
+         mounted?"
+    } else {
+        "Other changes still sync"
+    };
+    format!(
+        "the deletion of {what} ({named}) looks like an accident and was not sent to the \
+         server. {rest}"
+    )
+}
+
+/// `1 file`, `2 files`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

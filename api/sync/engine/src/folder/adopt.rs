@@ -19,7 +19,7 @@ use crate::state::{Edit, State};
 use crate::transfer::cutting;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub enum Verdict {
     Same,
     /// It lacks changes that were synced.
     Outdated,
@@ -28,7 +28,7 @@ pub(super) enum Verdict {
 
 /// How a folder compares with the base.
 #[derive(Default)]
-pub(super) struct Comparison {
+pub struct Comparison {
     files: usize,
     equal: usize,
     /// The equal files that also kept their modification time.
@@ -50,7 +50,7 @@ fn look(host: &Host, root: &Path, path: &str) -> Option<(PathBuf, Kind)> {
 }
 
 impl Comparison {
-    pub(super) fn of(state: &State, root: &Path) -> Result<Self, Failure> {
+    pub fn of(state: &State, root: &Path) -> Result<Self, Failure> {
         let inode = state.host.look(root).ok().flatten().and_then(Kind::inode);
         let created = inode.map(|inode| inode.born).filter(|born| *born != 0);
         let mut all = Self::default();
@@ -102,11 +102,11 @@ impl Comparison {
         Ok(())
     }
 
-    pub(super) fn has_files(&self) -> bool {
+    pub fn has_files(&self) -> bool {
         self.files > 0
     }
 
-    pub(super) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         match (self.equal > 0 && self.equal * 2 >= self.files, self.is_outdated) {
             (false, _) => Verdict::Unrelated,
             (true, true) => Verdict::Outdated,
@@ -115,7 +115,7 @@ impl Comparison {
     }
 
     /// Makes the state describe the compared folder, in one transaction.
-    pub(super) fn apply(
+    pub fn apply(
         mut self,
         state: &State,
         (root, identity): (&Path, &str),

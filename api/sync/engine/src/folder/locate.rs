@@ -16,7 +16,7 @@ const ENTRIES_MAX: usize = 200_000;
 const REPEATED_ENTRIES_MAX: usize = 2_000;
 
 /// Returns whether a path is in a desktop's trash or in one of this program's.
-pub(super) fn is_in_trash(path: &Path) -> bool {
+pub fn is_in_trash(path: &Path) -> bool {
     path.ancestors().any(|folder| {
         let name = folder.file_name().unwrap_or_default().to_string_lossy();
         is_wastebasket(&name)
@@ -40,7 +40,8 @@ pub(super) fn find(host: &Host, wanted: &str, near: &Path) -> Option<PathBuf> {
     found
 }
 
-fn search(host: &Host, wanted: &str, near: &Path, mut entries: usize) -> Option<PathBuf> {
+/// The same, reading at most `entries` directory entries.
+pub fn search(host: &Host, wanted: &str, near: &Path, mut entries: usize) -> Option<PathBuf> {
     let is_wanted =
         |path: &Path| identity(host, path).as_deref() == Some(wanted) && !is_in_trash(path);
     // The folders above it are other users' and the system's.

@@ -1,14 +1,14 @@
 //! Synced folders: finding and opening them, and syncing one continuously.
 
 pub mod actions;
-mod adopt;
+pub mod adopt;
 pub mod check;
 pub mod claim;
 pub mod describe;
 pub mod evict;
 mod handle;
 mod known;
-mod locate;
+pub mod locate;
 pub mod open;
 mod publisher;
 mod rate;

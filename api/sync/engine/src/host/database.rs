@@ -4,8 +4,7 @@ use std::{fmt, io};
 
 use redb::{Builder, Database, DatabaseError, StorageBackend};
 
-use crate::host::{LockMode, OpenFile};
-use crate::local::disk::fill;
+use crate::host::{LockMode, OpenFile, fill};
 
 pub(super) fn open(builder: &Builder, file: Box<dyn OpenFile>) -> Result<Database, DatabaseError> {
     match file.lock(LockMode::TryExclusive) {

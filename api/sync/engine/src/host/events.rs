@@ -44,8 +44,8 @@ pub trait EventSource: Send + Sync {
     /// later, as on macOS and Windows.
     fn is_late(&self) -> bool;
 
-    /// Returns the existing watch if the folder has one. Fails with `StorageFull` or `OutOfMemory`
-    /// if no watches are left.
+    /// Unless the source is late, a folder that is watched already keeps its id. Fails with
+    /// `StorageFull` or `OutOfMemory` if no watches are left.
     fn watch(&self, folder: &Path) -> io::Result<WatchId>;
 
     fn unwatch(&self, watch: WatchId);

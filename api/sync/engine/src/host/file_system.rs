@@ -181,3 +181,17 @@ pub trait OpenFile: Send + Sync {
 
     fn lock(&self, mode: LockMode) -> io::Result<()>;
 }
+
+/// Reads until the buffer is full or the file ends. Returns how many bytes that was.
+pub(crate) fn fill(file: &dyn OpenFile, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
+    let mut filled = 0;
+    while filled < buffer.len() {
+        match file.read_at(&mut buffer[filled..], offset + filled as u64) {
+            Ok(0) => break,
+            Ok(count) => filled += count,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(filled)
+}

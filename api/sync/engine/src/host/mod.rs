@@ -15,6 +15,7 @@ pub use api_sync_core::Inode;
 use tokio::sync::Semaphore;
 
 pub use self::events::{EventSource, WatchEvent, WatchEventKind, WatchId};
+pub(crate) use self::file_system::fill;
 pub use self::file_system::{
     FileSystem, FileType, LockMode, Names, OpenFile, OpenMode, RenameMode, Stat,
 };
@@ -56,7 +57,7 @@ pub struct HostConfig {
 }
 
 /// One client process on a machine. Clones share it. Its operations on files are in
-/// [`crate::local::disk`].
+/// `local::disk`.
 #[derive(Clone)]
 pub struct Host {
     files: Arc<dyn FileSystem>,

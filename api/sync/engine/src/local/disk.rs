@@ -11,7 +11,7 @@ use api_sync_core::{Inode, Stamp};
 use node_base::Timestamp;
 
 pub use self::part::Part;
-use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode, Stat};
+use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode, Stat, fill};
 
 const PRIVATE: OpenMode = OpenMode::Write { private: true, must_be_new: false };
 
@@ -74,26 +74,12 @@ fn kind_of(stat: Stat) -> Kind {
     }
 }
 
-/// See [`Reader::read_at`].
-pub(crate) fn fill(file: &dyn OpenFile, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-    let mut filled = 0;
-    while filled < buffer.len() {
-        match file.read_at(&mut buffer[filled..], offset + filled as u64) {
-            Ok(0) => break,
-            Ok(count) => filled += count,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(filled)
-}
-
 fn is_absence(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 
-/// Whether two results of [`Host::identity`] are the same folder. On XFS the file system's id is a device
-/// number, which can change with a reboot, so it only counts where there is no birth time.
+/// Whether two results of [`Host::identity`] are the same folder. On XFS the file system's id is a
+/// device number, which can change with a reboot, so it only counts without a birth time.
 pub fn is_same(a: &str, b: &str) -> bool {
     let inodes = a.split_once('.').zip(b.split_once('.'));
     a == b || inodes.is_some_and(|((_, a), (_, b))| a == b && !a.ends_with(".0"))

@@ -6,11 +6,9 @@ use std::path::PathBuf;
 use api_sync_core::{Plan, Step};
 use node_base::Duration;
 
+pub use crate::failure::counted;
 use crate::failure::{Cause, Failure};
 use crate::local::scan::LeftAlone;
-
-/// Held paths that a message names.
-const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Default)]
 pub struct Outcome {
@@ -49,11 +47,6 @@ pub struct HeldDeletions {
     pub is_paused: bool,
 }
 
-/// `1 file`, `2 files`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
 impl HeldDeletions {
     pub(super) fn of(plan: &Plan) -> Self {
         let (paths, ids) = (plan.held.clone(), plan.held_ids.clone());
@@ -67,28 +60,8 @@ impl HeldDeletions {
     }
 
     pub fn failure(&self) -> Option<Failure> {
-        (!self.paths.is_empty()).then(|| Cause::DeletionsHeld(self.clone()).into())
-    }
-
-    pub(crate) fn message(&self) -> String {
-        let mut named = self.paths[..self.paths.len().min(NAMED_MAX)].join(", ");
-        if self.paths.len() > NAMED_MAX {
-            named.push_str(", ...");
-        }
-        let what = match (self.files, self.paths.len()) {
-            (0, folders) => counted(folders, "folder"),
-            (files, _) => counted(files, "file"),
-        };
-        let rest = if self.is_paused {
-            "The folder is empty and not the one that was synced, so sync is paused: is its disk \
-             mounted?"
-        } else {
-            "Other changes still sync"
-        };
-        format!(
-            "the deletion of {what} ({named}) looks like an accident and was not sent to the \
-             server. {rest}"
-        )
+        let (paths, files, is_paused) = (self.paths.clone(), self.files, self.is_paused);
+        (!paths.is_empty()).then(|| Cause::DeletionsHeld { paths, files, is_paused }.into())
     }
 }
 

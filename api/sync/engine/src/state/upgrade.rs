@@ -37,7 +37,7 @@ pub(super) fn run(write: &WriteTransaction) -> Result<(), StateError> {
     if let Some(stored) = stored {
         let version =
             stored.parse::<usize>().ok().filter(|version| (1..=VERSION).contains(version));
-        let version = version.ok_or(StateError::Format(stored))?;
+        let version = version.ok_or(StateError::Format(stored, VERSION))?;
         UPGRADES[version - 1..].iter().try_for_each(|upgrade| upgrade(write))?;
     }
     set_meta(write, "format", &VERSION.to_string())

@@ -17,7 +17,7 @@ use crate::state::Chunk;
 pub const SMALL_MAX: u64 = CDC_MIN as u64;
 
 /// Bytes read at once. The pieces are slices of what was read, so nothing is copied again.
-pub(super) const READ: usize = 4 << 20;
+pub const READ: usize = 4 << 20;
 
 /// Pieces that follow each other in a file, with their bytes.
 pub type Group = Vec<(Chunk, Bytes)>;
@@ -95,13 +95,13 @@ pub(super) fn hashed(pieces: Vec<Bytes>) -> Group {
 }
 
 /// The hashes of a file that is in memory.
-pub(super) struct Hashes {
-    pub(super) file: Sha256,
-    pub(super) chunks: Vec<Chunk>,
+pub struct Hashes {
+    pub file: Sha256,
+    pub chunks: Vec<Chunk>,
 }
 
 /// Hashes files together, which is faster than one by one. A file of one chunk is hashed once.
-pub(super) fn hash_files(files: &[Bytes]) -> Vec<Hashes> {
+pub fn hash_files(files: &[Bytes]) -> Vec<Hashes> {
     let split: Vec<Vec<&[u8]>> = files.iter().map(|file| split(file)).collect();
     let others = files.iter().zip(&split).filter(|(_, pieces)| pieces.len() != 1);
     let mut of_files = sha256_each(others.map(|(file, _)| &file[..])).into_iter();

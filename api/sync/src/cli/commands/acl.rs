@@ -109,7 +109,7 @@ pub(crate) async fn run(desk: &Desk, command: AclCommand) -> Result<(), Failure>
             inherit(desk, &client, &place, state == Switch::On, copy).await
         }
     };
-    result.map_err(|failure| match failure.needs_permission_hint() {
+    result.map_err(|failure| match super::needs_permission_hint(&failure) {
         true => failure
             .hint("this needs manage-permissions on the item; ask the share's owner or an admin"),
         false => failure,

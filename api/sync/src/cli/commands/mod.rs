@@ -39,7 +39,7 @@ use node_world::World;
 use crate::cli::args::{Arguments, Command, Global};
 use crate::cli::output::{Output, TransferBar};
 use crate::cli::{server_url, session};
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 use crate::native::host;
 use crate::transfer::engine::{Engine, TransferError};
 
@@ -117,7 +117,7 @@ pub(crate) async fn run(world: World, arguments: Arguments, output: Output) -> R
     let desk = Desk { world, global, output };
     let target = target(&command).cloned();
     match (dispatch(&desk, command).await, target) {
-        (Err(failure), Some(target)) if failure.needs_permission_hint() => {
+        (Err(failure), Some(target)) if needs_permission_hint(&failure) => {
             Err(Box::pin(members::with_role_hint(&desk, &target, failure)).await)
         }
         (result, _) => result,
@@ -215,4 +215,12 @@ mod tests {
         gather(stream::iter(ended), &mut problems).await;
         assert_eq!(problems.len(), 1);
     }
+}
+
+/// Whether a hint about roles or permissions would help. No role can change the permissions
+/// that a connector imports, and those rejections have no error code of their own.
+fn needs_permission_hint(failure: &Failure) -> bool {
+    let phrases = ["A connector imports", "a connector would restore"];
+    let is_imported = phrases.iter().any(|phrase| failure.message.contains(phrase));
+    failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_imported
 }

@@ -36,8 +36,12 @@ impl Inotify {
     }
 
     /// Each waiter registers its own descriptor, so that none clears another's readiness.
+    #[expect(unsafe_code, reason = "tokio has no safe way to register a descriptor")]
     async fn readable(&self) -> io::Result<()> {
-        AsyncFd::with_interest(self.0.try_clone()?, Interest::READABLE)?.readable().await.map(drop)
+        let queue = self.0.try_clone()?;
+        // SAFETY: an `OwnedFd` keeps its one descriptor open until it is dropped.
+        let queue = unsafe { AsyncFd::register_with_interest(queue, Interest::READABLE) }?;
+        queue.readable().await.map(drop)
     }
 }
 

@@ -1,67 +1,87 @@
 //! Most tests deliver the events themselves, in the form of `ReadDirectoryChangesW`.
-#![expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::sync::{Arc, Mutex};
 
-use node_base::NamePolicy;
-use notify::event::{CreateKind, Flag, ModifyKind, RemoveKind};
-use notify::{Event, EventKind};
+use api_sync_engine::host::{EventSource, WatchEvent, WatchEventKind, WatchId};
+use futures_util::future::BoxFuture;
+use node_base::{Duration, NamePolicy};
 use proptest::prelude::*;
 
-use super::{PATHS_MAX, POLLS_PER_CHECK, Watch, WatchState, Watcher, lock};
 use crate::local::filter::Selection;
 use crate::local::index::{Index, Listing};
 use crate::local::scan::{Scan, scan};
-use crate::local::{disk, platform};
+use crate::local::watcher::Watcher;
+use crate::native::{events::portable::RecursiveSource, host};
 
 const POLICY: NamePolicy = NamePolicy::Portable;
-const ADDED: EventKind = EventKind::Create(CreateKind::Any);
-const MODIFIED: EventKind = EventKind::Modify(ModifyKind::Any);
-const REMOVED: EventKind = EventKind::Remove(RemoveKind::Any);
+const ADDED: WatchEventKind = WatchEventKind::Created;
+const MODIFIED: WatchEventKind = WatchEventKind::Written;
+const REMOVED: WatchEventKind = WatchEventKind::Removed;
 const FOLDERS: [&str; 4] = ["", "a", "a/b", "c"];
+
+#[derive(Default)]
+struct ScriptedSource(Mutex<Vec<WatchEvent>>);
+
+impl EventSource for ScriptedSource {
+    fn is_late(&self) -> bool {
+        true
+    }
+
+    fn watch(&self, _folder: &Path) -> io::Result<WatchId> {
+        Ok(WatchId(0))
+    }
+
+    fn unwatch(&self, _watch: WatchId) {}
+
+    fn drain(&self) -> Vec<WatchEvent> {
+        std::mem::take(&mut self.0.lock().unwrap())
+    }
+
+    fn ready(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+}
 
 /// A scanned folder with the file `a/b/x`, whose watcher gets no events from the system.
 struct Fixture {
     home: tempfile::TempDir,
     root: PathBuf,
     watcher: Arc<Watcher>,
-    index: Index<Watcher>,
+    index: Index,
+    source: Arc<ScriptedSource>,
     listings: BTreeMap<String, Listing>,
 }
 
 impl Fixture {
     fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
-        let root = disk::absolute(home.path()).unwrap().join("root");
+        let root = host().absolute(home.path()).unwrap().join("root");
         FOLDERS.iter().for_each(|path| fs::create_dir(root.join(path)).unwrap());
         fs::write(root.join("a/b/x"), "1").unwrap();
         for path in FOLDERS {
-            platform::open_for_times(&root.join(path)).unwrap().set_modified(UNIX_EPOCH).unwrap();
+            host().files().set_modified(&root.join(path), 0).unwrap();
         }
-        let watcher = Arc::new(Watcher::new(POLICY).unwrap());
-        let root_inode = disk::stirred(&root).map(|(inode, _)| inode);
-        *lock(&watcher.state) =
-            WatchState { is_active: true, root: root.clone(), root_inode, ..WatchState::default() };
-        let index = Index::new(root.clone(), POLICY, Selection::default(), Some(watcher.clone()));
-        let mut fixture = Self { home, root, watcher, index, listings: BTreeMap::new() };
+        let source = Arc::<ScriptedSource>::default();
+        let watcher = Arc::new(Watcher::with_source(host(), POLICY, source.clone()));
+        let index =
+            Index::new(host(), root.clone(), POLICY, Selection::default(), Some(watcher.clone()));
+        let mut fixture = Self { home, root, watcher, index, source, listings: BTreeMap::new() };
         assert_eq!(fixture.refresh(), FOLDERS);
         fixture
     }
 
-    fn deliver(&self, kind: EventKind, path: &str) {
-        let event = Event::new(kind).add_path(self.root.join(path));
-        lock(&self.watcher.state).record(&self.root, POLICY, &event);
+    fn deliver(&self, kind: WatchEventKind, path: &str) {
+        let event = WatchEvent { folder: WatchId(0), name: path.into(), is_folder: false, kind };
+        self.source.0.lock().unwrap().push(event);
     }
 
     /// Returns the folders that were listed.
     fn refresh(&mut self) -> Vec<String> {
         let listings = self.index.refresh(&mut |_, _| true).unwrap().listings;
-        // A full scan may have started a real watch.
-        *lock(&self.watcher.watch) = None;
         self.listings.extend(listings.clone());
         listings.into_keys().collect()
     }
@@ -74,11 +94,10 @@ fn only_folders_with_events_are_listed_until_events_are_lost() {
     fs::write(it.root.join("a/b/y"), "2").unwrap();
     it.deliver(ADDED, "a/b/y");
     assert_eq!(it.refresh(), ["a/b"]);
-    let overflow = Event::new(EventKind::Other).set_flag(Flag::Rescan);
-    lock(&it.watcher.state).record(&it.root, POLICY, &overflow);
+    it.deliver(WatchEventKind::Overflow, "");
     assert!(it.watcher.news().is_loss);
     assert_eq!(it.refresh(), FOLDERS);
-    (0..PATHS_MAX).for_each(|name| it.deliver(REMOVED, &name.to_string()));
+    (0..16_384).for_each(|name| it.deliver(REMOVED, &name.to_string()));
     assert_eq!(it.refresh(), FOLDERS);
     assert!(it.refresh().is_empty());
 }
@@ -115,13 +134,13 @@ fn a_folder_that_was_away_is_listed_with_its_subfolders() {
 fn a_late_event_still_marks_the_edit_as_unseen() {
     let mut it = Fixture::new();
     let file = it.root.join("a/b/x");
-    let before = disk::seen(&file).unwrap().noted;
-    while disk::seen(&file).unwrap().noted == before {
+    let before = host().seen(&file).unwrap().noted;
+    while host().seen(&file).unwrap().noted == before {
         fs::write(&file, "2").unwrap();
     }
     assert!(it.refresh().is_empty());
     it.deliver(MODIFIED, "a/b/x");
-    for until in [before, disk::seen(&file).unwrap().noted] {
+    for until in [before, host().seen(&file).unwrap().noted] {
         it.refresh();
         assert_eq!(it.index.list("a/b").unwrap().scan.listed_until, Some(until));
     }
@@ -132,7 +151,7 @@ fn a_late_event_still_marks_the_edit_as_unseen() {
 fn an_event_under_an_alias_counts_for_the_real_folder() {
     let mut it = Fixture::new();
     std::os::unix::fs::symlink("a", it.root.join("A~1")).unwrap();
-    lock(&it.watcher.state).selection = Selection::new(&[], &["a".to_owned()]).unwrap();
+    it.watcher.begin(&Selection::new(&[], &["a".to_owned()]).unwrap());
     it.deliver(MODIFIED, "A~1/b/x");
     assert_eq!(it.refresh(), ["a/b"]);
 }
@@ -140,7 +159,7 @@ fn an_event_under_an_alias_counts_for_the_real_folder() {
 #[test]
 fn a_moved_root_is_noticed_without_an_event() {
     let it = Fixture::new();
-    let is_noticed = || (0..POLLS_PER_CHECK).any(|_| it.watcher.is_stirred());
+    let is_noticed = || (0..8).any(|_| it.watcher.is_stirred());
     assert!(!is_noticed());
     fs::rename(&it.root, it.home.path().join("moved")).unwrap();
     assert!(is_noticed() && it.watcher.is_full());
@@ -176,47 +195,48 @@ proptest! {
         it.refresh();
         let mut watched = Scan::default();
         it.index.folders().for_each(|path| watched.absorb(it.listings[path].scan.clone()));
-        prop_assert_eq!(watched.tree, scan(&it.root, POLICY, &Selection::default()).unwrap().tree);
+        prop_assert_eq!(watched.tree, scan(host(), &it.root, POLICY, &Selection::default()).unwrap().tree);
     }
 }
 
 #[test]
 fn only_synced_paths_count() {
-    let mut selection = Selection::new(&["target".to_owned()], &[]).expect("a valid glob");
-    selection.own = vec!["/team/.state".into()];
-    let state = WatchState { selection, ..WatchState::default() };
+    let it = Fixture::new();
+    let selection = Selection::new(&["target".to_owned()], &[]).expect("a valid glob");
+    it.watcher.begin(&selection.without(vec![it.root.join(".state")]));
     for (path, counts) in [
-        ("/team", true),
-        ("/team/a/plan.txt", true),
-        ("/elsewhere/plan.txt", true),
-        ("/team/a/target/deep/plan.o", false),
-        ("/team/a/.scaidrive-0123.part", false),
-        ("/team/.scaidrive-trash/a", false),
-        ("/team/.state/sync.redb", false),
+        ("", true),
+        ("a/plan.txt", true),
+        ("a/target/deep/plan.o", false),
+        ("a/.scaidrive-0123.part", false),
+        (".scaidrive-trash/a", false),
+        (".state/sync.redb", false),
     ] {
-        let found = state.is_synced(Path::new("/team"), NamePolicy::Portable, Path::new(path));
-        assert_eq!(found, counts, "{path}");
+        it.deliver(MODIFIED, path);
+        assert_eq!(it.watcher.news().is_change, counts, "{path}");
     }
 }
 
-#[test]
-fn a_deletion_in_a_subfolder_is_reported_also_by_a_renewed_watch() {
+#[tokio::test]
+async fn a_deletion_in_a_subfolder_is_reported_also_by_a_renewed_watch() {
     let folder = tempfile::tempdir().expect("a folder");
-    let root = disk::absolute(folder.path()).expect("it exists");
-    disk::make_folder(&root.join("a")).expect("made");
-    let watcher = Watcher::new(NamePolicy::Portable).expect("it cannot fail");
-    for name in ["a/first", "a/second"] {
-        disk::write_private(&root.join(name), b"x").expect("written");
+    let root = host().absolute(folder.path()).expect("it exists");
+    host().make_folder(&root.join("a")).expect("made");
+    let watcher = Watcher::with_source(host(), POLICY, Arc::<RecursiveSource>::default());
+    let names = ["a/first", "a/second"];
+    names.iter().for_each(|name| fs::write(root.join(name), "x").expect("written"));
+    for name in names {
         assert_eq!(watcher.begin(&Selection::default()), None);
         assert!(watcher.watch("", &root));
         assert!(watcher.end() && !watcher.is_full());
-        disk::remove_private(&root.join(name)).expect("removed");
-        let is_reported = (0..6_000).any(|_| {
-            std::thread::sleep(std::time::Duration::from_millis(10));
-            watcher.news().is_loss
-        });
+        host().remove_private(&root.join(name)).expect("removed");
+        let loss = async {
+            while !watcher.news().is_loss {
+                watcher.ready().await;
+            }
+        };
+        let is_reported = tokio::time::timeout(Duration::from_secs(60), loss).await.is_ok();
         assert!(is_reported && watcher.is_stirred(), "{name}");
-        *lock(&watcher.watch) = None;
         watcher.forget();
     }
 }

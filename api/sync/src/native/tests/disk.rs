@@ -1,0 +1,39 @@
+//! File identity and atomic renames.
+
+use std::fs;
+
+use crate::local::disk::is_same;
+use crate::native::host;
+
+#[test]
+fn the_file_system_id_only_counts_without_a_birth_time() {
+    assert!(is_same("801.5.77", "811.5.77") && is_same("801.5.0", "801.5.0"));
+    assert!(!is_same("801.5.0", "811.5.0") && !is_same("801.5.77", "801.5.78"));
+}
+
+#[test]
+fn a_recreated_folder_has_another_identity() {
+    let above = tempfile::tempdir().expect("a place for it");
+    let folder = above.path().join("folder");
+    let anew = || {
+        fs::create_dir(&folder).expect("it can be made");
+        let identity = host().identity(&folder).expect("it is there");
+        fs::remove_dir(&folder).expect("it is empty");
+        identity
+    };
+    let first = anew();
+    // The clock that it is made by may stand for some milliseconds.
+    assert!((0..100_000).any(|_| anew() != first));
+}
+
+#[test]
+fn an_exchange_swaps_two_files_and_a_shift_replaces_none() {
+    let folder = tempfile::tempdir().unwrap();
+    let [a, b, link] = ["a", "b", "link"].map(|name| folder.path().join(name));
+    fs::write(&a, "a").and_then(|()| fs::write(&b, "b")).unwrap();
+    fs::hard_link(&a, link).unwrap();
+    assert_eq!(host().shift(&a, &b).unwrap_err().kind(), std::io::ErrorKind::AlreadyExists);
+    host().files().exchange(&a, &b).unwrap();
+    assert_eq!([&a, &b].map(|file| fs::read_to_string(file).unwrap()), ["b", "a"]);
+    assert_eq!([&a, &b].map(|file| host().files().stat(file).unwrap().links), [1, 2]);
+}

@@ -1,0 +1,18 @@
+//! Tests of the engine's parts that need a real file system.
+
+mod adopt;
+mod cutting;
+#[cfg(unix)]
+mod disk;
+#[cfg(target_os = "linux")]
+mod inotify;
+mod late_events;
+mod locate;
+mod peek;
+#[cfg(unix)]
+mod races;
+mod scan;
+mod state;
+mod status;
+mod trash;
+mod upgrade;

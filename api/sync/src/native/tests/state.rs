@@ -1,0 +1,74 @@
+//! The state database.
+
+use api_sync_core::{Base, BaseFile, Inode, Stamp};
+use node_base::sha256;
+
+use crate::native::host;
+use crate::state::{Chunk, Edit, Place, Resume, State, StateError};
+
+fn file(id: &str) -> Base {
+    Base::File(BaseFile {
+        id: id.to_owned(),
+        version_id: "ver_1".to_owned(),
+        stamp: Stamp { size: 3, modified: 7, inode: Inode { number: 9, born: 5 } },
+        executable: false,
+    })
+}
+
+fn base(path: &str, chunks: Option<Vec<Chunk>>) -> Edit {
+    Edit::Base { path: path.to_owned(), base: file(path), chunks }
+}
+
+fn chunk(bytes: &[u8]) -> Chunk {
+    Chunk { hash: sha256(bytes), size: bytes.len() as u32 }
+}
+
+#[test]
+fn what_was_written_is_there_when_opened_again_and_nobody_else_has_it() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("state");
+    let state = State::open(host(), &path).expect("made");
+    assert!(matches!(State::open(host(), &path), Err(StateError::InUse)));
+    let resume = Resume {
+        session_id: "upl_1".to_owned(),
+        stamp: Stamp { size: 3, modified: 7, inode: Inode { number: 9, born: 5 } },
+        base_version_id: None,
+    };
+    let edits = [
+        base("d/x", Some(vec![chunk(b"abc"), chunk(b"d")])),
+        Edit::Cursor(Some("c".to_owned())),
+        Edit::Upload { path: "y".to_owned(), resume: Some(resume.clone()) },
+    ];
+    state.write(&edits).expect("written");
+    drop(state);
+    let state = State::open(host(), &path).expect("opened");
+    assert_eq!(state.base().expect("read").get("d/x"), Some(&file("d/x")));
+    assert_eq!(state.cursor().expect("read").as_deref(), Some("c"));
+    assert_eq!(state.upload("y").expect("read"), Some(resume));
+    let places = state.places(&[sha256(b"d"), sha256(b"e")]).expect("read");
+    assert_eq!(places, [Some(Place { path: "d/x".to_owned(), offset: 3 }), None]);
+}
+
+#[test]
+fn a_folder_moves_and_goes_with_what_is_in_it_and_no_more() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let state = State::open(host(), &folder.path().join("state")).expect("made");
+    let paths = ["d", "d/x", "d-e", "d0", "f"];
+    let edits: Vec<Edit> = paths.iter().map(|path| base(path, Some(Vec::new()))).collect();
+    // Files below a file cannot be: what was there before is forgotten with a new content.
+    state.write(&[base("f/old", Some(Vec::new()))]).expect("written");
+    state.write(&edits).expect("written");
+    state.write(&[base("d/x", Some(vec![chunk(b"abc")]))]).expect("written");
+    let edit = Edit::Rebase([("d".to_owned(), Some("n".to_owned()))].into());
+    state.write(&[edit]).expect("moved");
+    let keys = |state: &State| state.base().expect("read").into_keys().collect::<Vec<_>>();
+    assert_eq!(keys(&state), ["d-e", "d0", "f", "n", "n/x"]);
+    assert_eq!(state.chunks("n/x").expect("read"), Some(vec![chunk(b"abc")]));
+    state.write(&[Edit::LeftBehind { path: "n".to_owned() }]).expect("noted");
+    let ids: Vec<String> =
+        state.base().expect("read").values().map(|base| base.id().to_owned()).collect();
+    assert_eq!(ids, ["d-e", "d0", "f", "", ""]);
+    state.write(&[Edit::Forget { path: "n".to_owned() }]).expect("forgotten");
+    assert_eq!(keys(&state), ["d-e", "d0", "f"]);
+    assert_eq!(state.chunks("n/x").expect("read"), None);
+}
