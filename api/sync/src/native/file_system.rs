@@ -41,6 +41,7 @@ fn system_time(millis: i64) -> SystemTime {
     if millis < 0 { UNIX_EPOCH - span } else { UNIX_EPOCH + span }
 }
 
+#[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
 impl FileSystem for NativeFileSystem {
     fn stat(&self, path: &Path) -> io::Result<Stat> {
         fs::symlink_metadata(path).map(|found| stat(&found, platform::inspect_path(path, &found)))

@@ -1,5 +1,4 @@
 //! The real machine behind the engine's [`Host`].
-#![expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
 
 mod events;
 mod file_system;
@@ -7,9 +6,6 @@ mod permissions;
 mod platform;
 mod volume;
 mod writers;
-
-#[cfg(test)]
-mod tests;
 
 use std::sync::{Arc, LazyLock};
 

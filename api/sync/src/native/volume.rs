@@ -37,6 +37,7 @@ mod system {
     static REPORTS_ERRORS: LazyLock<bool> =
         LazyLock::new(|| kernel_version().is_some_and(|version| version >= (5, 8)));
 
+    #[expect(clippy::disallowed_methods, reason = "the client is not a node")]
     fn kernel_version() -> Option<(u32, u32)> {
         let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").ok()?;
         let mut numbers = release.split(|c: char| !c.is_ascii_digit());

@@ -3,6 +3,7 @@
 pub(super) use system::exist;
 
 #[cfg(target_os = "linux")]
+#[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
 mod system {
     use std::ffi::c_int;
     use std::os::fd::AsRawFd;

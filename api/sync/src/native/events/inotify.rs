@@ -92,6 +92,7 @@ impl EventSource for Inotify {
         }
     }
 
+    #[expect(clippy::disallowed_methods, reason = "real events arrive in real time")]
     fn ready(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
             if let Err(error) = self.readable().await {

@@ -5,7 +5,7 @@
 #[cfg(target_os = "linux")]
 mod inotify;
 #[cfg(any(test, not(target_os = "linux")))]
-pub(super) mod portable;
+mod portable;
 
 use std::io;
 use std::path::PathBuf;

@@ -82,3 +82,42 @@ impl EventSource for RecursiveSource {
         })
     }
 }
+
+#[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "the test acts as the user, on real files")]
+mod tests {
+    use std::fs;
+    use std::sync::Arc;
+
+    use node_base::{Duration, NamePolicy};
+
+    use super::RecursiveSource;
+    use crate::local::filter::Selection;
+    use crate::local::watcher::Watcher;
+    use crate::native::host;
+
+    #[tokio::test]
+    async fn a_deletion_in_a_subfolder_is_reported_also_by_a_renewed_watch() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let root = host().absolute(folder.path()).expect("it exists");
+        host().make_folder(&root.join("a")).expect("made");
+        let watcher =
+            Watcher::with_source(host(), NamePolicy::Portable, Arc::<RecursiveSource>::default());
+        let names = ["a/first", "a/second"];
+        names.iter().for_each(|name| fs::write(root.join(name), "x").expect("written"));
+        for name in names {
+            assert_eq!(watcher.begin(&Selection::default()), None);
+            assert!(watcher.watch("", &root));
+            assert!(watcher.end() && !watcher.is_full());
+            host().remove_private(&root.join(name)).expect("removed");
+            let loss = async {
+                while !watcher.news().is_loss {
+                    watcher.ready().await;
+                }
+            };
+            let is_reported = tokio::time::timeout(Duration::from_secs(60), loss).await.is_ok();
+            assert!(is_reported && watcher.is_stirred(), "{name}");
+            watcher.forget();
+        }
+    }
+}

@@ -91,6 +91,7 @@ pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result
     file.read_at(buffer, offset)
 }
 
+#[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
 pub(crate) fn set_executable(path: &Path, executable: bool) -> io::Result<()> {
     let mode = fs::metadata(path)?.mode();
     // Whoever may read it may run it.
@@ -119,11 +120,13 @@ fn rename(from: &Path, to: &Path, flags: RenameFlags) -> io::Result<()> {
 }
 
 /// Renames a file over another, atomically.
+#[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
 pub(crate) fn replace(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)
 }
 
 #[cfg(target_os = "linux")]
+#[expect(clippy::disallowed_methods, reason = "the client is not a node")]
 pub(crate) fn host_name() -> Option<String> {
     fs::read_to_string("/proc/sys/kernel/hostname").ok()
 }

@@ -1,10 +1,9 @@
 //! The state database.
 
+use api_sync::native::host;
 use api_sync_core::{Base, BaseFile, Inode, Stamp};
+use api_sync_engine::state::{Chunk, Edit, Place, Resume, State, StateError};
 use node_base::sha256;
-
-use crate::native::host;
-use crate::state::{Chunk, Edit, Place, Resume, State, StateError};
 
 fn file(id: &str) -> Base {
     Base::File(BaseFile {

@@ -5,15 +5,14 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use api_sync::native::host;
+use api_sync_engine::local::filter::Selection;
+use api_sync_engine::local::index::Index;
+use api_sync_engine::local::scan::{Scan, scan};
+use api_sync_engine::local::watcher::Watcher;
 use futures_util::FutureExt;
 use node_base::NamePolicy;
 use proptest::prelude::*;
-
-use crate::local::filter::Selection;
-use crate::local::index::Index;
-use crate::local::scan::{Scan, scan};
-use crate::local::watcher::Watcher;
-use crate::native::host;
 
 /// What a person does; what cannot be done then is not.
 #[derive(Debug, Clone)]

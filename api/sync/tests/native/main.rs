@@ -1,4 +1,6 @@
 //! Tests of the engine's parts that need a real file system.
+#![cfg(test)]
+#![expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 
 mod adopt;
 mod cutting;

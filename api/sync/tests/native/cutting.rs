@@ -1,11 +1,10 @@
 //! Splitting files into chunks.
 
+use api_sync::native::host;
+use api_sync_engine::state::Chunk;
+use api_sync_engine::transfer::cutting::{READ, consists_of, cut, hash_files};
 use bytes::Bytes;
 use node_base::sha256;
-
-use crate::native::host;
-use crate::state::Chunk;
-use crate::transfer::cutting::{READ, consists_of, cut, hash_files};
 
 fn noise(len: usize) -> Vec<u8> {
     let mut seed = 0x9E37_79B9_7F4A_7C15_u64;

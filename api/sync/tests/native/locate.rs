@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use crate::folder::locate::{is_in_trash, search};
-use crate::native::host;
+use api_sync::native::host;
+use api_sync_engine::folder::locate::{is_in_trash, search};
 
 #[test]
 fn the_trash_of_each_desktop_is_recognized() {

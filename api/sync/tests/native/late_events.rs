@@ -6,16 +6,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use api_sync::native::host;
 use api_sync_engine::host::{EventSource, WatchEvent, WatchEventKind, WatchId};
+use api_sync_engine::local::filter::Selection;
+use api_sync_engine::local::index::{Index, Listing};
+use api_sync_engine::local::scan::{Scan, scan};
+use api_sync_engine::local::watcher::Watcher;
 use futures_util::future::BoxFuture;
-use node_base::{Duration, NamePolicy};
+use node_base::NamePolicy;
 use proptest::prelude::*;
-
-use crate::local::filter::Selection;
-use crate::local::index::{Index, Listing};
-use crate::local::scan::{Scan, scan};
-use crate::local::watcher::Watcher;
-use crate::native::{events::portable::RecursiveSource, host};
 
 const POLICY: NamePolicy = NamePolicy::Portable;
 const ADDED: WatchEventKind = WatchEventKind::Created;
@@ -195,7 +194,8 @@ proptest! {
         it.refresh();
         let mut watched = Scan::default();
         it.index.folders().for_each(|path| watched.absorb(it.listings[path].scan.clone()));
-        prop_assert_eq!(watched.tree, scan(host(), &it.root, POLICY, &Selection::default()).unwrap().tree);
+        let full = scan(host(), &it.root, POLICY, &Selection::default()).unwrap();
+        prop_assert_eq!(watched.tree, full.tree);
     }
 }
 
@@ -214,29 +214,5 @@ fn only_synced_paths_count() {
     ] {
         it.deliver(MODIFIED, path);
         assert_eq!(it.watcher.news().is_change, counts, "{path}");
-    }
-}
-
-#[tokio::test]
-async fn a_deletion_in_a_subfolder_is_reported_also_by_a_renewed_watch() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let root = host().absolute(folder.path()).expect("it exists");
-    host().make_folder(&root.join("a")).expect("made");
-    let watcher = Watcher::with_source(host(), POLICY, Arc::<RecursiveSource>::default());
-    let names = ["a/first", "a/second"];
-    names.iter().for_each(|name| fs::write(root.join(name), "x").expect("written"));
-    for name in names {
-        assert_eq!(watcher.begin(&Selection::default()), None);
-        assert!(watcher.watch("", &root));
-        assert!(watcher.end() && !watcher.is_full());
-        host().remove_private(&root.join(name)).expect("removed");
-        let loss = async {
-            while !watcher.news().is_loss {
-                watcher.ready().await;
-            }
-        };
-        let is_reported = tokio::time::timeout(Duration::from_secs(60), loss).await.is_ok();
-        assert!(is_reported && watcher.is_stirred(), "{name}");
-        watcher.forget();
     }
 }

@@ -1,10 +1,9 @@
 //! Names in a scan.
 
+use api_sync::native::host;
+use api_sync_engine::local::filter::Selection;
+use api_sync_engine::local::scan::{part_name, scan};
 use node_base::NamePolicy;
-
-use crate::local::filter::Selection;
-use crate::local::scan::{part_name, scan};
-use crate::native::host;
 
 #[test]
 fn names_are_entered_as_the_share_writes_them_and_found_as_the_disk_does() {

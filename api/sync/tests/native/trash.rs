@@ -1,9 +1,8 @@
 //! The local trash.
 
+use api_sync::native::host;
+use api_sync_engine::local::trash::Trash;
 use node_base::Timestamp;
-
-use crate::local::trash::Trash;
-use crate::native::host;
 
 #[test]
 fn files_of_one_path_are_all_kept_for_thirty_days() {

@@ -1,7 +1,7 @@
 //! The status file.
 
-use crate::native::host;
-use crate::state::status::{FolderStatus, StatusFile, read_all, sync_folder};
+use api_sync::native::host;
+use api_sync_engine::state::status::{FolderStatus, StatusFile, read_all, sync_folder};
 
 #[test]
 fn a_summary_is_readable_during_and_after_a_sync() {

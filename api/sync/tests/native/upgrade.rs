@@ -1,10 +1,9 @@
 //! The state's format version.
 
+use api_sync::native::host;
+use api_sync_engine::failure::{Cause, Failure};
+use api_sync_engine::state::{State, StateError};
 use redb::{Database, ReadableTable, TableDefinition};
-
-use crate::failure::{Cause, Failure};
-use crate::native::host;
-use crate::state::{State, StateError};
 
 #[test]
 fn the_state_of_a_newer_client_is_refused_and_left_as_it_is() {

@@ -1,13 +1,12 @@
 //! Recognizing a synced folder by its files.
 
+use api_sync::native::host;
 use api_sync_core::{Base, BaseFile, Inode, Stamp};
+use api_sync_engine::folder::adopt::{Comparison, Verdict};
+use api_sync_engine::state::{Edit, State};
 use node_base::Timestamp;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-
-use crate::folder::adopt::{Comparison, Verdict};
-use crate::native::host;
-use crate::state::{Edit, State};
 
 proptest! {
     #![proptest_config(ProptestConfig {

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use crate::local::disk::is_same;
-use crate::native::host;
+use api_sync::native::host;
+use api_sync_engine::local::disk::is_same;
 
 #[test]
 fn the_file_system_id_only_counts_without_a_birth_time() {

@@ -1,12 +1,11 @@
 //! Items that move during a scan.
 
+use api_sync::native::host;
 use api_sync_core::Base;
+use api_sync_engine::local::filter::Selection;
+use api_sync_engine::local::races::{block_missed, block_unconfirmed, drop_stale_paths};
+use api_sync_engine::local::scan::{Scan, scan};
 use node_base::NamePolicy;
-
-use crate::local::filter::Selection;
-use crate::local::races::{block_missed, block_unconfirmed, drop_stale_paths};
-use crate::local::scan::{Scan, scan};
-use crate::native::host;
 
 #[test]
 fn an_item_seen_twice_is_kept_once_and_one_that_was_missed_is_not_deleted() {
