@@ -1,13 +1,15 @@
 //! Tests of the engine's parts that need a real file system.
 #![cfg(test)]
-#![expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 
 mod adopt;
 mod cutting;
 #[cfg(unix)]
+#[expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 mod disk;
 #[cfg(target_os = "linux")]
+#[expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 mod inotify;
+#[expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 mod late_events;
 mod locate;
 mod peek;
