@@ -25,7 +25,8 @@ impl Api {
         Self { http, url: url.to_owned(), token: token.to_owned() }
     }
 
-    fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
+    /// Starts a request to a path below `/api/v1`.
+    pub fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
         let request = self.http.request(method, format!("{}/api/v1{path}", self.url));
         request.bearer_auth(&self.token)
     }
@@ -97,12 +98,22 @@ impl Api {
 
     /// Uploads a file in one request.
     pub async fn upload(&self, share: &str, name: &str, key: &str, content: &[u8]) -> Sent {
+        self.upload_with(&[("share_id", share)], name, key, content).await
+    }
+
+    /// Uploads a file in one request, with these form fields.
+    pub async fn upload_with(
+        &self,
+        fields: &[(&str, &str)],
+        name: &str,
+        key: &str,
+        content: &[u8],
+    ) -> Sent {
         let boundary = "a-boundary-that-is-in-no-content";
-        let head = format!(
-            "--{boundary}\r\ncontent-disposition: form-data; name=\"share_id\"\r\n\r\n{share}\r\n\
-             --{boundary}\r\ncontent-disposition: form-data; name=\"file\"; \
-             filename=\"{name}\"\r\n\r\n"
-        );
+        let part = format!("--{boundary}\r\ncontent-disposition: form-data; name=");
+        let field = |(name, value): &(&str, &str)| format!("{part}\"{name}\"\r\n\r\n{value}\r\n");
+        let fields: String = fields.iter().map(field).collect();
+        let head = format!("{fields}{part}\"file\"; filename=\"{name}\"\r\n\r\n");
         let body =
             [head.as_bytes(), content, format!("\r\n--{boundary}--\r\n").as_bytes()].concat();
         let mut request = self

@@ -32,7 +32,8 @@ fn check_named(root: &TextFile, style: &TextFile) -> Vec<Finding> {
 
 fn check_lifted(file: &TextFile, for_tests: &BTreeSet<String>) -> Vec<Finding> {
     let outside = OUTSIDE.iter().any(|folder| file.path.starts_with(folder));
-    if outside || for_tests.contains(&file.path) {
+    let is_test_program = file.path.contains("/tests/") && file.path.ends_with("/main.rs");
+    if outside || is_test_program || for_tests.contains(&file.path) {
         return Vec::new();
     }
     let mut findings = Vec::new();

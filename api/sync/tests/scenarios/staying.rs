@@ -1,24 +1,21 @@
 //! Runs that stay, and take changes over as they come.
 
 use std::fs;
-use std::sync::Arc;
 
-use node_base::{Duration, NamePolicy};
+use node_base::Duration;
 
-use super::{Person, Watcher, alike, server};
-use crate::fake;
+use super::{Person, Share, alike};
 
 /// Longer than any test: what ends a wait is a change.
 const NEVER: Duration = Duration::from_secs(3_600);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_on_either_side_ends_the_wait_and_goes_over() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     ann.exclude = vec!["*.log".to_owned()];
     ann.write("d/x", b"first");
-    let watcher = Arc::new(Watcher::new(NamePolicy::Portable).expect("made"));
-    ann.watcher = Some(Arc::clone(&watcher));
+    let watcher = ann.watch();
     ann.sync().await;
     assert!(!watcher.is_stirred(), "what the run did itself is no news to it");
 
@@ -28,7 +25,7 @@ async fn a_change_on_either_side_ends_the_wait_and_goes_over() {
     ann.write("d/x", b"by ann");
     ann.wait(NEVER).await;
     ann.sync().await;
-    assert_eq!(server(&shared).files()["d/x"][..], b"by ann"[..]);
+    assert_eq!(share.files()["d/x"][..], b"by ann"[..]);
 
     // In a folder that was made, and moved, since the last look.
     ann.write("n/deep/y", b"new");
@@ -38,22 +35,22 @@ async fn a_change_on_either_side_ends_the_wait_and_goes_over() {
     ann.write("m/deep/y", b"newer");
     ann.wait(NEVER).await;
     ann.sync().await;
-    assert_eq!(server(&shared).files()["m/deep/y"][..], b"newer"[..]);
+    assert_eq!(share.files()["m/deep/y"][..], b"newer"[..]);
 
     let wait = ann.wait(NEVER);
-    let change = async { server(&shared).write("d/x", b"by bob") };
+    let change = async { share.write("d/x", b"by bob") };
     tokio::join!(wait, change);
     ann.sync().await;
     assert_eq!(ann.files()["d/x"], b"by bob");
     fs::remove_file(ann.path("d/a.log")).expect("removed");
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 /// Half of a tree that is being deleted looks like a few deletions that are meant.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn deletions_wait_while_things_go_away_and_all_else_does_not() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for name in ["a", "b", "c"] {
         ann.write(name, name.as_bytes());
     }
@@ -62,60 +59,60 @@ async fn deletions_wait_while_things_go_away_and_all_else_does_not() {
     ann.write("b", b"by ann");
     let (_, outcome) = ann.sync_with(|pair| pair.memory.is_restless = true).await;
     assert!(outcome.is_unfinished && outcome.failure().is_none());
-    let there = server(&shared).files();
+    let there = share.files();
     assert_eq!((there.len(), &there["b"][..]), (3, &b"by ann"[..]));
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_refused_is_told_again_and_not_tried_until_it_changes() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("d/x", b"x");
     ann.write("e/y", b"y");
     ann.sync().await;
-    server(&shared).read_only = Some("/e");
+    share.deny("e", "CREATE");
     ann.write("e/new", b"new");
     let (_, first) = ann.sync_with(|_| ()).await;
     assert_eq!((first.problems.len(), first.refused.len()), (1, 1));
-    server(&shared).forget_requests();
+    share.proxy.forget_requests();
     let refused = first.refused;
     let (_, second) = ann.sync_with(|pair| pair.memory.refused = refused).await;
     assert_eq!((second.problems.len(), second.refused.len()), (1, 1));
-    assert_eq!(server(&shared).asked, ["GET /api/v1/sync/changes"]);
-    server(&shared).read_only = None;
+    assert_eq!(share.proxy.requests(), ["GET /api/v1/sync/changes"]);
+    share.remove_denial("e");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_only_copy_there_outlives_a_refusal_that_is_remembered() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("inbox/report", b"first");
     ann.write("archive/old", b"old");
     ann.sync().await;
-    server(&shared).read_only = Some("/archive");
+    share.deny("archive", "CREATE");
     fs::remove_file(ann.path("inbox/report")).expect("removed");
     ann.write("archive/report", b"edited, and saved elsewhere");
     let mut refused = std::collections::BTreeMap::new();
     for _ in 0..3 {
         let (_, outcome) = ann.sync_with(|pair| pair.memory.refused = refused).await;
         assert!(outcome.failure().is_some());
-        assert!(server(&shared).files().contains_key("inbox/report"));
+        assert!(share.files().contains_key("inbox/report"));
         refused = outcome.refused;
         assert_eq!(refused.len(), 1);
     }
-    server(&shared).read_only = None;
+    share.remove_denial("archive");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_folder_is_not_taken_for_the_one_in_step_while_deletions_wait() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("a", b"a");
     ann.write("b", b"b");
     ann.sync().await;
@@ -125,5 +122,5 @@ async fn another_folder_is_not_taken_for_the_one_in_step_while_deletions_wait() 
     assert!(outcome.is_unfinished);
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.held.files > 0);
-    assert!(server(&shared).files().contains_key("a"));
+    assert!(share.files().contains_key("a"));
 }

@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use super::{Person, alike, server};
-use crate::failure::Exit;
-use crate::fake;
-use crate::reconcile::pair::{FilterChange, Pair};
+use api_sync_engine::failure::Exit;
+use api_sync_engine::reconcile::pair::{FilterChange, Pair};
+
+use super::{Person, Share, alike};
 
 fn without_flags(pair: &mut Pair) {
     pair.filters = FilterChange::default();
@@ -13,30 +13,30 @@ fn without_flags(pair: &mut Pair) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn filters_are_remembered_and_a_selected_folder_is_followed_through_renames() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     for name in ["a/b/x", "a/b/x.log", "other/y"] {
-        server(&shared).write(name, name.as_bytes());
+        share.write(name, name.as_bytes());
     }
     (ann.select, ann.exclude) = (vec!["a/b".to_owned()], vec!["*.log".to_owned()]);
     ann.sync().await;
     let here = || ann.files().into_keys().collect::<Vec<_>>();
-    server(&shared).shift("a/b", "a/c");
+    share.rename("a/b", "a/c");
     ann.sync_with(without_flags).await;
     assert_eq!(here(), ["a/c/x"]);
     ann.rename("a", "n");
-    server(&shared).write("a/c/new", b"new");
+    share.write("a/c/new", b"new");
     // A service passes the old name again.
     ann.sync().await;
     assert_eq!(here(), ["n/c/new", "n/c/x"]);
-    let there: Vec<String> = server(&shared).files().into_keys().collect();
+    let there: Vec<String> = share.files().into_keys().collect();
     assert_eq!(there, ["n/c/new", "n/c/x", "n/c/x.log", "other/y"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn selecting_a_folder_that_does_not_exist_is_an_error_and_changes_nothing() {
-    let (address, _shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("docs/x", b"x");
     ann.sync().await;
     for wrong in ["dosc", "docs/x"] {
@@ -51,22 +51,22 @@ async fn selecting_a_folder_that_does_not_exist_is_an_error_and_changes_nothing(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_servers_ignore_file_applies_before_anything_else_is_synced() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write(".scaidriveignore", b"build/\n");
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write(".scaidriveignore", b"build/\n");
     for name in ["build/o", "x", ".x.swp", ".DS_Store"] {
         ann.write(name, b"x");
     }
     ann.sync().await;
-    assert_eq!(server(&shared).files().into_keys().collect::<Vec<_>>(), [".scaidriveignore", "x"]);
+    assert_eq!(share.files().into_keys().collect::<Vec<_>>(), [".scaidriveignore", "x"]);
     ann.sync_with(|pair| pair.filters.no_default_excludes = Some(true)).await;
-    assert_eq!(server(&shared).files().len(), 4);
+    assert_eq!(share.files().len(), 4);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_move_to_an_excluded_path_is_reported_and_one_to_a_wastebasket_is_a_deletion() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     ann.exclude = vec!["*.bak".to_owned()];
     for name in ["music/a", "x", "y", "z", "old.bak/deep/o", ".Trash-1000/files/t"] {
         ann.write(name, name.as_bytes());
@@ -76,7 +76,7 @@ async fn a_move_to_an_excluded_path_is_reported_and_one_to_a_wastebasket_is_a_de
     ann.rename("x", "old.bak/deep/x");
     ann.rename("y", ".Trash-1000/files/y");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert_eq!(server(&shared).files().into_keys().collect::<Vec<_>>(), ["music/a", "x", "z"]);
+    assert_eq!(share.files().into_keys().collect::<Vec<_>>(), ["music/a", "x", "z"]);
     let skipped: Vec<&str> = outcome.left_alone.iter().map(|left| left.path.as_str()).collect();
     assert_eq!(skipped, ["music", "x"]);
     assert!(outcome.left_alone[0].reason.contains("music.bak"));
@@ -84,16 +84,16 @@ async fn a_move_to_an_excluded_path_is_reported_and_one_to_a_wastebasket_is_a_de
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leftovers_keep_no_folder_from_being_deleted_on_either_side() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for name in ["d/x", "d/.DS_Store", "e/y", "z"] {
         ann.write(name, name.as_bytes());
     }
     ann.sync().await;
-    server(&shared).write("e/.DS_Store", b"from an older client");
-    server(&shared).delete("d");
+    share.write("e/.DS_Store", b"from an older client");
+    share.delete("d");
     fs::remove_dir_all(ann.path("e")).expect("removed");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!(ann.files().len(), 1);
 }

@@ -2,13 +2,12 @@
 
 use std::fs;
 
-use super::{Person, alike, server};
-use crate::fake;
+use super::{Person, Share, alike};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ids_survive_renames_with_edits_swaps_and_reused_names_in_one_round() {
-    let (address, shared) = fake::serve().await;
-    let (ann, bob) = (Person::new(&address), Person::new(&address));
+    let share = Share::new().await;
+    let (ann, bob) = (Person::new(&share), Person::new(&share));
     for name in ["pay", "a", "b", "plans/road", "staff/x", "copied/deep/y"] {
         ann.write(name, name.as_bytes());
     }
@@ -26,7 +25,7 @@ async fn ids_survive_renames_with_edits_swaps_and_reused_names_in_one_round() {
         ("copied", "copy"),
         ("copied/deep/y", "copy/deep/y"),
     ];
-    let ids = moves.map(|(from, _)| server(&shared).find(from));
+    let ids = moves.map(|(from, _)| share.find(from));
     ann.write("pay", b"edited");
     ann.rename("pay", "pay-final");
     for (from, to) in [("a", "t"), ("b", "a"), ("t", "b"), ("plans", "routes")] {
@@ -40,20 +39,22 @@ async fn ids_survive_renames_with_edits_swaps_and_reused_names_in_one_round() {
     ann.write("copy/deep/y", b"copied/deep/y");
     fs::remove_dir_all(ann.path("copied")).expect("removed");
     assert_eq!(ann.sync().await.files, 2, "only the edit and the new file are uploaded");
-    assert_eq!(moves.map(|(_, to)| server(&shared).find(to)), ids);
-    alike(&ann, &shared);
+    assert_eq!(moves.map(|(_, to)| share.find(to)), ids);
+    alike(&ann, &share);
     assert_eq!(bob.sync().await.files, 2);
-    alike(&bob, &shared);
+    alike(&bob, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.proxy.remove_route("/sync/restrictions");
+    share.proxy.remove_route("/sync/predecessors");
     ann.write("pay.txt", b"first");
     ann.sync().await;
-    server(&shared).restrict("pay.txt");
-    let id = server(&shared).find("pay.txt");
+    share.restrict("pay.txt");
+    let id = share.find("pay.txt");
     ann.rename("pay.txt", "pay.txt.bak");
     ann.write("pay.txt", b"second");
     ann.write("menu.txt", b"soup");
@@ -61,12 +62,9 @@ async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
         let (_, outcome) = ann.sync_with(|_| ()).await;
         assert!(outcome.problems.len() >= held, "{outcome:?}");
         assert!(outcome.problems[0].line().contains("until all its nodes are upgraded"));
-        let files = server(&shared).files();
+        let files = share.files();
         assert_eq!(Vec::from_iter(files.keys()), ["menu.txt", "pay.txt"]);
-        assert_eq!(
-            (&files["pay.txt"][..], &server(&shared).find("pay.txt")),
-            (&b"second"[..], &id)
-        );
+        assert_eq!((&files["pay.txt"][..], &share.find("pay.txt")), (&b"second"[..], &id));
         if held == 1 {
             ann.write("wages.txt", b"rewritten");
             fs::remove_file(ann.path("pay.txt")).expect("removed");
@@ -76,57 +74,56 @@ async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn of_two_folders_renamed_to_one_name_the_local_one_steps_aside() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("public/a", b"a");
     ann.write("private/b", b"b");
     ann.sync().await;
-    let private = server(&shared).find("private");
-    server(&shared).shift("public", "archive");
+    let private = share.find("private");
+    share.rename("public", "archive");
     ann.rename("private", "archive");
     let (figures, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.is_settled() && figures.conflicts == 1, "{outcome:?}");
-    alike(&ann, &shared);
+    alike(&ann, &share);
     let (copy, original) = outcome.new_copies.first_key_value().expect("it is named");
-    assert_eq!((original.as_str(), server(&shared).find(copy)), ("archive", private.clone()));
-    assert_eq!(server(&shared).kept_both, [private]);
+    assert_eq!((original.as_str(), share.find(copy)), ("archive", private.clone()));
+    assert_eq!(share.conflicts("resolution", "KEEP_BOTH"), [private]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_conflict_copy_is_recorded_named_and_as_restricted_as_its_original() {
     // Without room at first, the copy is sent by a later run that no longer knows its base.
     for room in [None, Some(1)] {
-        let (address, shared) = fake::serve().await;
-        let ann = Person::new(&address);
+        let share = Share::new().await;
+        let ann = Person::new(&share);
         ann.write("x.txt", b"first");
         ann.sync().await;
-        server(&shared).restrict("x.txt");
-        server(&shared).write("x.txt", b"by bob");
-        server(&shared).room = room;
+        share.restrict("x.txt");
+        share.write("x.txt", b"by bob");
+        share.set_room(room);
         ann.write("x.txt", b"edited by ann");
         let (_, outcome) = ann.sync_with(|_| ()).await;
         assert_eq!(outcome.new_copies.values().collect::<Vec<_>>(), ["x.txt"]);
         assert!(outcome.new_copies.keys().all(|copy| ann.path(copy).exists()));
         assert_eq!(ann.files()["x.txt"], b"by bob");
-        server(&shared).room = None;
+        share.set_room(None);
         let (_, outcome) = ann.sync_with(|_| ()).await;
-        alike(&ann, &shared);
-        let server = server(&shared);
-        assert_eq!(server.kept_both, [server.find("x.txt")]);
-        assert!(server.is_restricted(&outcome.copies[0]));
+        alike(&ann, &share);
+        assert_eq!(share.conflicts("resolution", "KEEP_BOTH"), [share.find("x.txt")]);
+        assert!(share.is_restricted(&outcome.copies[0]));
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_was_edited_here_and_deleted_there_comes_back_as_itself() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("pay", b"first");
     ann.sync().await;
-    server(&shared).restrict("pay");
-    server(&shared).delete("pay");
+    share.restrict("pay");
+    share.delete("pay");
     ann.write("pay", b"edited");
     ann.sync().await;
-    assert_eq!(server(&shared).files()["pay"][..], b"edited"[..]);
-    assert!(server(&shared).is_restricted("pay"));
+    assert_eq!(share.files()["pay"][..], b"edited"[..]);
+    assert!(share.is_restricted("pay"));
 }

@@ -2,30 +2,32 @@
 
 use std::fs;
 
-use super::{Person, alike, noise, server};
-use crate::fake;
-use crate::local::disk::Part;
-use crate::local::scan::part_name;
+use api_sync::native::host;
+use api_sync_engine::local::disk::Part;
+use api_sync_engine::local::scan::part_name;
+
+use super::share::parse_batch;
+use super::{Person, Share, alike, noise};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_another_run_is_writing_is_not_cleared_away_and_what_nobody_writes_is() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write("x", b"x");
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("x", b"x");
     let (held, left) = (ann.path(&part_name("a", "ver_1")), ann.path(&part_name("b", "ver_1")));
     fs::write(&left, b"left").expect("written");
-    let part = Part::claim(&held, false).expect("claimed");
+    let part = Part::claim(host(), &held, false).expect("claimed");
     ann.sync().await;
     assert!(held.exists() && !left.exists());
     drop(part);
     fs::remove_file(held).expect("removed");
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_part_keeps_no_folder_from_going_and_a_folder_that_stays_keeps_no_part() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     ann.exclude = vec!["*.tmp".to_owned()];
     for name in ["d/x", "e/y", "z"] {
         ann.write(name, name.as_bytes());
@@ -34,8 +36,8 @@ async fn a_part_keeps_no_folder_from_going_and_a_folder_that_stays_keeps_no_part
     ann.write(&format!("d/{}", part_name("d/old", "ver_1")), b"left");
     ann.write(&part_name("old", "ver_1"), b"left");
     ann.write("e/mine.tmp", b"mine");
-    server(&shared).delete("d");
-    server(&shared).delete("e");
+    share.delete("d");
+    share.delete("e");
     ann.sync().await;
     assert!(!ann.path("d").exists());
     assert_eq!(ann.files().into_keys().collect::<Vec<_>>(), ["e/mine.tmp", "z"]);
@@ -43,47 +45,52 @@ async fn a_part_keeps_no_folder_from_going_and_a_folder_that_stays_keeps_no_part
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_came_of_a_file_is_kept_for_the_next_run_though_others_move_after_it_failed() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write("large", &noise(1, 3 << 20));
-    let part = ann.path(&part_name("large", "ver_fil_1_1"));
-    fs::write(&part, &noise(1, 3 << 20)[..2 << 20]).expect("written");
-    server(&shared).damaged.insert("large");
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("large", &noise(3, 3 << 20));
+    let part = ann.path(&part_name("large", &share.version_id("large")));
+    fs::write(&part, &noise(3, 3 << 20)[..2 << 20]).expect("written");
+    share.fail_download("large");
     ann.write("mine", b"mine");
     let path = ann.path("later");
-    server(&shared).meanwhile = Some(Box::new(move |_| fs::write(&path, b"l").expect("written")));
+    share.before_upload(move |_| fs::write(&path, b"l").expect("written"));
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.problems.len(), 1, "{:?}", outcome.problems);
-    assert!(server(&shared).files().contains_key("later"), "there was another round");
+    assert!(share.files().contains_key("later"), "there was another round");
     assert!(part.exists());
-    server(&shared).damaged.clear();
+    share.proxy.clear_faults();
     let figures = ann.sync().await;
     assert!(figures.received_bytes < 2 << 20, "{} bytes came again", figures.received_bytes);
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn small_files_come_in_a_batch_and_those_that_fail_there_come_singly() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).serves_batches = true;
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for i in 0..20 {
-        server(&shared).write(&format!("small {i}"), format!("content {i}").as_bytes());
+        share.write(&format!("small {i}"), format!("content {i}").as_bytes());
     }
-    server(&shared).write("empty", b"");
-    server(&shared).write("medium", &noise(1, 900 << 10));
-    server(&shared).write("medium, altered", &noise(2, 900 << 10));
-    server(&shared).altered_in_batch = ["small 3", "medium, altered"].into();
-    let count = |end: &str| server(&shared).asked.iter().filter(|it| it.ends_with(end)).count();
+    share.write("empty", b"");
+    share.write("medium", &noise(4, 900 << 10));
+    share.write("medium, altered", &noise(5, 900 << 10));
+    let altered = ["small 3", "medium, altered"].map(|path| share.find(path));
+    share.proxy.rewrite(move |line, body| {
+        if line.ends_with("/download") {
+            let ranges = parse_batch(body);
+            altered.iter().filter_map(|id| ranges.get(id)).for_each(|it| body[it.start] ^= 1);
+        }
+    });
+    let count = |end: &str| share.proxy.requests().iter().filter(|it| it.ends_with(end)).count();
     assert_eq!(ann.sync().await.files, 23);
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!((count("/download"), count("/manifest"), count("/content")), (1, 1, 2));
 
-    server(&shared).forget_requests();
-    server(&shared).write("small 1", b"edited");
-    server(&shared).write("small 2", b"edited too");
+    share.proxy.forget_requests();
+    share.write("small 1", b"edited");
+    share.write("small 2", b"edited too");
     assert_eq!(ann.sync().await.files, 2);
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!((count("/download"), count("/content")), (1, 0));
 }
 
@@ -91,8 +98,8 @@ async fn small_files_come_in_a_batch_and_those_that_fail_there_come_singly() {
 fn a_part_is_written_by_one_and_takes_its_place_only_if_it_still_is_itself() {
     let folder = tempfile::tempdir().expect("a folder");
     let (path, target) = (folder.path().join("part"), folder.path().join("x"));
-    let part = Part::claim(&path, false).expect("claimed");
-    assert!(Part::claim(&path, false).is_err(), "it is held");
+    let part = Part::claim(host(), &path, false).expect("claimed");
+    assert!(Part::claim(host(), &path, false).is_err(), "it is held");
     part.write_at(b"whole", 0).expect("written");
     // Somebody clears it away and begins anew.
     fs::remove_file(&path).expect("removed");
@@ -100,7 +107,7 @@ fn a_part_is_written_by_one_and_takes_its_place_only_if_it_still_is_itself() {
     assert!(part.take_place(&target, None).is_err());
     assert!(!target.exists());
     drop(part);
-    let part = Part::claim(&path, false).expect("claimed");
+    let part = Part::claim(host(), &path, false).expect("claimed");
     assert!(part.take_place(&target, None).expect("renamed"));
     assert_eq!(fs::read(target).expect("read"), b"h");
 }
@@ -111,7 +118,7 @@ fn the_short_way_to_a_free_name_replaces_nothing_and_moves_no_other_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let [path, taken, free] = ["part", "taken", "free"].map(|name| folder.path().join(name));
     fs::write(&taken, b"mine").expect("written");
-    let part = Part::create(&path, false).expect("created");
+    let part = Part::create(host(), &path, false).expect("created");
     let stamp = part.stamp().expect("read");
     assert!(!part.take_free_place(&taken, stamp));
     fs::rename(&taken, &path).expect("renamed");
@@ -125,7 +132,7 @@ fn what_replaces_a_private_file_is_private_from_its_first_byte() {
     use std::os::unix::fs::PermissionsExt;
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("part");
-    let part = Part::claim(&path, true).expect("claimed");
+    let part = Part::claim(host(), &path, true).expect("claimed");
     let mode = fs::metadata(&path).expect("there").permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
     drop(part);

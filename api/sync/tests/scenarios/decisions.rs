@@ -3,35 +3,33 @@
 use std::fs;
 use std::sync::Arc;
 
-use node_base::{Duration, Timestamp};
-use tokio::sync::Semaphore;
-
-use super::{Person, Shared, alike, noise, server};
-use crate::failure::{Exit, Failure};
-use crate::fake;
-use crate::folder::{
+use api_sync_engine::failure::{Exit, Failure};
+use api_sync_engine::folder::{
     Action, Keep, Report, SkipReason, SyncState, actions, describe, evict, selection,
 };
-use crate::reconcile::outcome::HeldDeletions;
-use crate::reconcile::pair::{FilterChange, Pair};
-use crate::reconcile::sync;
+use api_sync_engine::reconcile::outcome::HeldDeletions;
+use api_sync_engine::reconcile::pair::{FilterChange, Pair};
+use api_sync_engine::reconcile::sync;
+use node_base::{Duration, Timestamp};
+
+use super::{Person, Share, alike, noise};
 
 /// A folder whose rounds the test runs one by one.
 struct Driven {
     ann: Person,
-    shared: Shared,
+    share: Share,
     pair: Pair,
     held: HeldDeletions,
 }
 
 impl Driven {
     async fn new(files: &[&str]) -> Self {
-        let (address, shared) = fake::serve().await;
-        let ann = Person::new(&address);
+        let share = Share::new().await;
+        let ann = Person::new(&share);
         files.iter().for_each(|path| ann.write(path, path.as_bytes()));
         ann.sync().await;
         let pair = Pair { filters: FilterChange::default(), ..ann.pair() };
-        Self { ann, shared, pair, held: HeldDeletions::default() }
+        Self { ann, share, pair, held: HeldDeletions::default() }
     }
 
     async fn round(&mut self) -> Report {
@@ -66,7 +64,7 @@ impl Driven {
     }
 
     fn on_server(&self) -> Vec<String> {
-        server(&self.shared).files().into_keys().collect()
+        self.share.files().into_keys().collect()
     }
 }
 
@@ -96,10 +94,10 @@ async fn restoring_brings_back_only_the_held_files() {
     folder.round().await;
     folder.ann.write("c", b"c");
     let id = folder.round().await.held.expect("held").id;
-    server(&folder.shared).delete("c");
+    folder.share.delete("c");
     assert_eq!(folder.act(Action::RestoreDeletions { id }), Ok(()));
     assert_eq!(folder.round().await.held, None);
-    alike(&folder.ann, &folder.shared);
+    alike(&folder.ann, &folder.share);
     assert_eq!(folder.on_server(), ["a", "d/b"]);
 }
 
@@ -126,7 +124,7 @@ async fn a_resolved_conflict_keeps_the_identity_of_the_original_and_loses_no_con
         let id = |it: &Driven| it.ann.state().base().expect("read")["x.txt"].id().to_owned();
         let before = id(&folder);
         folder.ann.write("x.txt", b"mine");
-        server(&folder.shared).write("x.txt", b"theirs");
+        folder.share.write("x.txt", b"theirs");
         let conflict = folder.round().await.conflicts.remove(0);
         assert!(conflict.is_own && conflict.path == "x.txt", "{conflict:?}");
         assert_eq!(folder.act(Action::Resolve { copy: conflict.copy.clone(), keep }), Ok(()));
@@ -136,7 +134,7 @@ async fn a_resolved_conflict_keeps_the_identity_of_the_original_and_loses_no_con
         assert_eq!(folder.round().await.conflicts, []);
         assert_eq!((id(&folder), folder.on_server().len()), (before, files), "{keep:?}");
         assert_eq!(folder.ann.files()["x.txt"], kept.as_bytes());
-        alike(&folder.ann, &folder.shared);
+        alike(&folder.ann, &folder.share);
     }
 }
 
@@ -167,7 +165,7 @@ async fn a_copy_whose_original_is_gone_is_not_deleted() {
 #[tokio::test]
 async fn skipped_items_have_a_reason_and_can_be_renamed_or_ignored() {
     let mut folder = Driven::new(&["closed/old", "taken"]).await;
-    server(&folder.shared).read_only = Some("/closed");
+    folder.share.deny("closed", "CREATE");
     for path in ["closed/new", "what?", "*"] {
         folder.ann.write(path, b"new");
     }
@@ -203,9 +201,9 @@ async fn skipped_items_have_a_reason_and_can_be_renamed_or_ignored() {
 async fn a_stop_ends_stalled_transfers_keeps_finished_ones_and_releases_the_state() {
     let mut folder = Driven::new(&["kept", "old"]).await;
     folder.delete("old");
-    server(&folder.shared).write("film", &noise(4, 1 << 20));
-    server(&folder.shared).write("letter", b"x");
-    server(&folder.shared).held_up = Some(("film", Arc::new(Semaphore::new(0))));
+    folder.share.write("film", &noise(2, 1 << 20));
+    folder.share.write("letter", b"x");
+    folder.share.stall_download("film");
     let (engine, state) = (folder.ann.engine(), folder.ann.state());
     let mut round = Box::pin(sync::once(&engine, &folder.pair, &state));
     while engine.file_progress() != (1, 2) {
@@ -216,9 +214,9 @@ async fn a_stop_ends_stalled_transfers_keeps_finished_ones_and_releases_the_stat
     assert!(state.base().expect("read").contains_key("letter"));
     assert!(Arc::into_inner(state).is_some());
     assert_eq!(folder.on_server(), ["film", "kept", "letter", "old"]);
-    server(&folder.shared).held_up = None;
+    folder.share.proxy.clear_faults();
     folder.round().await;
-    alike(&folder.ann, &folder.shared);
+    alike(&folder.ann, &folder.share);
 }
 
 #[tokio::test]
@@ -230,12 +228,12 @@ async fn an_unchecked_folder_frees_only_verified_files_and_stays_unchecked_when_
     folder.round().await;
     assert_eq!(folder.local(), ["a/v/edited", "a/v/new", "a/x"]);
     assert!(!folder.ann.path("a/w").exists());
-    server(&folder.shared).shift("a", "b");
+    folder.share.rename("a", "b");
     folder.round().await;
     folder.ann.rename("b", "c");
     folder.round().await;
-    server(&folder.shared).shift("c/v", "films");
-    server(&folder.shared).shift("c/w", "c/z");
+    folder.share.rename("c/v", "films");
+    folder.share.rename("c/w", "c/z");
     folder.round().await;
     assert_eq!(folder.local(), ["c/v/edited", "c/v/new", "c/x"]);
     assert_eq!(folder.ann.state().filters().expect("read").exclude, ["/c/v", "/films", "/c/z"]);
@@ -243,13 +241,13 @@ async fn an_unchecked_folder_frees_only_verified_files_and_stays_unchecked_when_
     folder.uncheck(&[]);
     folder.round().await;
     assert_eq!(folder.on_server(), ["c/x", "c/z/same", "films/deep/same", "films/edited"]);
-    alike(&folder.ann, &folder.shared);
+    alike(&folder.ann, &folder.share);
 }
 
 #[tokio::test]
 async fn unchecking_removes_nothing_that_was_never_synced_or_is_in_another_synced_folder() {
     let mut folder = Driven::new(&["outer/other/d/x"]).await;
-    server(&folder.shared).write("v/same", b"same");
+    folder.share.write("v/same", b"same");
     folder.ann.write("v/same", b"same");
     for overlapping in ["outer/other/d", "outer/other", "outer"] {
         folder.uncheck(&["v", overlapping]);

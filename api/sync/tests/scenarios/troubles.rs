@@ -1,24 +1,21 @@
 //! What one file meets, and what that means for the others.
 
-use std::sync::Arc;
-
+use api_sync_engine::failure::Exit;
+use api_sync_engine::local::disk::Habits;
+use api_sync_engine::reconcile::sync;
+use api_types::v1::error::ErrorCode;
 use node_base::Duration;
-use tokio::sync::Semaphore;
 
-use super::{Person, alike, noise, server};
-use crate::failure::Exit;
-use crate::fake;
-use crate::local::disk::{self, Habits};
-use crate::reconcile::sync;
+use super::{Person, Share, alike, noise};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_cannot_be_compared_stays_as_it_is_and_the_others_move() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    let (here, there) = (noise(1, 3 << 20), noise(2, 3 << 20));
-    server(&shared).write("closed", &there);
-    server(&shared).write("theirs", b"theirs");
-    server(&shared).secret.insert("closed");
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    let (here, there) = (noise(16, 3 << 20), noise(17, 3 << 20));
+    share.write("closed", &there);
+    share.write("theirs", b"theirs");
+    share.proxy.refuse(format!("{}/manifest", share.find("closed")), ErrorCode::PermissionDenied);
     ann.write("closed", &here);
     ann.write("mine", b"mine");
     let (_, outcome) = ann.sync_with(|_| ()).await;
@@ -28,27 +25,28 @@ async fn a_file_that_cannot_be_compared_stays_as_it_is_and_the_others_move() {
     assert_eq!(outcome.problems.len(), 1);
     assert_eq!(ann.files()["theirs"], b"theirs");
     assert_eq!(ann.files()["closed"], here);
-    let up = server(&shared).files();
+    let up = share.files();
     assert_eq!((&up["mine"][..], &up["closed"][..]), (&b"mine"[..], &there[..]));
-    server(&shared).secret.clear();
+    share.proxy.clear_faults();
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 /// Small files come in one piece, large ones in several; what is to go up or to be deleted comes
 /// after them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_that_the_server_cannot_read_are_told_and_all_others_move() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("old", b"old");
     ann.sync().await;
     std::fs::remove_file(ann.path("old")).expect("removed");
     for name in ["damaged", "sound 1", "sound 2"] {
-        server(&shared).write(name, name.as_bytes());
+        share.write(name, name.as_bytes());
     }
-    server(&shared).write("damaged, large", &noise(1, 3 << 20));
-    server(&shared).damaged = ["damaged", "damaged, large"].into();
+    share.write("damaged, large", &noise(18, 3 << 20));
+    share.fail_download("damaged");
+    share.fail_download("damaged, large");
     ann.write("mine", b"mine");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.failure().map(|failure| failure.exit), Some(Exit::Unavailable));
@@ -56,11 +54,11 @@ async fn files_that_the_server_cannot_read_are_told_and_all_others_move() {
     let here = ann.files();
     assert!(here.contains_key("sound 1") && here.contains_key("sound 2"));
     assert!(!here.contains_key("damaged") && !here.contains_key("damaged, large"));
-    let there = server(&shared).files();
+    let there = share.files();
     assert!(there.contains_key("mine") && !there.contains_key("old"));
-    server(&shared).damaged.clear();
+    share.proxy.clear_faults();
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 /// Edits as programs do that keep a whole file system in a file: its time is put back.
@@ -73,21 +71,21 @@ fn edit_unseen(path: &std::path::Path, bytes: &[u8]) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edit_after_which_the_time_was_put_back_goes_up() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("vault", b"before");
     ann.sync().await;
     edit_unseen(&ann.path("vault"), b"behind");
     ann.sync().await;
-    assert_eq!(server(&shared).files()["vault"][..], b"behind"[..]);
+    assert_eq!(share.files()["vault"][..], b"behind"[..]);
 }
 
 /// The machine may give it the inode of the one that was just deleted, as ext4 does, and a program
 /// the time of its archive.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_only_looks_like_one_that_was_moved_goes_up() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("firmware 1", b"before");
     ann.sync().await;
     let time = std::fs::metadata(ann.path("firmware 1")).and_then(|file| file.modified());
@@ -98,37 +96,36 @@ async fn a_file_that_only_looks_like_one_that_was_moved_goes_up() {
     // Of what was noted just before, no run can tell that it has seen it.
     ann.engine().world.sleep(Duration::from_millis(100)).await;
     ann.sync().await;
-    assert_eq!(server(&shared).files()["firmware 2"][..], b"behind"[..]);
-    alike(&ann, &shared);
+    assert_eq!(share.files()["firmware 2"][..], b"behind"[..]);
+    alike(&ann, &share);
 }
 
 /// Its pieces were in step there.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_comes_though_a_folder_is_now_where_its_pieces_were() {
-    let (address, shared) = fake::serve().await;
-    let (ann, bob) = (Person::new(&address), Person::new(&address));
-    let bytes = noise(3, 300_000);
+    let share = Share::new().await;
+    let (ann, bob) = (Person::new(&share), Person::new(&share));
+    let bytes = noise(19, 300_000);
     ann.write("backup", &bytes);
     ann.sync().await;
     bob.sync().await;
-    server(&shared).delete("backup");
-    server(&shared).write("backup/new", &bytes);
+    share.delete("backup");
+    share.write("backup/new", &bytes);
     bob.sync().await;
-    alike(&bob, &shared);
+    alike(&bob, &share);
 }
 
 /// A run may end before they are there; and nobody wants to wait for a film to get a letter.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_small_file_comes_and_is_known_to_be_in_step_while_large_ones_are_on_their_way() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    let film = noise(4, 5 << 20);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("film 0", &noise(20, 5 << 20));
+    (1..14).for_each(|i| share.copy("film 0", &format!("film {i}")));
     for i in 0..14 {
-        server(&shared).write(&format!("film {i}"), &film);
+        share.stall_download(&format!("film {i}"));
     }
-    server(&shared).write("letter", b"x");
-    let gate = Arc::new(Semaphore::new(0));
-    server(&shared).held_up = Some(("film", Arc::clone(&gate)));
+    share.write("letter", b"x");
     let (engine, pair, state) = (ann.engine(), ann.pair(), ann.state());
     let is_known = async {
         while !state.base().expect("read").contains_key("letter") {
@@ -137,29 +134,28 @@ async fn a_small_file_comes_and_is_known_to_be_in_step_while_large_ones_are_on_t
     };
     let look = async {
         let is_known = engine.world.within(Duration::from_secs(60), is_known).await;
-        gate.add_permits(99);
+        share.proxy.clear_faults();
         is_known.expect("it is written down");
     };
     let (outcome, ()) = tokio::join!(sync::once(&engine, &pair, &state), look);
     assert!(outcome.expect("it runs").is_settled());
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 /// The time was put back, too, and all had been looked at before.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edit_while_others_come_down_is_neither_replaced_nor_deleted() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("changed there", b"before");
     ann.write("deleted there", b"before");
     ann.sync().await;
-    server(&shared).write("changed there", b"theirs");
-    server(&shared).delete("deleted there");
+    share.write("changed there", b"theirs");
+    share.delete("deleted there");
     let paths = [ann.path("changed there"), ann.path("deleted there")];
-    server(&shared).on_the_way =
-        Some(Box::new(move |_| paths.iter().for_each(|path| edit_unseen(path, b"behind"))));
+    share.before_download(move |_| paths.iter().for_each(|path| edit_unseen(path, b"behind")));
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     let files = ann.files();
     assert_eq!((files.len(), &files["deleted there"][..]), (3, &b"behind"[..]));
     assert_eq!(files["changed there"], b"theirs");
@@ -168,41 +164,40 @@ async fn an_edit_while_others_come_down_is_neither_replaced_nor_deleted() {
 /// As a program does that marks files, or keeps copies of them as links.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_noted_of_a_file_and_is_no_edit_keeps_nothing_from_coming() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    ann.write("x", &noise(1, 3 << 20));
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("x", &noise(21, 3 << 20));
     ann.sync().await;
-    server(&shared).write("x", &noise(2, 3 << 20));
+    share.write("x", &noise(22, 3 << 20));
     let (path, link) = (ann.path("x"), ann.home.path().join("copy"));
-    server(&shared).on_the_way =
-        Some(Box::new(move |_| std::fs::hard_link(&path, &link).expect("linked")));
-    server(&shared).forget_requests();
+    share.before_download(move |_| std::fs::hard_link(&path, &link).expect("linked"));
+    share.proxy.forget_requests();
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     let lists = |asked: &&String| asked.ends_with("/manifest");
-    assert_eq!(server(&shared).asked.iter().filter(lists).count(), 1, "it came once");
+    assert_eq!(share.proxy.requests().iter().filter(lists).count(), 1, "it came once");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_grows_while_it_goes_up_goes_up_whole() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    ann.write("video", &noise(1, 24 << 20));
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("video", &noise(23, 24 << 20));
     let path = ann.path("video");
-    server(&shared).meanwhile = Some(Box::new(move |_| {
+    share.before_upload(move |_| {
         let file = std::fs::File::options().append(true).open(&path).expect("opened");
-        std::io::Write::write_all(&mut &file, &noise(2, 1 << 20)).expect("written");
-    }));
+        std::io::Write::write_all(&mut &file, &noise(24, 1 << 20)).expect("written");
+    });
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_has_a_name_that_something_closed_has_is_tried_twice_and_told() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write("x", b"theirs");
-    server(&shared).close("x");
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("x", b"theirs");
+    share.deny("x", "READ");
     ann.write("x", b"mine");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.failure().map(|failure| failure.exit), Some(Exit::Conflict));
@@ -212,93 +207,93 @@ async fn what_has_a_name_that_something_closed_has_is_tried_twice_and_told() {
         ["x: the name is taken on the server, possibly by an item that you cannot access"]
     );
     let sent = |asked: &&String| *asked == "POST /api/v1/files/batch";
-    assert_eq!(server(&shared).asked.iter().filter(sent).count(), 2);
+    assert_eq!(share.proxy.requests().iter().filter(sent).count(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_cannot_come_to_its_new_name_is_not_deleted_under_the_old_one() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("old/x", b"first");
-    server(&shared).write("new/x", b"theirs");
-    server(&shared).close("new/x");
+    share.write("new/x", b"theirs");
+    share.deny("new/x", "READ");
     ann.sync().await;
     std::fs::remove_file(ann.path("old/x")).expect("removed");
     ann.write("new/x", b"mine, edited");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_some());
-    assert!(server(&shared).files().contains_key("old/x"), "others have no other copy");
+    assert!(share.files().contains_key("old/x"), "others have no other copy");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_refused_at_its_new_place_stays_at_the_old_one() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("inbox/report", b"first");
     ann.write("archive/x", b"x");
     ann.sync().await;
     std::fs::remove_file(ann.path("inbox/report")).expect("removed");
-    ann.write("archive/report", &noise(1, 2_000));
-    server(&shared).room = Some(1_000);
+    ann.write("archive/report", &noise(25, 2_000));
+    share.set_room(Some(1_000));
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.problems.len(), 2, "{:?}", outcome.problems);
-    assert!(server(&shared).files().contains_key("inbox/report"), "others have no other copy");
-    server(&shared).room = None;
+    assert!(share.files().contains_key("inbox/report"), "others have no other copy");
+    share.set_room(None);
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_quota_stops_what_does_not_fit_and_nothing_else() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write("theirs", b"theirs");
-    server(&shared).room = Some(100);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("theirs", b"theirs");
+    share.set_room(Some(100));
     for large in ["large 1", "large 2", "large 3", "large 4"] {
-        ann.write(large, &noise(1, 5 << 20));
+        ann.write(large, &noise(26, 5 << 20));
     }
-    ann.write("medium", &noise(2, 2_000));
+    ann.write("medium", &noise(27, 2_000));
     ann.write("small", b"small");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     let failure = outcome.failure().expect("five things are not synced");
     assert_eq!((failure.exit, failure.hint.is_some()), (Exit::Quota, true), "{failure:?}");
     assert_eq!(outcome.problems.len(), 5);
     assert_eq!(ann.files()["theirs"], b"theirs");
-    assert!(server(&shared).files().contains_key("small"));
+    assert!(share.files().contains_key("small"));
     // The ones under way when the first was refused are refused, too; no more is tried.
     let tried =
-        server(&shared).asked.iter().filter(|asked| *asked == "POST /api/v1/uploads").count();
+        share.proxy.requests().iter().filter(|asked| *asked == "POST /api/v1/uploads").count();
     assert!(tried <= 2, "{tried}");
-    server(&shared).room = None;
+    share.set_room(None);
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_conflict_that_a_race_raised_is_settled_when_both_sides_have_their_names() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("x", b"first");
     ann.sync().await;
     ann.write("x", b"mine, longer");
-    server(&shared).meanwhile = Some(Box::new(|server| server.write("x", b"theirs")));
+    share.before_upload(|share| share.write("x", b"theirs"));
     let (figures, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_none(), "{:?}", outcome.problems);
     assert_eq!(figures.conflicts, 1);
-    assert!(server(&shared).conflicts.is_empty(), "it is settled");
+    assert!(share.conflicts("status", "open").is_empty(), "it is settled");
     let resolved = |asked: &&String| asked.ends_with("/resolve");
-    assert_eq!(server(&shared).asked.iter().filter(resolved).count(), 1);
+    assert_eq!(share.proxy.requests().iter().filter(resolved).count(), 1);
     assert_eq!(ann.files()["x"], b"theirs");
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!(ann.files().len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_whose_name_something_unseen_has_is_told_and_makes_no_others() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write("plans/x", b"x");
-    server(&shared).close("plans");
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("plans/x", b"x");
+    share.deny("plans", "READ");
     std::fs::create_dir(ann.path("plans")).expect("made");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_some());
@@ -308,20 +303,21 @@ async fn a_folder_whose_name_something_unseen_has_is_told_and_makes_no_others() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_cannot_be_read_where_it_went_stays_here_and_is_told() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    ann.write("x", b"x");
-    server(&shared).shows_nothing_sent = true;
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("inbox/x", b"x");
+    share.make_folder("inbox");
+    share.deny_for("inbox", "READ", Some("children_only"));
     let (_, outcome) = ann.sync_with(|_| ()).await;
     let failure = outcome.failure().expect("it is not synced");
     assert_eq!(failure.exit, Exit::NotAllowed, "{failure:?}");
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn folders_of_the_programs_own_are_left_alone() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write(".config/scaidrive/session.json", b"secret");
     ann.write(".config/other", b"other");
     let own = std::fs::canonicalize(ann.path(".config/scaidrive")).expect("there");
@@ -333,25 +329,25 @@ async fn folders_of_the_programs_own_are_left_alone() {
         .await;
     assert!(outcome.failure().is_none(), "{:?}", outcome.problems);
     assert_eq!(outcome.left_alone[0].path, ".config/scaidrive");
-    assert_eq!(server(&shared).files().keys().collect::<Vec<_>>(), [".config/other"]);
+    assert_eq!(share.files().keys().collect::<Vec<_>>(), [".config/other"]);
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_unix_bit_that_the_server_refuses_is_sent_again_and_not_taken_back_here() {
     use std::os::unix::fs::PermissionsExt;
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("tool", b"#!/bin/sh");
     ann.sync().await;
     let all = std::fs::Permissions::from_mode(0o755);
     std::fs::set_permissions(ann.path("tool"), all).expect("marked");
-    server(&shared).refuses_marks = true;
+    share.deny("tool", "WRITE");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.problems.len(), 1);
-    server(&shared).refuses_marks = false;
+    share.remove_denial("tool");
     ann.sync().await;
-    assert!(server(&shared).is_executable("tool"));
+    assert!(share.is_executable("tool"));
 }
 
 #[cfg(unix)]
@@ -363,30 +359,30 @@ fn a_name_that_leads_to_the_thing_itself_is_free_and_that_of_another_thing_is_no
     std::fs::write(at("b"), b"x").expect("written");
     // So it looks where case makes no difference.
     std::fs::hard_link(at("a"), at("A")).expect("linked");
-    assert!(disk::shift(&at("a"), &at("A")).is_ok());
-    assert!(disk::shift(&at("a"), &at("b")).is_err());
+    assert!(api_sync::native::host().shift(&at("a"), &at("A")).is_ok());
+    assert!(api_sync::native::host().shift(&at("a"), &at("b")).is_err());
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn where_case_makes_no_difference_nothing_comes_through_a_link_of_that_name() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.pretend(Habits { keeps_marks: true, folds_case: true });
     std::os::unix::fs::symlink(ann.home.path(), ann.path("Photos")).expect("linked");
-    server(&shared).write("photos/x", b"x");
-    server(&shared).write("y", b"y");
+    share.write("photos/x", b"x");
+    share.write("y", b"y");
     ann.sync().await;
     assert!(!ann.path("photos").exists() && ann.path("y").exists());
-    assert!(server(&shared).files().contains_key("photos/x"));
+    assert!(share.files().contains_key("photos/x"));
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn where_the_unix_bit_is_not_kept_what_is_shown_here_changes_nothing_there() {
     use std::os::unix::fs::PermissionsExt;
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("text", b"text");
     ann.sync().await;
     let tried = ann.pretend(Habits { keeps_marks: false, folds_case: false });
@@ -396,8 +392,8 @@ async fn where_the_unix_bit_is_not_kept_what_is_shown_here_changes_nothing_there
     ann.write("new", b"new");
     std::fs::set_permissions(ann.path("new"), all()).expect("marked");
     ann.sync().await;
-    assert!(!server(&shared).is_executable("text") && !server(&shared).is_executable("new"));
-    alike(&ann, &shared);
+    assert!(!share.is_executable("text") && !share.is_executable("new"));
+    alike(&ann, &share);
 }
 
 #[cfg(target_os = "linux")]
@@ -411,8 +407,8 @@ async fn a_replaced_file_keeps_its_group_acl_and_extended_attributes() {
     let entry = |(tag, permissions, id): (u32, u32, u32)| [tag | permissions << 16, id];
     let words = [2].into_iter().chain(entries.into_iter().flat_map(entry));
     let acl: Vec<u8> = words.flat_map(u32::to_le_bytes).collect();
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("pay", b"first");
     ann.sync().await;
     let path = ann.path("pay");
@@ -435,20 +431,21 @@ async fn a_replaced_file_keeps_its_group_acl_and_extended_attributes() {
         (metadata.gid(), metadata.mode(), values)
     };
     let before = permissions();
-    server(&shared).write("pay", b"by bob");
+    share.write("pay", b"by bob");
     ann.sync().await;
     assert_eq!((permissions(), &ann.files()["pay"][..]), (before, &b"by bob"[..]));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_changes() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
-    server(&shared).write("edited", b"first");
-    server(&shared).write("moved", &noise(1, 2 << 20));
-    server(&shared).write("slow", b"slow");
-    let gate = Arc::new(Semaphore::new(0));
-    server(&shared).held_up = Some(("slow", Arc::clone(&gate)));
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("edited", b"first");
+    share.write("moved", &noise(28, 2 << 20));
+    // A file of several chunks is recognized by this time.
+    share.patch("moved", serde_json::json!({ "client_modified_at": "2026-11-23T14:05:09Z" }));
+    share.write("slow", b"slow");
+    share.stall_download("slow");
     let (engine, pair, state) = (ann.engine(), ann.pair(), ann.state());
     let have_arrived = async {
         while !ann.path("edited").exists() || !ann.path("moved").exists() {
@@ -460,13 +457,13 @@ async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_chan
         () = have_arrived => {}
     }
     // On a slow machine the run had time to record them.
-    let forget = |path: &str| crate::state::Edit::Forget { path: path.to_owned() };
+    let forget = |path: &str| api_sync_engine::state::Edit::Forget { path: path.to_owned() };
     state.write(&["edited", "moved"].map(forget)).expect("written");
-    server(&shared).delete("slow");
-    server(&shared).write("edited", b"second");
-    server(&shared).shift("moved", "elsewhere");
+    share.delete("slow");
+    share.write("edited", b"second");
+    share.rename("moved", "elsewhere");
     let outcome = sync::once(&ann.engine(), &pair, &state).await.expect("it runs");
     assert!(outcome.is_settled(), "{outcome:?}");
-    assert_eq!(server(&shared).files().into_keys().collect::<Vec<_>>(), ["edited", "elsewhere"]);
+    assert_eq!(share.files().into_keys().collect::<Vec<_>>(), ["edited", "elsewhere"]);
     assert_eq!(ann.files()["edited"], b"second");
 }

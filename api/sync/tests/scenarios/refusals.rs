@@ -2,27 +2,27 @@
 
 use std::fs;
 
-use super::{Person, alike, noise, server};
-use crate::failure::Exit;
-use crate::fake;
+use api_sync_engine::failure::Exit;
+
+use super::{Person, Share, alike, noise};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_readers_rename_and_deletion_are_undone_and_updates_arrive() {
-    let (address, shared) = fake::serve().await;
-    let bob = Person::new(&address);
+    let share = Share::new().await;
+    let bob = Person::new(&share);
     for name in ["rules/a", "rules/b", "gone", "loose"] {
-        server(&shared).write(name, name.as_bytes());
+        share.write(name, name.as_bytes());
     }
     bob.sync().await;
-    server(&shared).is_reader = true;
+    share.set_role(Some("reader"));
     bob.rename("rules", "my-rules");
     fs::remove_file(bob.path("gone")).expect("removed");
     fs::create_dir(bob.path("mine")).expect("made");
     bob.rename("loose", "mine/loose");
-    server(&shared).write("rules/a", b"new");
-    server(&shared).write("rules/c", b"added");
+    share.write("rules/a", b"new");
+    share.write("rules/c", b"added");
     let (_, outcome) = bob.sync_with(|_| ()).await;
-    alike(&bob, &shared);
+    alike(&bob, &share);
     assert_eq!(outcome.refusals.keys().collect::<Vec<_>>(), ["gone", "mine", "my-rules"]);
     assert!(outcome.refusals["my-rules"].ends_with("the move from rules was undone"));
     for problem in &outcome.problems {
@@ -34,14 +34,14 @@ async fn a_readers_rename_and_deletion_are_undone_and_updates_arrive() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edit_in_a_folder_that_became_inaccessible_is_kept_and_the_cause_is_named() {
-    let (address, shared) = fake::serve().await;
-    let bob = Person::new(&address);
+    let share = Share::new().await;
+    let bob = Person::new(&share);
     for name in ["a", "d/b", "d/c"] {
-        server(&shared).write(name, name.as_bytes());
+        share.write(name, name.as_bytes());
     }
     bob.sync().await;
     bob.write("d/b", b"edit");
-    server(&shared).close("d");
+    share.deny("d", "READ");
     let (_, outcome) = bob.sync_with(|_| ()).await;
     assert_eq!(bob.files().into_keys().collect::<Vec<_>>(), ["a", "d/b"]);
     let lines: Vec<String> = outcome.problems.iter().map(|problem| problem.line()).collect();
@@ -50,39 +50,39 @@ async fn an_edit_in_a_folder_that_became_inaccessible_is_kept_and_the_cause_is_n
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deletion_waits_for_its_possible_replacement_but_not_when_it_makes_room() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for name in ["draft", "old", "z"] {
         ann.write(name, name.as_bytes());
     }
     ann.sync().await;
-    server(&shared).room = Some(1_000);
-    ann.write("final", &noise(1, 2_000));
+    share.set_room(Some(1_000));
+    ann.write("final", &noise(6, 2_000));
     fs::remove_file(ann.path("draft")).expect("removed");
     ann.sync_with(|_| ()).await;
     fs::remove_file(ann.path("old")).expect("removed");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert_eq!(server(&shared).files().into_keys().collect::<Vec<_>>(), ["draft", "z"]);
+    assert_eq!(share.files().into_keys().collect::<Vec<_>>(), ["draft", "z"]);
     assert!(outcome.problems[1].line().contains("final may be its replacement"), "{outcome:?}");
-    server(&shared).room = None;
+    share.set_room(None);
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_in_the_way_of_a_move_holds_up_that_item_only() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("x", b"x");
     ann.sync().await;
     std::os::unix::fs::symlink(ann.home.path(), ann.path("d")).expect("linked");
-    server(&shared).shift("x", "d/x");
-    server(&shared).write("y", b"y");
+    share.rename("x", "d/x");
+    share.write("y", b"y");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!(outcome.problems.len(), 1, "{outcome:?}");
     assert!(ann.path("x").exists() && ann.path("y").exists() && !ann.path("d/x").exists());
     fs::remove_file(ann.path("d")).expect("removed");
     assert_eq!(ann.sync().await.files, 0);
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }

@@ -3,34 +3,33 @@
 use std::fs;
 use std::time::{Duration, SystemTime};
 
-use super::{Person, alike, server};
-use crate::fake;
+use super::{Person, Share, alike};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_that_goes_does_not_take_along_what_was_never_here() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     ann.exclude = vec!["target".to_owned()];
     ann.write("a/x", b"x");
     ann.write("a/b/y", b"y");
     ann.write("z", b"z");
     ann.sync().await;
-    server(&shared).write("a/target/o", b"by bob");
+    share.write("a/target/o", b"by bob");
     ann.sync().await;
     fs::remove_dir_all(ann.path("a")).expect("removed");
     ann.sync().await;
-    let there: Vec<String> = server(&shared).files().into_keys().collect();
+    let there: Vec<String> = share.files().into_keys().collect();
     assert_eq!(there, ["a/target/o", "z"]);
-    server(&shared).forget_requests();
+    share.proxy.forget_requests();
     ann.sync().await;
-    assert_eq!(server(&shared).asked, ["GET /api/v1/sync/changes"], "nothing is left to do");
+    assert_eq!(share.proxy.requests(), ["GET /api/v1/sync/changes"], "nothing is left to do");
     assert_eq!(ann.files().into_keys().collect::<Vec<_>>(), ["z"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_comes_into_a_folder_while_it_is_to_be_deleted_stays() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for name in ["d/x", "d/e/y", "f/z", "g/edited", "g/old"] {
         ann.write(name, name.as_bytes());
     }
@@ -39,48 +38,48 @@ async fn what_comes_into_a_folder_while_it_is_to_be_deleted_stays() {
         fs::remove_dir_all(ann.path(name)).expect("removed");
     }
     ann.write("new", b"new");
-    server(&shared).meanwhile = Some(Box::new(|server| {
-        server.write("d/e/by-bob", b"new");
-        server.write("g/edited", b"by bob");
-    }));
+    share.before_upload(|share| {
+        share.write("d/e/by-bob", b"new");
+        share.write("g/edited", b"by bob");
+    });
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     let names: Vec<String> = ann.files().into_keys().collect();
     assert_eq!(names, ["d/e/by-bob", "g/edited", "new"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_stays_while_something_in_it_could_not_be_moved_out() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for name in ["d/x", "e/y", "z"] {
         ann.write(name, name.as_bytes());
     }
     ann.sync().await;
     fs::rename(ann.path("d/x"), ann.path("e/x")).expect("moved");
     fs::remove_dir(ann.path("d")).expect("removed");
-    server(&shared).write("d/x", b"by bob");
-    server(&shared).refuses_moves = true;
+    share.write("d/x", b"by bob");
+    share.deny("e", "CREATE");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_some());
-    assert_eq!(server(&shared).files()["d/x"][..], b"by bob"[..]);
-    server(&shared).refuses_moves = false;
+    assert_eq!(share.files()["d/x"][..], b"by bob"[..]);
+    share.remove_denial("e");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert!(ann.files().values().any(|content| content == b"by bob"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_cannot_take_the_place_of_a_folder_is_told_until_it_can() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     ann.exclude = vec!["*.tmp".to_owned()];
     for name in ["d/x", "d/mine.tmp", "z"] {
         ann.write(name, name.as_bytes());
     }
     ann.sync().await;
-    server(&shared).delete("d");
-    server(&shared).write("d", b"a file");
+    share.delete("d");
+    share.write("d", b"a file");
     for _ in 0..2 {
         let (_, outcome) = ann.sync_with(|_| ()).await;
         assert!(outcome.failure().is_some(), "it is not synced");
@@ -88,13 +87,13 @@ async fn a_file_that_cannot_take_the_place_of_a_folder_is_told_until_it_can() {
     }
     fs::remove_file(ann.path("d/mine.tmp")).expect("removed");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_here_again_when_its_deletion_is_due_is_not_deleted() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("text", b"first");
     ann.write("d/x", b"x");
     ann.sync().await;
@@ -103,22 +102,22 @@ async fn what_is_here_again_when_its_deletion_is_due_is_not_deleted() {
     fs::rename(ann.path("d"), ann.home.path().join("d")).expect("moved away");
     ann.write("new", b"new");
     let (text, away, back) = (ann.path("text"), ann.home.path().join("d"), ann.path("d"));
-    server(&shared).meanwhile = Some(Box::new(move |_| {
+    share.before_upload(move |_| {
         fs::write(text, b"second").expect("written");
         fs::rename(away, back).expect("moved back");
-    }));
-    server(&shared).forget_requests();
+    });
+    share.proxy.forget_requests();
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!(ann.files()["text"], b"second");
-    let deleted = server(&shared).asked.iter().filter(|line| line.ends_with("apply")).count();
+    let deleted = share.proxy.requests().iter().filter(|line| line.ends_with("apply")).count();
     assert_eq!(deleted, 0, "nothing was deleted in between");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_cleared_away_while_it_was_not_selected_is_not_deleted_there() {
-    let (address, shared) = fake::serve().await;
-    let mut ann = Person::new(&address);
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
     for name in ["a/x", "b/c/y", "b-c", "z.tmp"] {
         ann.write(name, name.as_bytes());
     }
@@ -133,15 +132,15 @@ async fn what_was_cleared_away_while_it_was_not_selected_is_not_deleted_there() 
     fs::remove_file(ann.path("z.tmp")).expect("removed");
     ann.exclude.clear();
     ann.sync().await;
-    assert_eq!(server(&shared).files().len(), 4);
-    alike(&ann, &shared);
+    assert_eq!(share.files().len(), 4);
+    alike(&ann, &share);
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn another_folder_in_the_place_of_ours_deletes_nothing_until_that_is_meant() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     for name in ["x", "y", "z"] {
         ann.write(name, name.as_bytes());
     }
@@ -153,22 +152,22 @@ async fn another_folder_in_the_place_of_ours_deletes_nothing_until_that_is_meant
     ann.write("y", b"y");
     for _ in 0..2 {
         let (_, outcome) = ann.sync_with(|_| ()).await;
-        assert_eq!((outcome.held.files, server(&shared).files().len()), (1, 3));
+        assert_eq!((outcome.held.files, share.files().len()), (1, 3));
     }
     let (_, outcome) = ann.sync_with(|pair| pair.merge = true).await;
     assert!(outcome.failure().is_none());
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!(ann.files().len(), 3);
     fs::remove_file(ann.path("z")).expect("removed");
     ann.sync().await;
-    assert_eq!(server(&shared).files().len(), 2);
+    assert_eq!(share.files().len(), 2);
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_old_backup_in_the_place_of_the_folder_goes_over_nothing_newer() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("x", b"edited since");
     ann.sync().await;
     fs::rename(ann.path(""), ann.home.path().join("dead")).expect("moved away");
@@ -178,7 +177,7 @@ async fn an_old_backup_in_the_place_of_the_folder_goes_over_nothing_newer() {
     let old = fs::File::options().write(true).open(ann.path("x")).expect("opened");
     old.set_modified(hours_ago).expect("dated");
     ann.sync_with(|_| ()).await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     let files = ann.files();
     assert_eq!((files.len(), &files["x"][..]), (2, &b"edited since"[..]));
 }
@@ -187,8 +186,8 @@ async fn an_old_backup_in_the_place_of_the_folder_goes_over_nothing_newer() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_renamed_to_something_that_is_not_utf_8_is_not_deleted_there() {
     use std::os::unix::ffi::OsStrExt;
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("name", b"x");
     ann.write("d/y", b"y");
     ann.write("z", b"z");
@@ -198,18 +197,18 @@ async fn what_was_renamed_to_something_that_is_not_utf_8_is_not_deleted_there() 
     fs::rename(ann.path("d"), odd(0xFE)).expect("renamed");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!((outcome.left_alone.len(), outcome.problems.len()), (4, 0));
-    assert_eq!(server(&shared).files().len(), 3);
+    assert_eq!(share.files().len(), 3);
     fs::rename(odd(0xFF), ann.path("name again")).expect("renamed");
     fs::rename(odd(0xFE), ann.path("d")).expect("renamed");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
 }
 
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_beside_another_form_of_its_name_is_left_alone_with_all_that_the_server_has() {
-    let (address, shared) = fake::serve().await;
-    let ann = Person::new(&address);
+    let share = Share::new().await;
+    let ann = Person::new(&share);
     ann.write("u\u{308}ber/x", b"first");
     ann.write("z", b"z");
     ann.sync().await;
@@ -217,35 +216,35 @@ async fn a_folder_beside_another_form_of_its_name_is_left_alone_with_all_that_th
     ann.write("\u{fc}ber/y", b"y");
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert_eq!((outcome.left_alone.len(), outcome.problems.len()), (1, 0));
-    let there = server(&shared).files();
+    let there = share.files();
     assert_eq!(there.keys().collect::<Vec<_>>(), ["z", "\u{fc}ber/x"]);
     assert_eq!(there["\u{fc}ber/x"][..], b"first"[..]);
     fs::remove_dir_all(ann.path("\u{fc}ber")).expect("removed");
     ann.sync().await;
-    assert_eq!(server(&shared).files()["\u{fc}ber/x"][..], b"edited"[..]);
+    assert_eq!(share.files()["\u{fc}ber/x"][..], b"edited"[..]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mass_deletion_is_held_alone_and_once_confirmed_goes_to_the_others_trash() {
-    let (address, shared) = fake::serve().await;
-    let (ann, bob) = (Person::new(&address), Person::new(&address));
+    let share = Share::new().await;
+    let (ann, bob) = (Person::new(&share), Person::new(&share));
     (0..30).for_each(|at| ann.write(&format!("d/{at}"), format!("old {at}").as_bytes()));
     ann.write("z", b"z");
     ann.sync().await;
     bob.sync().await;
     fs::remove_dir_all(ann.path("d")).expect("removed");
     (0..40).for_each(|at| ann.write(&format!("n{at}"), b"new"));
-    server(&shared).write("by bob", b"by bob");
+    share.write("by bob", b"by bob");
     for _ in 0..2 {
         let (_, outcome) = ann.sync_with(|_| ()).await;
         let failure = outcome.failure().expect("it is held");
         assert!(failure.line().starts_with("the deletion of 30 files (d) looks like"));
-        assert_eq!((server(&shared).files().len(), ann.files().len()), (72, 42));
+        assert_eq!((share.files().len(), ann.files().len()), (72, 42));
     }
     ann.sync_with(|pair| pair.accept_deletions = true).await;
     let (_, outcome) = bob.sync_with(|_| ()).await;
     assert!(outcome.is_settled(), "{outcome:?}");
-    alike(&bob, &shared);
+    alike(&bob, &share);
     let trash = bob.home.path().join("trash");
     assert_eq!(outcome.trashed, [(trash.clone(), 30)].into());
     let batch = fs::read_dir(trash).expect("listed").next().expect("one").expect("listed");
@@ -254,8 +253,8 @@ async fn a_mass_deletion_is_held_alone_and_once_confirmed_goes_to_the_others_tra
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_round_stores_nothing_about_a_folder_that_takes_the_path_meanwhile() {
-    let (address, shared) = fake::serve().await;
-    let (ann, bob) = (Person::new(&address), Person::new(&address));
+    let share = Share::new().await;
+    let (ann, bob) = (Person::new(&share), Person::new(&share));
     ["kept", "deleted"].iter().for_each(|name| ann.write(name, name.as_bytes()));
     ann.sync().await;
     bob.sync().await;
@@ -264,13 +263,13 @@ async fn a_round_stores_nothing_about_a_folder_that_takes_the_path_meanwhile() {
     ann.write("new", b"new");
     let (root, moved) = (ann.path(""), ann.home.path().join("moved"));
     let (from, to) = (root.clone(), moved.clone());
-    server(&shared).meanwhile = Some(Box::new(move |_| {
+    share.before_upload(move |_| {
         fs::rename(&from, to).and_then(|()| fs::create_dir(from)).expect("replaced");
-    }));
+    });
     let interrupted = ann.try_sync(|_| ()).await;
     fs::remove_dir(&root).and_then(|()| fs::rename(moved, root)).expect("moved back");
     ann.sync().await;
-    alike(&ann, &shared);
+    alike(&ann, &share);
     assert_eq!(Vec::from_iter(ann.files().into_keys()), ["kept", "new"]);
     assert!(interrupted.is_err_and(|failure| failure.is_folder_missing()));
 }
