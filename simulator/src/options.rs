@@ -35,6 +35,10 @@ impl Seed {
         Self(self.0 | Self::SYNC)
     }
 
+    pub(crate) const fn number(self) -> u64 {
+        self.0 & !Self::SYNC
+    }
+
     pub(crate) const fn is_sync(self) -> bool {
         self.0 & Self::SYNC != 0
     }
@@ -43,7 +47,7 @@ impl Seed {
 impl fmt::Display for Seed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mark = if self.is_sync() { "s" } else { "" };
-        write!(f, "{VERSION}.{mark}{}", self.0 & !Self::SYNC)
+        write!(f, "{VERSION}.{mark}{}", self.number())
     }
 }
 
@@ -322,7 +326,7 @@ impl Options {
             damages: Damages::Promised,
             workload: Workload::default(),
             expires: false,
-            sync: Some(SyncOptions::draw(seed.0)),
+            sync: Some(SyncOptions::draw(seed)),
             ..drawn
         }
     }

@@ -85,11 +85,13 @@ pub(super) fn uncontended_files(ledger: &Ledger, server: &ServerView) -> Option<
         let is_only_written =
             item.changes.iter().all(|it| [Change::Edited, Change::Saved].contains(it));
         let has_one_author = users.len() <= 1 && is_only_written && item.deleted_by.is_empty();
+        // A folder can be deleted together with a file that its device has not fetched yet.
+        let was_everywhere = item.id.is_some() && ledger.excluders.is_empty();
         let what = match copies[..] {
             [_, ..] if item.changed_by.is_empty() && !item.deleted_by.is_empty() => {
                 "is back, although it was deleted and no user changed it"
             }
-            [] if has_one_author => "is gone, although no user deleted it",
+            [] if has_one_author && was_everywhere => "is gone, although no user deleted it",
             [_, _, ..] if has_one_author => "has a copy, although at most one user changed it",
             [(_, content)] if has_one_author && Some(content) != item.content.as_ref() => {
                 "lacks the last write of its only author"

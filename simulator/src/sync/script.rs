@@ -10,7 +10,7 @@ use simulator_world::Chance;
 
 use super::NAMES;
 use crate::fault::Span;
-use crate::options::{Options, pick};
+use crate::options::{Options, Seed, pick};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct SyncOptions {
@@ -21,6 +21,46 @@ pub(crate) struct SyncOptions {
     /// Whether one folder has enough files to trip the deletion guard.
     pub(crate) has_full_folder: bool,
     pub(crate) obstacle: Option<Obstacle>,
+    pub(crate) theme: Option<Theme>,
+}
+
+/// Limits a run to a few actions and faults, which rarely coincide in a general mix.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Theme {
+    Saves,
+    Renames,
+    Deletions,
+    Exclusions,
+    OpenFiles,
+    Drags,
+}
+
+impl Theme {
+    fn actions(self) -> &'static [ActionKind] {
+        use ActionKind as Kind;
+        match self {
+            Self::Saves => &[Kind::Edit, Kind::Save],
+            Self::Renames => &[Kind::Rename, Kind::RenameFolder, Kind::MoveIntoNewFolder],
+            Self::Deletions => &[Kind::Edit, Kind::Edit, Kind::Edit, Kind::DeleteFolder],
+            Self::Exclusions => &[Kind::Exclude { is_permanent: false }, Kind::Edit, Kind::Rename],
+            Self::OpenFiles => &[Kind::HoldAndAppend, Kind::Edit],
+            Self::Drags => &[Kind::DragToOtherShare, Kind::Edit],
+        }
+    }
+
+    /// Adapts a fault that was drawn for a general mix.
+    fn aim(self, fault: DeviceFault, chance: &Chance) -> DeviceFault {
+        let when = match self {
+            Self::Saves => Trigger::AfterWrite,
+            Self::Renames if chance.happens(0.3) => return DeviceFault::OutageAfterWrite,
+            Self::Renames => Trigger::AfterChanges(1),
+            // A restart would hide an edit that the client has forgotten.
+            Self::Deletions if chance.happens(0.8) => return DeviceFault::SlowTransfers,
+            Self::Deletions => Trigger::AfterWrite,
+            Self::Exclusions | Self::OpenFiles | Self::Drags => return fault,
+        };
+        DeviceFault::Stop { how: Ending::Kill, when, down_ms: chance.range(1_000..5_000) }
+    }
 }
 
 /// What small changes must overtake at the end of a run.
@@ -32,14 +72,20 @@ pub(crate) enum Obstacle {
 }
 
 impl SyncOptions {
-    pub(crate) fn draw(seed: u64) -> Self {
-        let chance = Chance::new(seed, "sync options");
+    pub(crate) fn draw(seed: Seed) -> Self {
+        let chance = Chance::new(seed.0, "sync options");
         let obstacles = [Obstacle::SlowUpload, Obstacle::SlowDownload, Obstacle::BusyProgram];
+        let contends = seed.number() % 2 == 1;
+        let themes: &[Theme] = match contends {
+            true => &[Theme::Deletions, Theme::Deletions, Theme::Renames, Theme::OpenFiles],
+            false => &[Theme::Saves, Theme::Renames, Theme::Exclusions, Theme::Drags],
+        };
         Self {
-            contends: seed % 2 == 1,
+            contends,
             has_idle_user: chance.happens(0.4),
             has_full_folder: chance.happens(0.05),
             obstacle: chance.happens(0.3).then(|| pick(&chance, &obstacles)),
+            theme: seed.number().is_multiple_of(5).then(|| pick(&chance, themes)),
         }
     }
 }
@@ -138,7 +184,7 @@ pub(crate) enum Trigger {
 pub(crate) fn draw(options: &Options) -> Vec<Span<Step>> {
     let Some(sync) = options.sync else { return Vec::new() };
     let mut spans = draw_actions(options, sync);
-    spans.extend(draw_faults(options));
+    spans.extend(draw_faults(options, sync));
     spans
 }
 
@@ -170,7 +216,7 @@ fn draw_actions(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
     kinds.extend(sync.has_full_folder.then_some(Kind::EmptyFolder));
     let (mut spans, mut at_ms) = (Vec::new(), 0);
     while at_ms < options.length_ms {
-        let kind = pick(&chance, &kinds);
+        let kind = pick(&chance, sync.theme.map_or(&kinds[..], |theme| theme.actions()));
         let timings =
             [Timing::BeforeOperation(chance.range(0..20)), Timing::BeforeChange, Timing::Now];
         let (timing, for_ms) = match kind {
@@ -190,7 +236,7 @@ fn draw_actions(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
     spans
 }
 
-fn draw_faults(options: &Options) -> Vec<Span<Step>> {
+fn draw_faults(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
     let chance = Chance::new(options.seed, "device faults");
     let mean_ms = pick(&chance, &[1_200, 2_500, 6_000]);
     crate::fault::draw(options, &chance, Some(mean_ms), 6_000, |chance| {
@@ -213,6 +259,7 @@ fn draw_faults(options: &Options) -> Vec<Span<Step>> {
             DeviceFault::WatcherOverflow,
         ];
         let fault = if chance.happens(0.45) { stop } else { pick(chance, &others) };
+        let fault = sync.theme.map_or(fault, |theme| theme.aim(fault, chance));
         Step::Fault { device: chance.range(0..NAMES.len() as u64) as usize, fault }
     })
 }
