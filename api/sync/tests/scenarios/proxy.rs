@@ -27,6 +27,8 @@ struct Rules {
     rewriter: Option<Rewriter>,
     /// Requests whose line ends with the text wait until the semaphore is closed.
     held: Vec<(String, Arc<Semaphore>)>,
+    /// Locked during a batch, so that a refusal cannot overtake an accepted one.
+    chunk_bytes_left: Option<Arc<tokio::sync::Mutex<usize>>>,
     /// Ids as the client and the node know them.
     aliases: Vec<[String; 2]>,
 }
@@ -76,6 +78,16 @@ impl Proxy {
         };
         if let Some((_, gate)) = held {
             gate.acquire().await.expect_err("it has no permits");
+        }
+        let limit = self.rules().chunk_bytes_left.clone();
+        let mut bytes_left = match limit.filter(|_| line.ends_with("/chunks/batch")) {
+            Some(limit) => Some(limit.lock_owned().await),
+            None => None,
+        };
+        match bytes_left.as_deref_mut() {
+            Some(0) => return Ok(refusal(ErrorCode::QuotaExceeded, json!({}))),
+            Some(left) => *left = left.saturating_sub(body.len()),
+            None => {}
         }
         let compression = ["accept-encoding", ACCEPT_COMPRESSION].into_iter();
         for name in compression.filter(|_| reads_response).chain(["authorization", "host"]) {
@@ -136,7 +148,7 @@ impl Proxy {
     /// Removes all hooks, and releases the stalled requests.
     pub(super) fn clear_faults(&self) {
         let mut rules = self.rules();
-        (rules.interceptors, rules.rewriter) = (Vec::new(), None);
+        (rules.interceptors, rules.rewriter, rules.chunk_bytes_left) = (Vec::new(), None, None);
         rules.held.drain(..).for_each(|(_, gate)| gate.close());
     }
 
@@ -160,13 +172,9 @@ impl Proxy {
         self.refuse_once("/changes", ErrorCode::CursorExpired, fields);
     }
 
-    /// Lets `count` batches of chunks pass, and refuses the others.
-    pub(super) fn limit_chunk_batches(&self, count: usize) {
-        let mut allowed = 0..count;
-        self.intercept(move |line| {
-            let is_refused = line.ends_with("/chunks/batch") && allowed.next().is_none();
-            is_refused.then(|| refusal(ErrorCode::QuotaExceeded, json!({})))
-        });
+    /// Refuses batches of chunks once the node has stored at least this many bytes of them.
+    pub(super) fn limit_chunk_bytes(&self, bytes: usize) {
+        self.rules().chunk_bytes_left = Some(Arc::new(bytes.into()));
     }
 
     /// Changes the rows of each page of the change feed.

@@ -114,7 +114,7 @@ async fn an_upload_that_broke_off_goes_on_where_it_was() {
     let share = Share::new().await;
     let ann = Person::new(&share);
     ann.write("large", &noise(10, 14 << 20));
-    share.proxy.limit_chunk_batches(2);
+    share.proxy.limit_chunk_bytes(7 << 20);
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_some());
     share.proxy.clear_faults();
@@ -174,7 +174,7 @@ async fn an_upload_that_broke_off_goes_on_though_its_file_repeats_itself() {
     let share = Share::new().await;
     let ann = Person::new(&share);
     ann.write("image", &[vec![0; 16 << 20], noise(12, 6 << 20)].concat());
-    share.proxy.limit_chunk_batches(0);
+    share.proxy.limit_chunk_bytes(0);
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_some());
     share.proxy.clear_faults();
@@ -190,7 +190,7 @@ async fn an_upload_that_broke_off_is_begun_anew_where_its_folder_is_another_one(
     let share = Share::new().await;
     let ann = Person::new(&share);
     ann.write("d/large", &noise(13, 14 << 20));
-    share.proxy.limit_chunk_batches(2);
+    share.proxy.limit_chunk_bytes(7 << 20);
     let (_, outcome) = ann.sync_with(|_| ()).await;
     assert!(outcome.failure().is_some());
     share.proxy.clear_faults();
