@@ -1,14 +1,12 @@
 //! Waits until the devices agree with the server, which checks C1 and C5.
 
-use std::collections::BTreeMap;
-
 use api_sync_engine::folder::{Report, SyncState};
 use node_base::Duration;
 
 use super::checks::{CONVERGENCE, Finding, TRUE_STATUS, differences, violation};
 use super::device::{Device, status};
 use super::server::ServerView;
-use super::{NAMES, Office, SHARES, SYNCED, Tree, is_within};
+use super::{NAMES, Office, SHARES, SYNCED, Tree, is_within, share_of};
 use crate::check::{Violation, facts_of};
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -23,8 +21,7 @@ impl Office {
     pub(super) async fn settle(&self, quiet: Duration) -> (ServerView, Vec<Violation>) {
         let start = self.cluster.now();
         let mut settled_since = None;
-        // For each folder that is reported as up to date: what it hides, and since when.
-        let mut hidden: BTreeMap<(usize, usize), (Vec<Finding>, Duration)> = BTreeMap::new();
+        let mut watches: [[StatusWatch; SHARES.len()]; NAMES.len()] = Default::default();
         loop {
             let pause = LOOK_EVERY + (self.cluster.now() - start) / 4;
             self.cluster.sleep(if settled_since.is_some() { quiet } else { pause }).await;
@@ -34,17 +31,10 @@ impl Office {
                 let (name, report) = (NAMES[device.index], device.report(share));
                 let mut findings = compare(device, share, &view);
                 let shown = report.as_ref().map_or("not running".to_owned(), status);
-                let before = hidden.remove(&(device.index, share));
-                if let Some(report) = report.filter(|it| it.state == SyncState::UpToDate) {
-                    let mut unlisted = findings.clone();
-                    unlisted.retain(|(path, _)| !is_listed(&report, share, path));
-                    let since = before.filter(|it| it.0 == unlisted).map_or(now, |it| it.1);
-                    if now - since > UNAWARE_MAX {
-                        let summary = format!("device {name} reports {shown}, but on its disk");
-                        untrue.extend(violation(TRUE_STATUS, &summary, &unlisted));
-                    }
-                    hidden.insert((device.index, share), (unlisted, since));
-                } else {
+                let hidden = watches[device.index][share].observe(report.as_ref(), &findings, now);
+                let summary = format!("device {name} reports {shown}, but on its disk");
+                untrue.extend(violation(TRUE_STATUS, &summary, hidden));
+                if report.is_none_or(|it| it.state != SyncState::UpToDate) {
                     findings.push((SHARES[share].to_owned(), "is not up to date".to_owned()));
                 }
                 let summary = format!("device {name} ({shown}) differs from the server");
@@ -88,11 +78,56 @@ fn compare(device: &Device, share: usize, view: &ServerView) -> Vec<Finding> {
     differences(&expected, &selected(device.tree(SYNCED)))
 }
 
-fn is_listed(report: &Report, share: usize, path: &str) -> bool {
+/// The differences that a folder does not list while it is reported as up to date.
+#[derive(Default)]
+struct StatusWatch {
+    hidden: Vec<Finding>,
+    since: Duration,
+}
+
+impl StatusWatch {
+    /// Returns the differences that the reports have hidden for too long.
+    fn observe(&mut self, report: Option<&Report>, found: &[Finding], now: Duration) -> &[Finding] {
+        let report = report.filter(|it| it.state == SyncState::UpToDate);
+        let mut hidden = found.to_vec();
+        hidden.retain(|(path, _)| report.is_some_and(|report| !is_listed(report, path)));
+        if hidden != self.hidden {
+            *self = Self { hidden, since: now };
+        }
+        if now - self.since > UNAWARE_MAX { &self.hidden } else { &[] }
+    }
+}
+
+fn is_listed(report: &Report, path: &str) -> bool {
     let held = report.held.iter().flat_map(|held| &held.paths);
     let mut listed = held.chain(report.skipped.iter().map(|skipped| &skipped.path));
     listed.any(|top| {
-        let top = format!("{}/{top}", SHARES[share]);
+        let top = format!("{}/{top}", share_of(path));
         is_within(path, &top) || is_within(&top, path)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use api_sync_engine::folder::{Held, Report, SyncState};
+
+    use super::{StatusWatch, UNAWARE_MAX};
+
+    #[test]
+    fn a_lasting_difference_must_show_in_the_report() {
+        let found = [("team/old/a.txt".to_owned(), "is missing".to_owned())];
+        let silent = Report { state: SyncState::UpToDate, ..Report::default() };
+        let held = Held {
+            id: String::new(),
+            paths: vec!["old".to_owned()],
+            files: 1,
+            disk_missing: false,
+        };
+        let listing = Report { held: Some(held), ..silent.clone() };
+        for (report, hidden) in [(silent, 1), (listing, 0), (Report::default(), 0)] {
+            let mut watch = StatusWatch::default();
+            assert_eq!(watch.observe(Some(&report), &found, UNAWARE_MAX * 2), []);
+            assert_eq!(watch.observe(Some(&report), &found, UNAWARE_MAX * 4).len(), hidden);
+        }
+    }
 }
