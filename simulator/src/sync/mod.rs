@@ -36,10 +36,10 @@ pub(crate) use device::device_name;
 /// The users, and their devices.
 pub(crate) const NAMES: [&str; 3] = ["ann", "bob", "cat"];
 const SHARES: [&str; 2] = ["team", "archive"];
-const HOME: &str = "/home/user";
+const HOME: &str = "/user";
 /// Has a synced folder for each share.
-const SYNCED: &str = "/home/user/sync";
-const LOCAL_TRASH: &str = "/home/user/state/trash";
+const SYNCED: &str = "/user/sync";
+const LOCAL_TRASH: &str = "/user/state/trash";
 /// The file that the progress check deletes.
 const SPARE_FILE: &str = "team/spare.txt";
 /// More files than the deletion guard lets pass.
