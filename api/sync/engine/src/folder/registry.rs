@@ -1,7 +1,7 @@
 //! Records which local folder and which remote folder each state belongs to.
 //!
-//! A state has the files `ID.redb`, `ID.json`, `ID.lock` and the record `ID.folder`. The id is a
-//! hash of where the folder was first synced, and stays the same when it moves.
+//! A state has the files `ID.redb`, `ID.json`, `ID.lock`, `ID.ledger` and the record `ID.folder`.
+//! The id is a hash of where the folder was first synced, and stays the same when it moves.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::failure::{Cause, Failure};
 use crate::host::{Host, OpenFile};
 use crate::local::disk;
-use crate::state::{State, StateError, peek, status};
+use crate::state::{State, StateError, ledger, peek, status};
 
 const ID_LEN: usize = 32;
 const RECORD_BYTES_MAX: usize = 1 << 20;
@@ -246,6 +246,11 @@ impl Registry {
     pub(super) fn remove(&mut self, is_removed: impl Fn(&Record) -> bool) -> Result<(), Failure> {
         while let Some(at) = self.records.iter().position(&is_removed) {
             let id = self.records.remove(at).id;
+            let ledger = self.file(&id, ledger::EXTENSION);
+            if self.host.files().stat(&ledger).is_ok() {
+                let removed = self.host.files().remove_tree(&ledger);
+                removed.map_err(|error| Failure::file("removing", &ledger, &error))?;
+            }
             for file in ["redb", "json", "lock", "part", "folder"].map(|it| self.file(&id, it)) {
                 self.host
                     .remove_private(&file)

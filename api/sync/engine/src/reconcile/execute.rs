@@ -22,7 +22,7 @@ use crate::local::trash::Trash;
 use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
-use crate::reconcile::{declare, server_steps};
+use crate::reconcile::{arrivals, declare, server_steps};
 use crate::remote::feed::Feed;
 use crate::state::{Edit, State};
 use crate::transfer::cutting;
@@ -144,6 +144,12 @@ impl<'a> Executor<'a> {
                 }
                 Some(Side::Server) => self.on_server(run).await,
                 Some(Side::Deletion) => {
+                    let _lock = arrivals::lock_share(
+                        self.engine,
+                        self.state.ledger(),
+                        &self.pair.device.share_id,
+                    )
+                    .await?;
                     let steps = deletions::confirmed(&mut self, run).await;
                     self.on_server(&steps).await
                 }

@@ -1,6 +1,7 @@
 //! Sync rounds: compare both sides with the base, plan, and execute the plan.
 
 mod answers;
+mod arrivals;
 mod compare;
 mod declare;
 mod deletions;

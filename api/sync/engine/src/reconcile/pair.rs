@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use api_sync_core::Step;
 use node_base::NamePolicy;
+use node_world::Instant;
 
 use crate::failure::Failure;
 use crate::host::Host;
@@ -63,6 +64,8 @@ pub struct Memory {
     /// Local files are being deleted right now. Deletions on the server wait for the end of that,
     /// so that the guard judges them together.
     pub is_restless: bool,
+    /// Since when deletions have waited for another synced folder to claim their items.
+    pub deleting_since: Mutex<Option<Instant>>,
     /// Steps that the server refused. They are reported again and not retried.
     pub refused: BTreeMap<Step, Failure>,
     /// Since when, in milliseconds, changes may have been missed.

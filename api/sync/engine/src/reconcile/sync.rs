@@ -21,6 +21,7 @@ use crate::local::filter::IGNORE_FILE;
 use crate::local::index;
 use crate::local::scan::{self, LeftAlone};
 use crate::local::trash::{Trash, time_in_name};
+use crate::reconcile::arrivals::Arrivals;
 use crate::reconcile::compare::moving_too_fast;
 use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::execute::Executor;
@@ -101,7 +102,7 @@ async fn run_passes(
     let mut run = Run::new(engine, pair, state, habits, history)?;
     let cursor = state.cursor()?;
     while Box::pin(run.pass(is_other)).await? {}
-    let Run { mut feed, mut history, mut outcome, mut unread, since, .. } = run;
+    let Run { mut feed, mut history, mut outcome, mut unread, since, arrivals, .. } = run;
     outcome.problems.append(&mut unread);
     outcome.new_copies = engine.take_copies();
     outcome.warnings = engine.take_warnings();
@@ -114,6 +115,7 @@ async fn run_passes(
     }
     let is_through =
         outcome.problems.is_empty() && !outcome.is_unfinished && !outcome.held.is_paused;
+    outcome.is_unfinished |= arrivals.finish(is_through)?;
     if was.is_none() || (is_other && is_through) {
         edits.extend(probed.map(Edit::Habits).into_iter().chain([Edit::Folder(folder)]));
     }
@@ -172,6 +174,7 @@ struct Run<'a> {
     state: &'a Arc<State>,
     feed: Feed,
     history: History,
+    arrivals: Arrivals<'a>,
     habits: Habits,
     outcome: Outcome,
     /// What the last pass could not read.
@@ -208,6 +211,7 @@ impl<'a> Run<'a> {
             state,
             feed: Feed::new(share_id, pair.folder_id.clone()),
             history,
+            arrivals: Arrivals::new(engine, pair, state)?,
             habits,
             outcome: Outcome::default(),
             unread: Vec::new(),
@@ -277,7 +281,9 @@ impl<'a> Run<'a> {
         round.trees.before = before.map(|(path, base)| (path.clone(), base.clone())).collect();
         let options = self.options(is_other_folder)?;
         let mut skipped = leave_out_names(&mut round.trees, &options);
-        if self.resume_saves(&mut round).await? {
+        if self.resume_saves(&mut round).await?
+            || Box::pin(self.arrivals.receive(&mut round, &mut self.history)).await?
+        {
             return Ok(Progress::Restart);
         }
         answers::identify(engine, pair, state, &mut round, &options).await?;
@@ -425,7 +431,9 @@ impl<'a> Run<'a> {
         let (memory, outcome) = (&self.pair.memory, &mut self.outcome);
         self.failures.leave_out(memory, &mut plan.steps, outcome);
         // What vanished during an earlier pass may be only the start of a large deletion.
-        let is_early = self.content_passes > 1 || (self.move_passes > 0 && !round.scan.is_calm);
+        let is_early = (round.is_first && self.arrivals.delays_deletions(&plan.steps))
+            || self.content_passes > 1
+            || (self.move_passes > 0 && !round.scan.is_calm);
         let mut edits = Vec::new();
         if round.is_first && (memory.is_restless || (is_early && memory.watcher.is_some())) {
             let is_new_hold = !plan.held_ids.is_subset(&options.held);

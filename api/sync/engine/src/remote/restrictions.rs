@@ -43,6 +43,18 @@ impl Restrictions {
         self.marks.items.is_empty()
     }
 
+    /// Returns the ids that are known to be restricted.
+    pub(crate) fn known(&self) -> impl Iterator<Item = &str> {
+        self.marks.items.iter().filter(|it| *it.1 != Mark::Unreadable).map(|it| it.0.as_str())
+    }
+
+    /// Marks an item of another synced folder as restricted.
+    pub(crate) fn assume(&mut self, id: &str) {
+        if matches!(self.get(id), None | Some(Mark::Unreadable)) {
+            self.marks.items.insert(id.to_owned(), Mark::Assumed);
+        }
+    }
+
     /// Returns whether a restore took restrictions from this item.
     pub(crate) fn is_lost(&self, id: &str) -> bool {
         matches!(self.get(id), Some(Mark::Lost { .. }))
@@ -163,7 +175,7 @@ impl Restrictions {
 }
 
 /// Returns fingerprints by id, or `None` if the server lacks the route.
-async fn list(
+pub(crate) async fn list(
     client: &Client,
     share_id: &str,
     only: Option<&BTreeSet<String>>,

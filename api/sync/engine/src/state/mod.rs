@@ -3,6 +3,7 @@
 
 mod anchor;
 pub mod changes;
+pub(crate) mod ledger;
 pub mod nodes;
 pub mod peek;
 pub mod records;
@@ -166,6 +167,7 @@ fn failed(error: impl Into<redb::Error>) -> StateError {
 pub struct State {
     pub host: Host,
     database: Database,
+    ledger: ledger::LedgerWriter,
     has_failed: AtomicBool,
     anchor: Mutex<Option<anchor::Anchor>>,
 }
@@ -210,6 +212,7 @@ impl State {
         Ok(Self {
             host: host.clone(),
             database,
+            ledger: ledger::LedgerWriter::new(host, path),
             has_failed: AtomicBool::new(false),
             anchor: Mutex::default(),
         })
@@ -332,6 +335,7 @@ impl State {
             return Ok(());
         }
         self.check_anchor()?;
+        self.checked(self.log(edits, true))?;
         self.checked(self.begin().and_then(|write| apply_all(write, edits)))
     }
 
@@ -341,6 +345,7 @@ impl State {
             return Ok(());
         }
         self.check_anchor()?;
+        self.checked(self.log(edits, false))?;
         self.checked(self.database.begin_write().map_err(failed).and_then(|mut write| {
             write.set_durability(Durability::None).map_err(failed)?;
             apply_all(write, edits)

@@ -1,0 +1,85 @@
+//! Passes restrictions on to arrivals that are uploaded as new items.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_client::{CallError, Client};
+use api_sync_core::{Cause, Departure, Trees, is_within};
+use api_types::v1::folders::FolderQuery;
+use node_base::limits::DEPTH_MAX;
+
+use super::relocate::verdict;
+use super::trace::{Evidence, Trace};
+use crate::reconcile::history::History;
+use crate::remote::restrictions;
+use crate::state::ledger::Owner;
+use crate::state::records::Mark;
+use crate::transfer::engine::Engine;
+
+/// What the server says about another synced folder, whose own knowledge may be outdated.
+struct SourceRestrictions {
+    /// The share's restricted items, or `None` if the server is too old to list them.
+    listed: Option<BTreeMap<String, String>>,
+    /// The ids of the synced folder and of those above it, nearest first.
+    above: Vec<String>,
+}
+
+impl SourceRestrictions {
+    async fn fetch(client: &Client, owner: &Owner) -> Result<Self, CallError> {
+        let listed = verdict(restrictions::list(client, &owner.share_id, None).await)?;
+        let (mut above, mut next) = (Vec::new(), owner.folder_id.clone());
+        while let Some(id) = next.filter(|_| above.len() <= DEPTH_MAX) {
+            let folder = verdict(client.folder(&id, &FolderQuery::default()).await)?;
+            next = folder.ok().and_then(|it| it.parent_id);
+            above.push(id);
+        }
+        Ok(Self { listed: listed.unwrap_or(Some(BTreeMap::new())), above })
+    }
+}
+
+/// Records each restricted origin as a departure, which the upload then declares.
+pub(super) async fn inherit(
+    engine: &Engine,
+    history: &mut History,
+    trees: &Trees,
+    origins: &[(&str, &Trace)],
+) -> Result<(), CallError> {
+    let (mut sources, mut asked, mut warned) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+    for &(path, trace) in origins {
+        let Trace { owner, row, .. } = trace;
+        let key = (&owner.share_id, &owner.folder_id);
+        let source = match sources.remove(&key) {
+            Some(source) => source,
+            None => SourceRestrictions::fetch(&engine.client, owner).await?,
+        };
+        let ids: Vec<String> = trace.ids().map(str::to_owned).chain(source.above.clone()).collect();
+        let marks = &mut history.restrictions;
+        if source.listed.is_none() {
+            let new = ids.iter().filter(|id| asked.insert((*id).clone()));
+            let new =
+                new.map(|id| (id.clone(), row.base.is_folder() || id != trace.id())).collect();
+            marks.look_up(&engine.client, new).await?;
+        }
+        let is_listed = |id: &str| source.listed.as_ref().is_some_and(|it| it.contains_key(id));
+        for id in ids.iter().filter(|id| is_listed(id) || owner.restricted.contains(*id)) {
+            marks.assume(id);
+        }
+        sources.insert(key, source);
+        let counts = |mark: &Mark| trace.evidence != Evidence::Name || *mark != Mark::Unreadable;
+        if !ids.iter().any(|id| marks.get(id).is_some_and(counts)) {
+            continue;
+        }
+        let (base, folders) = (row.base.clone(), ids.into_iter().skip(1).rev().collect());
+        let departure = Departure { cause: Cause::Missing, path: row.path.clone(), base, folders };
+        history.add(departure.held_by(&trees.local[path]), Vec::new());
+        if !is_within(&warned, path) {
+            warned.insert(path.to_owned());
+            engine.warn(format!(
+                "{path} gets the restrictions of {} in {}, which it seems to come from. Review \
+                 them with `scaidrive acl`",
+                row.path,
+                owner.root.display()
+            ));
+        }
+    }
+    Ok(())
+}
