@@ -84,7 +84,7 @@ impl<'a> Arrivals<'a> {
         })
     }
 
-    /// Handles the arrivals of a slice before it is planned. Returns whether its trees are outdated.
+    /// Handles the arrivals of a slice before planning. Returns whether its trees are outdated.
     pub(super) async fn receive(
         &mut self,
         round: &mut Round,

@@ -1,6 +1,6 @@
 //! Finds new local items in the ledgers, and checks on the disk whether they were moved.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,6 +16,8 @@ use crate::state::ledger::{Key, Ledger, Owner, Row};
 const NAME_SEARCH_BYTES_MAX: u64 = 8 << 20;
 /// How many rows with one key are compared with a new item, latest first.
 const ROWS_PER_KEY_MAX: usize = 256;
+/// How many of them are kept, restricted ones first.
+const TRACES_PER_KEY_MAX: usize = 8;
 /// How much coarser than a birth time the time of a ledger may be, in nanoseconds.
 const TIME_STEP_NS: i64 = 2_000_000_000;
 
@@ -129,17 +131,21 @@ impl Search {
         for row in rows.iter().rev() {
             row.keys().into_iter().for_each(|key| source.rows.entry(key).or_default().push(row));
         }
+        // Thousands of new files may have one name.
+        let mut namesakes = BTreeMap::new();
         for item in &self.items {
             let mut found = BTreeMap::new();
             for key in keys_of(item) {
-                let mut latest = BTreeMap::new();
-                for row in source.rows(key).take(ROWS_PER_KEY_MAX) {
-                    latest.entry(row.base.id()).or_insert(row);
-                }
-                for (id, row) in latest {
-                    if let Some(evidence) = self.weigh(&source, item, key, row) {
-                        found.entry(id).or_insert_with(|| source.trace(evidence, row));
-                    }
+                let find = || self.find(&source, item, key);
+                let is_inside = item.disk.starts_with(&source.owner.root);
+                let matches = if matches!(key, Key::Name(_)) {
+                    let group = (key, item.local.is_folder(), is_inside);
+                    namesakes.entry(group).or_insert_with(find).clone()
+                } else {
+                    find()
+                };
+                for trace in matches {
+                    found.entry(trace.id().to_owned()).or_insert(trace);
                 }
             }
             if !found.is_empty() {
@@ -147,6 +153,16 @@ impl Search {
             }
         }
         Ok(())
+    }
+
+    fn find<'a>(&self, source: &Source<'a>, item: &NewItem, key: Key<'a>) -> Vec<Trace> {
+        let mut ids = BTreeSet::new();
+        let latest = source.rows(key).filter(|row| ids.insert(row.base.id()));
+        let trace = |row| Some(source.trace(self.weigh(source, item, key, row)?, row));
+        let mut found = Vec::from_iter(latest.take(ROWS_PER_KEY_MAX).filter_map(trace));
+        found.sort_by_key(|it| (it.evidence, !it.ids().any(|id| it.owner.restricted.contains(id))));
+        found.truncate(TRACES_PER_KEY_MAX);
+        found
     }
 
     /// Returns what it means that an item and a row have a key in common.
