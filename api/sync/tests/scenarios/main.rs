@@ -1,6 +1,7 @@
 //! Scenarios on real files, against a real node. Each has a share of its own.
 #![expect(clippy::disallowed_methods, reason = "the tests are the person whose files these are")]
 
+mod arrivals;
 mod commands;
 mod decisions;
 mod deletions;

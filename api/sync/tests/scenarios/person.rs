@@ -27,6 +27,7 @@ use super::Share;
 pub(super) struct Person {
     pub(super) home: tempfile::TempDir,
     pub(super) host: Host,
+    pub(super) database: PathBuf,
     address: String,
     share_id: String,
     pub(super) exclude: Vec<String>,
@@ -45,6 +46,7 @@ impl Person {
         let directories = Some(Directories { home: home.path().to_owned(), config, state });
         let (device, platform) = ("laptop".to_owned(), native::host().platform());
         Self {
+            database: home.path().join("state"),
             home,
             host: Host::new(
                 Arc::new(NativeFileSystem),
@@ -146,7 +148,7 @@ impl Person {
     }
 
     pub(super) fn state(&self) -> Arc<State> {
-        Arc::new(State::open(&self.host, &self.home.path().join("state")).expect("opened"))
+        Arc::new(State::open(&self.host, &self.database).expect("opened"))
     }
 
     /// Makes later rounds scan only the folders with events.

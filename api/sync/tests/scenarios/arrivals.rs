@@ -1,0 +1,131 @@
+//! C4 for items that are dragged between two synced folders, or out of one and back.
+
+use std::fs;
+
+use api_types::v1::error::ErrorCode;
+
+use super::{Person, Share, alike};
+
+/// Two shares that one machine syncs. The first has the restricted folder `pay`.
+struct TwoFolders {
+    team: Share,
+    archive: Share,
+    source: Person,
+    target: Person,
+    /// The id of `pay/a`.
+    id: String,
+}
+
+impl TwoFolders {
+    async fn new() -> Self {
+        let (team, archive) = (Share::new().await, Share::new().await);
+        let (source, mut target) = (Person::new(&team), Person::new(&archive));
+        target.database = source.database.with_file_name("second");
+        target.slice_entries = 1;
+        for path in ["keep", "pay/a", "pay/old/b"] {
+            source.write(path, path.as_bytes());
+        }
+        source.sync().await;
+        team.restrict("pay");
+        Self { id: team.find("pay/a"), team, archive, source, target }
+    }
+
+    fn drag(&self, from: &str, to: &str) {
+        let to = self.target.path(to);
+        fs::create_dir_all(to.parent().expect("below the root")).expect("created");
+        fs::rename(self.source.path(from), to).expect("moved");
+    }
+
+    /// Syncs the target first, and checks which files each share has then.
+    async fn check(&self, team: &[&str], archive: &[&str]) {
+        for person in [&self.target, &self.source, &self.target] {
+            person.sync().await;
+        }
+        assert_eq!(Vec::from_iter(self.source.files().into_keys()), team);
+        assert_eq!(Vec::from_iter(self.target.files().into_keys()), archive);
+        alike(&self.source, &self.team);
+        alike(&self.target, &self.archive);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_dragged_folder_is_moved_whichever_side_syncs_first() {
+    for is_deleted in [false, true] {
+        let two = TwoFolders::new().await;
+        let version = two.team.version_id("pay/old/b");
+        two.drag("pay", "new/paid");
+        two.target.write("draft", b"saved on the way");
+        two.target.rename("draft", "new/paid/a");
+        if is_deleted {
+            two.source.sync().await;
+        }
+        two.check(&["keep"], &["new/paid/a", "new/paid/old/b"]).await;
+        assert_eq!(two.archive.find("new/paid/a"), two.id);
+        assert_eq!(two.archive.version_id("new/paid/old/b"), version);
+        assert!(two.archive.is_restricted("new/paid"));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_interrupted_move_out_of_a_deleted_folder_is_completed() {
+    let two = TwoFolders::new().await;
+    two.drag("pay/a", "a");
+    fs::remove_dir_all(two.source.path("pay")).expect("removed");
+    two.source.sync().await;
+    two.archive.proxy.refuse("/move".to_owned(), ErrorCode::Internal);
+    assert!(two.target.try_sync(|_| ()).await.is_err());
+    two.archive.proxy.clear_faults();
+    two.source.sync().await;
+    two.check(&["keep"], &["a"]).await;
+    assert_eq!(two.archive.find("a"), two.id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refused_move_keeps_the_restrictions_and_warns() {
+    let two = TwoFolders::new().await;
+    two.drag("pay", "pay");
+    two.source.sync().await;
+    two.archive.proxy.refuse("/move".to_owned(), ErrorCode::PermissionDenied);
+    let (_, outcome) = two.target.sync_with(|_| ()).await;
+    assert!(outcome.warnings.iter().any(|it| it.starts_with("pay gets the restrictions")));
+    two.check(&["keep"], &["pay/a", "pay/old/b"]).await;
+    assert!(two.archive.is_restricted("pay"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn links_and_the_changes_of_others_are_respected() {
+    let two = TwoFolders::new().await;
+    fs::hard_link(two.source.path("keep"), two.target.path("link")).expect("linked");
+    two.drag("pay/a", "a");
+    two.drag("pay/old/b", "b");
+    two.team.delete("pay/a");
+    two.team.write("pay/old/b", b"edited");
+    two.check(&["keep"], &["a", "b", "link"]).await;
+    assert_ne!(two.archive.find("a"), two.id);
+    assert!(two.archive.is_restricted("a"));
+    assert_eq!(two.target.files()["b"], b"edited");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_was_taken_out_of_a_dragged_folder_stays() {
+    let two = TwoFolders::new().await;
+    two.source.rename("pay/a", "a");
+    two.drag("pay", "pay");
+    two.check(&["a", "keep"], &["pay/old/b"]).await;
+    assert_eq!(two.team.find("a"), two.id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_returning_folder_is_restored_despite_a_torn_and_compacted_ledger() {
+    let TwoFolders { team, source, id, .. } = TwoFolders::new().await;
+    let ledger = source.database.with_extension("ledger");
+    let rows = fs::read(ledger.join("rows")).expect("read");
+    fs::write(ledger.join("rows"), [&rows[..], &rows[..40]].concat()).expect("torn");
+    source.rename("pay", "../outside");
+    source.sync().await;
+    fs::remove_file(ledger.join("owner")).expect("removed");
+    source.rename("../outside", "paid");
+    source.sync().await;
+    assert_eq!(team.find("paid/a"), id);
+    alike(&source, &team);
+}
