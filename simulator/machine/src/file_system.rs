@@ -141,6 +141,11 @@ impl FileSystem for Process {
         self.set_attributes("make_private", path, reset)
     }
 
+    fn clear_read_only(&self, path: &Path) -> io::Result<()> {
+        fail_if(!self.machine.kernel().options.is_windows, ErrorKind::Unsupported)?;
+        self.set_attributes("clear_read_only", path, |it| it.read_only = false)
+    }
+
     fn sync_folder(&self, path: &Path) -> io::Result<()> {
         let (mut kernel, item) = self.enter_at(Operation::change("sync_folder", path))?;
         kernel.tree.sync(item);

@@ -217,7 +217,7 @@ impl Kernel {
         let found = &self.tree[item];
         fail_if(found.is_folder && !as_folder, ErrorKind::IsADirectory)?;
         fail_if(!found.is_folder && as_folder, ErrorKind::NotADirectory)?;
-        let is_protected = as_folder && self.options.is_windows && self.is_read_only(item);
+        let is_protected = self.options.is_windows && self.is_read_only(item);
         fail_if(is_protected, ErrorKind::PermissionDenied)?;
         fail_if(!found.children.is_empty(), ErrorKind::DirectoryNotEmpty)?;
         self.check_sharing(item)
@@ -248,8 +248,6 @@ impl Kernel {
         let mut relinks = vec![(item, Some(link))];
         if let Some(old) = existing.filter(|old| *old != item) {
             self.check_removal(old, self.tree[item].is_folder)?;
-            let is_protected = self.options.is_windows && self.is_read_only(old);
-            fail_if(is_protected && mode == RenameMode::Replace, ErrorKind::PermissionDenied)?;
             relinks.push((old, None));
         }
         self.relink(&relinks);

@@ -35,7 +35,7 @@ pub struct MachineOptions {
     pub lacks_birth_times: bool,
     /// The granularity of file times. If it is zero, no two changes have the same time.
     pub time_step: Duration,
-    /// Held files are locked, read-only folders cannot be removed, and long names have 8.3
+    /// Held files are locked, read-only items cannot be removed, and long names have 8.3
     /// aliases. There is no exchange and no executable bit.
     pub is_windows: bool,
     /// If it is zero, watches behave like inotify. Otherwise they are recursive and late.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::account::address;
 use crate::failure::{Exit, Failure, FailureKind};
-use crate::native::host;
+use crate::native::{host, roaming_config};
 
 /// The largest file of trusted certificates, in bytes.
 pub(crate) const CERTIFICATES_MAX: usize = 1 << 20;
@@ -68,7 +68,37 @@ pub(crate) struct Store {
 
 impl Store {
     pub(crate) fn of_user() -> Result<Self, Failure> {
-        Ok(Self { folder: host().directories()?.config.clone() })
+        let local = Self { folder: host().directories()?.config.clone() };
+        Ok(match roaming_config() {
+            Some(folder) => local.migrate_from(Self { folder }),
+            None => local,
+        })
+    }
+
+    /// Moves a sign-in out of the roaming profile, from which a second computer would reuse a spent
+    /// refresh token. Returns the store to use, which is the old one if it cannot be copied.
+    pub(super) fn migrate_from(self, old: Self) -> Self {
+        if old.folder == self.folder || !old.exists() {
+            return self;
+        }
+        let migrate = || {
+            let _lock = old.lock_writes()?;
+            if !self.exists()
+                && let Some(saved) = old.load()?
+            {
+                self.save(&saved)?;
+            }
+            let removed =
+                host().sync_folder(&self.folder).and_then(|()| host().remove_private(&old.path()));
+            removed.map_err(|error| Failure::file("moving", &old.path(), &error))
+        };
+        let Err(failure) = migrate() else { return self };
+        tracing::debug!(reason = failure.line(), "cannot move the saved sign-in");
+        if self.exists() { self } else { old }
+    }
+
+    fn exists(&self) -> bool {
+        host().seen(&self.path()).is_some()
     }
 
     fn path(&self) -> PathBuf {

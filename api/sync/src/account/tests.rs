@@ -107,3 +107,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_roaming_sign_in_moves_to_the_local_folder_and_never_replaces_one_there() {
+    let home = tempfile::tempdir().unwrap();
+    let store = |name: &str| Store { folder: home.path().join(name) };
+    let migrated = |name| store(name).migrate_from(store("roaming")).load().unwrap();
+    let first = saved("a", "ann", "1");
+    store("roaming").save(&first).unwrap();
+    host().write_private(&home.path().join("not a folder"), b"").unwrap();
+    for name in ["roaming", "not a folder", "local"] {
+        assert!(migrated(name).as_ref() == Some(&first), "{name}");
+        assert_eq!(store("roaming").load().unwrap().is_none(), name == "local");
+    }
+    store("roaming").save(&saved("a", "ann", "2")).unwrap();
+    assert!(migrated("local") == Some(first));
+    store("local").forget().unwrap();
+    assert!(migrated("local").is_none());
+}

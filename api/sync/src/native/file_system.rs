@@ -88,7 +88,6 @@ impl FileSystem for NativeFileSystem {
     fn rename(&self, from: &Path, to: &Path, mode: RenameMode) -> io::Result<()> {
         match mode {
             RenameMode::Replace => fs::rename(from, to),
-            RenameMode::ReplaceFile => platform::replace(from, to),
             RenameMode::NoReplace => platform::rename_to_free(from, to),
         }
     }
@@ -133,6 +132,19 @@ impl FileSystem for NativeFileSystem {
 
     fn make_private(&self, path: &Path) -> io::Result<()> {
         platform::make_private(path)
+    }
+
+    #[expect(clippy::permissions_set_readonly_false, reason = "on Windows it clears one attribute")]
+    fn clear_read_only(&self, path: &Path) -> io::Result<()> {
+        if !cfg!(windows) {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        let mut permissions = fs::symlink_metadata(path)?.permissions();
+        if !permissions.readonly() {
+            return Ok(());
+        }
+        permissions.set_readonly(false);
+        fs::set_permissions(path, permissions)
     }
 
     fn sync_folder(&self, path: &Path) -> io::Result<()> {

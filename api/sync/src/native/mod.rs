@@ -7,6 +7,7 @@ mod platform;
 mod volume;
 mod writers;
 
+use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
 
 use api_sync_engine::host::{Directories, Host, HostConfig, Platform};
@@ -28,11 +29,16 @@ pub fn host() -> &'static Host {
     &HOST
 }
 
+/// Returns where releases up to 0.3 keep the sign-in. Only on Windows is that another folder.
+pub(crate) fn roaming_config() -> Option<PathBuf> {
+    Some(ProjectDirs::from("", "", "scaidrive")?.config_dir().to_owned())
+}
+
 fn directories() -> Option<Directories> {
     let own = ProjectDirs::from("", "", "scaidrive")?;
     Some(Directories {
         home: BaseDirs::new()?.home_dir().to_owned(),
-        config: own.config_dir().to_owned(),
+        config: own.config_local_dir().to_owned(),
         state: own.state_dir().unwrap_or_else(|| own.data_local_dir()).to_owned(),
     })
 }

@@ -2,6 +2,8 @@
 #![cfg(test)]
 
 mod adopt;
+#[cfg(target_os = "linux")]
+mod conformance;
 mod cutting;
 #[cfg(unix)]
 #[expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]

@@ -1,14 +1,40 @@
-//! Tests of the simulated machine.
+//! Tests of the simulated machine, and of the engine's handling of local files on it.
 
 #![cfg(test)]
 
+mod displacement;
 mod faults;
+mod quiet;
+mod windows;
 
 use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
 
-use api_sync_engine::host::{FileSystem, conformance};
-use simulator_machine::{MachineOptions, SimMachine};
+use api_sync_engine::host::{FileSystem, Host, HostConfig, Platform, conformance};
+use node_world::World;
+use simulator_machine::{MachineOptions, Process, SimMachine};
 use simulator_world::Chance;
+
+const ROOT: &str = "/sync";
+
+fn windows() -> MachineOptions {
+    let event_delay_max = Duration::from_millis(20);
+    MachineOptions { is_windows: true, folds_case: true, event_delay_max, ..Default::default() }
+}
+
+fn machine(world: &World, options: MachineOptions) -> SimMachine {
+    let machine = SimMachine::new(world.clone(), 1, options);
+    machine.user().create_folders(ROOT).unwrap();
+    machine
+}
+
+fn start(machine: &SimMachine, options: MachineOptions) -> (Process, Host) {
+    let platform = if options.is_windows { Platform::Windows } else { Platform::Linux };
+    let config = HostConfig { device: "pc".to_owned(), platform, directories: None };
+    let process = machine.start();
+    (process.clone(), Host::new(Arc::new(process), config))
+}
 
 #[test]
 fn every_kind_of_machine_conforms() {

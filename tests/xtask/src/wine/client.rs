@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(90);
 /// Slow enough to interrupt a transfer.
 const LINK: Link = Link { round_trip: Duration::ZERO, bits_per_second: 80e6 };
 
-pub(super) const SETTINGS: &str = "Roaming/scaidrive/config";
+pub(super) const SETTINGS: &str = "Local/scaidrive/config";
 pub(super) const STATE: &str = "Local/scaidrive/data";
 
 #[derive(Clone, Copy, PartialEq)]

@@ -15,7 +15,7 @@ use crate::project::run_quietly;
 
 type Scenario = fn(&mut Pair<'_>) -> Result<(), Failure>;
 
-pub(super) const SCENARIOS: [(&str, Scenario); 9] = [
+pub(super) const SCENARIOS: [(&str, Scenario); 11] = [
     ("edits", edits),
     ("restored-time", restored_time),
     ("renames", renames),
@@ -25,6 +25,8 @@ pub(super) const SCENARIOS: [(&str, Scenario); 9] = [
     ("kills", kills),
     ("moved-folder", moved_folder),
     ("permissions", permissions),
+    ("custom-icon", custom_icon),
+    ("roaming-sign-in", roaming_sign_in),
 ];
 
 const LARGE_BYTES: u64 = 40_000_000;
@@ -210,4 +212,28 @@ fn permissions(pair: &mut Pair<'_>) -> Result<(), Failure> {
         .into_iter()
         .chain(address)
         .try_for_each(|it| check(&it, 0o600))
+}
+
+/// Explorer marks a folder with a custom icon as read-only, which Wine derives from the Unix mode.
+fn custom_icon(pair: &mut Pair<'_>) -> Result<(), Failure> {
+    let [linux, windows] = [Linux, Windows].map(|side| pair.path(side, "icon"));
+    fs::create_dir(&linux).map_err(Failure::file(&linux))?;
+    pair.settle()?;
+    fs::set_permissions(&windows, Permissions::from_mode(0o555))
+        .map_err(Failure::file(&windows))?;
+    pair.remove_folder(Linux, "icon")
+}
+
+fn roaming_sign_in(pair: &mut Pair<'_>) -> Result<(), Failure> {
+    pair.client.kill();
+    let folder = pair.client.app_data.join("Roaming/scaidrive/config");
+    let [old, new] =
+        [&folder, &pair.client.app_data.join(SETTINGS)].map(|it| it.join("session.json"));
+    fs::create_dir_all(&folder)
+        .and_then(|()| fs::rename(&new, &old))
+        .map_err(Failure::file(&old))?;
+    pair.client.start()?;
+    pair.edit("write", "folder-0/new.txt", "still signed in")?;
+    pair.settle()?;
+    ensure(new.exists() && !old.exists(), "a sign-in in the local folder only", old.display())
 }

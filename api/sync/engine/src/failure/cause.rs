@@ -125,6 +125,7 @@ pub enum Mismatch {
 impl Cause {
     fn exit(&self) -> Exit {
         match self {
+            Self::File { kind: io::ErrorKind::ResourceBusy, .. } => Exit::Conflict,
             Self::FolderMissing(_)
             | Self::NoSuchFolder(_)
             | Self::StateGone

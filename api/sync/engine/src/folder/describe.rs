@@ -1,9 +1,10 @@
 //! Turns outcomes and failures into a [`Report`].
 
 use std::collections::BTreeSet;
+use std::io::ErrorKind::InvalidFilename;
 use std::path::Path;
 
-use crate::failure::{Exit, Failure, FailureKind};
+use crate::failure::{Cause, Exit, Failure, FailureKind};
 use crate::folder::actions::parse_copy;
 use crate::folder::report::{Conflict, Held, Report, SkipReason, Skipped, SyncState};
 use crate::folder::selection;
@@ -85,6 +86,9 @@ fn skipped(pair: &Pair, outcome: &Outcome) -> Vec<Skipped> {
             Exit::NotAllowed => SkipReason::NotAllowed,
             Exit::Quota => SkipReason::Quota,
             Exit::Conflict if problem.status == Some(409) => SkipReason::Name,
+            _ if matches!(*problem.cause, Cause::File { kind: InvalidFilename, .. }) => {
+                SkipReason::Name
+            }
             _ if outcome.refusals.contains_key(&path) => SkipReason::Refused,
             Exit::Conflict | Exit::Unavailable => SkipReason::Busy,
             Exit::Failed | Exit::Usage | Exit::NotFound | Exit::Incomplete => SkipReason::Failed,

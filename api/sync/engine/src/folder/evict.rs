@@ -1,6 +1,7 @@
 //! Frees the space of unchecked folders. A local file is removed only if its bytes are those of the
 //! server's file at the same path.
 
+use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use api_sync_core::{Remote, RemoteFile};
@@ -14,7 +15,8 @@ use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
 /// Clears each newly unchecked folder once. Call it after a round, which updates the server's tree.
-/// `other_roots` lists the other synced folders.
+/// `other_roots` lists the other synced folders. A folder in which a program has a file open for
+/// writing is cleared again after the next round.
 pub async fn run(
     engine: &Engine,
     pair: &Pair,
@@ -22,7 +24,12 @@ pub async fn run(
     other_roots: impl Fn() -> Result<Vec<PathBuf>, Failure>,
 ) -> Result<(), Failure> {
     let mut filters = state.filters()?;
-    while let Some(folder) = filters.unchecked.iter_mut().find(|folder| folder.needs_eviction) {
+    let mut first_busy = None;
+    for at in 0..filters.unchecked.len() {
+        let (folder, mut busy) = (&mut filters.unchecked[at], None);
+        if !folder.needs_eviction {
+            continue;
+        }
         let (path, root) = (folder.path.clone(), pair.folder_id.as_deref().unwrap_or_default());
         // Without a base entry, a missing file is never taken for a deletion.
         state.write(&[Edit::Forget { path: path.clone() }])?;
@@ -37,17 +44,18 @@ pub async fn run(
                     "{path} is no longer synced. Its files stay on this computer, because another \
                      synced folder includes them"
                 ));
-            } else if !clear(engine, pair, state, top, id).await? {
+            } else if !clear(engine, pair, state, top, id, &mut busy).await? && busy.is_none() {
                 engine.warn(format!(
                     "{path} is no longer synced. Some files in it stay on this computer, because \
                      they differ from the server's or could not be removed"
                 ));
             }
         }
-        folder.needs_eviction = false;
+        folder.needs_eviction = busy.is_some();
+        first_busy = first_busy.or(busy);
         state.write(&[Edit::Filters(filters.clone())])?;
     }
-    Ok(())
+    first_busy.map_or(Ok(()), Err)
 }
 
 /// Returns whether the folder is gone.
@@ -57,6 +65,7 @@ async fn clear(
     state: &State,
     top: PathBuf,
     id: String,
+    busy: &mut Option<Failure>,
 ) -> Result<bool, Failure> {
     let (mut open, mut visited) = (vec![(top, id)], Vec::new());
     while let Some((folder, id)) = open.pop() {
@@ -71,7 +80,7 @@ async fn clear(
                     open.push((folder.join(name), id))
                 }
                 (Kind::File { .. }, Some(Remote::File(file))) => {
-                    remove_if_equal(engine, folder.join(name), &file).await?;
+                    remove_if_equal(engine, folder.join(name), &file, busy).await?;
                 }
                 _ if scan::is_part(&name) => drop(engine.host.clear_part(&folder.join(name))),
                 _ => {}
@@ -86,7 +95,12 @@ async fn clear(
     Ok(is_gone)
 }
 
-async fn remove_if_equal(engine: &Engine, path: PathBuf, file: &RemoteFile) -> Result<(), Failure> {
+async fn remove_if_equal(
+    engine: &Engine,
+    path: PathBuf,
+    file: &RemoteFile,
+    busy: &mut Option<Failure>,
+) -> Result<(), Failure> {
     let Some(seen) = engine.host.seen(&path).filter(|it| it.stamp.size == file.size) else {
         return Ok(());
     };
@@ -95,9 +109,12 @@ async fn remove_if_equal(engine: &Engine, path: PathBuf, file: &RemoteFile) -> R
         Err(error) if error.is_transient() => return Err(error.into()),
         Err(_) => return Ok(()),
     };
-    if engine.has_all(path.clone(), pieces).await && engine.host.seen(&path) == Some(seen) {
-        // The caller reports a folder that is not empty afterwards.
-        drop(engine.host.remove_private(&path));
+    // After any other error, the caller reports that the folder is not empty.
+    if engine.has_all(path.clone(), pieces).await
+        && let Err(error) = engine.host.remove_unchanged(&path, seen)
+        && error.kind() == ErrorKind::ResourceBusy
+    {
+        *busy = Some(Failure::file("deleting", &path, &error));
     }
     Ok(())
 }

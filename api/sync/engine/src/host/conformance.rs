@@ -103,7 +103,7 @@ fn renames(files: &dyn FileSystem, root: &Path) -> io::Result<()> {
         assert_eq!(error(files.exchange(&a, &inner)), Some(ErrorKind::NotFound));
         files.exchange(&a, &b)?;
     }
-    files.rename(&a, &b, RenameMode::ReplaceFile)?;
+    files.rename(&a, &b, RenameMode::Replace)?;
     let after = files.stat(&b)?;
     assert_eq!((after.inode, after.modified), (before.inode, before.modified));
     assert_eq!(error(files.stat(&a)), Some(ErrorKind::NotFound));

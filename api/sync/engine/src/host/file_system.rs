@@ -47,8 +47,6 @@ pub enum OpenMode {
 pub enum RenameMode {
     /// Replaces the item, as `rename(2)` does.
     Replace,
-    /// Replaces a file that is known to exist, even one that Windows marks as read-only.
-    ReplaceFile,
     /// Fails with `AlreadyExists`, or with `Unsupported` if that cannot be checked atomically.
     NoReplace,
 }
@@ -114,6 +112,9 @@ pub trait FileSystem: Send + Sync {
 
     /// Sets a file's mode to 0600. Fails with `Unsupported` where there are no modes.
     fn make_private(&self, path: &Path) -> io::Result<()>;
+
+    /// Clears the read-only attribute of Windows. Fails with `Unsupported` elsewhere.
+    fn clear_read_only(&self, path: &Path) -> io::Result<()>;
 
     /// Makes the names in a folder durable.
     fn sync_folder(&self, path: &Path) -> io::Result<()>;

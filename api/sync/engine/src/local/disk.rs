@@ -1,7 +1,9 @@
 //! File-system calls on the user's files. Unlike a node's drives they have times, modes and links,
 //! and other programs change them at any moment.
 
+mod displace;
 mod part;
+mod windows;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,7 +12,9 @@ use std::sync::Arc;
 use api_sync_core::{Inode, Stamp};
 use node_base::Timestamp;
 
+pub(super) use self::displace::Displacement;
 pub use self::part::Part;
+pub(super) use self::windows::is_short_name;
 use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode, Stat, fill};
 
 const PRIVATE: OpenMode = OpenMode::Write { private: true, must_be_new: false };
@@ -340,7 +344,7 @@ impl Host {
 
     /// Removes a folder with nothing in it. Whether there was nothing.
     pub fn remove_empty(&self, path: &Path) -> io::Result<bool> {
-        match self.files().remove_folder(path) {
+        match self.remove_folder(path) {
             Ok(()) => Ok(true),
             Err(error) if is_absence(&error) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => Ok(false),

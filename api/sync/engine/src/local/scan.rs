@@ -14,8 +14,8 @@ use crate::local::filter::Selection;
 use crate::local::trash;
 
 /// What content on its way is called; such files are never kept in step.
-const PART_PREFIX: &str = ".scaidrive-";
-const PART_SUFFIX: &str = ".part";
+pub(super) const PART_PREFIX: &str = ".scaidrive-";
+pub(super) const PART_SUFFIX: &str = ".part";
 
 /// The name of content on its way to `path` in this version, beside its target.
 pub fn part_name(path: &str, version_id: &str) -> String {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use node_base::Timestamp;
 
 use crate::host::Host;
-use crate::local::disk;
+use crate::local::disk::{self, Displacement};
 
 /// The trash at the top of a synced folder. It is never synced.
 pub const FOLDER: &str = ".scaidrive-trash";
@@ -38,6 +38,26 @@ impl Trash {
 
     /// Moves `file`, which is `path` in the tree, to the trash. Returns the trash's folder.
     pub fn put(&self, file: &Path, path: &str) -> io::Result<&Path> {
+        self.host.check_no_writer(file)?;
+        self.move_in(file, path)
+    }
+
+    /// Like [`Self::put`], but returns `None` if the file is no longer `expected`.
+    pub fn put_unchanged(
+        &self,
+        file: &Path,
+        path: &str,
+        expected: disk::Seen,
+    ) -> io::Result<Option<&Path>> {
+        let Some(old) = Displacement::prepare(&self.host, file, expected, "")? else {
+            return Ok(None);
+        };
+        // On a full disk, this fails before the file moves and wakes the watcher.
+        self.free_path(&self.places[0], path)?;
+        old.remove(|hidden| self.move_in(hidden, path))
+    }
+
+    fn move_in(&self, file: &Path, path: &str) -> io::Result<&Path> {
         for place in &self.places {
             match self.host.shift(file, &self.free_path(place, path)?) {
                 Err(error) if error.kind() == ErrorKind::CrossesDevices => {}

@@ -243,7 +243,13 @@ impl<'a> Executor<'a> {
         let was = cutting::seen_again(&self.pair.host, &disk, *seen, chunks);
         match self.pair.host.look(&disk)? {
             None => Ok(true),
-            Some(Kind::File { seen, .. }) if seen == was => self.discard(path).map(|()| true),
+            Some(Kind::File { seen, .. }) if seen == was => {
+                let Some(folder) = self.trash.put_unchanged(&disk, path, was)? else {
+                    return Ok(false);
+                };
+                *self.done.trashed.entry(folder.to_owned()).or_default() += 1;
+                Ok(true)
+            }
             Some(_) => Ok(false),
         }
     }
@@ -375,9 +381,9 @@ impl<'a> Executor<'a> {
             },
             Step::MakeLocalFolder { path, id } => {
                 let disk = self.disk(path);
-                let made =
-                    self.pair.host.make_folder(&disk).and_then(|()| self.pair.host.look(&disk));
-                match made {
+                let host = &self.pair.host;
+                let made = host.check_no_alias(&disk, path).and_then(|()| host.make_folder(&disk));
+                match made.and_then(|()| host.look(&disk)) {
                     Ok(Some(disk::Kind::Folder { inode })) => {
                         let base = Base::Folder { id: id.clone(), inode };
                         self.edits.push(Edit::Base { path: path.clone(), base, chunks: None });

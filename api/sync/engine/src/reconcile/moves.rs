@@ -120,6 +120,7 @@ fn locally(executor: &mut Executor<'_>, steps: &[Step], first: usize) -> Failed 
 }
 
 fn perform(executor: &mut Executor<'_>, step: &Step) -> std::io::Result<()> {
+    executor.pair.host.check_no_alias(&executor.disk(step.path()), step.path())?;
     let Step::MoveLocal { from, to, wanted, .. } = step else {
         return executor.pair.host.make_folder(&executor.disk(step.path()));
     };

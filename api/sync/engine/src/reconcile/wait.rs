@@ -5,16 +5,12 @@ use std::future::pending;
 use api_client::CallError;
 use api_types::v1::sync::ChangesQuery;
 use node_base::Duration;
-use node_world::World;
 
-use crate::local::watcher::Watcher;
+use crate::local::watcher::quiet::change_here;
+pub use crate::local::watcher::quiet::for_quiet;
 use crate::reconcile::pair::Pair;
 use crate::transfer::engine::Engine;
 
-/// How often the machine is asked whether something changed here. Programs write a file in many
-/// steps: it is left to them until nothing has changed for so long, or for [`UNREST_MAX`] at most.
-const QUIET: Duration = Duration::from_millis(500);
-const UNREST_MAX: Duration = Duration::from_secs(10);
 /// How long the server is asked to wait for a change, in seconds: less than the minute after which
 /// proxies give up.
 const POLL_SECONDS: u32 = 50;
@@ -36,28 +32,6 @@ pub async fn for_change(
         () = change_here(&engine.world, pair.memory.watcher.as_deref()) => {}
         () = change_there(engine, pair, cursor, on_outage) => {}
         () = engine.world.sleep(longest) => {}
-    }
-}
-
-async fn change_here(world: &World, watcher: Option<&Watcher>) {
-    let Some(watcher) = watcher else { return pending().await };
-    while !watcher.is_stirred() {
-        world.sleep(QUIET).await;
-    }
-}
-
-/// Lets programs here end what they are at. Whether things still go away after [`UNREST_MAX`].
-pub async fn for_quiet(world: &World, watcher: &Watcher) -> bool {
-    if !watcher.is_stirred() {
-        return false;
-    }
-    let began = world.now();
-    loop {
-        world.sleep(QUIET).await;
-        let news = watcher.news();
-        if !news.is_change || world.now().since(began) >= UNREST_MAX {
-            return news.is_loss;
-        }
     }
 }
 

@@ -129,7 +129,7 @@ async fn receive(
     files: &[Wanted],
     contents: &mut [Option<Content>],
 ) -> Result<(), CallError> {
-    let mut rest: Vec<usize> = (0..files.len()).collect();
+    let mut rest = without_writers(engine, files).await;
     loop {
         let request_max = engine.client.download_request_max();
         rest.retain(|at| (1..=request_max.max(SMALL_MAX)).contains(&files[*at].size));
@@ -153,6 +153,17 @@ async fn receive(
         }
     }
     Ok(())
+}
+
+/// Returns the positions of the files whose targets no program has open for writing.
+async fn without_writers(engine: &Engine, files: &[Wanted]) -> Vec<usize> {
+    let replaced = Vec::from_iter(files.iter().map(|it| it.over.map(|_| it.target.clone())));
+    let (host, all) = (engine.host.clone(), 0..files.len());
+    if replaced.iter().all(Option::is_none) {
+        return all.collect();
+    }
+    let is_free = move |at: &usize| replaced[*at].iter().all(|it| host.check_no_writer(it).is_ok());
+    engine.world.blocking(move || all.filter(is_free).collect()).await
 }
 
 /// Returns the chunks that an entry's content must match, if it is the wanted version.
@@ -200,6 +211,9 @@ fn store(
     let mut written = Vec::with_capacity(files.len());
     for (at, (wanted, content)) in files.iter().zip(contents).enumerate() {
         let Some(Content { bytes, chunks }) = content else { continue };
+        if host.check_no_alias(&wanted.target, &wanted.path).is_err() {
+            continue;
+        }
         let Ok(part) = Part::create(host, &wanted.part, wanted.over.is_some()) else { continue };
         match write_part(wanted, &part, &bytes) {
             Ok(()) => written.push((at, part, chunks)),

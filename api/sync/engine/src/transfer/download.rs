@@ -78,8 +78,14 @@ pub async fn fetch(
     finder: Option<Finder>,
 ) -> Result<Fetched, TransferError> {
     let wanted = Arc::new(wanted);
-    let (path, replaces) = (wanted.part.clone(), wanted.over.is_some());
-    let claim = move |host: &Host| Part::claim(host, &path, replaces);
+    let first = Arc::clone(&wanted);
+    let claim = move |host: &Host| {
+        host.check_no_alias(&first.target, &first.path)?;
+        if first.over.is_some() {
+            host.check_no_writer(&first.target)?;
+        }
+        Part::claim(host, &first.part, first.over.is_some())
+    };
     // All goes through this one descriptor: on some shares a lock shuts out every other one.
     let part = Arc::new(blocking(engine, &wanted, "writing", claim).await?);
     let chunks = match content(engine, &wanted, &part, finder.clone()).await {

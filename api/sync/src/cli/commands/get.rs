@@ -217,7 +217,8 @@ async fn fetch_folder(
                 let Some(above) = folders.get(&folder.parent_id) else { continue };
                 let made = checked(&folder.name).and_then(|name| {
                     let path = above.join(name);
-                    let made = host().make_folder(&path);
+                    let checked = host().check_no_alias(&path, &folder.path);
+                    let made = checked.and_then(|()| host().make_folder(&path));
                     made.map_err(|error| Failure::file("creating", &path, &error)).map(|()| path)
                 });
                 match made {

@@ -120,4 +120,12 @@ mod tests {
             watcher.forget();
         }
     }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn the_recursive_source_conforms() {
+        let (files, source) = (crate::native::NativeFileSystem, RecursiveSource::default());
+        let root = tempfile::tempdir().unwrap();
+        api_sync_engine::host::conformance::events(&files, &source, root.path()).await.unwrap();
+    }
 }

@@ -119,12 +119,6 @@ fn rename(from: &Path, to: &Path, flags: RenameFlags) -> io::Result<()> {
     }
 }
 
-/// Renames a file over another, atomically.
-#[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
-pub(crate) fn replace(from: &Path, to: &Path) -> io::Result<()> {
-    fs::rename(from, to)
-}
-
 #[cfg(target_os = "linux")]
 #[expect(clippy::disallowed_methods, reason = "the client is not a node")]
 pub(crate) fn host_name() -> Option<String> {

@@ -19,7 +19,7 @@ use windows_sys::Win32::Foundation::{
 use windows_sys::Win32::Storage::FileSystem::{
     FILE_ADD_FILE, FILE_BASIC_INFO, FILE_FLAG_BACKUP_SEMANTICS, FILE_FLAG_OPEN_REPARSE_POINT,
     FILE_READ_ATTRIBUTES, FILE_WRITE_ATTRIBUTES, FileBasicInfo, GetDiskFreeSpaceExW,
-    GetFileInformationByHandleEx, MOVEFILE_REPLACE_EXISTING, MOVEFILE_WRITE_THROUGH, MoveFileExW,
+    GetFileInformationByHandleEx, MOVEFILE_WRITE_THROUGH, MoveFileExW,
 };
 use windows_sys::Win32::System::LibraryLoader::{GetModuleHandleA, GetProcAddress};
 use windows_sys::s;
@@ -150,15 +150,11 @@ pub(crate) fn exchange(_a: &Path, _b: &Path) -> io::Result<()> {
 }
 
 /// Renames onto a name that was free a moment ago. Fails if it is taken by now.
-pub(crate) fn rename_to_free(from: &Path, to: &Path) -> io::Result<()> {
-    rename(from, to, 0)
-}
-
 #[expect(unsafe_code, reason = "the standard rename always replaces, and does not write through")]
-fn rename(from: &Path, to: &Path, flags: u32) -> io::Result<()> {
+pub(crate) fn rename_to_free(from: &Path, to: &Path) -> io::Result<()> {
     let (from, to) = (verbatim(from)?, verbatim(to)?);
     // SAFETY: both buffers end with a NUL and outlive the call, which only reads them.
-    check(unsafe { MoveFileExW(from.as_ptr(), to.as_ptr(), flags | MOVEFILE_WRITE_THROUGH) })
+    check(unsafe { MoveFileExW(from.as_ptr(), to.as_ptr(), MOVEFILE_WRITE_THROUGH) })
 }
 
 /// Returns a path as NUL-terminated UTF-16, in the form that may exceed 260 characters.
@@ -166,22 +162,6 @@ fn verbatim(path: &Path) -> io::Result<Vec<u16>> {
     let path = std::path::absolute(path)?;
     let (folder, name) = path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
     Ok(fs::canonicalize(folder)?.join(name).as_os_str().encode_wide().chain([0]).collect())
-}
-
-/// Renames a file over another, atomically. This fails while a program such as Word has the target
-/// open, and a later round tries again.
-#[expect(clippy::permissions_set_readonly_false, reason = "on Windows it clears one attribute")]
-pub(crate) fn replace(from: &Path, to: &Path) -> io::Result<()> {
-    let permissions = fs::symlink_metadata(to)?.permissions();
-    if !permissions.readonly() {
-        return rename(from, to, MOVEFILE_REPLACE_EXISTING);
-    }
-    // A read-only file cannot be replaced. Its successor has the attribute already.
-    let mut writable = permissions.clone();
-    writable.set_readonly(false);
-    fs::set_permissions(to, writable)?;
-    rename(from, to, MOVEFILE_REPLACE_EXISTING)
-        .or_else(|error| fs::set_permissions(to, permissions).and(Err(error)))
 }
 
 pub(crate) fn host_name() -> Option<String> {

@@ -8,8 +8,9 @@ use api_sync_core::Stamp;
 use node_base::Timestamp;
 use node_os::uncached::Stretch;
 
+use super::displace::{Displacement, fingerprint};
 use super::{Kind, Reader, Seen, is_absence, kind_of, noted, where_possible};
-use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, RenameMode};
+use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode};
 use crate::local::durable::GroupSync;
 
 /// Content on its way to a name: a file beside its target.
@@ -72,7 +73,11 @@ impl Part {
 
     /// Whether its name still leads to it.
     fn is_in_place(&self) -> io::Result<bool> {
-        let named = match self.host.files().stat(&self.path) {
+        self.is_at(&self.path)
+    }
+
+    fn is_at(&self, path: &Path) -> io::Result<bool> {
+        let named = match self.host.files().stat(path) {
             Ok(stat) => stat,
             Err(error) if is_absence(&error) => return Ok(false),
             Err(error) => return Err(error),
@@ -162,7 +167,8 @@ impl Part {
         self.file.stat().map_or_else(|_| self.host.strict(target, stamp).modified, noted)
     }
 
-    /// Gives it its name; what has that name is replaced if it still is `over`.
+    /// Renames it to `target`, unless what is there differs from `over`. Returns whether it did.
+    /// Fails as [`Host::check_no_writer`] does.
     pub fn take_place(&self, target: &Path, over: Option<Seen>) -> io::Result<bool> {
         let now = match self.host.look(target)? {
             None => None,
@@ -177,21 +183,64 @@ impl Part {
                 "the partial download was removed while it was being written",
             ));
         }
-        if over.is_some() {
-            self.host.files().rename(&self.path, target, RenameMode::ReplaceFile)?;
-            return Ok(true);
-        }
-        match self.host.rename_to_free(&self.path, target) {
+        let placed = match over {
+            Some(over) => self.replace(target, over),
+            None => self.host.rename_to_free(&self.path, target).map(|()| true),
+        };
+        match placed {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
-            other => other.map(|()| true),
+            other => other,
         }
     }
-}
 
-impl Host {
-    /// Removes a part, unless another run is writing it.
-    pub fn clear_part(&self, path: &Path) -> io::Result<()> {
-        let part = Part::open_as(self, path, OpenMode::Read)?;
-        if part.lock()? && part.is_in_place()? { self.files().remove_file(path) } else { Ok(()) }
+    fn replace(&self, target: &Path, over: Seen) -> io::Result<bool> {
+        let own = fingerprint(self.file.stat()?, Some(&*self.file))?;
+        let Some(old) = Displacement::prepare(&self.host, target, over, &own)? else {
+            return Ok(false);
+        };
+        let is_replaced = match self.exchange(target, &old, &own) {
+            // The name is free for a moment. If the client dies then, the server's edit wins over
+            // the apparent deletion.
+            Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+                old.remove(|_| self.host.rename_to_free(&self.path, target))?.is_some()
+            }
+            Err(error) if is_absence(&error) => false,
+            other => other?,
+        };
+        if is_replaced {
+            // If this fails, a later sync clears it away.
+            let _ = self.host.remove_file(&old.hidden);
+        }
+        Ok(is_replaced)
+    }
+
+    /// Swaps it with the target, and back if that has changed. `own` is its fingerprint.
+    fn exchange(&self, target: &Path, old: &Displacement<'_>, own: &str) -> io::Result<bool> {
+        if self.host.platform() == Platform::Windows {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        old.hide(&self.path)?;
+        let swap = || self.host.files().exchange(&old.hidden, target);
+        let swapped = swap();
+        if swapped.is_ok() {
+            if old.is_disposable() {
+                return Ok(true);
+            }
+            // The user may have changed the new file too, while it had the name.
+            if swap().is_err()
+                || !self.is_at(&old.hidden)?
+                || fingerprint(self.file.stat()?, Some(&*self.file))? != own
+            {
+                return old.restore().map(|()| false);
+            }
+        }
+        self.host.rename_to_free(&old.hidden, &self.path)?;
+        swapped.map(|()| false)
+    }
+
+    /// Locks an existing part. Returns `None` if another run is writing it.
+    pub(super) fn lock_leftover(host: &Host, path: &Path) -> io::Result<Option<Self>> {
+        let part = Self::open_as(host, path, OpenMode::Read)?;
+        Ok((part.lock()? && part.is_in_place()?).then_some(part))
     }
 }

@@ -70,6 +70,11 @@ impl Watches for FolderWatches {
         }
     }
 
+    fn path_of(&self, event: &WatchEvent) -> Option<String> {
+        let name = scan::spelt(event.name.to_str()?, self.policy);
+        Some(scan::path_of(self.paths.get(&event.folder)?, &name))
+    }
+
     fn take_changed(&mut self) -> Option<BTreeSet<String>> {
         self.changed.replace(BTreeSet::new())
     }

@@ -9,6 +9,7 @@ use node_base::NamePolicy;
 
 use super::Watches;
 use crate::host::{EventSource, Host, WatchEvent, WatchEventKind, WatchId};
+use crate::local::disk::{Kind, is_short_name};
 use crate::local::filter::{IGNORE_FILE, Selection};
 use crate::local::{scan, trash};
 
@@ -39,12 +40,6 @@ struct Changes {
     parents: BTreeSet<PathBuf>,
     /// What may have been renamed. A folder that returns to its name may have changed meanwhile.
     renamed: BTreeSet<PathBuf>,
-}
-
-/// Whether this may be the 8.3 alias of another name, to which filters do not apply.
-fn is_short_name(name: &str) -> bool {
-    let is_numbered = |(_, tail): (_, &str)| tail.starts_with(|c: char| c.is_ascii_digit());
-    name.chars().count() <= 12 && name.rsplit_once('~').is_some_and(is_numbered)
 }
 
 impl TreeWatch {
@@ -144,6 +139,15 @@ impl Watches for TreeWatch {
         }
         self.changes.take_if(|it| it.parents.len() + it.renamed.len() > PATHS_MAX);
         is_synced
+    }
+
+    fn path_of(&self, event: &WatchEvent) -> Option<String> {
+        let names = event.name.iter().map(|name| Some(scan::spelt(name.to_str()?, self.policy)));
+        Some(names.collect::<Option<Vec<_>>>()?.join("/"))
+    }
+
+    fn look(&self, path: &str) -> Option<Kind> {
+        self.host.look(&self.root.join(path)).ok()?
     }
 
     fn poll_root(&mut self) -> bool {

@@ -6,8 +6,10 @@
 //! No source reports other machines' changes on a network drive or writes through a memory map, so
 //! the client calls [`Watcher::forget`] from time to time.
 
+mod activity;
 mod immediate;
 mod late;
+pub mod quiet;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -15,10 +17,14 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use node_base::NamePolicy;
+use node_world::Instant;
+use tokio::sync::Notify;
 
+use self::activity::Activity;
 use self::immediate::FolderWatches;
 use self::late::TreeWatch;
 use crate::host::{EventSource, Host, WatchEvent, WatchEventKind};
+use crate::local::disk::Kind;
 use crate::local::filter::Selection;
 
 /// What has happened since the last poll.
@@ -29,10 +35,22 @@ pub struct News {
     pub is_loss: bool,
 }
 
+/// After lost events, anything may be gone.
+fn is_loss(event: &WatchEvent) -> bool {
+    use WatchEventKind::{Ended, Overflow, Removed};
+    matches!(event.kind, Removed | Overflow | Ended)
+}
+
 /// The bookkeeping that depends on the kind of source. See [`Watcher`] for the methods.
 trait Watches: Send {
     /// Records an event. Returns whether it may be about a synced item.
     fn record(&mut self, selection: &Selection, event: &WatchEvent) -> bool;
+    /// Returns the tree's path for an event that has a name.
+    fn path_of(&self, event: &WatchEvent) -> Option<String>;
+    /// Returns what is at a path now. Only a late source is asked.
+    fn look(&self, _path: &str) -> Option<Kind> {
+        None
+    }
     /// Returns whether the root was just found to have left its path without an event.
     fn poll_root(&mut self) -> bool {
         false
@@ -49,9 +67,12 @@ trait Watches: Send {
 pub struct Watcher {
     source: Arc<dyn EventSource>,
     known: Mutex<Known>,
+    /// Wakes a waiting task whose events another task has taken from the source.
+    drained: Notify,
 }
 
 struct Known {
+    activity: Activity,
     watches: Box<dyn Watches>,
     /// The selection of the last scan.
     selection: Selection,
@@ -72,8 +93,9 @@ impl Watcher {
         } else {
             Box::new(FolderWatches::new(Arc::clone(&source), policy))
         };
-        let known = Known { watches, selection: Selection::default(), is_stirred: false };
-        Self { source, known: Mutex::new(known) }
+        let activity = Activity::new(source.is_late());
+        let known = Known { activity, watches, selection: Selection::default(), is_stirred: false };
+        Self { source, known: Mutex::new(known), drained: Notify::new() }
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -92,17 +114,39 @@ impl Watcher {
 
     /// Returns what has happened since the last call.
     pub fn news(&self) -> News {
-        use WatchEventKind::{Ended, Overflow, Removed};
         let known = &mut *self.known();
         let mut news = News::default();
         for event in self.source.drain() {
             if known.watches.record(&known.selection, &event) {
                 news.is_change = true;
-                news.is_loss |= matches!(event.kind, Removed | Overflow | Ended);
+                news.is_loss |= is_loss(&event);
+                let is_named =
+                    event.kind != WatchEventKind::Overflow && event.name != Path::new("");
+                known.activity.record(&event, known.watches.path_of(&event).filter(|_| is_named));
+            } else {
+                known.activity.record_unsynced(&event);
             }
         }
-        known.is_stirred |= news.is_change;
+        if news.is_change {
+            known.is_stirred = true;
+            self.drained.notify_waiters();
+        }
         news
+    }
+
+    /// Takes the queued events, and dates those that have no time yet.
+    fn known_at(&self, now: Instant) -> MutexGuard<'_, Known> {
+        self.news();
+        let mut known = self.known();
+        let Known { activity, watches, .. } = &mut *known;
+        activity.advance(now, |path| watches.look(path));
+        known
+    }
+
+    /// Returns the files whose uploads should wait, because a program is still writing them or
+    /// saves them several times a second. After ten seconds, a file is left out for one round.
+    pub fn busy_paths(&self, now: Instant) -> BTreeSet<String> {
+        self.known_at(now).activity.busy_paths(now)
     }
 
     /// Whether something has changed since the last scan began.
@@ -128,6 +172,7 @@ impl Watcher {
         self.news();
         let mut known = self.known();
         (known.is_stirred, known.selection) = (false, selection.clone());
+        known.activity.begin_scan();
         known.watches.take_changed()
     }
 
