@@ -7,7 +7,7 @@ use node_base::plant::Bug;
 
 use crate::options::{Options, Seed, Workload};
 use crate::run::{Found, Run};
-use crate::sync::script::SyncOptions;
+use crate::sync::script::{Obstacle, SyncOptions, Theme};
 
 /// What people call a bug, and what it is.
 pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
@@ -58,6 +58,12 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::IgnoreDirectoryStatus => {
             ("ignore-directory-status", "directory sync leaves a disabled user active")
         }
+        Bug::ForgetUploadIntent => ("forget-upload", "a client forgets an interrupted upload"),
+        Bug::ForgetMoveIntent => ("forget-move", "a client forgets an interrupted move"),
+        Bug::ForgetExcludedBase => ("forget-excluded", "an excluded folder loses its base"),
+        Bug::ReplaceOpenFile => ("replace-open-file", "a download replaces an open file"),
+        Bug::WaitForTransfers => ("wait-for-transfers", "a slow transfer blocks all others"),
+        Bug::CopyAcrossFolders => ("copy-across-folders", "a dragged item is uploaded again"),
         Bug::SharedDomain => ("shared-domain", "two tenants can have the same mail domain"),
         Bug::IgnoreLock => ("ignore-lock", "a file lock does not stop other users"),
         Bug::ForgetMountNames => {
@@ -81,7 +87,14 @@ pub(crate) const SEEDS_MAX: u64 = 300;
 type SyncConditions = fn(&mut SyncOptions);
 
 /// The bugs of the sync client, which are hunted in sync seeds.
-const SYNC_BUGS: &[(Bug, SyncConditions)] = &[];
+const SYNC_BUGS: &[(Bug, SyncConditions)] = &[
+    (Bug::ForgetUploadIntent, |it| (it.theme, it.contends) = (Some(Theme::Saves), false)),
+    (Bug::ForgetMoveIntent, |it| (it.theme, it.contends) = (Some(Theme::Renames), false)),
+    (Bug::ForgetExcludedBase, |it| (it.theme, it.contends) = (Some(Theme::Exclusions), false)),
+    (Bug::ReplaceOpenFile, |it| (it.theme, it.contends) = (Some(Theme::OpenFiles), true)),
+    (Bug::WaitForTransfers, |it| it.obstacle = Some(Obstacle::SlowUpload)),
+    (Bug::CopyAcrossFolders, |it| (it.theme, it.contends) = (Some(Theme::Drags), false)),
+];
 
 /// A run with the bug in it. Some bugs can only bite under conditions that a seed may not draw:
 /// they are given to all.
@@ -114,6 +127,12 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
         Bug::ReadWithoutIndex
+        | Bug::ForgetUploadIntent
+        | Bug::ForgetMoveIntent
+        | Bug::ForgetExcludedBase
+        | Bug::ReplaceOpenFile
+        | Bug::WaitForTransfers
+        | Bug::CopyAcrossFolders
         | Bug::CollectPinned
         | Bug::CountOnce
         | Bug::SkipChange

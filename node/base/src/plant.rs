@@ -60,10 +60,22 @@ pub enum Bug {
     DropRestoredAcl,
     /// A tenant import leaves out the ACLs.
     DropImportedAcls,
+    /// The sync client does not recognize its own upload after a lost response.
+    ForgetUploadIntent,
+    /// The sync client forgets the moves and new folders of an interrupted pass.
+    ForgetMoveIntent,
+    /// The sync client drops the base of a folder when it is excluded.
+    ForgetExcludedBase,
+    /// The sync client replaces a file that a program holds open for writing.
+    ReplaceOpenFile,
+    /// The sync client plans nothing until its transfers have ended.
+    WaitForTransfers,
+    /// The sync client uploads an item from another synced folder as a new one.
+    CopyAcrossFolders,
 }
 
 impl Bug {
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 32] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -90,6 +102,12 @@ impl Bug {
         Self::CompleteFailedBackup,
         Self::DropRestoredAcl,
         Self::DropImportedAcls,
+        Self::ForgetUploadIntent,
+        Self::ForgetMoveIntent,
+        Self::ForgetExcludedBase,
+        Self::ReplaceOpenFile,
+        Self::WaitForTransfers,
+        Self::CopyAcrossFolders,
     ];
 }
 

@@ -51,7 +51,7 @@ async fn a_downloaded_batch_is_written_only_when_that_is_allowed() {
         queue.push(jobs::download_batch(engine.clone(), state.clone(), files, may_write));
         allow.send_replace(is_allowed);
         drop(allow);
-        let results = queue.next().await.expect("a job").expect("it ended");
+        let results = queue.next().await.expect("a job").1.expect("it ended");
         assert_eq!((results.len(), ann.files().len()), (written, written));
     }
 }

@@ -98,7 +98,7 @@ async fn a_pull_is_stored_completely_or_not_at_all_and_marks_only_its_folders() 
     let (state, client) = (ann.state(), ann.engine().client);
     let stored = || (state.nodes().expect("read"), state.cursor().expect("read"));
     let (before, mut feed) = (stored(), Feed::new(share.id.clone(), None));
-    feed.begin(&state).expect("begun").run(&client).await.expect("pulled");
+    feed.begin(&state).await.expect("begun").run(&client).await.expect("pulled");
     assert_eq!(stored(), before);
 
     feed.catch_up(&client, &state).await.expect("pulled");

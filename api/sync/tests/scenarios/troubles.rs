@@ -442,13 +442,13 @@ async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_chan
     let ann = Person::new(&share);
     share.write("edited", b"first");
     share.write("moved", &noise(28, 2 << 20));
-    // A file of several chunks is recognized by this time.
-    share.patch("moved", serde_json::json!({ "client_modified_at": "2026-11-23T14:05:09Z" }));
     share.write("slow", b"slow");
     share.stall_download("slow");
     let (engine, pair, state) = (ann.engine(), ann.pair(), ann.state());
+    let mut intents = std::collections::BTreeMap::new();
     let have_arrived = async {
         while !ann.path("edited").exists() || !ann.path("moved").exists() {
+            intents.extend(state.intents().expect("read"));
             engine.world.sleep(Duration::from_millis(5)).await;
         }
     };
@@ -459,6 +459,8 @@ async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_chan
     // On a slow machine the run had time to record them.
     let forget = |path: &str| api_sync_engine::state::Edit::Forget { path: path.to_owned() };
     state.write(&["edited", "moved"].map(forget)).expect("written");
+    let reopen = |(key, batch)| api_sync_engine::state::Edit::Intents { key, batch };
+    state.write(&Vec::from_iter(intents.into_iter().map(reopen))).expect("written");
     share.delete("slow");
     share.write("edited", b"second");
     share.rename("moved", "elsewhere");

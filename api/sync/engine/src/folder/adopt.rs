@@ -134,7 +134,7 @@ impl Comparison {
         edits.extend([
             Edit::Settings(String::new()),
             Edit::Held(BTreeSet::new()),
-            Edit::Downloads(Vec::new()),
+            Edit::ForgetIntents,
             Edit::Folder(identity.to_owned()),
         ]);
         Ok(state.write(&edits)?)

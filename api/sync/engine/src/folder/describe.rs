@@ -64,7 +64,10 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
         report.message = Some("an empty folder has taken the place of the synced one".to_owned());
         report.hint = Some("connect its disk, or restore the files from the server".to_owned());
     } else {
-        state(report, if outcome.is_unfinished { SyncState::Syncing } else { SyncState::UpToDate });
+        state(
+            report,
+            if outcome.has_work_left() { SyncState::Syncing } else { SyncState::UpToDate },
+        );
     }
 }
 

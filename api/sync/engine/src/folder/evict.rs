@@ -32,7 +32,7 @@ pub async fn run(
         }
         let (path, root) = (folder.path.clone(), pair.folder_id.as_deref().unwrap_or_default());
         // Without a base entry, a missing file is never taken for a deletion.
-        state.write(&[Edit::Forget { path: path.clone() }])?;
+        state.write(&[Edit::Exclude { path: path.clone() }])?;
         let remote = state.view()?.nodes.find(root, &path)?;
         if let (Ok(Some((top, Kind::Folder { .. }))), Some(Remote::Folder(id))) =
             (actions::find(pair, &path), remote)

@@ -176,6 +176,11 @@ impl SyncedFolder {
             || identity(&self.pair.host, &self.pair.root) != self.pair.memory.identity
     }
 
+    /// Makes the state refuse writes once the folder has left its path, until the result is dropped.
+    pub(super) fn anchor(&self) -> impl Sized {
+        self.pair.memory.identity.as_ref().map(|it| self.state.anchor(&self.pair.root, it))
+    }
+
     fn lock_record(&self) -> MutexGuard<'_, Record> {
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -195,7 +200,8 @@ impl SyncedFolder {
         let filters = self.state.filters()?;
         self.status_file.write(&FolderStatus {
             last_sync_ms: Some(now.millis()),
-            pending: outcome.problems.len(),
+            pending: (outcome.problems.len() + outcome.transferring)
+                .max(outcome.is_unfinished.into()),
             held_deletions: listed(&outcome.held.paths),
             refused: refused.collect(),
             conflicts: listed(&outcome.copies),

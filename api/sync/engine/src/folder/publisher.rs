@@ -18,7 +18,7 @@ use crate::folder::{describe, selection};
 use crate::host::Host;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::FilterChange;
-use crate::state::{Edit, SMALL_CACHE_BYTES};
+use crate::state::SMALL_CACHE_BYTES;
 use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
 
@@ -83,8 +83,8 @@ impl Frontend for Publisher {
         let folder =
             SyncedFolder::reopen_with(scope, &self.host, client, id, SMALL_CACHE_BYTES).await?;
         selection::store(&folder.state, select.as_deref(), excluded.as_deref())?;
-        let forget = rechecked.iter().map(|path| Edit::Forget { path: path.clone() });
-        folder.state.write(&forget.collect::<Vec<_>>())?;
+        let edits = rechecked.iter().map(|path| selection::exclusion(&folder.state, path));
+        folder.state.write(&edits.collect::<Vec<_>>())?;
         Ok(folder)
     }
 
@@ -128,7 +128,9 @@ impl Frontend for Publisher {
             self.warn("The server was restored from a backup. Your files were merged with it.");
         }
         self.update(|report| {
+            let progress = report.progress.filter(|_| outcome.transferring > 0);
             describe::outcome(report, &folder.pair, outcome);
+            report.progress = progress;
             describe::filters(report, &folder.state);
             report.last_sync_ms = Some(self.world.wall().millis());
             report.rescans += u64::from(folder.pair.memory.unsure_since.is_some());

@@ -2,10 +2,12 @@
 //!
 //! `scaidrive sync` and the desktop client run this loop, each with its own [`Frontend`].
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use api_client::Client;
+use futures_util::future::{OptionFuture, join};
 use node_base::{Duration, Timestamp, backoff};
 use node_world::{Instant, World};
 
@@ -18,7 +20,9 @@ use crate::folder::signals::{Inbox, Signal};
 use crate::local::watcher::Watcher;
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::FilterChange;
+use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{sync, wait};
+use crate::remote::read_ahead::FetchedPage;
 use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
 
@@ -32,6 +36,8 @@ const SCAN_OFTEN: Duration = Duration::from_secs(60);
 /// The pause before a retry, if nothing changes meanwhile. It doubles each time.
 pub const RETRY_FIRST: Duration = Duration::from_secs(5);
 pub const RETRY_LAST: Duration = Duration::from_secs(60);
+/// The pause after a round that left changes for the next one.
+const CONTINUE_AFTER: Duration = Duration::from_secs(2);
 /// A refused change is retried after this time, or when the file changes: some users have
 /// thousands of files where they may only read.
 const REFUSED_FOR: Duration = Duration::from_secs(3_600);
@@ -53,7 +59,7 @@ pub trait Frontend {
         client: &Client,
     ) -> impl Future<Output = Result<SyncedFolder, Failure>>;
     fn opened(&mut self, folder: &SyncedFolder);
-    /// Returns the engine for the next round.
+    /// Returns the engine for the next round, and for those that run beside its transfers.
     fn engine(&mut self, client: Client) -> Engine;
     fn failed(&mut self, failure: Failure) -> Result<(), Failure>;
     fn finished(
@@ -107,6 +113,12 @@ pub async fn run(
     }
 }
 
+/// The least and the most time until the next round.
+struct Pause {
+    rest: Duration,
+    longest: Duration,
+}
+
 enum StepError {
     Retry(Failure),
     Fatal(Failure),
@@ -151,25 +163,24 @@ impl<F: Frontend> Rounds<'_, F> {
                 slot.insert(Session::new(world, folder, self.frontend))
             }
         };
-        if let Err(signal) = self.inbox.wait(world, session.prepare(world)).await {
+        if let Err(signal) = self.inbox.wait(world, session.prepare(world, &client)).await {
             return Ok(Some(signal));
         }
         let engine = self.frontend.engine(client);
-        let (outcome, signal) = match self.round(&engine, &session.folder).await {
-            (Some(Ok(outcome)), signal) => (outcome, signal),
-            (Some(Err(failure)), None) => return Err(failure.into()),
-            (_, signal) => return Ok(signal),
+        let mut transfers = RunningTransfers::in_background(engine.clone(), &session.folder.state);
+        let ended = Box::pin(self.rounds(session, &mut transfers)).await;
+        if !transfers.is_empty() {
+            // What ends without a record leaves its intents open.
+            let _anchor = session.folder.anchor();
+            drop(engine.world.stop(transfers.run_beside(std::future::pending::<()>())).await);
+        }
+        drop(transfers);
+        engine.world.close().await;
+        engine.progress.finish_and_clear();
+        let Pause { rest, longest } = match ended? {
+            ControlFlow::Continue(pause) => pause,
+            ControlFlow::Break(signal) => return Ok(signal),
         };
-        if let Err(failure) = session.folder.record(&outcome, world.wall()) {
-            tracing::debug!(reason = failure.line(), "cannot write the folder's status");
-        }
-        self.frontend.finished(&session.folder, &engine, &outcome).map_err(StepError::Fatal)?;
-        let (rest, longest) = (outcome.look_took * REST, self.longest_wait(session, &outcome));
-        session.remember(outcome);
-        self.is_relocating = false;
-        if signal.is_some() {
-            return Ok(signal);
-        }
         let (folder, frontend) = (&session.folder, &mut *self.frontend);
         if folder.state.has_failed() {
             return Ok(self.inbox.wait(world, world.sleep(longest)).await.err());
@@ -180,21 +191,58 @@ impl<F: Frontend> Rounds<'_, F> {
             let on_outage = |error| frontend.disconnected(Failure::from(error));
             tokio::select! {
                 biased;
-                () = wait::for_change(&engine, &folder.pair, cursor, longest, on_outage) => {}
-                () = displaced(world, folder) => {}
+                page = wait::for_change(&engine, &folder.pair, cursor, longest, on_outage) => page,
+                () = displaced(world, folder) => None,
             }
         };
-        Ok(self.inbox.wait(world, idle).await.err())
+        Ok(self.inbox.wait(world, idle).await.map(|page| session.page = page).err())
+    }
+
+    /// Runs a round, and one more for each change while transfers continue.
+    async fn rounds(
+        &mut self,
+        session: &mut Session,
+        transfers: &mut RunningTransfers,
+    ) -> Result<ControlFlow<Option<Signal>, Pause>, StepError> {
+        let (world, engine) = (self.world, transfers.engine.clone());
+        loop {
+            let (outcome, signal) = match self.round(transfers, session).await {
+                (Some(Ok(outcome)), signal) => (outcome, signal),
+                (Some(Err(failure)), None) => return Err(failure.into()),
+                (_, signal) => return Ok(ControlFlow::Break(signal)),
+            };
+            if let Err(failure) = session.folder.record(&outcome, world.wall()) {
+                tracing::debug!(reason = failure.line(), "cannot write the folder's status");
+            }
+            self.frontend.finished(&session.folder, &engine, &outcome).map_err(StepError::Fatal)?;
+            let (rest, longest) = (outcome.look_took * REST, self.longest_wait(session, &outcome));
+            session.remember(outcome);
+            self.is_relocating = false;
+            if signal.is_some() {
+                return Ok(ControlFlow::Break(signal));
+            }
+            let pause = Pause { rest, longest };
+            if transfers.is_empty() {
+                return Ok(ControlFlow::Continue(pause));
+            }
+            let next = Box::pin(session.wait_beside(transfers, pause));
+            match self.inbox.work(world, next, || self.frontend.progressed(&engine)).await {
+                Ok(waited) => waited?,
+                Err(signal) => return Ok(ControlFlow::Break(Some(signal))),
+            }
+        }
     }
 
     /// Returns the round's result, if it has one, and the signal that interrupted it.
     async fn round(
         &mut self,
-        engine: &Engine,
-        folder: &SyncedFolder,
+        transfers: &mut RunningTransfers,
+        session: &mut Session,
     ) -> (Option<Result<Outcome, Failure>>, Option<Signal>) {
+        let (engine, page, folder) =
+            (&transfers.engine.clone(), session.page.take(), &session.folder);
         let mut round = Box::pin(async {
-            let mut outcome = sync::once(engine, &folder.pair, &folder.state).await?;
+            let mut outcome = sync::round(&folder.pair, &folder.state, transfers, page).await?;
             if !outcome.held.is_paused {
                 let others = || {
                     let others =
@@ -212,9 +260,10 @@ impl<F: Frontend> Rounds<'_, F> {
             Ok(result) => (Some(result), None),
             Err(signal) => (engine.world.stop(round).await, Some(signal)),
         };
-        engine.world.close().await;
         self.frontend.progressed(engine);
-        engine.progress.finish_and_clear();
+        if !matches!(&ended.0, Some(Ok(outcome)) if outcome.transferring > 0) {
+            engine.progress.finish_and_clear();
+        }
         ended
     }
 
@@ -247,7 +296,7 @@ impl<F: Frontend> Rounds<'_, F> {
     /// Returns how long to wait if nothing changes.
     fn longest_wait(&mut self, session: &Session, outcome: &Outcome) -> Duration {
         if outcome.is_unfinished {
-            return RETRY_FIRST;
+            return CONTINUE_AFTER;
         }
         if !outcome.is_settled() {
             return self.next_pause();
@@ -289,6 +338,8 @@ struct Session {
     restless: Option<Instant>,
     /// The deletions that were last reported.
     held: HeldDeletions,
+    /// The start of the next round's pull.
+    page: Option<FetchedPage>,
 }
 
 impl Session {
@@ -304,11 +355,35 @@ impl Session {
         let (now, held) = (world.now(), HeldDeletions::default());
         let slot = folder.pair.host.process.opened.fetch_add(1, Ordering::Relaxed) % SCAN_SLOTS;
         let (scanned, next_scan) = (world.wall(), now.after(SCAN_EVERY - SCAN_STAGGER * slot));
-        Self { folder, scanned, next_scan, retried: now, restless: None, held }
+        Self { folder, scanned, next_scan, retried: now, restless: None, held, page: None }
+    }
+
+    /// Records the results of transfers until the next round is due.
+    async fn wait_beside(
+        &mut self,
+        transfers: &mut RunningTransfers,
+        pause: Pause,
+    ) -> Result<(), Failure> {
+        let (engine, folder) = (transfers.engine.clone(), &self.folder);
+        let (world, anchor) = (&engine.world, folder.anchor());
+        transfers.run_beside(world.sleep(pause.rest)).await?;
+        // The transfers report an outage themselves.
+        let change =
+            wait::for_change(&engine, &folder.pair, folder.state.cursor()?, pause.longest, drop);
+        let page = tokio::select! {
+            biased;
+            () = transfers.progressed() => None,
+            page = change => page,
+            () = displaced(world, folder) => None,
+        };
+        drop(anchor);
+        self.page = page;
+        self.prepare(world, &engine.client).await;
+        Ok(())
     }
 
     /// Expires what earlier rounds saw, and lets local programs finish writing.
-    async fn prepare(&mut self, world: &World) {
+    async fn prepare(&mut self, world: &World, client: &Client) {
         let (memory, now) = (&mut self.folder.pair.memory, world.now());
         if now >= self.next_scan {
             memory.unsure_since.get_or_insert(self.scanned.millis());
@@ -319,10 +394,17 @@ impl Session {
             self.retried = now;
             memory.refused.clear();
         }
-        let is_restless = match &memory.watcher {
-            Some(watcher) => wait::for_quiet(world, watcher).await,
-            None => false,
-        };
+        let SyncedFolder { pair, state, .. } = &mut self.folder;
+        let watcher = pair.memory.watcher.as_deref();
+        let is_local = self.page.is_none() && watcher.is_some_and(Watcher::is_stirred);
+        let cursor = state.cursor().ok().flatten().filter(|_| is_local);
+        let page = OptionFuture::from(
+            cursor.map(|from| Box::pin(wait::prefetch(world, client, pair, from))),
+        );
+        let quiet = OptionFuture::from(watcher.map(|it| wait::for_quiet(world, it)));
+        let (page, is_restless) = join(page, quiet).await;
+        let (memory, is_restless) = (&mut pair.memory, is_restless.unwrap_or(false));
+        self.page = self.page.take().or(page.flatten());
         self.restless = is_restless.then(|| self.restless.unwrap_or(now));
         memory.is_restless =
             self.restless.is_some_and(|since| world.now().since(since) < DEFERRED_FOR);
@@ -332,7 +414,7 @@ impl Session {
         let pair = &mut self.folder.pair;
         (pair.memory.refused, pair.memory.unsure_since) = (outcome.refused, None);
         pair.merge = false;
-        if !outcome.is_unfinished {
+        if !outcome.is_unfinished && outcome.transferring == 0 {
             pair.memory.confirmed.clear();
         }
         self.held = outcome.held;

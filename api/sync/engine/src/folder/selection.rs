@@ -4,6 +4,7 @@ use crate::failure::{Cause, Failure};
 use crate::folder::open::SyncedFolder;
 use crate::local::filter::{Selection, folder_path};
 use crate::reconcile::unchecked::{literal_path, pattern_for};
+use crate::state::intents::Intent;
 use crate::state::records::{Filters, SelectedFolder, UncheckedFolder};
 use crate::state::{Edit, State};
 
@@ -42,7 +43,7 @@ pub fn store(
                 needs_eviction: base.is_some(),
             });
             // The user may delete it and check it again before the next round.
-            edits.push(Edit::Forget { path: path.clone() });
+            edits.push(exclusion(state, path));
         }
     }
     if filters == stored {
@@ -54,6 +55,11 @@ pub fn store(
     Selection::new(&filters.exclude, &[]).map_err(Cause::InvalidSelection)?;
     edits.push(Edit::Filters(filters));
     Ok(state.write(&edits)?)
+}
+
+/// Returns the edit that takes a path out of the base, once earlier intents are settled.
+pub(super) fn exclusion(state: &State, path: &str) -> Edit {
+    Edit::intents(state.new_intent_key(), 0, vec![Intent::Exclusion { path: path.to_owned() }])
 }
 
 impl SyncedFolder {

@@ -310,7 +310,7 @@ impl Host {
     }
 
     /// Whether the name stands in its folder as it is written here.
-    fn is_spelt_so(&self, path: &Path) -> io::Result<bool> {
+    pub(crate) fn is_spelt_so(&self, path: &Path) -> io::Result<bool> {
         let folder = path.parent().unwrap_or(path);
         for entry in self.files().names(folder)? {
             if Some(&*entry?.0) == path.file_name() {

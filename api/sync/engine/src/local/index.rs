@@ -343,7 +343,7 @@ impl Notes {
     }
 }
 
-fn digest(scan: &Scan) -> u128 {
+pub(crate) fn digest(scan: &Scan) -> u128 {
     let mut bytes = Vec::with_capacity(64 * scan.tree.len());
     for (path, local) in &scan.tree {
         bytes.extend_from_slice(split(path).1.as_bytes());

@@ -5,6 +5,7 @@ pub(crate) mod durable;
 pub mod filter;
 pub mod index;
 pub mod races;
+pub(crate) mod regenerated;
 pub(crate) mod renames;
 pub mod scan;
 pub(crate) mod search;

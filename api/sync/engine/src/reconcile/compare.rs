@@ -82,6 +82,14 @@ impl Comparison {
         Ok(slice)
     }
 
+    /// Leaves the later folders that were never synced to another pass. Changes in the others need
+    /// not wait for a large import.
+    pub(super) fn postpone_new_folders(&mut self) -> Result<(), StateError> {
+        let view = self.reader.state.view()?;
+        self.later.retain(|it| matches!(view.summary(&it.folder), Ok(Some(_))));
+        Ok(())
+    }
+
     /// Loads the next slice. A folder that has gained or lost items since the scan is left to the
     /// next pass, because they may have been moved.
     pub(super) fn next_slice(&mut self) -> Result<Slice, Failure> {
@@ -121,9 +129,8 @@ impl Comparison {
 
     /// Returns the folders that may have changed in any tree.
     fn refresh(&mut self) -> Result<(BTreeSet<String>, Cache), Failure> {
-        let FolderReader { state, window, root, downloads, .. } = &self.reader;
+        let FolderReader { state, window, root, .. } = &self.reader;
         let (view, mut changed) = (state.view()?, state.changed_folders()?);
-        changed.extend(downloads.keys().cloned());
         let since = window.as_ref().map_or(i64::MAX, |window| *window.start());
         let refreshed = self.index.refresh(&mut |folder, digest| {
             // A file can be written twice within one tick of the clock.
@@ -171,9 +178,6 @@ impl Comparison {
         let edits = &mut self.reader.edits;
         edits.extend((!settled.is_empty()).then_some(Edit::Settled(settled)));
         edits.extend((!changed.is_empty()).then_some(Edit::Changed(changed)));
-        if !std::mem::take(&mut self.reader.downloads).is_empty() {
-            edits.push(Edit::Downloads(Vec::new()));
-        }
         self.reader.flush()?;
         self.later = slices.later.into();
         Ok(slices.first)

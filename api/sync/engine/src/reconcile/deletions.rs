@@ -37,6 +37,8 @@ pub(super) async fn plan(engine: &Engine, pair: &Pair, trees: &Trees, options: &
 pub(super) struct Replacements {
     stored: Unsent,
     unsent: Unsent,
+    /// The unsent paths that have not failed: they are being uploaded, or still being written.
+    pending: BTreeSet<String>,
     /// The ids that the plan deletes, by their folder and whether they are folders.
     deleted: BTreeMap<(String, bool), Vec<String>>,
 }
@@ -67,7 +69,7 @@ impl Replacements {
                 _ => {}
             }
         }
-        Self { stored, unsent, deleted }
+        Self { stored, unsent, deleted, pending: BTreeSet::new() }
     }
 
     /// A new item could not be sent. What is deleted only after its first failure is not its
@@ -78,6 +80,23 @@ impl Replacements {
                 self.deleted.remove(&(split(path).0.to_owned(), is_folder)).unwrap_or_default(),
             );
         }
+    }
+
+    /// The step will end after this plan.
+    pub(super) fn pending(&mut self, step: &Step) {
+        if let Step::Upload { path, replaces: None, .. } = step {
+            self.unsent.paths.extend(self.stored.paths.get(path).cloned());
+            self.failed(path, false);
+            self.pending.insert(path.clone());
+        }
+    }
+
+    /// Leaves out the deletions that wait for a pending upload.
+    pub(super) fn postpone(&self, round: &Round, steps: &mut Vec<Step>) {
+        let mut waiting = self.waiting(round, steps);
+        waiting.retain(|_, unsent| self.pending.contains(unsent));
+        let paths = waiting.into_keys().collect();
+        steps.retain(|step| !api_sync_core::is_within(&paths, step.path()));
     }
 
     pub(super) fn sent(&mut self, path: &str) {
@@ -111,12 +130,16 @@ impl Replacements {
 
 /// Those of the deletions that would be planned now, too.
 pub(super) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Vec<Step> {
+    executor.transfers.begin_pull();
     let is_current = executor.feed.catch_up(&executor.engine.client, &executor.state).await.is_ok();
     let waiting = executor.replacements.waiting(&executor.round, steps);
     let mut kept = Vec::with_capacity(steps.len());
     for step in steps {
         let Step::DeleteRemote { path, id, .. } = step else { continue };
         if let Some(unsent) = waiting.get(path).filter(|_| !executor.pair.accept_deletions) {
+            if executor.replacements.pending.contains(unsent) {
+                continue;
+            }
             let cause = Cause::ReplacementUnsent { path: path.clone(), unsent: unsent.to_string() };
             // The next pass may upload it.
             let failure = Failure::from(cause).about(path);

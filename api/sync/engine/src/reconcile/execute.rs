@@ -1,28 +1,26 @@
-//! Doing what a plan says.
+//! Executes a plan.
 //!
-//! Steps are done in runs: what is done here, what is done to the server's tree, and content. Each
-//! run ends before the next begins, except that new folders overlap with the content after them.
-//! Results are stored as they come, so a run that was killed loses at most a repetition.
+//! Steps go in runs: on local names, on the server's tree, and content. Each run ends before the
+//! next begins, except that slow transfers continue in the background.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{Base, Local, Remote, Step, join};
+use api_sync_core::{Base, Inode, Local, Remote, Step, join};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
 use node_base::limits::BATCH_ITEMS_MAX;
 
 use crate::failure::{Cause, Exit, Failure};
 use crate::local::disk::{self, Kind};
-use crate::local::durable::GroupSync;
 use crate::local::trash::Trash;
 use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
-use crate::reconcile::{arrivals, declare, server_steps};
+use crate::reconcile::running::RunningTransfers;
+use crate::reconcile::{arrivals, declare, server_steps, summaries};
 use crate::remote::feed::Feed;
 use crate::state::{Edit, State};
 use crate::transfer::cutting;
@@ -37,12 +35,61 @@ pub(super) struct Done {
     /// What somebody else changed at the same moment, by its path: the next round sees what is so
     /// now.
     pub(super) overtaken: Vec<(String, Failure)>,
+    /// Local folders that were not deleted, because something is left in them.
+    pub(super) kept_folders: BTreeSet<String>,
     /// What came up would stop everything else, too.
     pub(super) stopped: bool,
     /// The paths of refused changes, with the reasons.
     pub(super) refusals: BTreeMap<String, String>,
     /// How many files went to the local trash, by its folder.
     pub(super) trashed: BTreeMap<PathBuf, usize>,
+}
+
+impl Done {
+    pub(super) fn fail(&mut self, path: &str, error: TransferError) {
+        let (overtaken, is_refusal) = (error.is_overtaken(), error.is_refusal());
+        self.stopped |= error.ends_the_run();
+        let failure = error.of(path);
+        if overtaken {
+            self.overtaken.push((path.to_owned(), failure));
+        } else {
+            let refusal = is_refusal.then(|| failure.clone());
+            self.refusals.extend(is_refusal.then(|| (path.to_owned(), failure.line())));
+            self.failed.push((path.to_owned(), refusal));
+            self.problems.push(failure);
+        }
+    }
+
+    /// Records a failed transfer, or a local change that did not reach the server.
+    pub(super) fn fail_step(&mut self, step: &Step, error: TransferError) {
+        let path = step.path();
+        if matches!(step, Step::Download { .. }) {
+            // The user has moved or deleted its folder.
+            let is_gone = matches!(&error, TransferError::File { source, .. } if source.kind() == ErrorKind::NotFound);
+            return self
+                .fail(path, if is_gone { TransferError::ChangedHere(path.into()) } else { error });
+        }
+        let known = self.problems.len();
+        match error {
+            // The failure of its folder is reported, and has the cause.
+            TransferError::NoFolder(_) => {}
+            TransferError::Call(error) if error.code() == Some(ErrorCode::NameConflict) => {
+                self.fail(path, TransferError::NameTaken(path.to_owned()));
+            }
+            error => self.fail(path, error),
+        }
+        let is_denied =
+            |failure: &&mut Failure| failure.exit == Exit::NotAllowed && failure.hint.is_none();
+        let refusal = self.failed.last_mut().filter(|(at, _)| at == path);
+        let refusal = refusal.and_then(|(_, failure)| failure.as_mut());
+        for failure in self.problems[known..].iter_mut().chain(refusal).filter(is_denied) {
+            failure.hint = Some(
+                "your local changes are kept. Ask an admin of the share for write permission, or \
+                 move them out of the synced folder to get the server's version back"
+                    .to_owned(),
+            );
+        }
+    }
 }
 
 pub(super) struct Executor<'a> {
@@ -53,8 +100,11 @@ pub(super) struct Executor<'a> {
     pub(super) round: Round,
     /// Not yet written down.
     pub(super) edits: Vec<Edit>,
-    /// Folders here in which names came or went, and the machine may not have kept that yet.
-    touched: BTreeSet<OsString>,
+    pub(super) transfers: &'a mut RunningTransfers,
+    /// The batches of intents whose results are not in the base yet.
+    pub(super) intent_keys: Vec<u64>,
+    /// The inodes of the folders that a pass of moves creates, by their final paths.
+    pub(super) new_folders: BTreeMap<String, Inode>,
     trash: Trash,
     pub(super) replacements: Replacements,
     pub(super) done: Done,
@@ -116,13 +166,27 @@ impl<'a> Executor<'a> {
         pair: &'a Pair,
         state: &Arc<State>,
         feed: &'a mut Feed,
+        transfers: &'a mut RunningTransfers,
         round: Round,
         replacements: Replacements,
     ) -> Self {
-        let (edits, touched, done) = (Vec::new(), BTreeSet::new(), Done::default());
+        let (edits, intent_keys, new_folders, done) = Default::default();
         let (state, trash) =
             (Arc::clone(state), Trash::new(&pair.host, &pair.trash, &pair.root, round.seen));
-        Self { engine, pair, state, feed, round, edits, touched, trash, replacements, done }
+        Self {
+            engine,
+            pair,
+            state,
+            feed,
+            round,
+            edits,
+            transfers,
+            intent_keys,
+            new_folders,
+            trash,
+            replacements,
+            done,
+        }
     }
 
     /// Does all steps. What one file meets does not stop the others, unless they would meet it too.
@@ -138,10 +202,7 @@ impl<'a> Executor<'a> {
         let continues = |a, b| a == b || (a, b) == (Side::NewFolder, Side::Content);
         for run in steps.chunk_by(|a, b| continues(side(a), side(b))) {
             let ended = match run.first().map(side) {
-                Some(Side::Here) => {
-                    run.iter().for_each(|step| self.perform(step));
-                    Ok(())
-                }
+                Some(Side::Here) => self.perform_all(run).await,
                 Some(Side::Server) => self.on_server(run).await,
                 Some(Side::Deletion) => {
                     let _lock = arrivals::lock_share(
@@ -167,31 +228,29 @@ impl<'a> Executor<'a> {
                 break;
             }
         }
+        if let Some(settled) = summaries::settled(&mut self, steps) {
+            let _turn = self.state.take_turn().await;
+            self.state.update(self.pair.root_id())?.commit_unsynced(&[settled])?;
+        }
         Ok(self.done)
     }
 
     pub(super) async fn write(&mut self) -> Result<(), Failure> {
-        let mut edits = std::mem::take(&mut self.edits);
-        edits.extend(self.feed.take_edits());
-        let (state, touched) = (Arc::clone(&self.state), std::mem::take(&mut self.touched));
-        let write = move || {
-            // What is written down as in step must not be lost with the power: then it would be
-            // taken for deleted, or its old content for an edit.
-            let mut group = GroupSync::new(touched.len());
-            for folder in touched.into_iter().map(PathBuf::from) {
-                group
-                    .sync_folder(&state.host, &folder)
-                    .map_err(|error| Failure::file("writing", &folder, &error))?;
-            }
-            Ok(state.write(&edits)?)
-        };
-        self.engine.world.blocking(write).await
+        self.stage();
+        self.transfers.write().await
+    }
+
+    /// Adds the edits to the next write of the transfers.
+    pub(super) fn stage(&mut self) {
+        self.transfers.edits.append(&mut self.edits);
+        self.transfers.edits.extend(self.feed.take_edits());
     }
 
     /// Takes note of the folders here whose names a step changes.
     pub(super) fn touch(&mut self, step: &Step) {
         for path in names_changed(step) {
-            self.touched.extend(self.disk(path).parent().map(OsString::from));
+            let folder = self.disk(path).parent().map(PathBuf::from);
+            self.transfers.touched.extend(folder);
         }
     }
 
@@ -204,14 +263,14 @@ impl<'a> Executor<'a> {
                     (Step::DeleteRemote { .. }, Err(error)) => self.deletion_failed(path, error),
                     (_, Ok(item)) => {
                         let id = item.map(|item| item.id().to_owned()).unwrap_or_default();
-                        let inode = self.round.scan.tree.get(&path).map(Local::inode);
-                        let base = Base::Folder { id, inode: inode.unwrap_or_default() };
+                        let base = Base::Folder { id, inode: self.folder_inode(&path) };
                         self.replacements.sent(&path);
                         self.edits.push(Edit::Base { path, base, chunks: None });
                     }
                     (_, Err(error)) => self.fail_sending(step, error),
                 }
             }
+            self.close_intents();
         }
         Ok(())
     }
@@ -294,17 +353,7 @@ impl<'a> Executor<'a> {
     }
 
     pub(super) fn fail(&mut self, path: &str, error: TransferError) {
-        let (overtaken, is_refusal) = (error.is_overtaken(), error.is_refusal());
-        self.done.stopped |= error.ends_the_run();
-        let failure = error.of(path);
-        if overtaken {
-            self.done.overtaken.push((path.to_owned(), failure));
-        } else {
-            let refusal = is_refusal.then(|| failure.clone());
-            self.done.refusals.extend(is_refusal.then(|| (path.to_owned(), failure.line())));
-            self.done.failed.push((path.to_owned(), refusal));
-            self.done.problems.push(failure);
-        }
+        self.done.fail(path, error);
     }
 
     /// Records that a local change did not reach the server.
@@ -313,33 +362,22 @@ impl<'a> Executor<'a> {
         if matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. }) {
             self.replacements.failed(path, matches!(step, Step::MakeRemoteFolder { .. }));
         }
-        let known = self.done.problems.len();
-        match error {
-            // The failure of its folder is reported, and has the cause.
-            TransferError::NoFolder(_) => {}
-            TransferError::Call(error) if error.code() == Some(ErrorCode::NameConflict) => {
-                self.fail(path, TransferError::NameTaken(path.to_owned()));
-            }
-            error => self.fail(path, error),
-        }
-        let is_denied =
-            |failure: &&mut Failure| failure.exit == Exit::NotAllowed && failure.hint.is_none();
-        let refusal = self.done.failed.last_mut().filter(|(at, _)| at == path);
-        let refusal = refusal.and_then(|(_, failure)| failure.as_mut());
-        for failure in self.done.problems[known..].iter_mut().chain(refusal).filter(is_denied) {
-            failure.hint = Some(
-                "your local changes are kept. Ask an admin of the share for write permission, or \
-                 move them out of the synced folder to get the server's version back"
-                    .to_owned(),
-            );
-        }
+        self.done.fail_step(step, error);
     }
 
     pub(super) fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {
         self.fail(path, TransferError::File { doing, path: path.to_owned(), source });
     }
 
-    pub(super) fn perform(&mut self, step: &Step) {
+    /// Performs steps on local names.
+    pub(super) async fn perform_all(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        self.intend(self.local_intents(steps)).await?;
+        steps.iter().for_each(|step| self.perform(step));
+        self.close_intents();
+        Ok(())
+    }
+
+    fn perform(&mut self, step: &Step) {
         let known = self.edits.len();
         self.here(step);
         if self.edits.len() > known {
@@ -375,7 +413,7 @@ impl<'a> Executor<'a> {
                 }
                 Ok(false) => {
                     // Things that are left alone are in it.
-                    self.done.failed.push((path.clone(), None));
+                    self.done.kept_folders.insert(path.clone());
                 }
                 Err(error) => self.fail_here("deleting", path, error),
             },
@@ -385,6 +423,7 @@ impl<'a> Executor<'a> {
                 let made = host.check_no_alias(&disk, path).and_then(|()| host.make_folder(&disk));
                 match made.and_then(|()| host.look(&disk)) {
                     Ok(Some(disk::Kind::Folder { inode })) => {
+                        self.round.scan.tree.insert(path.clone(), Local::Folder(inode));
                         let base = Base::Folder { id: id.clone(), inode };
                         self.edits.push(Edit::Base { path: path.clone(), base, chunks: None });
                     }

@@ -9,8 +9,7 @@ use api_sync_core::{Base, Local, Remote, Trees, join};
 
 use crate::local::filter::Selection;
 use crate::local::scan::Scan;
-use crate::reconcile::recover;
-use crate::state::records::PlannedDownload;
+use crate::reconcile::inclusion;
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
 
@@ -25,8 +24,6 @@ pub(super) struct FolderReader {
     pub(super) selection: Selection,
     /// The time since the previous scan, in milliseconds.
     pub(super) window: Option<RangeInclusive<i64>>,
-    /// The downloads of a killed run, by folder.
-    pub(super) downloads: BTreeMap<String, Vec<PlannedDownload>>,
     /// Not yet written.
     pub(super) edits: Vec<Edit>,
 }
@@ -40,25 +37,19 @@ pub(super) fn chain(folder: &str) -> impl Iterator<Item = &str> {
 impl FolderReader {
     /// `scan` has the folder's local children.
     pub(super) fn read(&mut self, folder: &str, scan: &Scan) -> Result<Trees, StateError> {
-        let view = self.state.view()?;
+        let is_selected = chain(folder).all(|path| self.selection.takes(path, true));
+        let mut view = self.state.view()?;
+        if is_selected && self.include(&view, folder, scan)? {
+            view = self.state.view()?;
+        }
         let (local, base) = (scan.tree.clone(), view.base_children(folder)?);
         let mut trees = Trees { local, base, ..Trees::default() };
-        if let Some(planned) = self.downloads.get(folder) {
-            self.edits.extend(recover::arrived(
-                &self.state.host,
-                &self.root,
-                scan,
-                planned.clone(),
-                &mut trees.base,
-            ));
-        }
-        let is_selected = chain(folder).all(|path| self.selection.takes(path, true));
         let takes = |path: &str, is_folder| is_selected && self.selection.takes(path, is_folder);
         // What is no longer selected leaves the base, so that the user can delete it locally to
-        // make room. When it is selected again, both sides are merged.
+        // make room.
         trees.base.retain(|path, was| {
             let is_kept = takes(path, was.is_folder());
-            self.edits.extend((!is_kept).then(|| Edit::Forget { path: path.clone() }));
+            self.edits.extend((!is_kept).then(|| Edit::Exclude { path: path.clone() }));
             is_kept
         });
         if is_selected && let Some(Remote::Folder(id)) = view.nodes.find(&self.root_id, folder)? {
@@ -80,6 +71,22 @@ impl FolderReader {
             self.flush()?;
         }
         Ok(trees)
+    }
+
+    /// Restores the base of the children that are no longer excluded. Returns whether there are any.
+    fn include(&mut self, view: &View, folder: &str, scan: &Scan) -> Result<bool, StateError> {
+        let known = self.edits.len();
+        for (path, (was, _)) in view.excluded_children(folder)? {
+            if self.selection.takes(&path, was.is_folder()) && view.base(&path)?.is_none() {
+                let disk = self.root.join(scan.on_disk(&path));
+                self.edits.extend(inclusion::edits(&self.state, &path, disk)?);
+            }
+        }
+        let has_any = self.edits.len() > known;
+        if has_any {
+            self.flush()?;
+        }
+        Ok(has_any)
     }
 
     /// Writes the edits. If a crash loses them, the next scan derives them again.

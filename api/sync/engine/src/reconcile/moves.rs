@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
-use api_sync_core::{Step, is_within, join, split};
+use api_sync_core::{Arrangement, Base, Inode, Step, StepSubject, is_within, join, split};
 use api_types::v1::Item;
 use node_base::limits::BATCH_ITEMS_MAX;
 
@@ -12,13 +12,23 @@ use crate::reconcile::execute::Executor;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::{declare, server_steps};
 use crate::state::Edit;
+use crate::state::intents::{Intent, LocalEffect};
 use crate::transfer::engine::TransferError;
 
 /// The steps that failed, by index.
 type Failed = Vec<(usize, TransferError)>;
 
-/// Makes the moves. The base is only changed if all succeed.
-pub(super) async fn run(mut executor: Executor<'_>, steps: &[Step]) -> Result<Failed, Failure> {
+/// Makes the moves. Unless all succeed, the base gets them from their open intents.
+pub(super) async fn run(
+    mut executor: Executor<'_>,
+    moves: &Arrangement,
+) -> Result<Failed, Failure> {
+    let Arrangement { steps, subjects, .. } = moves;
+    for (step, subject) in steps.iter().zip(subjects) {
+        if let Step::MakeRemoteFolder { path } = step {
+            executor.new_folders.insert(path.clone(), subject.item.inode);
+        }
+    }
     let is_remote =
         |step: &&Step| matches!(step, Step::MoveRemote { .. } | Step::MakeRemoteFolder { .. });
     let remote = steps.iter().take_while(is_remote).count();
@@ -26,7 +36,10 @@ pub(super) async fn run(mut executor: Executor<'_>, steps: &[Step]) -> Result<Fa
     if let Ok(failed) = &mut failed
         && failed.is_empty()
     {
-        *failed = locally(&mut executor, steps, remote);
+        let intents =
+            steps.iter().zip(subjects).filter_map(|it| local_intent(&executor, it)).collect();
+        executor.intend(intents).await?;
+        *failed = locally(&mut executor, moves, remote);
     }
     executor.write().await?;
     failed
@@ -76,7 +89,34 @@ async fn on_server(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Failed
     Ok(failed)
 }
 
-fn locally(executor: &mut Executor<'_>, steps: &[Step], first: usize) -> Failed {
+fn local_intent(executor: &Executor<'_>, (step, subject): (&Step, &StepSubject)) -> Option<Intent> {
+    let id = Some(subject.item.id.clone()).filter(|id| !id.is_empty())?;
+    let effect = match step {
+        Step::MoveLocal { from, .. } => {
+            LocalEffect::Move { id, inode: subject.item.inode, from: from.clone() }
+        }
+        Step::MakeLocalFolder { .. } => LocalEffect::Folder { id },
+        _ => return None,
+    };
+    let mut place = executor.local_place(step.path());
+    if !subject.folder.id.is_empty() {
+        place.folder_id = Some(subject.folder.id.clone());
+    }
+    Some(Intent::Local { place, effect })
+}
+
+/// Adds the new folders to the base, so that they are recognized if they are renamed next.
+fn record_folders(executor: &mut Executor<'_>) {
+    for (path, inode) in std::mem::take(&mut executor.new_folders) {
+        if let Some(id) = executor.round.folder_id(&path) {
+            let base = Base::Folder { id: id.to_owned(), inode };
+            executor.edits.push(Edit::Base { path, base, chunks: None });
+        }
+    }
+}
+
+fn locally(executor: &mut Executor<'_>, moves: &Arrangement, first: usize) -> Failed {
+    let Arrangement { steps, subjects, .. } = moves;
     let mut failed = Vec::new();
     // Paths that a step was to fill and did not.
     let mut missed = BTreeSet::new();
@@ -84,7 +124,11 @@ fn locally(executor: &mut Executor<'_>, steps: &[Step], first: usize) -> Failed 
         let from =
             if let Step::MoveLocal { from, .. } = step { from.as_str() } else { step.path() };
         if let Step::Rebase { paths } = step {
-            executor.edits.extend(missed.is_empty().then(|| Edit::Rebase(paths.clone())));
+            if missed.is_empty() {
+                executor.edits.push(Edit::Rebase(paths.clone()));
+                record_folders(executor);
+                executor.close_intents();
+            }
             continue;
         }
         if is_within(&missed, from) || is_within(&missed, step.path()) {
@@ -92,7 +136,7 @@ fn locally(executor: &mut Executor<'_>, steps: &[Step], first: usize) -> Failed 
             continue;
         }
         executor.touch(step);
-        let Err(source) = perform(executor, step) else {
+        let Err(source) = perform(executor, step, &subjects[at]) else {
             executor.engine.did(step);
             continue;
         };
@@ -119,11 +163,21 @@ fn locally(executor: &mut Executor<'_>, steps: &[Step], first: usize) -> Failed 
     failed
 }
 
-fn perform(executor: &mut Executor<'_>, step: &Step) -> std::io::Result<()> {
+fn perform(executor: &mut Executor<'_>, step: &Step, subject: &StepSubject) -> std::io::Result<()> {
+    // The user may have put other items at these paths since the scan.
+    let (host, target) = (&executor.pair.host, executor.disk(step.path()));
+    let expect = |path: &std::path::Path, inode: Inode| match host.stirred(path) {
+        Some((now, _)) if inode.number != 0 && !now.may_be(inode) => Err(ErrorKind::NotFound),
+        _ => Ok(()),
+    };
+    expect(target.parent().unwrap_or(&target), subject.folder.inode)?;
     executor.pair.host.check_no_alias(&executor.disk(step.path()), step.path())?;
     let Step::MoveLocal { from, to, wanted, .. } = step else {
-        return executor.pair.host.make_folder(&executor.disk(step.path()));
+        host.make_folder(&target)?;
+        executor.new_folders.extend(host.stirred(&target).map(|it| (step.path().to_owned(), it.0)));
+        return Ok(());
     };
+    expect(&executor.disk(from), subject.item.inode)?;
     executor.pair.host.shift(&executor.disk(from), &executor.disk(to))?;
     executor.round.scan.moved(from, to);
     match wanted {

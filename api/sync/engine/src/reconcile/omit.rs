@@ -3,12 +3,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_core::{Step, is_within};
+use node_base::Duration;
+use node_world::Instant;
 
 use crate::failure::Failure;
 use crate::reconcile::execute::Done;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::Memory;
+use crate::reconcile::running::RunningTransfers;
 use crate::transfer::engine::Engine;
+
+/// While other transfers run, one that failed in the background is retried after this time.
+const RETRY_AFTER: Duration = Duration::from_secs(30);
+
+/// The failures of transfers that outlived their round.
+#[derive(Default)]
+pub(super) struct BackgroundFailures {
+    /// They lost a race once.
+    overtaken: BTreeSet<Step>,
+    /// Each with whether the server refused it, and when it failed.
+    failed: BTreeMap<Step, (Failure, bool, Instant)>,
+}
 
 /// What did not work in this run, by its path.
 #[derive(Default)]
@@ -17,9 +32,41 @@ pub(super) struct Failures {
     failed: BTreeSet<String>,
     /// Somebody was quicker, once.
     overtaken: BTreeSet<String>,
+    kept_folders: BTreeSet<String>,
 }
 
 impl Failures {
+    /// Reports the steps that have just failed in the background, and treats them as failed.
+    pub(super) fn recall_background(
+        &mut self,
+        transfers: &mut RunningTransfers,
+        steps: &[Step],
+        outcome: &mut Outcome,
+    ) {
+        let RunningTransfers { engine, failed, earlier_failures: earlier, .. } = transfers;
+        let now = engine.world.now();
+        earlier.failed.retain(|_, (.., at)| now.since(*at) < RETRY_AFTER);
+        for (step, error) in failed.drain(..) {
+            let mut done = Done::default();
+            done.fail_step(&step, error);
+            let lost_again =
+                done.overtaken.pop().filter(|_| !earlier.overtaken.insert(step.clone()));
+            if let Some(failure) = done.problems.pop().or(lost_again.map(|it| it.1)) {
+                earlier.failed.insert(step, (failure, !done.refusals.is_empty(), now));
+            }
+        }
+        for step in steps {
+            let Some((failure, is_refusal, _)) = earlier.failed.get(step) else { continue };
+            let path = step.path().to_owned();
+            if self.failed.insert(path.clone()) {
+                outcome.problems.push(failure.clone());
+                outcome.refusals.extend(is_refusal.then(|| (path.clone(), failure.line())));
+                let failed = [(path, is_refusal.then(|| failure.clone()))];
+                outcome.refused.extend(refused(engine, std::slice::from_ref(step), &failed));
+            }
+        }
+    }
+
     /// Leaves out what failed before, and what would go into a folder that could not be created.
     pub(super) fn leave_out(
         &mut self,
@@ -28,6 +75,7 @@ impl Failures {
         outcome: &mut Outcome,
     ) {
         self.recall(memory, steps, outcome);
+        steps.retain(|it| !matches!(it, Step::DeleteLocalFolder { path } if self.kept_folders.contains(path)));
         let failed = &self.failed;
         let void = steps.iter().filter_map(|step| match step {
             Step::KeepBeside { from, to } if failed.contains(from) => Some(to.clone()),
@@ -60,6 +108,7 @@ impl Failures {
         outcome: &mut Outcome,
     ) {
         outcome.refused.extend(refused(engine, steps, &done.failed));
+        self.kept_folders.extend(done.kept_folders);
         outcome.refusals.extend(done.refusals);
         for (folder, count) in done.trashed {
             *outcome.trashed.entry(folder).or_default() += count;

@@ -19,8 +19,10 @@ pub struct Outcome {
     pub held: HeldDeletions,
     /// The server was restored from a backup, and both sides were merged.
     pub merged: bool,
-    /// Deletions on the server wait until local files are no longer being deleted.
+    /// Some changes wait for another round, for example deletions while more are being made.
     pub is_unfinished: bool,
+    /// How many files are still being transferred in the background.
+    pub transferring: usize,
     /// Refused steps that will be refused again as long as they are the same.
     pub refused: BTreeMap<Step, Failure>,
     /// The paths of all refused changes, with the reasons.
@@ -31,7 +33,7 @@ pub struct Outcome {
     pub copies: Vec<String>,
     /// How many files went to the local trash, by its folder.
     pub trashed: BTreeMap<PathBuf, usize>,
-    /// How long it took to find that nothing is left to do.
+    /// How long it took to find that nothing more can be started.
     pub look_took: Duration,
 }
 
@@ -66,6 +68,10 @@ impl HeldDeletions {
 }
 
 impl Outcome {
+    pub fn has_work_left(&self) -> bool {
+        self.is_unfinished || self.transferring > 0
+    }
+
     pub fn is_settled(&self) -> bool {
         self.held.paths.is_empty() && self.problems.is_empty()
     }

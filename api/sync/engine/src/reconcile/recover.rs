@@ -1,68 +1,358 @@
-//! Recovers downloads that a killed run finished and did not record.
+//! Settles the intents that a stop, a failure or a lost response left open.
 //!
-//! Results are written to the state in batches. Without this, such a file would pass for a local
-//! change, and be uploaded or kept as a conflict copy once the server's file is moved or edited.
+//! What did happen enters the base, as if its result had been recorded in time. Items are found by
+//! id and inode, because both sides may have moved them since.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use api_sync_core::{Base, BaseFile, Local, Step};
+use api_sync_core::{Base, BaseFile, Inode, join, rebased, split};
+use node_base::plant::{self, Bug};
 
-use crate::host::Host;
-use crate::local::disk;
-use crate::local::scan::Scan;
+use crate::failure::Failure;
+use crate::local::disk::{self, Kind};
+use crate::local::durable::GroupSync;
+use crate::reconcile::pair::Pair;
+use crate::reconcile::restore;
+use crate::remote::confirmations::version_chunks;
+use crate::state::intents::{
+    Intent, IntentBatch, LocalEffect, LocalPlace, PlannedUpload, RemoteEffect, UploadTarget,
+};
 use crate::state::records::PlannedDownload;
-use crate::state::{Chunk, Edit};
+use crate::state::{Chunk, Edit, Node, State, StateError};
 use crate::transfer::cutting;
+use crate::transfer::engine::Engine;
 
-/// The downloads among the steps, to be stored before they begin.
-pub(super) fn planned(steps: &[Step]) -> Vec<PlannedDownload> {
-    let planned = |step: &Step| {
-        let Step::Download { path, id, version_id, size, checksum, modified, over, .. } =
-            step.clone()
-        else {
-            return None;
-        };
-        let over = over.map(|stamp| stamp.inode);
-        Some(PlannedDownload { path, id, version_id, size, checksum, modified, over })
-    };
-    steps.iter().filter_map(planned).collect()
-}
+/// How long a request without a response may still reach the server, in milliseconds.
+const IN_TRANSIT_MS: i64 = 10 * 60_000;
+/// The coarsest clock of a file system, in milliseconds.
+const TICK_MAX_MS: i64 = 2_000;
 
-/// Adds the planned downloads that arrived to `base`. Returns the same as edits.
-pub(super) fn arrived(
-    host: &Host,
-    root: &Path,
-    scan: &Scan,
-    planned: Vec<PlannedDownload>,
-    base: &mut BTreeMap<String, Base>,
-) -> Vec<Edit> {
-    let mut edits = Vec::new();
-    for download in planned {
-        let Some(Local::File(file)) = scan.tree.get(&download.path) else { continue };
-        let (stamp, executable) = (file.stamp, file.executable);
-        let is_recorded = matches!(
-            base.get(&download.path), Some(Base::File(was)) if was.version_id == download.version_id
-        );
-        if is_recorded || stamp.size != download.size || download.over == Some(stamp.inode) {
-            continue;
+/// Call it after a pull. `is_running` accepts the keys of unfinished transfers. Returns whether
+/// this changed the server.
+pub(super) async fn settle(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    is_running: impl Fn(u64) -> bool,
+) -> Result<bool, Failure> {
+    let mut batches: Vec<(u64, IntentBatch)> = state.intents()?.into_iter().collect();
+    batches.retain(|(key, _)| !is_running(*key));
+    // A pass changes the server before the disk.
+    batches.sort_by_key(|(_, it)| !matches!(it.intents.first(), Some(Intent::Confirmed { .. })));
+    let wanted = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(item_id).collect();
+    let (paths, folders, group) = (None, None, GroupSync::new(usize::MAX));
+    let mut recovery = Recovery { engine, pair, state, wanted, paths, folders, group };
+    let mut has_changed_server = false;
+    for (key, IntentBatch { at, intents }) in batches {
+        let is_recent = (engine.world.wall().millis() - at).abs() < IN_TRANSIT_MS;
+        let (count, mut open) = (intents.len(), Vec::new());
+        for intent in intents {
+            match &intent {
+                _ if is_forgotten(&intent) => {}
+                Intent::Remote(_) => open.extend(is_recent.then_some(intent)),
+                Intent::Confirmed { effect, id, node } => recovery.remote(effect, id, node)?,
+                Intent::Local { place, effect } => recovery.local(place, effect, at).await?,
+                Intent::Restore(folder) if state.view()?.nodes.get(&folder.id)?.is_none() => {
+                    open.extend(is_recent.then_some(intent));
+                }
+                Intent::Restore(folder) => {
+                    has_changed_server |= restore::complete(&engine.client, folder).await?;
+                }
+                Intent::Exclusion { path } => {
+                    recovery.write(Edit::Exclude { path: path.clone() })?
+                }
+            }
         }
-        let mut chunks: Vec<Chunk> = Vec::new();
-        let read = cutting::cut(host, &root.join(scan.on_disk(&download.path)), |group| {
-            chunks.extend(group.into_iter().map(|(chunk, _)| chunk));
-            true
-        });
-        let is_same = match (chunks.as_slice(), download.checksum) {
-            ([], _) => true,
-            ([only], Some(checksum)) => only.hash == checksum,
-            (_, _) => download.modified == Some(disk::moment_of(&stamp)),
-        };
-        if is_same && read.is_ok_and(|len| len == stamp.size) {
-            let PlannedDownload { path, id, version_id, .. } = download;
-            let file = Base::File(BaseFile { id, version_id, stamp, executable });
-            base.insert(path.clone(), file.clone());
-            edits.push(Edit::Base { path, base: file, chunks: Some(chunks) });
+        if open.len() < count {
+            tracing::debug!(key, settled = count - open.len(), "settled open intents");
+            recovery.write(Edit::intents(key, at, open))?;
         }
     }
-    edits
+    Ok(has_changed_server)
+}
+
+fn item_id(intent: &Intent) -> Option<String> {
+    match intent {
+        Intent::Confirmed { id, .. }
+        | Intent::Local { effect: LocalEffect::Move { id, .. }, .. } => Some(id.clone()),
+        _ => None,
+    }
+}
+
+fn is_forgotten(intent: &Intent) -> bool {
+    match intent {
+        Intent::Confirmed { effect: RemoteEffect::Upload(_), .. } => {
+            plant::on(Bug::ForgetUploadIntent)
+        }
+        Intent::Confirmed {
+            effect: RemoteEffect::Move { .. } | RemoteEffect::Folder { .. },
+            ..
+        }
+        | Intent::Local { effect: LocalEffect::Move { .. } | LocalEffect::Folder { .. }, .. } => {
+            plant::on(Bug::ForgetMoveIntent)
+        }
+        _ => false,
+    }
+}
+
+struct Recovery<'a> {
+    engine: &'a Engine,
+    pair: &'a Pair,
+    state: &'a State,
+    /// The ids of the files that may have to be searched for.
+    wanted: BTreeSet<String>,
+    /// The base paths of those files and of all folders by id, once a search was needed.
+    paths: Option<BTreeMap<String, String>>,
+    /// The local folders by inode, once a search was needed.
+    folders: Option<BTreeMap<Inode, PathBuf>>,
+    group: GroupSync,
+}
+
+impl Recovery<'_> {
+    /// If a crash loses the edit, it also keeps the intent.
+    fn write(&mut self, edit: Edit) -> Result<(), StateError> {
+        match (&mut self.paths, &edit) {
+            (Some(paths), Edit::Base { path, base, .. }) => {
+                paths.insert(base.id().to_owned(), path.clone());
+            }
+            (Some(paths), Edit::Rebase(moves)) => {
+                let view = self.state.view()?;
+                let mut has_folder = false;
+                for (from, to) in moves {
+                    let Some((base, to)) = view.base(from)?.zip(to.as_ref()) else { continue };
+                    has_folder |= base.is_folder();
+                    paths.extend((!base.is_folder()).then(|| (base.id().to_owned(), to.clone())));
+                }
+                for path in paths.values_mut().take_while(|_| has_folder) {
+                    *path = rebased(moves, path).unwrap_or_default();
+                }
+            }
+            (_, _) => {}
+        }
+        self.state.write_unsynced(&[edit])
+    }
+
+    fn base(&self, path: &str) -> Result<Option<Base>, StateError> {
+        self.state.view()?.base(path)
+    }
+
+    /// Returns the base path of an item, which is usually `hint`.
+    fn find(&mut self, id: &str, hint: &str) -> Result<Option<String>, StateError> {
+        if id == self.pair.root_id() {
+            return Ok(Some(String::new()));
+        }
+        if self.base(hint)?.is_some_and(|base| base.id() == id) {
+            return Ok(Some(hint.to_owned()));
+        }
+        if self.paths.is_none() {
+            let mut paths = BTreeMap::new();
+            self.state.view()?.find_base("", |path, base| {
+                if base.is_folder() || self.wanted.contains(base.id()) {
+                    paths.insert(base.id().to_owned(), path.to_owned());
+                }
+                false
+            })?;
+            self.paths = Some(paths);
+        }
+        let Some(path) = self.paths.as_ref().and_then(|it| it.get(id)) else { return Ok(None) };
+        Ok(self.base(path)?.is_some_and(|base| base.id() == id).then(|| path.clone()))
+    }
+
+    /// Returns the base path for a node's name in its folder. `hint` is the likely result.
+    fn path_of(&mut self, node: &Node, hint: &str) -> Result<Option<String>, StateError> {
+        let folder = self.find(node.parent.as_deref().unwrap_or_default(), split(hint).0)?;
+        Ok(folder.map(|folder| join(&folder, &node.name)))
+    }
+
+    /// Frees a base path whose item has left it on both sides. The planner finds where it went.
+    fn vacate(&mut self, path: &str) -> Result<(), StateError> {
+        let Some(base) = self.base(path)? else { return Ok(()) };
+        let aside = format!("{path} ({} {})", base.id(), base.inode().number);
+        self.write(Edit::Rebase([(path.to_owned(), Some(aside))].into()))
+    }
+
+    fn move_entry(&mut self, id: &str, hint: &str, to: String) -> Result<(), StateError> {
+        let is_possible = |from: &String| !format!("{to}/").starts_with(&format!("{from}/"));
+        let Some(from) = self.find(id, hint)?.filter(is_possible) else { return Ok(()) };
+        self.vacate(&to)?;
+        // It may have been in the folder that gave way.
+        let Some(from) = self.find(id, &from)? else { return Ok(()) };
+        self.write(Edit::Rebase([(from, Some(to))].into()))
+    }
+
+    fn add_folder(&mut self, path: String, id: &str, inode: Inode) -> Result<(), StateError> {
+        if self.base(&path)?.is_some_and(|old| old.id() != id && old.inode() != inode) {
+            self.vacate(&path)?;
+        }
+        let base = Base::Folder { id: id.to_owned(), inode };
+        self.write(Edit::Base { path, base, chunks: None })
+    }
+
+    fn remote(&mut self, effect: &RemoteEffect, id: &str, node: &Node) -> Result<(), StateError> {
+        match effect {
+            RemoteEffect::Upload(upload) => self.uploaded(upload, node),
+            RemoteEffect::Folder { path, inode, .. } => match self.path_of(node, path)? {
+                Some(path) if self.find(id, &path)?.is_none() => self.add_folder(path, id, *inode),
+                _ => Ok(()),
+            },
+            RemoteEffect::Move { .. } => match self.path_of(node, "")? {
+                Some(path) => self.move_entry(id, &path.clone(), path),
+                None => Ok(()),
+            },
+            RemoteEffect::Deletion { path, .. } => match self.find(id, path)? {
+                Some(path) => self.write(Edit::Forget { path }),
+                None => Ok(()),
+            },
+        }
+    }
+
+    fn uploaded(&mut self, upload: &PlannedUpload, node: &Node) -> Result<(), StateError> {
+        let Some(file) = &node.file else { return Ok(()) };
+        let (folder, name) = split(&upload.path);
+        let path = match &upload.target {
+            UploadTarget::NextVersion { id, .. } => self.find(id, &upload.path)?,
+            UploadTarget::NewFile { parent_id } | UploadTarget::ConflictCopy { parent_id } => {
+                self.find(parent_id, folder)?.map(|folder| join(&folder, name))
+            }
+        };
+        let Some(path) = path else { return Ok(()) };
+        let is_unrecorded = match (&upload.target, self.base(&path)?) {
+            (UploadTarget::NextVersion { base_version_id, .. }, base) => {
+                matches!(base, Some(Base::File(was)) if was.version_id == *base_version_id)
+            }
+            (_, Some(old)) => {
+                old.id() != file.id && self.state.view()?.nodes.get(old.id())?.is_none()
+            }
+            (_, None) => true,
+        };
+        if !is_unrecorded {
+            return Ok(());
+        }
+        // The scans since the upload could not check it for writes that keep the time.
+        let mut stamp = upload.stamp;
+        stamp.modified = stamp.modified.wrapping_add(1);
+        let (id, version_id) = (file.id.clone(), file.version_id.clone());
+        let base = Base::File(BaseFile { id, version_id, stamp, executable: upload.executable });
+        self.write(Edit::Base { path, base, chunks: Some(upload.chunks.clone()) })
+    }
+
+    /// Returns where the folder with this base path is on the disk.
+    fn on_disk(&mut self, folder: &str) -> Result<Option<PathBuf>, StateError> {
+        let Pair { host, root, .. } = self.pair;
+        let (path, inode) = (root.join(folder), self.base(folder)?.map(|base| base.inode()));
+        let found = host.stirred(&path).map(|(inode, _)| inode);
+        let Some(inode) = inode.filter(|inode| found.is_none_or(|it| !it.may_be(*inode))) else {
+            return Ok(found.map(|_| path));
+        };
+        let folders = self.folders.get_or_insert_with(|| {
+            let (mut all, mut open) = (BTreeMap::new(), vec![root.clone()]);
+            while let Some(folder) = open.pop() {
+                let names = host.files().names(&folder).into_iter().flatten().flatten();
+                open.extend(names.filter(|it| it.1).map(|(name, _)| folder.join(name)));
+                all.extend(host.stirred(&folder).map(|(inode, _)| (inode, folder)));
+            }
+            all
+        });
+        Ok(folders.get(&inode).cloned().or(found.map(|_| path)))
+    }
+
+    /// `at` is when the intent was stored, in milliseconds.
+    async fn local(
+        &mut self,
+        place: &LocalPlace,
+        effect: &LocalEffect,
+        at: i64,
+    ) -> Result<(), Failure> {
+        let (host, (hint, name)) = (&self.pair.host, split(&place.path));
+        let known = place.folder_id.as_ref().map(|id| self.find(id, hint)).transpose()?.flatten();
+        if known.is_none() && !matches!(effect, LocalEffect::Download(_)) {
+            return Ok(());
+        }
+        let folder = known.unwrap_or_else(|| hint.to_owned());
+        let Some(parent) = self.on_disk(&folder)? else { return Ok(()) };
+        let (path, disk) = (join(&folder, name), parent.join(&place.name_on_disk));
+        let Ok(found) = host.look(&disk) else { return Ok(()) };
+        // The base must not be ahead of the disk after a power loss.
+        let synced = self.group.sync_folder(host, &parent);
+        synced.map_err(|error| Failure::file("writing", &parent, &error))?;
+        let base = self.base(&path)?;
+        let is_new = |inode: Inode| {
+            base.as_ref().is_none_or(|base| base.inode() != inode)
+                && (inode.born == 0 || inode.born / 1_000_000 >= at - TICK_MAX_MS)
+        };
+        match (effect, found) {
+            (LocalEffect::Download(download), Some(Kind::File { seen, executable })) => {
+                let (id, version_id) = (download.id.clone(), download.version_id.clone());
+                let file = BaseFile { id, version_id, stamp: seen.stamp, executable };
+                self.downloaded(download, (path, &disk), file).await?;
+            }
+            (LocalEffect::Folder { id }, Some(Kind::Folder { inode })) if is_new(inode) => {
+                self.add_folder(path, id, inode)?;
+            }
+            (LocalEffect::Move { id, inode, from }, Some(kind)) => {
+                // A save through a temporary file has replaced the inode since.
+                let is_saved = matches!(kind, Kind::File { seen, .. } if is_new(seen.stamp.inode))
+                    && base.is_none()
+                    && matches!(host.look(&self.pair.root.join(from)), Ok(None));
+                // Where case is ignored, the old spelling is found under the new one too.
+                let is_pending = from.to_lowercase() == place.path.to_lowercase()
+                    && !host.is_spelt_so(&disk).unwrap_or(false);
+                if (kind.inode() == Some(*inode) || is_saved) && !is_pending {
+                    self.move_entry(id, from, path)?;
+                }
+            }
+            (LocalEffect::Removal { id }, None) if base.as_ref().map(Base::id) == Some(id) => {
+                self.write(Edit::Forget { path })?;
+            }
+            (LocalEffect::ExecutableBit(wanted), Some(Kind::File { executable, .. })) => {
+                if let (Some(Base::File(was)), true) = (base, executable == *wanted) {
+                    let base = Base::File(BaseFile { executable, ..was });
+                    self.write(Edit::Base { path, base, chunks: None })?;
+                }
+            }
+            (_, _) => {}
+        }
+        Ok(())
+    }
+
+    /// Records `file` if it has the download's content.
+    async fn downloaded(
+        &mut self,
+        download: &PlannedDownload,
+        (path, disk): (String, &Path),
+        file: BaseFile,
+    ) -> Result<(), Failure> {
+        let (engine, stamp) = (self.engine, file.stamp);
+        let is_recorded = matches!(self.base(&path)?, Some(Base::File(was))
+            if was.version_id == file.version_id || was.stamp == stamp);
+        if is_recorded || stamp.size != download.size || download.over == Some(stamp.inode) {
+            return Ok(());
+        }
+        let (host, source) = (engine.host.clone(), disk.to_owned());
+        let cut = move || {
+            let (mut chunks, mut hasher) = (Vec::<Chunk>::new(), node_base::Sha256Hasher::new());
+            let read = cutting::cut(&host, &source, |group| {
+                for (chunk, bytes) in group {
+                    hasher.update(&bytes);
+                    chunks.push(chunk);
+                }
+                true
+            });
+            read.is_ok_and(|len| len == stamp.size).then(|| (chunks, hasher.finish()))
+        };
+        let Some((chunks, checksum)) = engine.world.blocking(cut).await else { return Ok(()) };
+        let is_same = match download.checksum {
+            Some(expected) => expected == checksum,
+            None => match version_chunks(&engine.client, &file.id, &file.version_id).await? {
+                Some(stored) => stored == chunks || engine.has_all(disk.to_owned(), stored).await,
+                None => download.modified == Some(disk::moment_of(&stamp)),
+            },
+        };
+        if is_same {
+            self.write(Edit::Base { path, base: Base::File(file), chunks: Some(chunks) })?;
+        }
+        Ok(())
+    }
 }

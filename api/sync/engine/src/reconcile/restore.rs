@@ -8,16 +8,23 @@ use api_client::{CallError, Client};
 use api_sync_core::{Base, Step, Trees, split};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::FolderQuery;
+use api_types::v1::sync::{ChangeType, ChangesQuery};
 use api_types::v1::{Item, ItemType};
+
+use crate::failure::Failure;
+use crate::state::intents::{FolderRestore, Intent};
+use crate::state::{Edit, State};
+use crate::transfer::engine::Engine;
 
 /// Restores the folders that the plan would create again, each at most once per `tried`, and
 /// deletes what the plan does not need from them. Returns whether the plan is now outdated.
 pub(super) async fn needed_folders(
-    client: &Client,
+    engine: &Engine,
+    state: &State,
     trees: &Trees,
     steps: &[Step],
     tried: &mut BTreeSet<String>,
-) -> Result<bool, CallError> {
+) -> Result<bool, Failure> {
     let (mut folders, mut needed) = (BTreeMap::new(), BTreeSet::new());
     for step in steps {
         let id = trees.base.get(step.path()).map(Base::id).filter(|id| !id.is_empty());
@@ -34,40 +41,99 @@ pub(super) async fn needed_folders(
         if folders.contains_key(split(path).0) || !tried.insert((*id).to_owned()) {
             continue;
         }
-        let restored = match client.folder(id, &FolderQuery::default()).await {
-            Err(error) if error.code() == Some(ErrorCode::Trashed) => {
-                client.restore_item(ItemType::Folder, id).await.map(Some)
+        match engine.client.folder(id, &FolderQuery::default()).await {
+            Err(error) if error.code() == Some(ErrorCode::Trashed) => {}
+            Err(error) if error.is_transient() => return Err(error.into()),
+            // A colleague may have just restored it.
+            found => {
+                has_restored |= found.is_ok();
+                continue;
             }
-            other => other.map(|_| None),
-        };
-        match restored {
-            Ok(Some(Item::Folder(folder))) => {
-                has_restored = true;
-                delete_unneeded(client, &folder.share_id, id, &needed).await?;
-            }
-            Ok(_) => {}
-            Err(error) if error.is_transient() => return Err(error),
-            Err(error) => tracing::debug!(%error, path, "the folder is created as a new one"),
         }
+        let restore = FolderRestore {
+            id: (*id).to_owned(),
+            idempotency_key: format!("{:032x}", engine.world.random()),
+            needed: needed.iter().map(|id| (*id).to_owned()).collect(),
+            cursor: state.cursor()?,
+        };
+        let (key, now) = (state.new_intent_key(), engine.world.wall().millis());
+        state.write(&[Edit::intents(key, now, vec![Intent::Restore(restore.clone())])])?;
+        complete(&engine.client, &restore).await?;
+        state.write(&[Edit::close_intents(key)])?;
+        has_restored = true;
     }
     Ok(has_restored)
 }
 
-/// Moves everything below a restored folder back to the trash, except the `needed` items.
+/// Restores a folder for its needed items. A repetition only finishes what the first call began.
+/// Returns `false` if the server refuses, for example because someone else has restored it.
+pub(super) async fn complete(client: &Client, restore: &FolderRestore) -> Result<bool, CallError> {
+    let run = async {
+        let FolderRestore { id, idempotency_key, .. } = restore;
+        match client.restore_item_once(ItemType::Folder, id, idempotency_key).await? {
+            Item::Folder(folder) => delete_unneeded(client, &folder.share_id, restore).await,
+            Item::File(_) => Ok(()),
+        }
+    };
+    match Box::pin(run).await {
+        Err(error) if !error.is_transient() && error.status() != Some(401) => {
+            tracing::debug!(%error, id = restore.id, "cannot restore the folder");
+            Ok(false)
+        }
+        other => other.map(|()| true),
+    }
+}
+
+/// The items that colleagues have worked on since a restore.
+#[derive(Default)]
+struct UsedItems {
+    cursor: Option<String>,
+    ids: BTreeSet<String>,
+    /// The ids and paths of the folders above them.
+    folders: BTreeSet<String>,
+}
+
+impl UsedItems {
+    async fn update(&mut self, client: &Client, share_id: &str) -> Result<(), CallError> {
+        loop {
+            let (cursor, share_id) = (self.cursor.take(), Some(share_id.to_owned()));
+            let page =
+                client.changes(&ChangesQuery { cursor, share_id, limit: None, wait: None }).await?;
+            self.cursor = Some(page.cursor);
+            for row in page.changes.into_iter().filter(|it| it.change_type != ChangeType::Deleted) {
+                let path = row.new_path.unwrap_or_default();
+                self.folders.extend(path.match_indices('/').map(|(end, _)| path[..end].to_owned()));
+                self.folders.extend(row.parent_id);
+                self.ids.insert(row.resource_id);
+            }
+            if !page.has_more {
+                return Ok(());
+            }
+        }
+    }
+}
+
+/// Moves everything below a restored folder back to the trash, unless it is needed or in use.
 async fn delete_unneeded(
     client: &Client,
     share_id: &str,
-    folder_id: &str,
-    needed: &BTreeSet<&str>,
+    restore: &FolderRestore,
 ) -> Result<(), CallError> {
-    let mut folders = vec![folder_id.to_owned()];
+    let needed: BTreeSet<&str> = restore.needed.iter().map(String::as_str).collect();
+    let mut used = UsedItems { cursor: restore.cursor.clone(), ..UsedItems::default() };
+    let mut folders = vec![restore.id.clone()];
     while let Some(folder) = folders.pop() {
         for child in client.all_children(share_id, &folder).await? {
             let kind = match child {
                 Item::File(_) => ItemType::File,
                 Item::Folder(_) => ItemType::Folder,
             };
-            if needed.contains(child.id()) {
+            used.update(client, share_id).await?;
+            if used.ids.contains(child.id()) {
+                continue;
+            }
+            let is_above_used = matches!(&child, Item::Folder(it) if used.folders.contains(&it.id) || used.folders.contains(&it.path));
+            if needed.contains(child.id()) || is_above_used {
                 folders.extend((kind == ItemType::Folder).then(|| child.id().to_owned()));
                 continue;
             }

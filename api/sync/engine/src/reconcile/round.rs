@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use api_sync_core::{Remote, Trees, folded, is_within, split};
+use api_sync_core::{Remote, Trees, folded, is_within};
 use node_base::Timestamp;
 
 use crate::failure::Failure;
@@ -38,6 +38,8 @@ pub(super) struct Round {
     pub(super) known: BTreeMap<String, Vec<Chunk>>,
     pub(super) protection: Protection,
     pub(super) habits: Habits,
+    /// When the scan began in milliseconds, if no step is left out of the plan.
+    pub(super) complete_since: Option<i64>,
     /// When the scan ended. No content had been read by then.
     pub(super) seen: Timestamp,
 }
@@ -56,7 +58,7 @@ pub(super) async fn first(
     let (slice, comparison) = loop {
         let mut comparison = Comparison {
             index: index(pair, state, &filters, habits)?,
-            reader: reader(pair, state, &filters, window.clone())?,
+            reader: reader(pair, state, &filters, window.clone()),
             keeps_marks: habits.keeps_marks,
             slice_entries,
             later: VecDeque::new(),
@@ -121,20 +123,15 @@ fn reader(
     state: &Arc<State>,
     filters: &ActiveFilters,
     window: Option<RangeInclusive<i64>>,
-) -> Result<FolderReader, Failure> {
-    let mut downloads: BTreeMap<String, Vec<_>> = BTreeMap::new();
-    for planned in state.downloads()? {
-        downloads.entry(split(&planned.path).0.to_owned()).or_default().push(planned);
-    }
-    Ok(FolderReader {
+) -> FolderReader {
+    FolderReader {
         state: Arc::clone(state),
         root: pair.root.clone(),
         root_id: pair.root_id().to_owned(),
         selection: filters.selection.clone(),
         window,
-        downloads,
         edits: Vec::new(),
-    })
+    }
 }
 
 impl Round {
@@ -151,6 +148,7 @@ impl Round {
             known: BTreeMap::new(),
             protection: Protection::default(),
             habits,
+            complete_since: None,
             seen: engine.world.wall(),
         }
     }

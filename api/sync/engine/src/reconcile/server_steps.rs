@@ -41,9 +41,10 @@ pub(super) async fn send(
 }
 
 async fn apply(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Vec<StepResult>, Failure> {
-    let (mut made, mut changes) = (BTreeMap::new(), Vec::new());
+    let (mut made, mut changes, mut intents) = (BTreeMap::new(), Vec::new(), BTreeMap::new());
     for (at, step) in steps.iter().enumerate() {
         let Some(change) = change(executor, &made, at, step) else { continue };
+        intents.extend(executor.remote_intent(step).map(|intent| (at, intent)));
         changes.push(change);
         match step {
             Step::MakeRemoteFolder { path } => drop(made.insert(path.as_str(), at.to_string())),
@@ -59,6 +60,7 @@ async fn apply(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Vec<StepRe
     let keeps_both = matches!(steps.first(), Some(Step::MoveRemote { wanted: Some(_), .. }));
     let strategy = if keeps_both { Strategy::KeepBoth } else { Strategy::ServerWins };
     let mut answers = BTreeMap::new();
+    executor.intend(intents.values().cloned().collect()).await?;
     if !changes.is_empty() {
         let results =
             executor.pair.device.apply(&executor.engine.client, strategy, changes).await?;
@@ -77,6 +79,10 @@ async fn apply(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Vec<StepRe
             Some(answer) => take(executor, step, answer, &known),
             None => Err(TransferError::NoFolder(step.path().to_owned())),
         });
+    }
+    // A pass of moves keeps them open until its end.
+    if intents.extract_if(.., |at, _| results[*at].is_err()).count() > 0 {
+        executor.revise_intents(intents.into_values().collect());
     }
     Ok(results)
 }

@@ -2,25 +2,26 @@
 //!
 //! A pass makes either moves or everything else, so content is only compared and deleted when both
 //! sides agree on where each item is. It plans only the folders that changed, in slices.
+//! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_sync_core::{
-    Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, leave_out_names,
+    Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, is_within, leave_out_names,
 };
 use api_types::v1::conflicts::Strategy;
 use futures_util::future::{OptionFuture, join};
-use node_base::Timestamp;
+use node_base::{Duration, Timestamp};
 
 use crate::failure::Failure;
 use crate::host::{Host, Platform};
 use crate::local::disk::{self, Habits};
 use crate::local::filter::IGNORE_FILE;
-use crate::local::index;
 use crate::local::scan::{self, LeftAlone};
 use crate::local::trash::{Trash, time_in_name};
+use crate::local::{index, regenerated};
 use crate::reconcile::arrivals::Arrivals;
 use crate::reconcile::compare::moving_too_fast;
 use crate::reconcile::deletions::{self, Replacements};
@@ -31,8 +32,10 @@ use crate::reconcile::omit::{Failures, drop_deletions};
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::{self, Round};
-use crate::reconcile::{answers, protection, restore, transfers};
+use crate::reconcile::running::RunningTransfers;
+use crate::reconcile::{answers, protection, recover, restore, transfers};
 use crate::remote::feed::{Feed, Pulled};
+use crate::remote::read_ahead::FetchedPage;
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
@@ -44,11 +47,27 @@ const MOVE_PASSES_MAX: usize = 24;
 /// How far a file system's clock may lag, in milliseconds.
 const TICK_MS: i64 = 20;
 
+/// A pass waits for its transfers this long, or this many times as long as its scan took.
+const PATIENCE_MIN: Duration = Duration::from_secs(1);
+const PATIENCE_FACTOR: u32 = 10;
+/// A page of the feed that is older than this does not replace a request.
+const PAGE_AGE_MAX: Duration = Duration::from_millis(200);
 /// Stored as the folder's identity while the base describes files of two folders. It matches none.
 const MIXED: &str = "mixed";
 
 /// Syncs both sides once.
 pub async fn once(engine: &Engine, pair: &Pair, state: &Arc<State>) -> Result<Outcome, Failure> {
+    let mut transfers = RunningTransfers::in_foreground(engine.clone(), state);
+    round(pair, state, &mut transfers, None).await
+}
+
+/// Runs a round beside the transfers of earlier ones. `page` is the start of its first pull.
+pub(crate) async fn round(
+    pair: &Pair,
+    state: &Arc<State>,
+    transfers: &mut RunningTransfers,
+    page: Option<FetchedPage>,
+) -> Result<Outcome, Failure> {
     let folder = pair
         .host
         .identity(&pair.root)
@@ -56,7 +75,7 @@ pub async fn once(engine: &Engine, pair: &Pair, state: &Arc<State>) -> Result<Ou
     let folder = folder.filter(|now| pair.memory.identity.as_ref().is_none_or(|it| it == now));
     let folder = folder.ok_or_else(|| Failure::missing_folder(&pair.root))?;
     let _anchor = state.anchor(&pair.root, &folder);
-    let outcome = Box::pin(run_passes(engine, pair, state, folder)).await;
+    let outcome = Box::pin(run_passes(pair, state, transfers, page, folder)).await;
     // This is the cause of whatever else failed.
     state.check_anchor()?;
     outcome.inspect_err(|_| state.probe())
@@ -80,11 +99,13 @@ pub fn unlink(
 
 /// `folder` is the identity of the local folder.
 async fn run_passes(
-    engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
+    transfers: &mut RunningTransfers,
+    page: Option<FetchedPage>,
     folder: String,
 ) -> Result<Outcome, Failure> {
+    let engine = &transfers.engine.clone();
     let mut history = History::load(state, engine.world.wall().millis())?;
     if pair.merge {
         if !history.restrictions.is_empty() {
@@ -99,9 +120,11 @@ async fn run_passes(
         // A first round that is interrupted has a base too.
         state.write_unsynced(&[Edit::Folder(folder.clone())])?;
     }
-    let mut run = Run::new(engine, pair, state, habits, history)?;
+    let mut run = Run { page, ..Run::new(engine, pair, state, transfers, habits, history)? };
     let cursor = state.cursor()?;
     while Box::pin(run.pass(is_other)).await? {}
+    run.outcome.transferring = run.transfers.steps().count();
+    run.outcome.is_unfinished |= run.has_postponed;
     let Run { mut feed, mut history, mut outcome, mut unread, since, arrivals, .. } = run;
     outcome.problems.append(&mut unread);
     outcome.new_copies = engine.take_copies();
@@ -114,12 +137,15 @@ async fn run_passes(
         edits.extend(since.map(Edit::ForgetOwn));
     }
     let is_through =
-        outcome.problems.is_empty() && !outcome.is_unfinished && !outcome.held.is_paused;
+        outcome.problems.is_empty() && !outcome.has_work_left() && !outcome.held.is_paused;
     outcome.is_unfinished |= arrivals.finish(is_through)?;
     if was.is_none() || (is_other && is_through) {
         edits.extend(probed.map(Edit::Habits).into_iter().chain([Edit::Folder(folder)]));
     }
     state.write(&edits)?;
+    if outcome.transferring > 0 {
+        return Ok(outcome);
+    }
     if outcome.problems.is_empty() {
         settle_conflicts(engine).await;
     }
@@ -173,6 +199,10 @@ struct Run<'a> {
     pair: &'a Pair,
     state: &'a Arc<State>,
     feed: Feed,
+    page: Option<FetchedPage>,
+    transfers: &'a mut RunningTransfers,
+    /// The latest pass left files to a later round.
+    has_postponed: bool,
     history: History,
     arrivals: Arrivals<'a>,
     habits: Habits,
@@ -196,6 +226,7 @@ impl<'a> Run<'a> {
         engine: &'a Engine,
         pair: &'a Pair,
         state: &'a Arc<State>,
+        transfers: &'a mut RunningTransfers,
         habits: Habits,
         history: History,
     ) -> Result<Self, Failure> {
@@ -209,6 +240,9 @@ impl<'a> Run<'a> {
             engine,
             pair,
             state,
+            page: None,
+            transfers,
+            has_postponed: false,
             feed: Feed::new(share_id, pair.folder_id.clone()),
             history,
             arrivals: Arrivals::new(engine, pair, state)?,
@@ -228,7 +262,13 @@ impl<'a> Run<'a> {
     /// Runs one pass. Returns whether another is needed.
     async fn pass(&mut self, is_other_folder: bool) -> Result<bool, Failure> {
         let (engine, pair, state) = (self.engine, self.pair, self.state);
+        self.transfers.collect().await?;
         self.pull().await?;
+        let running = self.transfers.intent_keys();
+        if Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await? {
+            return Ok(true);
+        }
+        self.has_postponed = false;
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);
         // Once the base is discarded, restricted content can only be traced in complete trees.
@@ -237,6 +277,8 @@ impl<'a> Run<'a> {
         let entries = if is_traced { usize::MAX } else { pair.slice_entries };
         let (mut round, mut comparison) =
             round::first(engine, pair, state, window, self.habits, entries).await?;
+        let scan_took = engine.world.now().since(began);
+        self.transfers.limit_waiting(PATIENCE_MIN.max(scan_took * PATIENCE_FACTOR));
         let mut is_idle = true;
         // Then the next round does not repeat the work of this pass.
         let is_incremental = round.folders.is_empty()
@@ -245,6 +287,10 @@ impl<'a> Run<'a> {
             state.check_anchor()?;
             let progress = Box::pin(self.slice(round, now, is_other_folder)).await;
             is_idle &= matches!(progress, Ok(Progress::Idle));
+            if self.transfers.has_backlog() {
+                self.has_postponed = true;
+                comparison.postpone_new_folders()?;
+            }
             if comparison.later.is_empty()
                 || !matches!(progress, Ok(Progress::Idle | Progress::Executed))
             {
@@ -253,16 +299,19 @@ impl<'a> Run<'a> {
             (round, comparison) = round::next(engine, comparison, self.habits).await?;
         };
         pair.memory.replace_index(Some(comparison.index));
-        if is_idle && !is_incremental {
+        if !self.transfers.is_empty() {
+            self.outcome.look_took = scan_took;
+        } else if is_idle && !is_incremental {
             self.outcome.look_took = engine.world.now().since(began);
         }
         let has_skipped = comparison.has_skipped_folders || comparison.has_skipped_items;
         Ok(match progress? {
             Progress::Idle | Progress::Executed if self.content_passes >= CONTENT_PASSES_MAX => {
-                self.outcome.is_unfinished |= has_skipped;
+                self.outcome.is_unfinished |= has_skipped || !is_idle;
                 self.outcome.problems.extend(comparison.has_skipped_folders.then(moving_too_fast));
                 false
             }
+            Progress::Idle | Progress::Executed if self.transfers.has_backlog() => false,
             Progress::Idle | Progress::Executed => !is_idle || has_skipped,
             Progress::Restart => true,
             Progress::Stop => false,
@@ -279,9 +328,10 @@ impl<'a> Run<'a> {
         let (engine, pair, state) = (self.engine, self.pair, self.state);
         let before = round.trees.local.keys().filter_map(|at| self.restored_over.get_key_value(at));
         round.trees.before = before.map(|(path, base)| (path.clone(), base.clone())).collect();
-        let options = self.options(is_other_folder)?;
+        let mut options = self.options(is_other_folder)?;
         let mut skipped = leave_out_names(&mut round.trees, &options);
-        if self.resume_saves(&mut round).await?
+        if self.transfers.cancel_outdated(&round).await?
+            || self.resume_saves(&mut round).await?
             || Box::pin(self.arrivals.receive(&mut round, &mut self.history)).await?
         {
             return Ok(Progress::Restart);
@@ -290,6 +340,9 @@ impl<'a> Run<'a> {
         self.history.observe(&engine.client, is_on_server(pair, state)?, &round, &options).await?;
         let mut arrangement = arrange(&round.trees, &options);
         if !arrangement.steps.is_empty() {
+            if self.transfers.make_way(&arrangement.steps).await? {
+                return Ok(Progress::Restart);
+            }
             self.protect(&mut round, &arrangement.steps, &options)?;
             return self.make_moves(round, &arrangement).await;
         }
@@ -297,29 +350,85 @@ impl<'a> Run<'a> {
         self.content_passes += usize::from(round.is_first);
         arrangement.frozen.extend(round.scan.blocked.iter().cloned());
         round.leave_out(&arrangement.frozen);
+        self.leave_out_transfers(&mut round);
+        exempt_from_guard(pair, &mut round, &mut options);
         answers::compare(engine, pair, state, &mut round).await?;
         state.check_anchor()?;
         let mut plan = deletions::plan(engine, pair, &round.trees, &options).await;
+        let is_complete = plan.skipped.is_empty()
+            && plan.held.is_empty()
+            && options.stuck.is_empty()
+            && self.transfers.is_empty();
+        round.complete_since = self.since.filter(|_| is_complete);
         skipped.append(&mut plan.skipped);
         self.report(&round, &plan, skipped);
-        clear_parts(&pair.host, &round.scan.parts, &plan);
-        let replacements = Replacements::new(state.unsent()?, &round, &plan.steps);
-        self.omit(&round, &mut plan, &options)?;
-        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
-        if plan.steps.is_empty() {
-            state.write(&replacements.changes())?;
-            return Ok(if plan.is_paused { Progress::Stop } else { Progress::Idle });
+        if self.transfers.is_empty() {
+            clear_parts(&pair.host, &round.scan.parts, &plan);
         }
+        Box::pin(self.execute(round, plan, &options)).await
+    }
+
+    fn leave_out_transfers(&mut self, round: &mut Round) {
+        let held = self.transfers.held_paths(round);
+        // For the deletion guard, these files are still there.
+        for path in held.iter().filter(|path| round.trees.local.contains_key(*path)) {
+            for folder in super::folders::chain(api_sync_core::split(path).0).chain([""]) {
+                let is_synced = round.trees.base.contains_key(path);
+                let count = round.trees.omitted.entry(folder.to_owned()).or_default();
+                *count += usize::from(is_synced || (folder.is_empty() && *count == 0));
+            }
+        }
+        round.leave_out(&held);
+    }
+
+    /// Executes those steps of a plan that can go ahead now.
+    async fn execute(
+        &mut self,
+        mut round: Round,
+        mut plan: Plan,
+        options: &Options,
+    ) -> Result<Progress, Failure> {
+        let (engine, pair, state, planned) = (self.engine, self.pair, self.state, plan.steps.len());
+        let mut replacements = Replacements::new(state.unsent()?, &round, &plan.steps);
+        self.transfers.steps().for_each(|step| replacements.pending(step));
+        self.omit(&round, &mut plan, options)?;
+        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
         let (client, tried) = (&engine.client, &mut self.restores);
-        if restore::needed_folders(client, &round.trees, &plan.steps, tried).await?
+        if restore::needed_folders(engine, state, &round.trees, &plan.steps, tried).await?
             || restore::edited_files(client, &round.trees, &plan.steps, tried).await?
+            || self.transfers.make_way(&plan.steps).await?
         {
             self.content_passes -= 1;
             return Ok(Progress::Restart);
         }
-        self.protect(&mut round, &plan.steps, &options)?;
+        if !plan.steps.is_empty() {
+            self.protect(&mut round, &plan.steps, options)?;
+        }
+        let busy = pair
+            .memory
+            .watcher
+            .as_ref()
+            .map(|it| it.busy_paths(engine.world.now()))
+            .unwrap_or_default();
+        let is_busy =
+            |step: &mut Step| matches!(step, Step::Upload { path, .. } if busy.contains(path));
+        for step in plan.steps.extract_if(.., is_busy) {
+            self.has_postponed = true;
+            replacements.pending(&step);
+        }
+        replacements.postpone(&round, &mut plan.steps);
+        if plan.steps.is_empty() {
+            state.write(&replacements.changes())?;
+            return Ok(if plan.is_paused { Progress::Stop } else { Progress::Idle });
+        }
+        round.complete_since.take_if(|_| plan.steps.len() < planned);
+        if changes_filters {
+            // Nothing else may be planned before it has arrived.
+            self.transfers.limit_waiting(Duration::from_secs(86_400));
+        }
         transfers::announce(engine, &plan.steps);
-        let executor = Executor::new(engine, pair, state, &mut self.feed, round, replacements);
+        let executor =
+            Executor::new(engine, pair, state, &mut self.feed, self.transfers, round, replacements);
         let done = executor.run(&plan.steps).await?;
         let is_last = done.stopped || self.content_passes >= CONTENT_PASSES_MAX;
         let progress = match (done.stopped, changes_filters) {
@@ -362,11 +471,22 @@ impl<'a> Run<'a> {
     /// Brings the server's tree up to date. If the server was restored, the base is void.
     async fn pull(&mut self) -> Result<(), Failure> {
         let (client, now) = (&self.engine.client, self.engine.world.wall().millis());
-        let mut pull = self.feed.begin(self.state)?;
+        let has_uploaded = self.transfers.begin_pull();
+        if let Some(page) = self.page.take() {
+            let is_recent = self.engine.world.now().since(page.received) <= PAGE_AGE_MAX;
+            self.feed.start_from(page, is_recent && !has_uploaded);
+        }
+        let mut pull = self.feed.begin(self.state).await?;
         // A new device saves two round trips. If this fails, it registers when it has to.
         let register = pull.cursor().is_none().then(|| self.pair.device.register(client));
         let (pulled, _) = Box::pin(join(pull.run(client), OptionFuture::from(register))).await;
         let is_restored = pulled? == Pulled::HistoryLost;
+        if is_restored && !self.transfers.is_empty() {
+            // Their results would describe the lost history.
+            drop(pull);
+            self.transfers.cancel(|_| true).await?;
+            return Box::pin(self.pull()).await;
+        }
         let restrictions = &mut self.history.restrictions;
         let mut edits = restrictions.refresh(client, &mut pull, is_restored, now).await?;
         if is_restored {
@@ -419,8 +539,16 @@ impl<'a> Run<'a> {
             return Ok(Progress::Stop);
         }
         let (feed, replacements) = (&mut self.feed, Replacements::default());
-        let executor = Executor::new(self.engine, self.pair, self.state, feed, round, replacements);
-        for (at, error) in moves::run(executor, &moves.steps).await? {
+        let executor = Executor::new(
+            self.engine,
+            self.pair,
+            self.state,
+            feed,
+            self.transfers,
+            round,
+            replacements,
+        );
+        for (at, error) in moves::run(executor, moves).await? {
             self.move_failures.take(&moves.steps[at], &moves.owners[at], error, &mut self.outcome);
         }
         Ok(Progress::Restart)
@@ -429,6 +557,7 @@ impl<'a> Run<'a> {
     /// Removes the steps that are not to be tried in this pass, and stores what the guard holds.
     fn omit(&mut self, round: &Round, plan: &mut Plan, options: &Options) -> Result<(), Failure> {
         let (memory, outcome) = (&self.pair.memory, &mut self.outcome);
+        self.failures.recall_background(self.transfers, &plan.steps, outcome);
         self.failures.leave_out(memory, &mut plan.steps, outcome);
         // What vanished during an earlier pass may be only the start of a large deletion.
         let is_early = (round.is_first && self.arrivals.delays_deletions(&plan.steps))
@@ -441,7 +570,7 @@ impl<'a> Run<'a> {
             if is_new_hold {
                 outcome.held.paths.clear();
             }
-        } else if round.is_first && plan.held_ids != options.held {
+        } else if round.is_first && plan.held_ids != self.state.held()? {
             edits.push(Edit::Held(std::mem::take(&mut plan.held_ids)));
         }
         if options.other_folder && !plan.steps.is_empty() {
@@ -467,6 +596,15 @@ impl<'a> Run<'a> {
         }));
         outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));
     }
+}
+
+/// Lets the deletions of tools pass, also those that were held while the tool was still running.
+fn exempt_from_guard(pair: &Pair, round: &mut Round, options: &mut Options) {
+    let exempt = regenerated::paths(&pair.host, &pair.root, &round.scan, &round.trees);
+    for (_, base) in round.trees.base.iter().filter(|(path, _)| is_within(&exempt, path)) {
+        options.held.remove(base.id());
+    }
+    round.trees.regenerated = exempt;
 }
 
 /// The server's ignore file decides what else is synced, so it is fetched first. Returns whether

@@ -1,33 +1,28 @@
-//! Executes the steps that transfer content, many at a time, and records their results.
+//! Turns the steps that transfer content into jobs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, join, split};
 use node_base::limits::BATCH_ITEMS_MAX;
-use node_base::{Duration, Timestamp};
 use tokio::sync::watch;
 
 use crate::failure::{Cause, Failure};
 use crate::local::index::CONFLICT_MARK;
+use crate::reconcile::declare;
 use crate::reconcile::execute::Executor;
 use crate::reconcile::protection::Origin;
-use crate::reconcile::{declare, recover};
+use crate::reconcile::running::{JobContext, lasting};
 use crate::state::Edit;
 use crate::transfer::batch_download;
 use crate::transfer::conflict_copy::Original;
 use crate::transfer::cutting::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
-use crate::transfer::jobs::{self, Batch, Job, Moved};
-use crate::transfer::queue::Queue;
-use crate::transfer::upload::{Destination, Sent, Small, Source, fits_batch};
+use crate::transfer::jobs::{self, Batch, Job};
+use crate::transfer::upload::{Destination, Small, Source, fits_batch};
 
 /// After so many uploads, their rows of the change feed are fetched ahead of the next pull.
 const READ_AHEAD_EVERY: usize = 2_000;
-/// Results that are written down together, and how long they may wait: a file that is in step and
-/// not known to be would come back after a deletion, and be taken for another one after an edit.
-const WRITE_EVERY: usize = 2_048;
-const WRITE_AFTER: Duration = Duration::from_secs(2);
 
 /// Adds the transfers of a plan to the run's progress.
 pub(super) fn announce(engine: &Engine, steps: &[Step]) {
@@ -48,16 +43,6 @@ pub(super) fn volume(step: &Step) -> u64 {
     }
 }
 
-/// What is remembered of a file that looked so at `seen`, before it was read. Where a file system
-/// counts in seconds, or in two, a file can be written once more and look the same. One so new gets
-/// a stamp that it cannot have, so that its content is compared the next time.
-fn lasting(stamp: Stamp, seen: Timestamp) -> Stamp {
-    let is_coarse = stamp.modified.rem_euclid(1_000_000_000) == 0;
-    let age_ms = seen.millis().saturating_sub(stamp.modified.div_euclid(1_000_000));
-    let modified = stamp.modified + i64::from(is_coarse && (0..2_000).contains(&age_ms));
-    Stamp { modified, ..stamp }
-}
-
 /// Whether a step is an upload that does not depend on the folders that the server still lacks.
 fn is_ready_upload(step: &Step, missing: &BTreeSet<&str>) -> bool {
     let (folder, name) = split(step.path());
@@ -74,41 +59,31 @@ impl Executor<'_> {
         folders: &[Step],
         steps: &[Step],
     ) -> Result<(), Failure> {
-        let mut queue = Queue::new(self.engine.world.clone());
-        let started = self.start(&queue, folders, steps).await;
+        let first_job = self.transfers.begin_plan(steps.len());
+        let started = self.start(folders, steps).await;
         if started.is_err() || self.done.stopped {
-            queue.stop();
+            self.transfers.drop_waiting();
         }
-        // Running jobs must end and be recorded: in watch mode they would overlap the next round.
-        let finished = self.finish(&mut queue).await;
-        self.engine.pipeline.release();
-        started.and(finished)?;
-        // Later steps rely on these, and a cancelled download may be in place without a record.
+        started.and(self.finish(first_job).await)?;
         if self.engine.world.is_stopping() {
             return Err(Cause::Interrupted.into());
-        }
-        if steps.iter().any(|step| matches!(step, Step::Download { .. })) {
-            self.edits.push(Edit::Downloads(Vec::new()));
         }
         Ok(())
     }
 
     /// Creates the folders, and queues each transfer as early as it can start.
-    async fn start(
-        &mut self,
-        queue: &Queue,
-        folders: &[Step],
-        steps: &[Step],
-    ) -> Result<(), Failure> {
+    async fn start(&mut self, folders: &[Step], steps: &[Step]) -> Result<(), Failure> {
         let (allow_writes, may_write) = watch::channel(false);
-        let mut waiting = self.queue_download_batches(queue, steps, &may_write);
+        let mut waiting = self.queue_download_batches(steps, &may_write);
+        // Small files go first. Those of batches keep their order.
+        waiting.sort_by_key(|step| Some(volume(step)).filter(|size| !fits_batch(*size, true)));
         let is_remote = |step: &Step| matches!(step, Step::MakeRemoteFolder { .. });
         let mut missing: BTreeSet<&str> =
             folders.iter().filter(|step| is_remote(step)).map(Step::path).collect();
         let runs = folders.chunk_by(|a, b| is_remote(a) == is_remote(b));
         for batch in runs.flat_map(|run| run.chunks(BATCH_ITEMS_MAX)) {
             if !is_remote(&batch[0]) {
-                batch.iter().for_each(|step| self.perform(step));
+                self.perform_all(batch).await?;
                 continue;
             }
             self.on_server(batch).await?;
@@ -121,21 +96,37 @@ impl Executor<'_> {
             // Otherwise all origins are declared before the first upload.
             if !missing.is_empty() && self.round.protection.writes.is_empty() {
                 let ready = waiting.extract_if(.., |step| is_ready_upload(step, &missing));
-                self.queue_steps(queue, ready);
+                self.queue_steps(ready);
             }
         }
-        let planned = recover::planned(steps);
-        if !planned.is_empty() || !folders.is_empty() {
-            self.edits.extend((!planned.is_empty()).then_some(Edit::Downloads(planned)));
-            self.edits.extend(self.replacements.changes());
-            self.write().await?;
-        }
+        let singles: Vec<&Step> =
+            waiting.extract_if(.., |it| matches!(it, Step::Download { .. })).collect();
+        let downloads: Vec<JobContext> = singles.iter().map(|step| self.context(&[step])).collect();
+        self.edits.extend(self.replacements.changes());
+        self.intend(self.local_intents(waiting.iter().copied())).await?;
+        self.write().await?;
         let refused = self.declare(steps).await?;
         if !self.done.stopped {
             allow_writes.send_replace(true);
-            self.queue_steps(queue, waiting.into_iter().filter(|it| !refused.contains(it.path())));
+            self.queue_steps(waiting.into_iter().filter(|it| !refused.contains(it.path())));
+            for context in downloads {
+                let ((step, target), state) = (context.files[0].clone(), Arc::clone(&self.state));
+                self.transfers.push(context, |engine| jobs::download(engine, state, step, target));
+            }
         }
+        self.close_intents();
         Ok(())
+    }
+
+    /// Prepares a job. The intents of its downloads are durable after the next write.
+    fn context(&mut self, steps: &[&Step]) -> JobContext {
+        let (intent_key, seen) = (self.state.new_intent_key(), self.round.seen);
+        let intents = self.local_intents(steps.iter().copied());
+        if !intents.is_empty() {
+            self.edits.push(Edit::intents(intent_key, seen.millis(), intents));
+        }
+        let files = steps.iter().map(|step| ((*step).clone(), self.target(step))).collect();
+        JobContext { files, intent_key, seen, on_success: None }
     }
 
     /// Declares the origins of the uploads. Returns the paths that must not be uploaded.
@@ -158,117 +149,30 @@ impl Executor<'_> {
         Ok(paths)
     }
 
-    /// Records results until the queue is empty.
-    async fn finish(&mut self, queue: &mut Queue) -> Result<(), Failure> {
-        let world = self.engine.world.clone();
-        let (mut unwritten, mut written_at, mut uploads) = (0, world.now(), 0);
-        loop {
-            let due = WRITE_AFTER.saturating_sub(world.now().since(written_at));
-            let ended = tokio::select! {
-                biased;
-                ended = queue.next() => ended,
-                // A large file may take an hour, and what is in step by now is not to wait for it.
-                () = world.sleep(due), if !self.edits.is_empty() => {
-                    self.write().await?;
-                    (unwritten, written_at) = (0, world.now());
-                    continue;
-                }
-            };
-            let Some(ended) = ended else { return Ok(()) };
-            let Ok(results) = ended else {
-                self.done.problems.push(Cause::TransferPanicked.into());
-                self.done.stopped = true;
-                continue;
-            };
-            for (step, result) in results {
-                if matches!(result, Ok(Moved::Deferred)) {
-                    queue.push(self.download(&step));
-                } else {
-                    unwritten += 1;
-                    uploads += usize::from(matches!(result, Ok(Moved::Up(_))));
-                    self.take(&step, result);
-                }
-            }
-            if uploads >= READ_AHEAD_EVERY {
-                uploads = 0;
-                self.feed.read_ahead(&world, &self.engine.client, self.state.cursor()?);
-            }
-            if unwritten >= WRITE_EVERY || world.now().since(written_at) >= WRITE_AFTER {
-                self.write().await?;
-                (unwritten, written_at) = (0, world.now());
+    /// Records results until the jobs from `first_job` on have ended, or are left to the background.
+    async fn finish(&mut self, first_job: u64) -> Result<(), Failure> {
+        self.stage();
+        let mut fetched = 0;
+        while self.transfers.wait_for_plan(first_job).await? {
+            let uploads = self.transfers.completed.iter().filter(|it| it.2.is_none()).count();
+            if uploads >= fetched + READ_AHEAD_EVERY {
+                fetched = uploads;
+                self.feed.read_ahead(&self.engine.world, &self.engine.client, self.state.cursor()?);
             }
         }
-    }
-
-    fn take(&mut self, step: &Step, result: Result<Moved, TransferError>) {
-        let path = step.path();
-        self.touch(step);
-        if is_transfer(step) {
-            self.engine.count_ended();
+        for (path, ..) in &self.transfers.completed {
+            self.replacements.sent(path);
         }
-        if matches!(result, Ok(Moved::Up(_) | Moved::Copy(_) | Moved::Down(..) | Moved::Marked)) {
-            self.engine.did(step);
+        for (step, error) in std::mem::take(&mut self.transfers.failed) {
+            self.fail_sending(&step, error);
         }
-        match result {
-            Ok(Moved::Up(sent)) => self.took_up(step, path, *sent),
-            Ok(Moved::Copy(sent)) => {
-                if let Err(error) = self.took_copy(step, sent) {
-                    self.fail_here("moving", path, error);
-                }
-            }
-            Ok(Moved::Down(remote, fetched)) => {
-                let executable = remote.executable.unwrap_or_default();
-                let base = Base::File(BaseFile {
-                    id: remote.id,
-                    version_id: remote.version_id,
-                    stamp: fetched.stamp,
-                    executable,
-                });
-                let chunks = Some(fetched.chunks);
-                self.edits.push(Edit::Own { path: path.to_owned(), noted: fetched.noted });
-                self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
-            }
-            Ok(Moved::Marked) => self.adopt(path),
-            Ok(Moved::Nothing | Moved::Deferred) => {}
-            Err(error) if matches!(step, Step::Download { .. }) => self.fail(path, error),
-            Err(error) => self.fail_sending(step, error),
-        }
-    }
-
-    /// Gives a conflict copy the name that the server chose, or removes it if the original has the
-    /// same content.
-    fn took_copy(&mut self, step: &Step, sent: Option<Box<Sent>>) -> std::io::Result<()> {
-        let from = step.path();
-        let Some(sent) = sent else { return self.remove_file(from).map(drop) };
-        let to = join(split(from).0, &sent.name);
-        if to != from {
-            self.pair.host.shift(&self.disk(from), &self.disk(&to))?;
-            self.round.scan.moved(from, &to);
-            self.engine.rename_copy(from, &to);
-            self.touch(&Step::KeepBeside { from: from.to_owned(), to: to.clone() });
-        }
-        self.took_up(step, &to, *sent);
+        self.transfers.steps().for_each(|step| self.replacements.pending(step));
         Ok(())
-    }
-
-    /// Records an uploaded file, which is now at `path`.
-    fn took_up(&mut self, step: &Step, path: &str, sent: Sent) {
-        let Step::Upload { stamp, executable, .. } = step else { return };
-        self.replacements.sent(step.path());
-        let base = Base::File(BaseFile {
-            id: sent.file.id.clone(),
-            version_id: sent.file.version_id.clone(),
-            stamp: lasting(*stamp, self.round.seen),
-            executable: *executable,
-        });
-        self.edits.push(Edit::Base { path: path.to_owned(), base, chunks: Some(sent.chunks) });
-        self.feed.note_upload(sent.folder_id, sent.name, sent.file);
     }
 
     /// Queues the downloads that travel in batches. Returns all other steps.
     fn queue_download_batches<'s>(
-        &self,
-        queue: &Queue,
+        &mut self,
         steps: &'s [Step],
         may_write: &watch::Receiver<bool>,
     ) -> Vec<&'s Step> {
@@ -278,14 +182,15 @@ impl Executor<'_> {
             *size <= if over.is_none() { new_max } else { SMALL_MAX }
         });
         for batch in batch_download::batches(self.engine, batched, |step| volume(step)) {
-            let files = batch.into_iter().map(|step| (step.clone(), self.target(step))).collect();
-            let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
-            queue.push(jobs::download_batch(engine, state, files, may_write.clone()));
+            let (context, state) = (self.context(&batch), Arc::clone(&self.state));
+            let (files, may_write) = (context.files.clone(), may_write.clone());
+            self.transfers
+                .push(context, |engine| jobs::download_batch(engine, state, files, may_write));
         }
         others
     }
 
-    fn queue_steps<'s>(&mut self, queue: &Queue, steps: impl Iterator<Item = &'s Step>) {
+    fn queue_steps<'s>(&mut self, steps: impl Iterator<Item = &'s Step>) {
         let mut small = Batch::default();
         for step in steps {
             let original = self.original(step);
@@ -297,27 +202,30 @@ impl Executor<'_> {
                     if let Some(full) =
                         small.push(step.clone(), file, stamp.size, &self.engine.client)
                     {
-                        queue.push(self.batch(full));
+                        self.queue_batch(full);
                     }
                 }
                 Step::Upload { .. } => {
                     if let Some(job) = self.single(step, original) {
-                        queue.push(job);
+                        let context = self.context(&[step]);
+                        self.transfers.push(context, job);
                     }
                 }
-                Step::Download { .. } => queue.push(self.download(step)),
-                Step::Adopt { path } => self.adopt(path),
+                Step::Adopt { path } => self.edits.extend(self.adoption(path)),
                 Step::MarkLocal { path, executable } => self.mark_local(path, *executable),
-                Step::MarkRemote { id, executable, .. } => {
-                    let client = self.engine.client.clone();
-                    queue.push(jobs::mark(client, step.clone(), id.clone(), *executable));
+                Step::MarkRemote { path, id, executable } => {
+                    let context =
+                        JobContext { on_success: self.adoption(path), ..self.context(&[step]) };
+                    self.transfers.push(context, |engine| {
+                        jobs::mark(engine.client, step.clone(), id.clone(), *executable)
+                    });
                 }
                 Step::Forget { path } => self.edits.push(Edit::Forget { path: path.clone() }),
                 _ => {}
             }
         }
         if !small.files.is_empty() {
-            queue.push(self.batch(small.files));
+            self.queue_batch(small.files);
         }
     }
 
@@ -364,8 +272,8 @@ impl Executor<'_> {
         Source { path: path.to_owned(), disk: self.disk(path), stamp, executable }
     }
 
-    /// Both sides have it already: note how it looks here and there.
-    fn adopt(&mut self, path: &str) {
+    /// Returns the base entry for an item that both sides have.
+    fn adoption(&self, path: &str) -> Option<Edit> {
         let remote = self.round.trees.remote.get(path);
         let base = match (self.round.scan.tree.get(path), remote) {
             (Some(Local::File(local)), Some(Remote::File(remote))) => Base::File(BaseFile {
@@ -380,10 +288,10 @@ impl Executor<'_> {
             (Some(Local::Folder(inode)), Some(Remote::Folder(id))) => {
                 Base::Folder { id: id.clone(), inode: *inode }
             }
-            _ => return,
+            _ => return None,
         };
         let chunks = self.round.known.get(path).cloned();
-        self.edits.push(Edit::Base { path: path.to_owned(), base, chunks });
+        Some(Edit::Base { path: path.to_owned(), base, chunks })
     }
 
     fn mark_local(&mut self, path: &str, executable: bool) {
@@ -396,7 +304,7 @@ impl Executor<'_> {
             file.executable = executable;
         }
         self.engine.did(&Step::MarkLocal { path: path.to_owned(), executable });
-        self.adopt(path);
+        self.edits.extend(self.adoption(path));
     }
 
     /// A small file goes into the folder that it is in, wherever that is by now: by its path alone
@@ -417,7 +325,11 @@ impl Executor<'_> {
     }
 
     /// An upload with a session of its own: a large file, or a conflict copy.
-    fn single(&mut self, step: &Step, original: Option<Original>) -> Option<Job> {
+    fn single(
+        &mut self,
+        step: &Step,
+        original: Option<Original>,
+    ) -> Option<impl FnOnce(Engine) -> Job + use<>> {
         let Step::Upload { path, stamp, executable, replaces } = step else { return None };
         let Some(folder) = self.above(path) else {
             self.fail_sending(step, TransferError::NoFolder(path.clone()));
@@ -428,17 +340,12 @@ impl Executor<'_> {
         let source = self.source(path, *stamp, *executable);
         let share_id = self.pair.device.share_id.clone();
         let destination = Destination { share_id, folder_id: Some(folder), name, replaces };
-        let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
+        let state = Arc::clone(&self.state);
         let (device, step) = (self.pair.device.clone(), step.clone());
-        Some(match original {
+        Some(move |engine| match original {
             Some(original) => jobs::copy(engine, device, step, (source, destination), original),
             None => jobs::large(engine, state, step, source, destination),
         })
-    }
-
-    fn download(&self, step: &Step) -> Job {
-        let (engine, state) = (self.engine.clone(), Arc::clone(&self.state));
-        jobs::download(engine, state, step.clone(), self.target(step))
     }
 
     fn target(&self, step: &Step) -> jobs::Target {
@@ -446,8 +353,10 @@ impl Executor<'_> {
         jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over }
     }
 
-    fn batch(&self, files: Vec<(Step, Small)>) -> Job {
-        jobs::small(self.engine.clone(), self.pair.device.share_id.clone(), files)
+    fn queue_batch(&mut self, files: Vec<(Step, Small)>) {
+        let context = self.context(&Vec::from_iter(files.iter().map(|(step, _)| step)));
+        let share_id = self.pair.device.share_id.clone();
+        self.transfers.push(context, |engine| jobs::small(engine, share_id, files));
     }
 }
 

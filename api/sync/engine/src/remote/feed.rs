@@ -23,7 +23,8 @@ use node_base::{Name, NamePolicy, sha256};
 use node_world::World;
 
 use crate::failure::Failure;
-use crate::remote::read_ahead::ReadAhead;
+use crate::remote::confirmations::Confirmations;
+use crate::remote::read_ahead::{FetchedPage, ReadAhead};
 use crate::state::update::Update;
 use crate::state::{Edit, Node, State, StateError};
 
@@ -88,6 +89,8 @@ pub struct Pull<'a> {
     cursor: Option<String>,
     /// A snapshot was taken since the last page of changes.
     walked: bool,
+    confirmations: Confirmations,
+    _turn: tokio::sync::OwnedMutexGuard<()>,
 }
 
 impl Feed {
@@ -108,17 +111,31 @@ impl Feed {
         self.ahead.extend(world, client.clone(), query);
     }
 
-    pub fn begin<'a>(&'a mut self, state: &'a State) -> Result<Pull<'a>, StateError> {
+    /// Gives the next pull its first page. Unless that `is_current`, the pull asks for more.
+    pub(crate) fn start_from(&mut self, page: FetchedPage, is_current: bool) {
+        self.ahead = ReadAhead::of(page, is_current);
+    }
+
+    pub async fn begin<'a>(&'a mut self, state: &'a State) -> Result<Pull<'a>, StateError> {
+        let (_turn, confirmations) = (state.take_turn().await, Confirmations::load(state)?);
         state.write(&self.take_edits())?;
         let (tree, cursor) =
             (state.update(self.root.as_deref().unwrap_or_default())?, state.cursor()?);
-        Ok(Pull { feed: self, tree, stored_cursor: cursor.clone(), cursor, walked: false })
+        Ok(Pull {
+            feed: self,
+            tree,
+            stored_cursor: cursor.clone(),
+            cursor,
+            walked: false,
+            confirmations,
+            _turn,
+        })
     }
 
     /// Stores what came since the last pull. Where the server has forgotten that, it fails: only
     /// [`Pull::run`] finds out whether absence may still be taken for deletion.
     pub async fn catch_up(&mut self, client: &Client, state: &State) -> Result<(), PullError> {
-        let mut pull = self.begin(state)?;
+        let mut pull = self.begin(state).await?;
         if let Some(cursor) = pull.cursor.clone() {
             pull.follow(client, cursor).await?;
         }
@@ -128,12 +145,6 @@ impl Feed {
     /// Records what this run did on the server, ahead of the feed's row about it.
     pub fn note(&mut self, item: Item) {
         let entry = self.entry(item);
-        self.edits.extend(entry.map(|(id, node)| Edit::Node { id, node: Some(node) }));
-    }
-
-    /// Like [`Feed::note`], for a file that this run uploaded.
-    pub fn note_upload(&mut self, parent: Option<String>, name: String, file: RemoteFile) {
-        let entry = validated(file.id.clone(), Node { parent, name, file: Some(file) });
         self.edits.extend(entry.map(|(id, node)| Edit::Node { id, node: Some(node) }));
     }
 
@@ -181,6 +192,7 @@ impl Pull<'_> {
     /// Stores the tree and its cursor together with `edits`.
     pub fn commit(self, mut edits: Vec<Edit>) -> Result<(), StateError> {
         edits.extend((self.cursor != self.stored_cursor).then_some(Edit::Cursor(self.cursor)));
+        edits.splice(..0, self.confirmations.into_edits());
         self.tree.commit(&edits)
     }
 
@@ -249,7 +261,10 @@ impl Pull<'_> {
         loop {
             let page = self.feed.ahead.page(client, &query(&cursor, PAGE)).await?;
             cursor = page.cursor;
-            page.changes.iter().try_for_each(|change| self.touch(change))?;
+            for change in &page.changes {
+                self.touch(change)?;
+                self.confirmations.observe(client, change).await?;
+            }
             for change in page.changes {
                 if self.change(client, change).await? {
                     // The list has what the other rows tell, too. Only by the old cursor the server

@@ -7,11 +7,19 @@ use std::collections::VecDeque;
 
 use api_client::{CallError, Client};
 use api_types::v1::sync::{Changes, ChangesQuery};
-use node_world::{Task, World};
+use node_world::{Instant, Task, World};
 
 /// No further page is fetched once so many rows, or pages, are held.
 const ROWS_MAX: usize = 20_000;
 const PAGES_MAX: usize = 64;
+
+/// A page that arrived between two rounds.
+pub struct FetchedPage {
+    /// The cursor that it continues.
+    pub(crate) from: String,
+    pub(crate) changes: Changes,
+    pub(crate) received: Instant,
+}
 
 #[derive(Default)]
 pub struct ReadAhead {
@@ -28,6 +36,12 @@ struct Pages {
 }
 
 impl ReadAhead {
+    pub(super) fn of(mut page: FetchedPage, is_current: bool) -> Self {
+        page.changes.has_more |= !is_current;
+        let held = [(Some(page.from), page.changes)].into();
+        Self { pages: Pages { held, has_failed: false }, task: None }
+    }
+
     /// Fetches one more page in the background. `query` is the first request of the next pull.
     pub fn extend(&mut self, world: &World, client: Client, mut query: ChangesQuery) {
         let mut earlier = std::mem::take(self);
@@ -42,7 +56,9 @@ impl ReadAhead {
                 query.cursor = Some(last.cursor.clone());
             }
             match client.changes(&query).await {
-                Ok(page) => pages.held.push_back((query.cursor, page)),
+                Ok(page) => {
+                    pages.held.push_back((query.cursor, Changes { has_more: true, ..page }))
+                }
                 // The pull repeats the request and handles the error.
                 Err(_) => pages.has_failed = true,
             }
@@ -50,7 +66,7 @@ impl ReadAhead {
         }));
     }
 
-    /// Returns the page for a query. One that was fetched earlier is never the last.
+    /// Returns the page for a query. One that was fetched during uploads is never the last.
     pub async fn page(
         &mut self,
         client: &Client,
@@ -58,9 +74,7 @@ impl ReadAhead {
     ) -> Result<Changes, CallError> {
         self.settle().await;
         match self.pages.held.pop_front() {
-            Some((cursor, page)) if cursor == query.cursor => {
-                Ok(Changes { has_more: true, ..page })
-            }
+            Some((cursor, page)) if cursor == query.cursor => Ok(page),
             _ => {
                 self.pages = Pages::default();
                 client.changes(query).await

@@ -3,6 +3,7 @@
 
 mod anchor;
 pub mod changes;
+pub mod intents;
 pub(crate) mod ledger;
 pub mod nodes;
 pub mod peek;
@@ -20,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_sync_core::{Base, BaseFile, RemoteFile, Stamp, rebased, split};
 use node_base::Sha256;
+use node_base::plant::{self, Bug};
 use redb::{
     Database, DatabaseError, Durability, ReadableDatabase, ReadableTable, TableDefinition,
     WriteTransaction,
@@ -32,7 +34,7 @@ use crate::host::Host;
 use crate::local::disk::Habits;
 use crate::state::changes::{CHANGED, CHANGED_IDS, SUMMARIES, Summary};
 use crate::state::nodes::CHILDREN;
-use crate::state::records::{DepartureRecord, Filters, Marks, PlannedDownload, Unsent};
+use crate::state::records::{DepartureRecord, Filters, Marks, Unsent};
 
 /// The size of the page cache. The operating system caches the file too.
 pub const CACHE_BYTES: usize = 32 << 20;
@@ -48,8 +50,8 @@ const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
 const CHUNKS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("chunks");
 /// SHA-256 of a chunk → [`Place`]. A hint: what is read there is hashed before it is used.
 const PLACES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("places");
-/// One row with the empty key: all [`PlannedDownload`]s.
-const DOWNLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("downloads");
+/// path → the [`Base`] and the [`Chunk`]s that an item had when it was excluded.
+const EXCLUDED: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("excluded");
 /// An opaque key → [`DepartureRecord`].
 const DEPARTURES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("departures");
 /// id → [`Node`].
@@ -126,7 +128,16 @@ pub enum Edit {
         key: String,
         record: Option<DepartureRecord>,
     },
-    Downloads(Vec<PlannedDownload>),
+    /// Stores a batch, or removes it if it is empty.
+    Intents {
+        key: u64,
+        batch: intents::IntentBatch,
+    },
+    ForgetIntents,
+    /// Sets the base entries at and below the path aside, until they are included again.
+    Exclude {
+        path: String,
+    },
     /// The server has it elsewhere now, where it could not be moved to here: what was in step at
     /// and below the path is the server's no more.
     LeftBehind {
@@ -168,6 +179,7 @@ pub struct State {
     pub host: Host,
     database: Database,
     ledger: ledger::LedgerWriter,
+    shared: intents::SharedWrites,
     has_failed: AtomicBool,
     anchor: Mutex<Option<anchor::Anchor>>,
 }
@@ -200,12 +212,13 @@ impl State {
         let mut write = database.begin_write().map_err(failed)?;
         write.set_quick_repair(true);
         upgrade::run(&write)?;
-        for table in [BASE, CHUNKS, DEPARTURES, DOWNLOADS, NODES, SUMMARIES, UPLOADS] {
+        for table in [BASE, CHUNKS, DEPARTURES, EXCLUDED, NODES, SUMMARIES, UPLOADS] {
             write.open_table(table).map_err(failed)?;
         }
         for set in [CHANGED, CHANGED_IDS, CHILDREN] {
             write.open_table(set).map_err(failed)?;
         }
+        let shared = intents::SharedWrites::open(&write)?;
         write.open_table(PLACES).map_err(failed)?;
         write.open_table(OWN).map_err(failed)?;
         write.commit().map_err(failed)?;
@@ -213,6 +226,7 @@ impl State {
             host: host.clone(),
             database,
             ledger: ledger::LedgerWriter::new(host, path),
+            shared,
             has_failed: AtomicBool::new(false),
             anchor: Mutex::default(),
         })
@@ -288,10 +302,6 @@ impl State {
     /// The ids whose deletion waits for confirmation.
     pub fn held(&self) -> Result<BTreeSet<String>, StateError> {
         self.record("held")
-    }
-
-    pub fn downloads(&self) -> Result<Vec<PlannedDownload>, StateError> {
-        Ok(self.one(DOWNLOADS, "")?.unwrap_or_default())
     }
 
     pub fn unsent(&self) -> Result<Unsent, StateError> {
@@ -400,9 +410,9 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Departure { .. } => {
             rows::apply(write, std::slice::from_ref(edit))
         }
-        Edit::Forget { path } => forget(write, path),
+        Edit::Forget { path } => forget(write, &[BASE, CHUNKS, EXCLUDED], path),
         Edit::Rebase(paths) => {
-            [BASE, CHUNKS].into_iter().try_for_each(|it| rebase(write, it, paths))
+            [BASE, CHUNKS, EXCLUDED].into_iter().try_for_each(|it| rebase(write, it, paths))
         }
         Edit::Changed(folders) => changes::mark(write, CHANGED, folders),
         Edit::Settled(folders) => changes::settle(write, folders),
@@ -411,7 +421,9 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             set_meta(write, "settings", digest)
         }
         Edit::Filters(filters) => set_meta(write, "filters", &serde_json::to_string(filters)?),
-        Edit::Downloads(planned) => put(write, DOWNLOADS, "", planned),
+        Edit::Intents { key, batch } => intents::store(write, *key, batch),
+        Edit::ForgetIntents => intents::clear(write),
+        Edit::Exclude { path } => exclude(write, path),
         Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
         Edit::Unsent(unsent) => set_meta(write, "unsent", &serde_json::to_string(unsent)?),
         Edit::Marks(marks) => set_meta(write, "restrictions", &serde_json::to_string(marks)?),
@@ -428,15 +440,16 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             Ok(())
         }
         Edit::ForgetAll => {
-            clear(write, &[BASE, CHUNKS, DOWNLOADS, NODES])?;
+            apply(write, &Edit::ForgetBase)?;
+            clear(write, &[NODES])?;
             write.delete_table(CHILDREN).map_err(failed)?;
             write.open_table(CHILDREN).map_err(failed)?;
-            changes::reset(write)?;
             set_cursor(write, None)
         }
         Edit::ForgetBase => {
             changes::reset(write)?;
-            clear(write, &[BASE, CHUNKS, DOWNLOADS])
+            intents::clear(write)?;
+            clear(write, &[BASE, CHUNKS, EXCLUDED])
         }
         Edit::Folder(folder) => set_meta(write, "folder", folder),
         Edit::Habits(Habits { keeps_marks, folds_case }) => {
@@ -521,8 +534,23 @@ fn below(
     Ok(found)
 }
 
-fn forget(write: &WriteTransaction, path: &str) -> Result<(), StateError> {
-    for table in [BASE, CHUNKS] {
+fn exclude(write: &WriteTransaction, path: &str) -> Result<(), StateError> {
+    for (key, value) in below(write, BASE, path)? {
+        let base: Base = postcard::from_bytes(&value)?;
+        let chunks: Option<Vec<Chunk>> = decode(&write.open_table(CHUNKS).map_err(failed)?, &key)?;
+        if !plant::on(Bug::ForgetExcludedBase) {
+            put(write, EXCLUDED, &key, &(base, chunks))?;
+        }
+    }
+    forget(write, &[BASE, CHUNKS], path)
+}
+
+fn forget(
+    write: &WriteTransaction,
+    tables: &[TableDefinition<'_, &str, &[u8]>],
+    path: &str,
+) -> Result<(), StateError> {
+    for &table in tables {
         let rows = below(write, table, path)?;
         changes::mark(write, CHANGED, rows.iter().map(|(key, _)| split(key).0))?;
         for (key, _) in rows {

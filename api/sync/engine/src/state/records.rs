@@ -86,10 +86,9 @@ pub enum Stage {
     Past,
 }
 
-/// A download of the pass that is running, or that was running when the process was killed.
+/// The version that a download is about to put in place.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedDownload {
-    pub path: String,
     pub id: String,
     pub version_id: String,
     pub size: u64,

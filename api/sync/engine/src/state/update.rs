@@ -99,6 +99,13 @@ impl Update<'_> {
         Ok(())
     }
 
+    /// Like [`Update::commit`], but durable only with the next durable write.
+    pub(crate) fn commit_unsynced(mut self, edits: &[Edit]) -> Result<(), StateError> {
+        self.write.set_quick_repair(false);
+        self.write.set_durability(redb::Durability::None).map_err(failed)?;
+        self.commit(edits)
+    }
+
     /// Stores the tree together with these edits, durably.
     pub fn commit(mut self, edits: &[Edit]) -> Result<(), StateError> {
         self.resolve()?;

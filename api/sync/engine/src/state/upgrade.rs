@@ -5,6 +5,7 @@
 //! | 1 | the first release |
 //! | 2 | an inode has a birth time; filters and unfinished work are stored |
 //! | 3 | the server's items have an index by folder; changed folders are tracked |
+//! | 4 | intents replace the list of downloads; excluded items keep their base |
 
 use std::collections::BTreeSet;
 
@@ -14,13 +15,16 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::changes::{self, CHANGED, CHANGED_IDS};
+use super::decode;
+use super::intents::{self, Intent, IntentBatch, LocalEffect, LocalPlace};
 use super::nodes::{OpenNodes, index_key};
+use super::records::PlannedDownload;
 use super::{BASE, META, Node, Resume, StateError, UPLOADS, failed, put, set_meta};
 
 type Upgrade = fn(&WriteTransaction) -> Result<(), StateError>;
 
 /// The function at index `n` upgrades version `n + 1` to the next.
-const UPGRADES: [Upgrade; 2] = [from_version_1, from_version_2];
+const UPGRADES: [Upgrade; 3] = [from_version_1, from_version_2, from_version_3];
 
 /// The version that this client writes.
 pub(super) const VERSION: usize = UPGRADES.len() + 1;
@@ -119,4 +123,17 @@ fn from_version_2(write: &WriteTransaction) -> Result<(), StateError> {
     }
     changes::mark(write, CHANGED_IDS, ids)?;
     changes::mark(write, CHANGED, paths)
+}
+
+/// Turns the downloads of an interrupted run into intents.
+fn from_version_3(write: &WriteTransaction) -> Result<(), StateError> {
+    const DOWNLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("downloads");
+    let planned: Option<Vec<(String, PlannedDownload)>> =
+        decode(&write.open_table(DOWNLOADS).map_err(failed)?, "")?;
+    write.delete_table(DOWNLOADS).map_err(failed)?;
+    let intents = planned.into_iter().flatten().map(|(path, download)| {
+        let place = LocalPlace { folder_id: None, name_on_disk: split(&path).1.to_owned(), path };
+        Intent::Local { place, effect: LocalEffect::Download(download) }
+    });
+    intents::store(write, 0, &IntentBatch { at: 0, intents: intents.collect() })
 }

@@ -7,12 +7,15 @@ use redb::{ReadOnlyTable, ReadableDatabase};
 
 use super::changes::{SUMMARIES, Summary};
 use super::nodes::{CHILDREN, StoredNodes};
-use super::{BASE, NODES, OWN, State, StateError, decode, failed};
+use super::{BASE, Chunk, EXCLUDED, NODES, OWN, State, StateError, decode, failed};
+
+type ExcludedEntry = (Base, Option<Vec<Chunk>>);
 
 /// The state at one moment.
 pub struct View {
     pub nodes: StoredNodes,
     base: ReadOnlyTable<&'static str, &'static [u8]>,
+    excluded: ReadOnlyTable<&'static str, &'static [u8]>,
     summaries: ReadOnlyTable<&'static str, &'static [u8]>,
     own: ReadOnlyTable<&'static str, i64>,
 }
@@ -24,6 +27,7 @@ impl State {
         Ok(View {
             nodes: StoredNodes { rows, index: read.open_table(CHILDREN).map_err(failed)? },
             base: read.open_table(BASE).map_err(failed)?,
+            excluded: read.open_table(EXCLUDED).map_err(failed)?,
             summaries: read.open_table(SUMMARIES).map_err(failed)?,
             own: read.open_table(OWN).map_err(failed)?,
         })
@@ -62,10 +66,39 @@ impl View {
 
     /// Returns the base entries directly in a folder. Each subtree costs one seek.
     pub fn base_children(&self, folder: &str) -> Result<BTreeMap<String, Base>, StateError> {
+        Self::children(&self.base, folder)
+    }
+
+    /// The same for the entries that were set aside when they were excluded.
+    pub(crate) fn excluded_children(
+        &self,
+        folder: &str,
+    ) -> Result<BTreeMap<String, ExcludedEntry>, StateError> {
+        Self::children(&self.excluded, folder)
+    }
+
+    /// Returns those entries at and below a path, parents first.
+    pub(crate) fn excluded_subtree(
+        &self,
+        top: &str,
+    ) -> Result<Vec<(String, ExcludedEntry)>, StateError> {
+        let mut found = Vec::from_iter(decode(&self.excluded, top)?.map(|it| (top.to_owned(), it)));
+        let (first, end) = (prefix(top), format!("{top}0"));
+        for row in self.excluded.range(first.as_str()..end.as_str()).map_err(failed)? {
+            let (path, value) = row.map_err(failed)?;
+            found.push((path.value().to_owned(), postcard::from_bytes(value.value())?));
+        }
+        Ok(found)
+    }
+
+    fn children<T: serde::de::DeserializeOwned>(
+        table: &ReadOnlyTable<&'static str, &'static [u8]>,
+        folder: &str,
+    ) -> Result<BTreeMap<String, T>, StateError> {
         let (prefix, mut found) = (prefix(folder), Vec::new());
         let mut next = Some(prefix.clone());
         while let Some(first) = next.take() {
-            for row in self.base.range(first.as_str()..).map_err(failed)? {
+            for row in table.range(first.as_str()..).map_err(failed)? {
                 let (key, value) = row.map_err(failed)?;
                 let path = key.value();
                 let Some(rest) = path.strip_prefix(&prefix) else { break };

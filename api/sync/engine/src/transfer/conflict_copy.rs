@@ -9,7 +9,10 @@ use api_types::v1::sync::{ApplyChange, ApplyStatus, ApplyType};
 use api_types::v1::{Item, ItemType};
 
 use crate::remote::device::Device;
+use crate::state::intents::UploadTarget;
 use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::intent;
+use crate::transfer::jobs::Moved;
 use crate::transfer::upload::{self, Destination, Sent, Source};
 
 /// The item on the server that kept the name.
@@ -21,14 +24,14 @@ pub struct Original {
     pub base_version_id: Option<String>,
 }
 
-/// Returns the copy on the server, or `None` if the original now has this very content.
+/// Returns the copy on the server, unless the original now has this very content.
 pub async fn send(
     engine: &Engine,
     device: &Device,
     source: &Source,
     destination: &Destination,
     original: Original,
-) -> Result<Option<Sent>, TransferError> {
+) -> Result<Moved, TransferError> {
     let base = original.base_version_id;
     let file_id = original.file.map(|file| file.id);
     let (session, chunks) = upload::stage(engine, source, destination).await?;
@@ -46,6 +49,8 @@ pub async fn send(
         client_modified_at: None,
         executable: None,
     };
+    let target = UploadTarget::ConflictCopy { parent_id: intent::feed_id(&destination.folder_id) };
+    engine.intend(vec![intent::upload(source, target, &chunks, None)]).await?;
     let applied = device.apply(&engine.client, Strategy::KeepBoth, vec![change]).await;
     let result = match applied.map(|mut results| results.pop()) {
         Ok(Some(result)) if result.status != ApplyStatus::Rejected => result,
@@ -60,7 +65,11 @@ pub async fn send(
         Some(Item::File(file)) => {
             let is_copy =
                 result.status == ApplyStatus::Conflict && Some(&file.id) != file_id.as_ref();
-            Ok(is_copy.then(|| Sent::new(file, chunks)))
+            Ok(if is_copy {
+                Moved::Up(Box::new(Sent::new(file, chunks)))
+            } else {
+                Moved::NeedlessCopy(chunks)
+            })
         }
         Some(Item::Folder(_)) | None => Err(TransferError::Unseen(source.path.clone())),
     }

@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 pub use crate::failure::TransferError;
 use crate::failure::{self, Cause, Exit, Failure};
 use crate::host::Host;
-use crate::state::Chunk;
+use crate::state::{Chunk, State};
 use crate::transfer::cutting::{self, SMALL_MAX};
 use crate::transfer::pipeline::Pipeline;
 use crate::transfer::progress::{ByteProgress, ProgressDisplay};
@@ -97,6 +97,8 @@ pub struct Engine {
     pub host: Host,
     pub progress: Arc<ByteProgress>,
     pub(crate) pipeline: Pipeline,
+    /// In a job of a synced folder: its state, and the key of the job's intents.
+    pub(super) job: Option<(Arc<State>, u64)>,
     tally: Arc<Tally>,
     /// The smallest file that a quota had no room for.
     refused: Arc<AtomicU64>,
@@ -129,6 +131,7 @@ impl Engine {
             host,
             progress: Arc::default(),
             pipeline: Pipeline::new(),
+            job: None,
             tally,
             refused,
             disk_full,
@@ -140,6 +143,13 @@ impl Engine {
             warnings: Arc::default(),
             started,
         }
+    }
+
+    /// Returns the engine for one job. An express job does not wait for the memory of the others.
+    pub(crate) fn for_job(&self, state: &Arc<State>, intent_key: u64, is_express: bool) -> Self {
+        let pipeline = if is_express { Pipeline::new() } else { self.pipeline.clone() };
+        let job = Some((Arc::clone(state), intent_key));
+        Self { world: self.world.for_job(), pipeline, job, ..self.clone() }
     }
 
     /// Draws the progress on a display.
@@ -375,7 +385,9 @@ impl TransferError {
         let Some(ItemError { code, detail }) = error else { return Self::NotAsAnnounced(path) };
         match code {
             ErrorCode::NameConflict => Self::NameTaken(path),
-            ErrorCode::VersionConflict => Self::ChangedThere(path),
+            ErrorCode::VersionConflict | ErrorCode::NotFound | ErrorCode::Trashed => {
+                Self::ChangedThere(path)
+            }
             // A job or another user's lock holds the item for a while.
             ErrorCode::AlreadyRunning => Self::Rejected { path, detail, exit: Exit::Unavailable },
             _ => Self::Rejected { path, detail, exit: failure::exit_of_item(code) },

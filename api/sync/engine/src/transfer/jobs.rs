@@ -17,11 +17,12 @@ use crate::local::disk::Seen;
 use crate::local::scan;
 use crate::remote::device::Device;
 use crate::remote::feed::remote_file;
-use crate::state::{Edit, State};
+use crate::state::{Chunk, Edit, State};
 use crate::transfer::batch_download;
 use crate::transfer::conflict_copy::{self, Original};
 use crate::transfer::download::{self, Fetched, Finder, Here, Wanted};
 use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::scope::Scope;
 use crate::transfer::upload::{self, Destination, LARGE_MIN, Sent, Small, Source};
 
 /// Small files in one request.
@@ -31,8 +32,8 @@ const BATCH_BYTES: u64 = 4 << 20;
 /// What became of a file.
 pub enum Moved {
     Up(Box<Sent>),
-    /// A conflict copy under the name that the server gave it; `None` if none was needed.
-    Copy(Option<Box<Sent>>),
+    /// The original of a conflict copy has the same content, with these chunks.
+    NeedlessCopy(Vec<Chunk>),
     Down(RemoteFile, Fetched),
     /// A batch did not bring it, so it needs a download of its own.
     Deferred,
@@ -48,6 +49,8 @@ pub(super) enum Lane {
     Batch,
     Single,
     Large,
+    /// Small changes that were planned while other transfers ran.
+    Express,
 }
 
 impl Lane {
@@ -60,6 +63,15 @@ impl Lane {
 pub struct Job {
     pub(super) lane: Lane,
     pub(super) work: Box<dyn FnOnce() -> BoxFuture<Results> + Send>,
+    pub(super) scope: Option<Scope>,
+}
+
+impl Job {
+    /// Makes it end when `scope` is closed.
+    pub(crate) fn within(self, scope: Scope, is_express: bool) -> Self {
+        let lane = if is_express { Lane::Express } else { self.lane };
+        Self { lane, scope: Some(scope), ..self }
+    }
 }
 
 /// The result of each step that a job started.
@@ -69,7 +81,7 @@ pub(super) fn job<F>(lane: Lane, work: impl FnOnce() -> F + Send + 'static) -> J
 where
     F: Future<Output = Results> + Send + 'static,
 {
-    Job { lane, work: Box::new(move || Box::pin(work())) }
+    Job { lane, work: Box::new(move || Box::pin(work())), scope: None }
 }
 
 /// Small files that go together.
@@ -175,11 +187,12 @@ pub fn copy(
     job(Lane::of_file(size), move || async move {
         let result = conflict_copy::send(&engine, &device, &source, &destination, original).await;
         note(&engine, &result, size);
-        vec![(step, result.map(|sent| Moved::Copy(sent.map(Box::new))))]
+        vec![(step, result)]
     })
 }
 
 /// Where a file comes to.
+#[derive(Clone)]
 pub struct Target {
     /// The folder that is kept in step.
     pub root: PathBuf,
@@ -278,8 +291,15 @@ async fn send_large(
     let folder = destination.folder_id.as_deref().unwrap_or_default();
     let place = format!("{folder}/{}", destination.name);
     let resume = state.upload(&place)?;
-    let keep = |resume| Ok(state.write(&[Edit::Upload { path: place.clone(), resume }])?);
-    upload::send(engine, source, destination, resume, &keep).await
+    let keep = |resume| {
+        state.queue([Edit::Upload { path: place.clone(), resume }]);
+        Ok(())
+    };
+    let sent = upload::send(engine, source, destination, resume, &keep).await;
+    if sent.is_err() {
+        engine.flush_state().await?;
+    }
+    sent
 }
 
 async fn fetch(

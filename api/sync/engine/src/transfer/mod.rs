@@ -6,6 +6,7 @@ pub mod cutting;
 mod delta;
 pub mod download;
 pub mod engine;
+mod intent;
 pub mod jobs;
 mod pipeline;
 pub mod progress;

@@ -19,22 +19,29 @@ fn workers_max(lane: Lane) -> usize {
     match lane {
         Lane::Batch | Lane::Single => 12,
         Lane::Large => 2,
+        Lane::Express => 4,
     }
 }
+
+/// The number of a job, and its results. One that never started has none.
+pub type FinishedJob = (u64, Result<Results, Ended>);
 
 /// Jobs that start in order within each lane. Dropping the queue stops it.
 pub struct Queue {
     world: Scope,
     shared: Arc<Mutex<Shared>>,
-    sender: mpsc::Sender<Result<Results, Ended>>,
-    finished: mpsc::Receiver<Result<Results, Ended>>,
+    sender: mpsc::Sender<FinishedJob>,
+    finished: mpsc::Receiver<FinishedJob>,
 }
 
 #[derive(Default)]
 struct Shared {
     /// By lane.
-    waiting: [VecDeque<Job>; 3],
-    workers: [usize; 3],
+    waiting: [VecDeque<(u64, Job)>; 4],
+    workers: [usize; 4],
+    next_number: u64,
+    /// The jobs that never started, until that is reported.
+    dropped: Vec<u64>,
     /// Jobs that wait, run, or have results to be taken.
     open: usize,
     is_stopped: bool,
@@ -44,12 +51,13 @@ impl Shared {
     fn stop(&mut self) {
         self.is_stopped = true;
         for waiting in &mut self.waiting {
-            self.open -= std::mem::take(waiting).len();
+            self.open -= waiting.len();
+            self.dropped.extend(waiting.drain(..).map(|(number, _)| number));
         }
     }
 
     /// Returns a worker's next job. Without one, the worker must end.
-    fn pop(&mut self, lane: usize) -> Option<Job> {
+    fn pop(&mut self, lane: usize) -> Option<(u64, Job)> {
         let job = self.waiting[lane].pop_front();
         self.workers[lane] -= usize::from(job.is_none());
         job
@@ -62,33 +70,45 @@ impl Queue {
         Self { world, shared: Arc::default(), sender, finished }
     }
 
-    /// Adds a job, unless the queue has stopped.
-    pub fn push(&self, job: Job) {
+    /// Adds a job, unless the queue has stopped. Returns its number.
+    pub fn push(&self, job: Job) -> u64 {
         let (mut shared, lane) = (lock(&self.shared), job.lane as usize);
+        let number = shared.next_number;
+        shared.next_number += 1;
         if shared.is_stopped || self.world.is_stopping() {
-            return;
+            shared.dropped.push(number);
+            return number;
         }
         shared.open += 1;
         if shared.workers[lane] == workers_max(job.lane) {
-            return shared.waiting[lane].push_back(job);
+            shared.waiting[lane].push_back((number, job));
+            return number;
         }
         shared.workers[lane] += 1;
         let (world, shared, sender) =
             (self.world.clone(), Arc::clone(&self.shared), self.sender.clone());
         // A worker outlives the scope's cancellation, to report that its job has ended.
         drop(World::spawn(&self.world, async move {
-            let mut next = Some(job);
-            while let Some(job) = next {
+            let mut next = Some((number, job));
+            while let Some((number, job)) = next {
                 // In a task of its own, so that a panic is reported.
-                let results = world.spawn((job.work)()).await;
-                if world.is_stopping() || results.as_ref().map_or(true, ends_the_run) {
+                let results = job.scope.as_ref().unwrap_or(&world).spawn((job.work)()).await;
+                if world.is_stopping() || results.as_ref().is_ok_and(ends_the_run) {
                     lock(&shared).stop();
                 }
                 // This fails only if the queue was dropped, and then no job waits.
-                drop(sender.send(results).await);
+                drop(sender.send((number, results)).await);
                 next = lock(&shared).pop(lane);
             }
         }));
+        number
+    }
+
+    /// Accepts jobs again after a stop. Returns the number of the next one.
+    pub(crate) fn resume(&self) -> u64 {
+        let mut shared = lock(&self.shared);
+        shared.is_stopped = false;
+        shared.next_number
     }
 
     /// Drops the jobs that have not started. An error that every job would meet does the same.
@@ -97,9 +117,18 @@ impl Queue {
     }
 
     /// Returns the results of the next job that ends, or `None` if no job is left. Cancel safe.
-    pub async fn next(&mut self) -> Option<Result<Results, Ended>> {
-        if lock(&self.shared).open == 0 {
-            return None;
+    pub async fn next(&mut self) -> Option<FinishedJob> {
+        {
+            let mut shared = lock(&self.shared);
+            // The failure that stopped the queue is reported before the jobs that it dropped.
+            if self.finished.is_empty()
+                && let Some(number) = shared.dropped.pop()
+            {
+                return Some((number, Ok(Vec::new())));
+            }
+            if shared.open == 0 {
+                return None;
+            }
         }
         let results = self.finished.recv().await;
         lock(&self.shared).open -= 1;
@@ -145,10 +174,10 @@ mod tests {
         let large = [(); 3].map(|()| push(&queue, Lane::Large));
         let failed = vec![(Step::Adopt { path: "x".to_owned() }, Err(CallError::Silent.into()))];
         assert!(push(&queue, Lane::Batch).send(failed).is_ok());
-        assert_eq!(queue.next().await.expect("a job").expect("it ended").len(), 1);
+        assert_eq!(queue.next().await.expect("a job").1.expect("it ended").len(), 1);
         assert!(push(&queue, Lane::Single).is_closed());
         assert_eq!(large.map(|job| job.is_closed()), [false, false, true]);
-        for is_left in [true, true, false] {
+        for is_left in [true, true, true, true, false] {
             assert_eq!(queue.next().await.is_some(), is_left);
         }
     }

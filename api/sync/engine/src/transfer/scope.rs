@@ -27,6 +27,8 @@ pub struct Scope {
     world: World,
     /// Each task and each piece of blocking work holds a receiver.
     phase: watch::Sender<Phase>,
+    /// The phase of the run, which is the same unless this is the scope of one job.
+    outer: watch::Sender<Phase>,
 }
 
 impl Deref for Scope {
@@ -39,7 +41,13 @@ impl Deref for Scope {
 
 impl Scope {
     pub fn new(world: World) -> Self {
-        Self { world, phase: watch::Sender::new(Phase::Running) }
+        let phase = watch::Sender::new(Phase::Running);
+        Self { world, outer: phase.clone(), phase }
+    }
+
+    /// Returns a scope that stops with the run, and can also be closed by itself.
+    pub(crate) fn for_job(&self) -> Self {
+        Self { phase: watch::Sender::new(Phase::Running), ..self.clone() }
     }
 
     /// Starts a task, which continues if the returned future is dropped.
@@ -48,10 +56,12 @@ impl Scope {
         F: Future<Output: Send> + Send + 'static,
     {
         let (mut phase, future) = (self.phase.subscribe(), Box::pin(future));
+        let mut outer = self.outer.subscribe();
         let task = self.world.spawn(async move {
             tokio::select! {
                 biased;
                 _ = phase.wait_for(|phase| *phase == Phase::Cancelled) => Err(Ended),
+                _ = outer.wait_for(|phase| *phase == Phase::Cancelled) => Err(Ended),
                 output = future => Ok(output),
             }
         });
@@ -63,13 +73,13 @@ impl Scope {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> T {
-        let running = self.phase.subscribe();
+        let running = (self.phase.subscribe(), self.outer.subscribe());
         // An output that nobody takes may hold the state, and is dropped first.
         self.world.blocking(move || (work(), running)).await.0
     }
 
     pub fn is_stopping(&self) -> bool {
-        *self.phase.borrow() != Phase::Running
+        [&self.phase, &self.outer].iter().any(|phase| *phase.borrow() != Phase::Running)
     }
 
     /// Stops `run`, which uses this scope, and drops it. Returns its output if it ended in time.

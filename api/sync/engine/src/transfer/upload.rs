@@ -4,6 +4,8 @@
 //! pieces ahead of what is sent, so memory holds those and not the file. What the server holds
 //! by now is kept by its session, so a run that was killed goes on where it was.
 
+mod batch;
+
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -14,23 +16,24 @@ use api_types::v1::delta::DeclareDelta;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
 use api_types::v1::uploads::{
-    BatchItem, BatchStatus, ChunkStatus, CompleteUpload, CreateUpload, DeclareChunks,
-    DeclaredChunk, MinimalFile, UploadStatus,
+    ChunkStatus, CompleteUpload, CreateUpload, DeclareChunks, DeclaredChunk, MinimalFile,
+    UploadStatus,
 };
 use api_types::{Hash, Time};
 use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt};
-use node_base::buffer::Buffers;
 use tokio::sync::mpsc;
 
+pub use self::batch::{Small, send_small};
 use crate::failure::Exit;
 use crate::host::Host;
 use crate::local::disk::{self, Reader};
 use crate::remote::feed::remote_file;
 use crate::state::{Chunk, Resume};
-use crate::transfer::cutting::{self, Group, Hashes, SMALL_MAX};
+use crate::transfer::cutting::{Group, Hashes, SMALL_MAX};
 use crate::transfer::delta::{self, BaseVersion, Hint, Search};
 use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::intent;
 use crate::transfer::pipeline::Reservation;
 
 /// A file from this size on has several requests in flight, and is resumed after a crash.
@@ -415,6 +418,9 @@ impl Sender<'_> {
             stamp: self.stamp,
             base_version_id: upload.base_version_id,
         }))?;
+        if stamp.size >= LARGE_MIN {
+            self.engine.flush_state().await?;
+        }
         let (id, declared) = (answer.session_id, self.chunks.len());
         self.session = Some(Session { id, declared, missing: BTreeSet::new() });
         self.checked(answer.missing, 0)
@@ -423,6 +429,11 @@ impl Sender<'_> {
     async fn complete(self) -> Result<Sent, TransferError> {
         let mut sender = self;
         let id = sender.session.as_ref().map(|session| session.id.clone()).unwrap_or_default();
+        let target = intent::target(&sender.destination.folder_id, &sender.destination.replaces);
+        sender
+            .engine
+            .intend(vec![intent::upload(sender.source, target, &sender.chunks, None)])
+            .await?;
         for _ in 0..COMPLETIONS_MAX {
             let complete = CompleteUpload::default();
             match sender.engine.client.complete_upload(&id, &complete).await {
@@ -590,108 +601,4 @@ fn read_frames(
         frames.push(ChunkFrame { index: place.index, bytes: Bytes::from(bytes) });
     }
     Ok(Some(frames))
-}
-
-/// A small file of a batch.
-#[derive(Debug, Clone)]
-pub struct Small {
-    pub source: Source,
-    /// Below `folder_id`, or the share's root.
-    pub path: String,
-    pub folder_id: Option<String>,
-    pub replaces: Option<(String, String)>,
-}
-
-/// Sends many small files in one request. Each has its own outcome, in order.
-pub async fn send_small(
-    engine: &Engine,
-    share_id: &str,
-    files: Vec<Small>,
-) -> Result<Vec<Result<Sent, TransferError>>, TransferError> {
-    // The request's body is held both plain and compressed.
-    let size: u64 = files.iter().map(|small| small.source.stamp.size).sum();
-    let _reservation = engine.pipeline.reserve(2 * size).await;
-    let reader = engine.host.process.readers.acquire().await;
-    let (buffers, host) = (engine.pipeline.buffers(), engine.host.clone());
-    let read = move || {
-        let (contents, errors) = read_all(&host, &files, &buffers);
-        (cutting::hash_files(&contents), contents, errors, files)
-    };
-    let (all_hashes, contents, errors, files) = engine.world.blocking(read).await;
-    drop(reader);
-    let readable = files.iter().enumerate().filter(|(at, _)| errors[*at].is_none());
-    let items: Vec<BatchItem> = readable.map(|(at, small)| item(at, small)).collect();
-    let mut outcomes: Vec<Option<Result<Sent, TransferError>>> =
-        errors.into_iter().map(|error| error.map(Err)).collect();
-    if !items.is_empty() {
-        let answer = engine.client.put_files_minimal(share_id, &items, contents).await?;
-        for (result, hashes) in answer.results.into_iter().zip(all_hashes) {
-            let at: Option<usize> = result.client_ref.parse().ok();
-            let Some(at) = at.filter(|&at| at < files.len()) else { continue };
-            let source = &files[at].source;
-            let outcome = match (result.status, result.file, result.error) {
-                (BatchStatus::Created | BatchStatus::Replaced, file, _) => {
-                    engine.count_file(source.stamp.size);
-                    engine.count_sent(hashes.chunks.len() as u64);
-                    engine.progress.inc(source.stamp.size);
-                    let sent = file.map(|file| Sent::in_batch(file, source, hashes));
-                    sent.ok_or_else(|| TransferError::Unseen(source.path.clone()))
-                }
-                (BatchStatus::Conflict, _, _) => {
-                    if let Some(conflict) = &result.conflict {
-                        engine.note_conflict(conflict);
-                    }
-                    Err(TransferError::ChangedThere(source.path.clone()))
-                }
-                (_, _, error) => Err(TransferError::of_item(&source.path, error)),
-            };
-            outcomes[at] = Some(outcome);
-        }
-    }
-    let silent = |small: &Small| TransferError::NotAsAnnounced(small.source.path.clone());
-    let pairs = outcomes.into_iter().zip(&files);
-    Ok(pairs.map(|(outcome, small)| outcome.unwrap_or_else(|| Err(silent(small)))).collect())
-}
-
-fn item(at: usize, small: &Small) -> BatchItem {
-    BatchItem {
-        client_ref: at.to_string(),
-        path: small.path.clone(),
-        folder_id: small.folder_id.clone(),
-        replace_file_id: small.replaces.as_ref().map(|(id, _)| id.clone()),
-        base_version_id: small.replaces.as_ref().map(|(_, version_id)| version_id.clone()),
-        client_modified_at: Some(Time(disk::moment_of(&small.source.stamp))),
-        executable: Some(small.source.executable),
-    }
-}
-
-/// Returns the contents of the files that could be read, and for each file its error, if any.
-fn read_all(
-    host: &Host,
-    files: &[Small],
-    buffers: &Buffers,
-) -> (Vec<Bytes>, Vec<Option<TransferError>>) {
-    let size = |small: &Small| small.source.stamp.size as usize;
-    let mut buffer = buffers.take(files.iter().map(size).sum::<usize>() + 1);
-    let (mut ranges, mut errors, mut end) = (Vec::new(), Vec::new(), 0);
-    for small in files {
-        let range = end..end + size(small);
-        let read =
-            read_unchanged(host, &small.source, &mut buffer.as_mut()[range.start..=range.end]);
-        end = range.end;
-        ranges.extend(read.is_ok().then_some(range));
-        errors.push(read.err());
-    }
-    let all = buffer.freeze(end);
-    (ranges.into_iter().map(|range| all.slice(range)).collect(), errors)
-}
-
-/// Reads a file into a buffer that is one byte longer, which shows whether it ends where it should.
-fn read_unchanged(host: &Host, source: &Source, buffer: &mut [u8]) -> Result<(), TransferError> {
-    let read = Reader::open(host, &source.disk).and_then(|reader| reader.read_at(buffer, 0));
-    let len = read.map_err(|error| reading(source, error))?;
-    if len as u64 != source.stamp.size || still(host, source)? != Some(source.stamp) {
-        return Err(TransferError::ChangedHere(source.path.clone()));
-    }
-    Ok(())
 }

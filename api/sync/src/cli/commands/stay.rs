@@ -97,6 +97,10 @@ impl Frontend for Terminal<'_> {
             output.failure(&failure);
         }
         self.held.clone_from(&outcome.held);
+        if outcome.transferring > 0 {
+            self.is_settled &= outcome.is_settled();
+            return Ok(());
+        }
         if self.is_new || (output.json && engine.has_done_anything()) {
             output.figures(&engine.figures())?;
         }

@@ -19,6 +19,7 @@ use crate::host::{FileType, Host, OpenFile, OpenMode, Stat};
 use crate::local::index::CONFLICT_MARK;
 use crate::local::scan::{PART_PREFIX, PART_SUFFIX};
 use crate::local::trash::time_in_name;
+use node_base::plant::{self, Bug};
 
 const TAG: &str = "old-";
 /// How much of the end of a name is recorded. eCryptfs allows 143 bytes in all.
@@ -116,7 +117,7 @@ impl<'a> Displacement<'a> {
     pub(super) fn is_disposable(&self) -> bool {
         let is_known =
             |found: Option<String>| found.is_some_and(|it| self.disposable.contains(&it));
-        !self.host.files().is_open_for_writing(&self.hidden)
+        self.host.check_no_writer(&self.hidden).is_ok()
             && self.host.fingerprint(&self.hidden).is_ok_and(is_known)
     }
 
@@ -143,7 +144,7 @@ impl<'a> Displacement<'a> {
 impl Host {
     /// Fails with [`ErrorKind::ResourceBusy`] if a program has the file open for writing.
     pub fn check_no_writer(&self, file: &Path) -> io::Result<()> {
-        if self.files().is_open_for_writing(file) {
+        if self.files().is_open_for_writing(file) && !plant::on(Bug::ReplaceOpenFile) {
             return Err(io::Error::new(ErrorKind::ResourceBusy, OpenForWriting));
         }
         Ok(())

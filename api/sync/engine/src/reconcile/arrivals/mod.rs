@@ -17,6 +17,7 @@ use api_client::CallError;
 use api_sync_core::{Base, Inode, Local, RemoteFile, Step, Trees, is_within, split};
 use api_types::v1::folders::Target;
 use futures_util::future::try_join_all;
+use node_base::plant::{self, Bug};
 use node_base::{Duration, sha256};
 
 use self::relocate::{Claims, Move, verdict};
@@ -192,7 +193,7 @@ impl<'a> Arrivals<'a> {
             local: *local,
             position: position(path),
         }));
-        if items.is_empty() {
+        if items.is_empty() || plant::on(Bug::CopyAcrossFolders) {
             return Ok(Traces::new());
         }
         let names_since = self.state.seen()?.filter(|_| round.is_first).map(|at| at - NAMESAKE_MS);

@@ -256,7 +256,7 @@ fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, Sta
         let known = rows.len();
         match edit {
             Edit::Base { path, base, .. } => rows.push(row((path.clone(), base.clone()), false)),
-            Edit::Forget { path } | Edit::LeftBehind { path } => {
+            Edit::Forget { path } | Edit::Exclude { path } | Edit::LeftBehind { path } => {
                 rows.extend(overlay.take(path)?.into_iter().map(|entry| row(entry, true)));
             }
             Edit::Rebase(paths) => {

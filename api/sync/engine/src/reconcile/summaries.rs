@@ -1,0 +1,71 @@
+//! Marks folders as synced from the results of a plan, so that the next pass need not load them.
+//!
+//! A summary names the listing for which the trees agree. Any other listing is compared as usual.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_sync_core::{Local, LocalFile, Step, split};
+
+use crate::local::disk::Seen;
+use crate::local::index::{self, CONFLICT_MARK};
+use crate::local::scan::Scan;
+use crate::reconcile::execute::Executor;
+use crate::state::Edit;
+use crate::state::changes::Summary;
+
+/// Returns `None` unless the plan only adds items or versions, and all its steps have succeeded.
+pub(super) fn settled(executor: &mut Executor<'_>, steps: &[Step]) -> Option<Edit> {
+    let Executor { round, transfers, done, .. } = executor;
+    let scanned = round.complete_since?;
+    let mut files = 0;
+    for step in steps {
+        match step {
+            Step::Upload { path, .. } if path.contains(CONFLICT_MARK) => return None,
+            Step::Upload { .. } | Step::Download { .. } => files += 1,
+            Step::MakeLocalFolder { .. } | Step::MakeRemoteFolder { .. } => {}
+            _ => return None,
+        }
+    }
+    if transfers.completed.len() != files || !done.failed.is_empty() || !done.overtaken.is_empty() {
+        return None;
+    }
+    let Scan { mut tree, mut seen, blocked, .. } = std::mem::take(&mut round.scan);
+    let parent = |path: &String| split(path).0.to_owned();
+    let mut unsettled: BTreeSet<String> =
+        blocked.iter().chain(&round.trees.left_there).map(parent).collect();
+    let is_unplanned = |path: &&String| {
+        !round.trees.local.contains_key(*path) && !round.trees.remote.contains_key(*path)
+    };
+    unsettled.extend(tree.keys().filter(is_unplanned).map(parent));
+    let mut downloaded = BTreeSet::new();
+    for (path, file, noted) in &transfers.completed {
+        let (stamp, executable) = (file.stamp, file.executable);
+        if let Some(noted) = *noted {
+            let local = LocalFile { stamp, executable, same_as_base: None, same_as_remote: None };
+            tree.insert(path.clone(), Local::File(local));
+            seen.insert(path.clone(), Seen { stamp, noted });
+            downloaded.insert(path);
+        } else if seen.get(path).is_none_or(|it| it.stamp != stamp) {
+            unsettled.insert(parent(path));
+        }
+    }
+    let is_synced = |it: &&String| {
+        it.is_empty() || (tree.contains_key(*it) && round.trees.remote.contains_key(*it))
+    };
+    let folders = round.folders.difference(&unsettled).filter(is_synced);
+    let mut listings: BTreeMap<&str, Scan> = folders.map(|it| (&**it, Scan::default())).collect();
+    for (path, local) in tree {
+        if let Some(listing) = listings.get_mut(split(&path).0) {
+            listing.seen.extend(seen.remove_entry(&path));
+            listing.tree.insert(path, local);
+        }
+    }
+    let summaries = listings.into_iter().filter_map(|(folder, listing)| {
+        let others = listing.seen.iter().filter(|(path, _)| !downloaded.contains(path));
+        let changed_at = others.map(|(_, seen)| seen.noted).max().unwrap_or_default();
+        let summary = Summary { digest: index::digest(&listing), changed_at };
+        // A file can be written again within one tick of the clock.
+        (changed_at < scanned).then(|| (folder.to_owned(), Some(summary)))
+    });
+    Some(Edit::Settled(summaries.collect()))
+}
