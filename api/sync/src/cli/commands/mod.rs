@@ -197,6 +197,14 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
     }
 }
 
+/// Whether a hint about roles or permissions would help. No role can change the permissions
+/// that a connector imports, and those rejections have no error code of their own.
+fn needs_permission_hint(failure: &Failure) -> bool {
+    let phrases = ["A connector imports", "a connector would restore"];
+    let is_imported = phrases.iter().any(|phrase| failure.message.contains(phrase));
+    failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_imported
+}
+
 #[cfg(test)]
 mod tests {
     use futures_util::stream;
@@ -215,12 +223,4 @@ mod tests {
         gather(stream::iter(ended), &mut problems).await;
         assert_eq!(problems.len(), 1);
     }
-}
-
-/// Whether a hint about roles or permissions would help. No role can change the permissions
-/// that a connector imports, and those rejections have no error code of their own.
-fn needs_permission_hint(failure: &Failure) -> bool {
-    let phrases = ["A connector imports", "a connector would restore"];
-    let is_imported = phrases.iter().any(|phrase| failure.message.contains(phrase));
-    failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_imported
 }
