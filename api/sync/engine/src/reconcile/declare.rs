@@ -60,6 +60,7 @@ pub(super) async fn send(
         for (path, mut origin) in batch {
             match results.next() {
                 Some(PredecessorStatus::Restricted) => report(executor, &path, &origin),
+                Some(PredecessorStatus::Open) if origin.may_be_open && origin.ids.len() == 1 => {}
                 Some(PredecessorStatus::Open | PredecessorStatus::Unknown)
                     if !origin.ids.is_empty() =>
                 {

@@ -58,18 +58,32 @@ impl History {
     }
 
     pub(super) fn add(&mut self, departure: Departure, drafts: Vec<Inode>) {
+        self.insert(departure, drafts, Stage::New);
+    }
+
+    /// Only a new departure is suspected of having become any new item beside it.
+    fn insert(&mut self, departure: Departure, drafts: Vec<Inode>, stage: Stage) {
         let key = key(&departure);
-        let record = DepartureRecord { departure, drafts, at: self.now, stage: Stage::New };
+        let record = DepartureRecord { departure, drafts, at: self.now, stage };
         self.edits.push(Edit::Departure { key: key.clone(), record: Some(record.clone()) });
         self.records.insert(key, record);
     }
 
     /// Records the restricted entries of a base that is about to be discarded.
     pub(super) fn unlink(&mut self, base: &BTreeMap<String, Base>) {
+        self.unlink_at(base, Stage::New);
+    }
+
+    /// The same for entries that another synced folder has taken.
+    pub(super) fn hand_over(&mut self, base: &BTreeMap<String, Base>) {
+        self.unlink_at(base, Stage::Past);
+    }
+
+    fn unlink_at(&mut self, base: &BTreeMap<String, Base>, stage: Stage) {
         for path in base.keys() {
             let departure = Departure::new(base, path, Cause::Unlinked);
             if departure.ids().any(|id| self.restrictions.contains(id)) {
-                self.add(departure, Vec::new());
+                self.insert(departure, Vec::new(), stage);
             }
         }
     }
@@ -106,12 +120,32 @@ impl History {
                 let beside = beside.into_iter().flatten().take(DRAFTS_MAX);
                 drafts.extend(beside.filter(|it| is_draft_of(it.0, name)).map(|it| it.1));
             }
-            self.add(departure, drafts);
+            // If the user has removed it too, that is a departure of its own.
+            let is_remote = departure.cause == Cause::Unlinked;
+            self.insert(departure, drafts, if is_remote { Stage::Lingering } else { Stage::New });
+        }
+        if round.is_first {
+            self.forget_freed_inodes();
         }
         if self.restrictions.is_unlisted() {
             unknown.extend(backed_up(&round.trees).map(|id| (id.to_owned(), false)));
         }
         self.restrictions.look_up(client, unknown).await
+    }
+
+    /// Without birth times, the next folder to get the inode of a removed one would pass for it.
+    fn forget_freed_inodes(&mut self) {
+        for (key, record) in &mut self.records {
+            if let Base::Folder { inode: Inode { number: number @ 1.., born: 0 }, .. } =
+                &mut record.departure.base
+                && record.departure.cause == Cause::Unlinked
+                && record.stage == Stage::Lingering
+                && !self.seen.contains(key)
+            {
+                *number = 0;
+                self.edits.push(Edit::Departure { key: key.clone(), record: Some(record.clone()) });
+            }
+        }
     }
 
     /// Returns the names and inodes of the entries that were created just now, by folder.

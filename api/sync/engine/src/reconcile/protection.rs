@@ -18,6 +18,8 @@ pub(super) struct Origin {
     /// The version that the content is based on, if that is certain.
     pub(super) version_id: Option<String>,
     pub(super) is_guess: bool,
+    /// It only went out of sight, so the server may know that it is not restricted.
+    pub(super) may_be_open: bool,
 }
 
 /// Origins by the path on the server that they restrict.
@@ -128,7 +130,8 @@ impl Cover<'_> {
                 _ => None,
             };
             let (path, is_guess) = (departure.path.clone(), *is_guess);
-            origins.push(Origin { path, ids, version_id, is_guess });
+            let may_be_open = sources.iter().all(|id| restrictions.get(id) == Some(&Mark::Hidden));
+            origins.push(Origin { path, ids, version_id, is_guess, may_be_open });
             taken.extend(sources);
             true
         });

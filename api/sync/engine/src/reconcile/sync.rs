@@ -268,6 +268,7 @@ impl<'a> Run<'a> {
         if Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await? {
             return Ok(true);
         }
+        Box::pin(self.arrivals.hand_over(&mut self.history)).await?;
         self.has_postponed = false;
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);

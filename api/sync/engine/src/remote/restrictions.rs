@@ -50,8 +50,15 @@ impl Restrictions {
 
     /// Marks an item of another synced folder as restricted.
     pub(crate) fn assume(&mut self, id: &str) {
-        if matches!(self.get(id), None | Some(Mark::Unreadable)) {
+        if matches!(self.get(id), None | Some(Mark::Unreadable | Mark::Hidden)) {
             self.marks.items.insert(id.to_owned(), Mark::Assumed);
+        }
+    }
+
+    /// Records that an item went out of sight only because another synced folder took it.
+    pub(crate) fn forget_hidden(&mut self, id: &str) {
+        if self.get(id) == Some(&Mark::Hidden) && !self.marks.is_unlisted {
+            self.marks.items.remove(id);
         }
     }
 
@@ -91,7 +98,7 @@ impl Restrictions {
             }
         }
         for id in touched.hidden.into_iter().filter(|id| !has(id)) {
-            self.marks.items.entry(id).or_insert(Mark::Assumed);
+            self.marks.items.entry(id).or_insert(Mark::Hidden);
         }
         self.marks.items.retain(|id, mark| match mark {
             Mark::Lost { fingerprint, at } if now - *at > LOST_FOR_MS && has(id) => {

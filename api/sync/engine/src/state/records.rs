@@ -59,8 +59,10 @@ pub struct Marks {
 pub enum Mark {
     /// With the server's fingerprint of the restrictions.
     Listed(String),
-    /// Known from its ACL, or from the way it left the change feed.
+    /// Known from its ACL, or from another synced folder.
     Assumed,
+    /// It went out of sight: it was restricted, or only moved to another share.
+    Hidden,
     /// The server does not list restrictions, and the user may not read the ACL.
     Unreadable,
     /// A restore from a backup, noticed at `at` milliseconds, left it with other restrictions.

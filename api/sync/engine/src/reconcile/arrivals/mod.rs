@@ -1,10 +1,9 @@
 //! Keeps the identity of items that come from another synced folder, or return to this one.
 //!
-//! The destination does all the work. One pass claims an item and moves it on the server. The next
-//! finds it in the server's tree and takes over its base entry, so the planner sees only what
-//! changed on the way.
+//! In one pass the destination claims an item and moves it on the server. In their next passes the
+//! destination takes over its base entries, and the source forgets them.
 
-mod recall;
+mod handover;
 mod relocate;
 mod restrict;
 mod trace;
@@ -13,14 +12,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::sync::{Arc, PoisonError};
 
-use api_client::CallError;
-use api_sync_core::{Base, Inode, Local, RemoteFile, Step, Trees, is_within, split};
+use api_sync_core::{Base, Inode, Local, Step, Trees, is_within, split};
 use api_types::v1::folders::Target;
-use futures_util::future::try_join_all;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, sha256};
 
-use self::relocate::{Claims, Move, verdict};
+use self::relocate::{Claims, Move};
 use self::trace::{Evidence, NewItem, Search, Trace, Traces};
 use crate::failure::Failure;
 use crate::host::{LockMode, OpenFile};
@@ -29,7 +26,7 @@ use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::state::ledger::{Ledger, Owner, WRITE};
 use crate::state::view::View;
-use crate::state::{Chunk, Edit, State, StateError};
+use crate::state::{State, StateError};
 use crate::transfer::engine::Engine;
 
 const IN_FLIGHT: usize = 8;
@@ -51,6 +48,8 @@ pub(super) struct Arrivals<'a> {
     attempts: BTreeMap<String, usize>,
     /// The paths that are uploaded as new items, with everything below them.
     unmovable: BTreeSet<String>,
+    /// The paths that another folder has taken out of the trash only to move something.
+    in_transit: BTreeSet<String>,
     /// The latest pass left items to the next one.
     has_postponed: bool,
 }
@@ -58,8 +57,6 @@ pub(super) struct Arrivals<'a> {
 /// What happens to the traced items of a slice.
 #[derive(Default)]
 struct Decisions<'t> {
-    /// These are in the server's tree, and need their base entries.
-    arrived: Vec<(&'t str, &'t Trace, Option<RemoteFile>)>,
     moves: Vec<Move<'t>>,
     /// These paths wait for their folders to exist on the server.
     postponed: BTreeSet<String>,
@@ -81,6 +78,7 @@ impl<'a> Arrivals<'a> {
             claims,
             attempts,
             unmovable: BTreeSet::new(),
+            in_transit: BTreeSet::new(),
             has_postponed: false,
         })
     }
@@ -92,20 +90,10 @@ impl<'a> Arrivals<'a> {
         history: &mut History,
     ) -> Result<bool, Failure> {
         let (engine, ledger) = (self.engine, self.state.ledger());
-        if round.is_first {
-            self.has_postponed = false;
-            self.publish(history).await?;
-            if self.recall(&round.trees, history)? {
-                return Ok(true);
-            }
-        }
+        self.has_postponed &= !round.is_first;
         let traces = self.search(round).await?;
         let mut decisions = self.decide(round, &traces)?;
-        let mut is_outdated = self.adopt(round, &decisions.arrived).await?;
-        if !decisions.arrived.is_empty() {
-            // What was put into an arrived folder can follow now.
-            decisions = self.decide(round, &traces)?;
-        }
+        let mut is_outdated = false;
         if !decisions.moves.is_empty() {
             self.state.check_anchor()?;
             let share_id = &self.pair.device.share_id;
@@ -116,12 +104,15 @@ impl<'a> Arrivals<'a> {
             }
             is_outdated |= !moved.is_empty();
             decisions = self.decide(round, &traces)?;
+        } else if !round.is_sliced && decisions.postponed.is_empty() {
+            self.claims.withdraw(ledger)?;
         }
         self.claims.undo_restores(&engine.client, ledger).await?;
         if !is_outdated {
             restrict::inherit(engine, history, &round.trees, &decisions.origins).await?;
             self.has_postponed |= !decisions.postponed.is_empty();
             round.leave_out(&decisions.postponed);
+            round.leave_out(&self.in_transit);
         }
         Ok(is_outdated)
     }
@@ -129,13 +120,12 @@ impl<'a> Arrivals<'a> {
     /// Ends the round, which `is_complete` if nothing else is left to do. Returns whether arrivals
     /// alone need another round.
     pub(super) fn finish(mut self, is_complete: bool) -> Result<bool, StateError> {
-        let Claims { items, recalled, .. } = &mut self.claims;
-        if is_complete && !self.has_postponed && items.len() + recalled.len() > 0 {
-            items.clear();
-            recalled.clear();
-            self.claims.store(self.state.ledger())?;
+        if is_complete && !self.has_postponed {
+            self.claims.withdraw(self.state.ledger())?;
+            self.claims.prune(self.state.ledger(), self.engine.world.wall().millis())?;
         }
-        Ok(is_complete && self.has_postponed)
+        let has_restores = !self.in_transit.is_empty() || !self.claims.restored.is_empty();
+        Ok(is_complete && (self.has_postponed || has_restores))
     }
 
     /// Returns whether a plan's deletions wait, because another folder may be about to claim them.
@@ -147,22 +137,6 @@ impl<'a> Arrivals<'a> {
         let mut since = memory.deleting_since.lock().unwrap_or_else(PoisonError::into_inner);
         *since = may_be_moves.then(|| since.unwrap_or(now));
         since.is_some_and(|since| now.since(since) < DELETION_DELAY)
-    }
-
-    /// Turns the items of [`recall::taken_along`] into arrivals. Returns whether there are any.
-    fn recall(&mut self, trees: &Trees, history: &mut History) -> Result<bool, StateError> {
-        let items = recall::taken_along(self.state, trees)?;
-        if items.is_empty() {
-            return Ok(false);
-        }
-        self.claims.recalled.extend(items.values().cloned());
-        self.claims.store(self.state.ledger())?;
-        let (paths, mut base) = (BTreeSet::from_iter(items.into_keys()), trees.base.clone());
-        base.retain(|path, it| it.is_folder() || is_within(&paths, path));
-        history.unlink(&base);
-        let forgotten = paths.into_iter().map(|path| Edit::Forget { path });
-        self.state.write(&Vec::from_iter(forgotten.chain(history.take_edits())))?;
-        Ok(true)
     }
 
     async fn publish(&self, history: &History) -> Result<(), StateError> {
@@ -180,18 +154,13 @@ impl<'a> Arrivals<'a> {
     }
 
     async fn search(&self, round: &Round) -> Result<Traces, StateError> {
-        let (Trees { local, remote, base, .. }, root) = (&round.trees, self.pair.root.clone());
+        let (Trees { local, base, .. }, root) = (&round.trees, self.pair.root.clone());
         let synced: BTreeSet<Inode> = base.values().map(Base::inode).collect();
-        let position = |path: &str| {
-            let there = remote.get(path).filter(|_| !self.claims.items.is_empty())?;
-            Some((there.id().to_owned(), local.get(split(path).0)?.inode()))
-        };
         let new = local.iter().filter(|(_, local)| !synced.contains(&local.inode()));
         let items = Vec::from_iter(new.map(|(path, local): (&String, &Local)| NewItem {
             path: path.clone(),
             disk: root.join(round.scan.on_disk(path)),
             local: *local,
-            position: position(path),
         }));
         if items.is_empty() || plant::on(Bug::CopyAcrossFolders) {
             return Ok(Traces::new());
@@ -205,8 +174,6 @@ impl<'a> Arrivals<'a> {
         let (view, trees, mut decisions) = (self.state.view()?, &round.trees, Decisions::default());
         let base = trees.base.values().filter(|_| !traces.is_empty());
         let mut taken: BTreeSet<&str> = base.map(Base::id).collect();
-        let by_position = traces.values().flatten().filter(|it| it.evidence == Evidence::Position);
-        let saved: BTreeSet<&str> = by_position.map(Trace::id).collect();
         let mut merged = BTreeSet::new();
         for (path, all) in traces {
             let is_adopted = |base: &Base| all.iter().any(|it| it.id() == base.id());
@@ -224,12 +191,7 @@ impl<'a> Arrivals<'a> {
                 let synced = there.as_ref().map(|at| view.base(at)).transpose()?.flatten();
                 let is_synced =
                     taken.contains(trace.id()) || synced.is_some_and(|it| it.id() == trace.id());
-                let is_backup = trace.evidence != Evidence::Position && saved.contains(trace.id());
-                if is_free
-                    && !is_synced
-                    && !is_backup
-                    && self.is_same_item(trace, all, there.is_some())
-                {
+                if is_free && !is_synced && self.is_same_item(trace, all, there.is_some()) {
                     is_handled =
                         self.place(&view, round, (path, trace), there.as_deref(), &mut decisions)?;
                     if is_handled {
@@ -264,13 +226,15 @@ impl<'a> Arrivals<'a> {
         let has_left = |since| {
             all.iter().any(|it| it.is_own && it.id() == trace.id() && it.row.written_at > since)
         };
-        let is_claimed = self.claims.since(trace).is_some_and(|since| !has_left(since));
+        let is_claimed = match self.claims.items.get(trace.id()) {
+            Some(claim) => !claim.is_adopted,
+            None => self.claims.since(trace).is_some_and(|since| !has_left(since)),
+        };
         match trace.evidence {
             Evidence::Moved => is_claimed || !is_there,
             // The source may download the item between its restore and its move.
-            Evidence::Replaced | Evidence::Position => is_claimed,
-            Evidence::Inode => is_claimed && is_there,
-            Evidence::Content | Evidence::Name => false,
+            Evidence::Replaced => is_claimed,
+            Evidence::Inode | Evidence::Content | Evidence::Name => false,
         }
     }
 
@@ -285,22 +249,12 @@ impl<'a> Arrivals<'a> {
         decisions: &mut Decisions<'t>,
     ) -> Result<bool, StateError> {
         let (trees, (folder, name)) = (&round.trees, split(path));
-        let parent = trace.folders.first().map(Base::inode);
-        let came_with_folder = split(&trace.row.path).1 == name
-            && parent.is_some_and(|it| Some(it) == trees.local.get(folder).map(Local::inode))
-            && (trees.base.contains_key(folder)
-                || decisions.arrived.binary_search_by_key(&folder, |it| it.0).is_ok());
-        if there.is_some_and(|there| there == path || came_with_folder) {
-            let file = view.nodes.get(trace.id())?.and_then(|node| node.file);
-            decisions.arrived.push((path, trace, file));
-            return Ok(true);
-        }
         let known = trees
             .base
             .get(folder)
             .filter(|it| Some(it.inode()) == trees.local.get(folder).map(Local::inode));
         let target_folder_id = match known.map(Base::id) {
-            _ if trees.remote.contains_key(path) || trace.evidence == Evidence::Inode => {
+            _ if trees.remote.get(path).is_some_and(|it| it.id() != trace.id()) => {
                 return Ok(false);
             }
             _ if folder.is_empty() => self.pair.folder_id.clone(),
@@ -318,58 +272,6 @@ impl<'a> Arrivals<'a> {
         decisions.moves.push(Move { path, trace, target });
         Ok(false)
     }
-
-    /// Stores the base entries of arrived items. Returns whether the slice must be loaded again.
-    async fn adopt(
-        &self,
-        round: &mut Round,
-        arrived: &[(&str, &Trace, Option<RemoteFile>)],
-    ) -> Result<bool, Failure> {
-        let (mut edits, mut is_outdated) = (Vec::new(), false);
-        for batch in arrived.chunks(IN_FLIGHT) {
-            let chunks =
-                batch.iter().map(|it| base_chunks(self.engine, &it.1.row.base, it.2.as_ref()));
-            for (&(path, trace, _), chunks) in batch.iter().zip(try_join_all(chunks).await?) {
-                let mut base = trace.row.base.clone();
-                if let Base::File(file) = &mut base {
-                    // The local file may be the only copy of a version that the server lacks.
-                    if chunks.is_none() {
-                        continue;
-                    }
-                    // As in a scan, a later change time has the content compared.
-                    let is_touched =
-                        round.scan.seen.get(path).is_some_and(|it| {
-                            it.stamp == file.stamp && it.noted >= trace.synced_at
-                        });
-                    file.stamp.modified = file.stamp.modified.wrapping_add(is_touched.into());
-                }
-                is_outdated |= round.trees.remote.get(path).is_none_or(|it| it.id() != base.id());
-                round.trees.base.insert(path.to_owned(), base.clone());
-                edits.push(Edit::Base { path: path.to_owned(), base, chunks });
-            }
-        }
-        self.state.write(&edits)?;
-        Ok(is_outdated)
-    }
-}
-
-/// Returns the chunks of a file's base version, if the server has that version.
-async fn base_chunks(
-    engine: &Engine,
-    base: &Base,
-    remote: Option<&RemoteFile>,
-) -> Result<Option<Vec<Chunk>>, CallError> {
-    let (Base::File(base), Some(remote)) = (base, remote) else { return Ok(None) };
-    let (number, size, checksum) = if base.version_id == remote.version_id {
-        (None, remote.size, remote.checksum)
-    } else {
-        let versions = verdict(engine.client.versions(&base.id).await)?.unwrap_or_default();
-        let Some(old) = versions.iter().find(|it| it.id == base.version_id) else {
-            return Ok(None);
-        };
-        (Some(old.version_number), old.size, old.checksum_sha256.map(|hash| hash.0))
-    };
-    Ok(verdict(engine.pieces(&base.id, number, size, checksum).await)?.ok())
 }
 
 /// Keeps the synced folders of one share from moving an item between the last check of its deletion

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
+use api_sync_core::Inode;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{FolderQuery, Target};
 use api_types::v1::{Item, ItemType};
@@ -17,22 +18,47 @@ use crate::state::ledger::Ledger;
 use crate::transfer::engine::Engine;
 
 const CLAIMS: &str = "claims";
+/// How long a claim waits for a source that is not being synced, in milliseconds.
+const CLAIM_MS: i64 = 90 * 24 * 3_600_000;
 
 /// What a folder has begun to do with arrivals. It is stored before the server is changed.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Claims {
-    /// The ids that are moved here with their contents, and since when, in milliseconds.
-    pub(super) items: BTreeMap<String, i64>,
-    /// The ids that are moved back from wherever another synced folder took them.
-    pub(super) recalled: BTreeSet<String>,
-    /// What was taken out of the trash, by id. It goes back unless it is in `items`.
-    restored: BTreeMap<String, Deletion>,
+    /// The items that are moved here with their contents, by id.
+    pub(super) items: BTreeMap<String, Claim>,
+    /// The items that other folders have taken from this one, by id.
+    pub(super) released: BTreeMap<String, Release>,
+    /// What was taken out of the trash, by id. It goes back unless its move succeeds.
+    pub(super) restored: BTreeMap<String, Deletion>,
+}
+
+/// The intent to move an item here. It lasts until both folders have updated their bases.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Claim {
+    /// In milliseconds.
+    pub(super) since: i64,
+    pub(super) inode: Inode,
+    /// The name of the ledger that has its base entries.
+    pub(super) source: String,
+    pub(super) from_share: String,
+    pub(super) to_share: String,
+    /// This folder has taken over the base entries.
+    pub(super) is_adopted: bool,
+}
+
+/// The acknowledgement of another folder's claim.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Release {
+    /// The time of that claim.
+    pub(super) since: i64,
+    /// The id of the share that the item went to.
+    pub(super) share: String,
 }
 
 /// An item that this user put into the trash.
 #[derive(Clone, Serialize, Deserialize)]
-struct Deletion {
+pub(super) struct Deletion {
     kind: ItemType,
     share_id: String,
     /// The server's time, in milliseconds.
@@ -92,7 +118,35 @@ impl Claims {
 
     /// Returns when the item, or a folder above it, was last claimed.
     pub(super) fn since(&self, trace: &Trace) -> Option<i64> {
-        trace.ids().filter_map(|id| self.items.get(id).copied()).max()
+        trace.ids().filter_map(|id| Some(self.items.get(id)?.since)).max()
+    }
+
+    pub(super) fn has_released(&self, id: &str, claim: &Claim) -> bool {
+        self.released.get(id).is_some_and(|it| it.since == claim.since)
+    }
+
+    /// Drops the claims whose moves did not happen.
+    pub(super) fn withdraw(&mut self, ledger: &Ledger) -> Result<(), StateError> {
+        let count = self.items.len();
+        self.items.retain(|_, claim| claim.is_adopted);
+        if self.items.len() < count { self.store(ledger) } else { Ok(()) }
+    }
+
+    /// Drops the claims that are acknowledged, and the acknowledgements of dropped claims.
+    pub(super) fn prune(&mut self, ledger: &Ledger, now: i64) -> Result<(), StateError> {
+        let (count, mut others) = (self.items.len() + self.released.len(), Vec::new());
+        if count == 0 {
+            return Ok(());
+        }
+        for other in ledger.others()? {
+            others.push((other.owner()?.unwrap_or_default().share_id, Self::load(&other)?));
+        }
+        self.items.retain(|id, claim| {
+            let mut sources = others.iter().filter(|it| it.0 == claim.from_share);
+            now - claim.since < CLAIM_MS && sources.any(|it| !it.1.has_released(id, claim))
+        });
+        self.released.retain(|id, _| others.iter().any(|it| it.1.items.contains_key(id)));
+        if self.items.len() + self.released.len() < count { self.store(ledger) } else { Ok(()) }
     }
 
     /// Makes the moves that are possible. Returns their paths, and those to try again.
@@ -149,24 +203,34 @@ impl Claims {
             let found =
                 try_join_all(batch.iter().map(|it| fetch(client, it.kind(), it.trace.id())));
             for (step, found) in batch.iter().zip(found.await?) {
-                let (trace, shares) = (step.trace, [&*step.trace.owner.share_id, share_id]);
-                match found {
+                let (trace, source) = (step.trace, step.trace.owner.share_id.as_str());
+                let taker = trace.ids().find_map(|id| Some(self.released.get(id)?.share.as_str()));
+                let from_share = match found.as_ref().map(share_of) {
                     _ if claimed.contains_key(step.path) => continue,
-                    Ok(item) if share_of(&item) == share_id && self.since(trace).is_some() => {}
-                    Ok(_) if self.recalled.contains(trace.id()) => {}
+                    Ok(share) if share == share_id && self.since(trace).is_some() => source,
+                    Ok(share) if Some(share) == taker => share,
                     // An item that left the base and still exists was excluded, or moved by others.
                     Ok(_) if trace.row.is_removed && !self.is_begun(trace) => continue,
-                    Ok(item) if share_of(&item) == trace.owner.share_id => {}
+                    Ok(share) if share == source => source,
                     Err(error) if error.code() == Some(ErrorCode::Trashed) => {
-                        trash.list(client, shares).await?;
+                        trash.list(client, [source, share_id, taker.unwrap_or(source)]).await?;
                         let nearest = trace.ids().find_map(|id| trash.entries.get_key_value(id));
                         let Some((id, Some(deletion))) = nearest else { continue };
                         restores.insert(id.clone(), deletion.kind);
                         self.restored.insert(id.clone(), deletion.clone());
+                        &deletion.share_id
                     }
                     Ok(_) | Err(_) => continue,
-                }
-                self.items.insert(trace.id().to_owned(), engine.world.wall().millis());
+                };
+                let claim = Claim {
+                    since: engine.world.wall().millis(),
+                    inode: trace.row.base.inode(),
+                    source: trace.source.clone(),
+                    from_share: from_share.to_owned(),
+                    to_share: share_id.to_owned(),
+                    is_adopted: false,
+                };
+                self.items.insert(trace.id().to_owned(), claim);
                 claimed.insert(step.path, step);
             }
         }
@@ -183,12 +247,13 @@ impl Claims {
         client: &Client,
         ledger: &Ledger,
     ) -> Result<(), Failure> {
-        if self.restored.is_empty() {
+        let is_unclaimed = |id: &String| self.items.get(id).is_none_or(|it| it.is_adopted);
+        let unclaimed = Vec::from_iter(self.restored.extract_if(.., |id, _| is_unclaimed(id)));
+        if unclaimed.is_empty() {
             return Ok(());
         }
-        for (id, deletion) in std::mem::take(&mut self.restored) {
-            if !self.items.contains_key(&id)
-                && is_unchanged(client, &id, &deletion).await?
+        for (id, deletion) in unclaimed {
+            if is_unchanged(client, &id, &deletion).await?
                 && let Err(error) = verdict(client.delete_item(deletion.kind, &id, false).await)?
             {
                 tracing::debug!(%error, id, "an item stays restored");
@@ -236,7 +301,7 @@ struct Trash {
 }
 
 impl Trash {
-    async fn list(&mut self, client: &Client, shares: [&str; 2]) -> Result<(), CallError> {
+    async fn list(&mut self, client: &Client, shares: [&str; 3]) -> Result<(), CallError> {
         for share in shares {
             if !self.shares.insert(share.to_owned()) {
                 continue;

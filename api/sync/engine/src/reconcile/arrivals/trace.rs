@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, Inode, Local, split};
+use api_sync_core::{Base, Inode, Local, is_draft_of, split};
 
 use crate::local::disk;
 use crate::reconcile::folders::chain;
@@ -26,19 +26,15 @@ pub(super) struct NewItem {
     pub(super) path: String,
     pub(super) disk: PathBuf,
     pub(super) local: Local,
-    /// The id of the server's item at this path, and the inode of the local folder that holds it.
-    pub(super) position: Option<(String, Inode)>,
 }
 
 /// What connects a new item with a row, strongest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Evidence {
-    /// It has the inode and the birth time, and the old path is free.
+    /// It has the inode and the birth time, and the old path is free or has another synced item.
     Moved,
     /// It has both, but another local item continues the synced one.
     Replaced,
-    /// It has the row's name in the row's folder, which was moved.
-    Position,
     /// It has the inode, without proof of a move.
     Inode,
     Content,
@@ -50,8 +46,8 @@ pub(super) enum Evidence {
 pub(super) struct Trace {
     pub(super) evidence: Evidence,
     pub(super) row: Row,
-    /// When the entry was last written to the base, in milliseconds; zero if that is unknown.
-    pub(super) synced_at: i64,
+    /// The name of the ledger that has the row.
+    pub(super) source: String,
     /// The folders above it, nearest first.
     pub(super) folders: Vec<Base>,
     pub(super) owner: Arc<Owner>,
@@ -83,6 +79,7 @@ pub(super) struct Search {
 
 /// The rows of one ledger that concern the new items.
 struct Source<'a> {
+    name: String,
     owner: Arc<Owner>,
     is_own: bool,
     /// The synced folder is at its path. Otherwise all its items only seem to have left.
@@ -118,10 +115,15 @@ impl Search {
         }
         let folders = hits.iter().flat_map(|row| chain(split(&row.path).0)).map(Key::FolderPath);
         let ids = hits.iter().map(|row| Key::Id(row.base.id()));
-        let rows = ledger.search(&Vec::from_iter(folders.chain(ids)))?;
         let (host, root) = (&ledger.host, Path::new(&owner.root));
+        let inodes = BTreeSet::from_iter(self.items.iter().map(|it| it.local.inode()));
+        let moved = hits.iter().filter(|row| inodes.contains(&row.base.inode()));
+        let occupants = moved.filter_map(|row| host.files().stat(&root.join(&row.path)).ok());
+        let occupants = occupants.map(|it| Key::Inode(it.inode.number));
+        let rows = ledger.search(&Vec::from_iter(folders.chain(ids).chain(occupants)))?;
         let identity = host.identity(root).ok().flatten();
         let mut source = Source {
+            name: ledger.name(),
             is_present: identity.is_some_and(|now| disk::is_same(&now, &owner.identity)),
             is_same_volume: host.files().volume(root).ok() == host.files().volume(&self.root).ok(),
             owner: Arc::new(owner),
@@ -191,15 +193,11 @@ impl Search {
                     !item.local.is_folder() && files.stat(&item.disk).is_ok_and(|it| it.links > 1);
                 Some(if was.born == 0 || now.born == 0 || is_linked || !source.is_present {
                     Evidence::Inode
-                } else if is_latest && occupant().is_none() {
+                } else if is_latest && occupant().is_none_or(|it| source.is_other_item(it, row)) {
                     Evidence::Moved
                 } else {
                     Evidence::Replaced
                 })
-            }
-            (Key::Id(_), _, _) => {
-                let folder = source.folders(row).next()?.inode();
-                (has_name && folder == item.position.as_ref()?.1).then_some(Evidence::Position)
             }
             (Key::Content(..), Base::File(was), Local::File(now)) => {
                 let is_alike = has_name || was.stamp.modified.abs_diff(now.stamp.modified) <= 1;
@@ -231,15 +229,21 @@ fn keys(
         Local::File(file) if file.stamp.size > 0 && !is_own => Some(Key::content(file.stamp)),
         Local::File(_) | Local::Folder(_) => None,
     };
-    let id = item.position.as_ref().map(|(id, _)| Key::Id(id));
     let name = (by_name && !is_own).then(|| Key::Name(split(&item.path).1));
-    [may_be_listed.then_some(Key::Inode(number)), id, content, name].into_iter().flatten()
+    [may_be_listed.then_some(Key::Inode(number)), content, name].into_iter().flatten()
 }
 
 impl<'a> Source<'a> {
     /// Returns the rows with a key, latest first.
     fn rows(&self, key: Key<'a>) -> impl Iterator<Item = &'a Row> {
         self.rows.get(&key).into_iter().flatten().copied()
+    }
+
+    /// Returns whether an inode belongs to a synced item that is neither the row's nor its draft.
+    fn is_other_item(&self, inode: Inode, row: &Row) -> bool {
+        self.rows(Key::Inode(inode.number)).find(|it| it.base.inode() == inode).is_some_and(|it| {
+            it.base.id() != row.base.id() && !is_draft_of(split(&it.path).1, split(&row.path).1)
+        })
     }
 
     /// Returns the folders that were above a row, nearest first.
@@ -253,12 +257,10 @@ impl<'a> Source<'a> {
     }
 
     fn trace(&self, evidence: Evidence, row: &'a Row) -> Trace {
-        let mut history = self.rows(Key::Id(row.base.id()));
-        let synced = history.find(|it| !it.is_removed && it.base == row.base);
         Trace {
             evidence,
             row: row.clone(),
-            synced_at: synced.map_or(0, |it| it.written_at),
+            source: self.name.clone(),
             folders: self.folders(row).cloned().collect(),
             owner: Arc::clone(&self.owner),
             is_own: self.is_own,

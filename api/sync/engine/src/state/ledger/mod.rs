@@ -96,6 +96,15 @@ impl Ledger {
         Ok(paths.map(|path| Self { host: self.host.clone(), path }).collect())
     }
 
+    pub(crate) fn name(&self) -> String {
+        self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Returns the ledger with this [`Ledger::name`].
+    pub(crate) fn sibling(&self, name: &str) -> Self {
+        Self { host: self.host.clone(), path: self.path.with_file_name(name) }
+    }
+
     pub(crate) fn is_syncing(&self) -> bool {
         self.host.is_locked(&self.path.with_extension("lock"))
     }
