@@ -116,6 +116,23 @@ async fn a_file_that_was_taken_out_of_a_dragged_folder_stays() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_around_a_drag_and_a_drag_back_are_kept() {
+    let two = TwoFolders::new().await;
+    let keep = two.team.find("keep");
+    for (from, to) in [("keep", "spare"), ("pay/a", "keep"), ("spare", "pay/a")] {
+        two.source.rename(from, to);
+    }
+    fs::remove_file(two.source.path("pay/old/b")).expect("removed");
+    two.drag("pay", "pay");
+    two.target.write("own", b"own");
+    two.target.sync().await;
+    fs::rename(two.target.path("pay"), two.source.path("pay")).expect("moved");
+    two.source.sync().await;
+    two.check(&["keep", "pay/a"], &["own"]).await;
+    assert_eq!([two.team.find("keep"), two.team.find("pay/a")], [two.id, keep]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_returning_folder_is_restored_despite_a_torn_and_compacted_ledger() {
     let TwoFolders { team, source, id, .. } = TwoFolders::new().await;
     let ledger = source.database.with_extension("ledger");

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::sync::{Arc, PoisonError};
 
-use api_sync_core::{Base, Inode, Local, Step, Trees, is_within, split};
+use api_sync_core::{Base, Inode, Local, Step, Trees, is_within, join, split};
 use api_types::v1::folders::Target;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, sha256};
@@ -176,12 +176,13 @@ impl<'a> Arrivals<'a> {
         let mut taken: BTreeSet<&str> = base.map(Base::id).collect();
         let mut merged = BTreeSet::new();
         for (path, all) in traces {
+            let occupant =
+                trees.base.get(path).filter(|base| !all.iter().any(|it| self.displaces(it, base)));
             let is_adopted = |base: &Base| all.iter().any(|it| it.id() == base.id());
-            if is_within(&decisions.postponed, path) || trees.base.get(path).is_some_and(is_adopted)
-            {
+            if is_within(&decisions.postponed, path) || occupant.is_some_and(is_adopted) {
                 continue;
             }
-            let is_free = !trees.base.contains_key(path)
+            let is_free = occupant.is_none()
                 && !is_within(&self.unmovable, path)
                 && !is_within(&merged, path);
             let (mut origins, moves) = (Vec::new(), decisions.moves.len());
@@ -219,6 +220,16 @@ impl<'a> Arrivals<'a> {
         Ok(decisions)
     }
 
+    /// A drag over a synced item is a save of that item. Returns whether this is a rename instead,
+    /// which the user made in one folder before a drag separated the two items.
+    fn displaces(&self, trace: &Trace, occupant: &Base) -> bool {
+        let has_stayed =
+            trace.is_own && trace.ids().skip(1).any(|id| self.claims.released.contains_key(id));
+        trace.evidence == Evidence::Moved
+            && trace.id() != occupant.id()
+            && (has_stayed || trace.successor == Some(occupant.inode()))
+    }
+
     /// `all` has the traces of the same local item. `is_there` says whether the traced item is in
     /// this folder on the server.
     fn is_same_item(&self, trace: &Trace, all: &[Trace], is_there: bool) -> bool {
@@ -249,12 +260,14 @@ impl<'a> Arrivals<'a> {
         decisions: &mut Decisions<'t>,
     ) -> Result<bool, StateError> {
         let (trees, (folder, name)) = (&round.trees, split(path));
+        // The planner frees the name, and then renames the item.
+        let name = if trees.base.contains_key(path) { trace.id() } else { name };
         let known = trees
             .base
             .get(folder)
             .filter(|it| Some(it.inode()) == trees.local.get(folder).map(Local::inode));
         let target_folder_id = match known.map(Base::id) {
-            _ if trees.remote.get(path).is_some_and(|it| it.id() != trace.id()) => {
+            _ if trees.remote.get(&join(folder, name)).is_some_and(|it| it.id() != trace.id()) => {
                 return Ok(false);
             }
             _ if folder.is_empty() => self.pair.folder_id.clone(),

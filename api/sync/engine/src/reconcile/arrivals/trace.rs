@@ -46,6 +46,8 @@ pub(super) enum Evidence {
 pub(super) struct Trace {
     pub(super) evidence: Evidence,
     pub(super) row: Row,
+    /// The inode that is now at the old path of a moved item.
+    pub(super) successor: Option<Inode>,
     /// The name of the ledger that has the row.
     pub(super) source: String,
     /// The folders above it, nearest first.
@@ -164,6 +166,10 @@ impl Search {
         let mut found = Vec::from_iter(latest.take(ROWS_PER_KEY_MAX).filter_map(trace));
         found.sort_by_key(|it| (it.evidence, !it.ids().any(|id| it.owner.restricted.contains(id))));
         found.truncate(TRACES_PER_KEY_MAX);
+        for trace in found.iter_mut().filter(|it| it.evidence == Evidence::Moved) {
+            let old_path = Path::new(&trace.owner.root).join(&trace.row.path);
+            trace.successor = self.own.host.files().stat(&old_path).ok().map(|it| it.inode);
+        }
         found
     }
 
@@ -260,6 +266,7 @@ impl<'a> Source<'a> {
         Trace {
             evidence,
             row: row.clone(),
+            successor: None,
             source: self.name.clone(),
             folders: self.folders(row).cloned().collect(),
             owner: Arc::clone(&self.owner),
