@@ -21,6 +21,7 @@ use self::relocate::{Claims, Move};
 use self::trace::{Evidence, NewItem, Search, Trace, Traces};
 use crate::failure::Failure;
 use crate::host::{LockMode, OpenFile};
+use crate::reconcile::folders::chain;
 use crate::reconcile::history::History;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
@@ -176,8 +177,10 @@ impl<'a> Arrivals<'a> {
         let mut taken: BTreeSet<&str> = base.map(Base::id).collect();
         let mut merged = BTreeSet::new();
         for (path, all) in traces {
-            let occupant =
-                trees.base.get(path).filter(|base| !all.iter().any(|it| self.displaces(it, base)));
+            let occupant = trees
+                .base
+                .get(path)
+                .filter(|_| !all.iter().any(|it| self.displaces(it, trees, path)));
             let is_adopted = |base: &Base| all.iter().any(|it| it.id() == base.id());
             if is_within(&decisions.postponed, path) || occupant.is_some_and(is_adopted) {
                 continue;
@@ -222,12 +225,16 @@ impl<'a> Arrivals<'a> {
 
     /// A drag over a synced item is a save of that item. Returns whether this is a rename instead,
     /// which the user made in one folder before a drag separated the two items.
-    fn displaces(&self, trace: &Trace, occupant: &Base) -> bool {
+    fn displaces(&self, trace: &Trace, trees: &Trees, path: &str) -> bool {
+        let occupant = &trees.base[path];
+        let came_with_folder = chain(split(path).0)
+            .filter_map(|at| self.claims.items.get(trees.base.get(at)?.id()))
+            .any(|claim| claim.source == trace.source);
         let has_stayed =
             trace.is_own && trace.ids().skip(1).any(|id| self.claims.released.contains_key(id));
         trace.evidence == Evidence::Moved
             && trace.id() != occupant.id()
-            && (has_stayed || trace.successor == Some(occupant.inode()))
+            && (has_stayed || came_with_folder || trace.successor == Some(occupant.inode()))
     }
 
     /// `all` has the traces of the same local item. `is_there` says whether the traced item is in
