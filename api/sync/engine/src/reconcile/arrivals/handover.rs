@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api_client::CallError;
-use api_sync_core::{Base, RemoteFile, join, split};
+use api_sync_core::{Base, BaseFile, RemoteFile, join, split};
 use futures_util::future::try_join_all;
 
 use super::relocate::{Claim, Claims, Release, verdict};
@@ -17,7 +17,8 @@ use crate::failure::Failure;
 use crate::local::disk::Kind;
 use crate::reconcile::folders::chain;
 use crate::reconcile::history::History;
-use crate::state::ledger::{Key, Row};
+use crate::remote::confirmations::version_chunks;
+use crate::state::ledger::{Key, Row, upload_tag};
 use crate::state::{Chunk, Edit, State, StateError};
 use crate::transfer::engine::Engine;
 
@@ -34,6 +35,8 @@ struct Adoption {
     claims: Vec<String>,
     /// The new base entries by path, each with the server's file.
     entries: BTreeMap<String, (Base, Option<RemoteFile>)>,
+    /// The uploads that the sources began, by the id of the file.
+    uploads: BTreeMap<String, Vec<BaseFile>>,
 }
 
 impl Arrivals<'_> {
@@ -103,7 +106,9 @@ impl Arrivals<'_> {
         let (engine, state) = (self.engine, Arc::clone(self.state));
         let (root, root_id) = (self.pair.root.clone(), self.pair.root_id().to_owned());
         let find = move || Adoption::find(&state, &root, &root_id, &open);
-        let Adoption { claims, entries } = engine.world.blocking(find).await?;
+        let mut adoption = engine.world.blocking(find).await?;
+        adoption.confirm_uploads(engine).await?;
+        let Adoption { claims, entries, .. } = adoption;
         let mut edits = Vec::new();
         for batch in Vec::from_iter(entries).chunks(IN_FLIGHT) {
             let chunks = batch.iter().map(|(_, it)| base_chunks(engine, &it.0, it.1.as_ref()));
@@ -127,6 +132,28 @@ impl Arrivals<'_> {
 }
 
 impl Adoption {
+    /// Advances the entries whose version on the server is an upload that the source did not record.
+    async fn confirm_uploads(&mut self, engine: &Engine) -> Result<(), CallError> {
+        for entry in self.entries.values_mut() {
+            let (Base::File(base), Some(remote)) = entry else { continue };
+            let uploads =
+                self.uploads.get(&base.id).filter(|_| base.version_id != remote.version_id);
+            let Some(uploads) = uploads else { continue };
+            let Some(chunks) = version_chunks(&engine.client, &base.id, &remote.version_id).await?
+            else {
+                continue;
+            };
+            let tag = upload_tag(&base.version_id, &chunks);
+            if let Some(sent) = uploads.iter().rfind(|it| it.version_id == tag) {
+                base.version_id.clone_from(&remote.version_id);
+                (base.stamp, base.executable) = (sent.stamp, sent.executable);
+                // It may have been written again without a new time.
+                base.stamp.modified = base.stamp.modified.wrapping_add(1);
+            }
+        }
+        Ok(())
+    }
+
     fn find(
         state: &State,
         root: &Path,
@@ -150,10 +177,15 @@ impl Adoption {
         for (source, tops) in by_source {
             let ids = || tops.iter().flat_map(|it| &it.0).map(String::as_str);
             let synced = base_paths(state, ids().chain(tops.iter().map(|it| it.1.as_str())))?;
-            let found = state.ledger().sibling(source).search(&Vec::from_iter(ids().map(Key::Id)));
+            let keys = Vec::from_iter(ids().flat_map(|id| [Key::Id(id), Key::Name(id)]));
             let mut rows = RowsById::new();
-            for (at, row) in found?.into_iter().enumerate() {
-                rows.entry(row.base.id().to_owned()).or_default().push((at, row));
+            for (at, row) in state.ledger().sibling(source).search(&keys)?.into_iter().enumerate() {
+                match row.base {
+                    Base::File(sent) if sent.id.is_empty() => {
+                        adoption.uploads.entry(row.path).or_default().push(sent);
+                    }
+                    _ => rows.entry(row.base.id().to_owned()).or_default().push((at, row)),
+                }
             }
             for (ids, parent, name) in &tops {
                 let folder = synced.get(parent).map(|it| it.0.as_str());

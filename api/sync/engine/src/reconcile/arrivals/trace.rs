@@ -132,7 +132,7 @@ impl Search {
             is_own,
             rows: BTreeMap::new(),
         };
-        for row in rows.iter().rev() {
+        for row in rows.iter().rev().filter(|row| !row.base.id().is_empty()) {
             row.keys().into_iter().for_each(|key| source.rows.entry(key).or_default().push(row));
         }
         // Thousands of new files may have one name.

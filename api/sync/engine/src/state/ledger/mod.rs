@@ -11,15 +11,17 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::{Base, rebased};
+use api_sync_core::{Base, BaseFile, rebased};
+use node_base::Sha256Hasher;
 use node_world::World;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use self::frames::{Extent, FRAME_ROWS_MAX};
 pub(crate) use self::frames::{Key, Row};
+use super::intents::{Intent, RemoteEffect, UploadTarget};
 use super::view::View;
-use super::{Edit, State, StateError};
+use super::{Chunk, Edit, State, StateError};
 use crate::host::{Host, OpenFile, OpenMode, RenameMode};
 
 pub(crate) const EXTENSION: &str = "ledger";
@@ -258,6 +260,25 @@ impl Overlay<'_> {
     }
 }
 
+/// Identifies an upload by the version that it follows and by its content.
+pub(crate) fn upload_tag(base_version_id: &str, chunks: &[Chunk]) -> String {
+    let mut hasher = Sha256Hasher::new();
+    for chunk in chunks {
+        hasher.update(&chunk.hash.0);
+    }
+    format!("{base_version_id} {}", hasher.finish())
+}
+
+/// A file may leave before the result of its upload is known. So the upload gets a row without an
+/// id, whose path is the file's id and whose version is the [`upload_tag`].
+fn upload_entry(intent: &Intent) -> Option<(String, Base)> {
+    let Intent::Remote(RemoteEffect::Upload(upload)) = intent else { return None };
+    let UploadTarget::NextVersion { id, base_version_id } = &upload.target else { return None };
+    let (stamp, executable) = (upload.stamp, upload.executable);
+    let version_id = upload_tag(base_version_id, &upload.chunks);
+    Some((id.clone(), Base::File(BaseFile { id: String::new(), version_id, stamp, executable })))
+}
+
 fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, StateError> {
     let (mut overlay, mut rows) = (Overlay { view, changes: BTreeMap::new() }, Vec::new());
     let row = |(path, base), is_removed| Row { path, base, written_at, is_removed };
@@ -276,6 +297,10 @@ fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, Sta
                         rows.push(row((to.unwrap_or(path), base), is_removed));
                     }
                 }
+            }
+            Edit::Intents { batch, .. } => {
+                rows.extend(batch.intents.iter().filter_map(upload_entry).map(|it| row(it, false)));
+                continue;
             }
             _ => {}
         }
