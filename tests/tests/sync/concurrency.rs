@@ -77,6 +77,7 @@ fn a_file_that_is_open_for_writing_loses_no_write() {
         bob.publish("echo bob >> journal");
         // This may fail, because the download has to wait.
         ann.device.sync_once(&[]);
+        assert_eq!(ann.device.status()["waiting"][0]["path"], "journal");
         journal.write_all(b"ann\n").unwrap();
         drop(journal);
         ann.device.sync_once(&[]);

@@ -97,3 +97,20 @@ async fn leftovers_keep_no_folder_from_being_deleted_on_either_side() {
     alike(&ann, &share);
     assert_eq!(ann.files().len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_colleagues_rename_does_not_publish_excluded_files() {
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
+    ann.exclude = vec!["a/private".to_owned()];
+    ann.write("a/x", b"x");
+    ann.write("a/private/y", b"y");
+    ann.sync().await;
+    for (from, to) in [("a", "b"), ("b", "c")] {
+        share.rename(from, to);
+        ann.sync().await;
+        assert_eq!(Vec::from_iter(share.files().into_keys()), [format!("{to}/x")]);
+    }
+    ann.sync_with(|pair| pair.filters.exclude = Some(Vec::new())).await;
+    assert_eq!(Vec::from_iter(share.files().into_keys()), ["c/private/y", "c/x"]);
+}

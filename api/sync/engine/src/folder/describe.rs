@@ -1,7 +1,7 @@
 //! Turns outcomes and failures into a [`Report`].
 
 use std::collections::BTreeSet;
-use std::io::ErrorKind::InvalidFilename;
+use std::io::ErrorKind::{InvalidFilename, ResourceBusy};
 use std::path::Path;
 
 use crate::failure::{Cause, Exit, Failure, FailureKind};
@@ -64,10 +64,9 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
         report.message = Some("an empty folder has taken the place of the synced one".to_owned());
         report.hint = Some("connect its disk, or restore the files from the server".to_owned());
     } else {
-        state(
-            report,
-            if outcome.has_work_left() { SyncState::Syncing } else { SyncState::UpToDate },
-        );
+        let is_open = |it: &Failure| matches!(*it.cause, Cause::File { kind: ResourceBusy, .. });
+        let is_syncing = outcome.has_work_left() || outcome.problems.iter().any(is_open);
+        state(report, if is_syncing { SyncState::Syncing } else { SyncState::UpToDate });
     }
 }
 

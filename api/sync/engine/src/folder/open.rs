@@ -176,13 +176,25 @@ impl SyncedFolder {
             || identity(&self.pair.host, &self.pair.root) != self.pair.memory.identity
     }
 
-    /// Makes the state refuse writes once the folder has left its path, until the result is dropped.
+    /// Makes the state refuse writes once the folder has left its path, while the result lives.
     pub(super) fn anchor(&self) -> impl Sized {
         self.pair.memory.identity.as_ref().map(|it| self.state.anchor(&self.pair.root, it))
     }
 
     fn lock_record(&self) -> MutexGuard<'_, Record> {
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes for `scaidrive status` that the last outcome is no longer current.
+    pub(super) fn record_failure(&self, failure: &Failure) {
+        let problem = Some(failure.line());
+        let last =
+            crate::state::status::read(&self.pair.host, &self.record_file.with_extension("json"));
+        if let Some(last) = last.filter(|last| last.problem != problem)
+            && let Err(failure) = self.status_file.write(&FolderStatus { problem, ..last })
+        {
+            tracing::debug!(reason = failure.line(), "cannot write the folder's status");
+        }
     }
 
     /// Writes the outcome of a round for `scaidrive status`.
@@ -197,6 +209,10 @@ impl SyncedFolder {
         let refused = outcome.refusals.iter().take(LISTED_MAX);
         let refused =
             refused.map(|(path, why)| Refused { path: path.clone(), reason: why.clone() });
+        let waiting = outcome.problems.iter().filter_map(|problem| {
+            let path = problem.path.as_deref().filter(|it| !outcome.refusals.contains_key(*it))?;
+            Some(Refused { path: path.to_owned(), reason: problem.line() })
+        });
         let filters = self.state.filters()?;
         self.status_file.write(&FolderStatus {
             last_sync_ms: Some(now.millis()),
@@ -204,6 +220,7 @@ impl SyncedFolder {
                 .max(outcome.is_unfinished.into()),
             held_deletions: listed(&outcome.held.paths),
             refused: refused.collect(),
+            waiting: waiting.take(LISTED_MAX).collect(),
             conflicts: listed(&outcome.copies),
             select: filters.select.into_iter().map(|folder| folder.path).collect(),
             exclude: filters.exclude,

@@ -188,7 +188,11 @@ impl<F: Frontend> Rounds<'_, F> {
         let cursor = folder.state.cursor()?;
         let idle = async {
             world.sleep(rest).await;
-            let on_outage = |error| frontend.disconnected(Failure::from(error));
+            let on_outage = |error| {
+                let failure = Failure::from(error);
+                folder.record_failure(&failure);
+                frontend.disconnected(failure);
+            };
             tokio::select! {
                 biased;
                 page = wait::for_change(&engine, &folder.pair, cursor, longest, on_outage) => page,
@@ -273,6 +277,7 @@ impl<F: Frontend> Rounds<'_, F> {
         failure: Failure,
         slot: &mut Option<Session>,
     ) -> Result<Option<Signal>, Failure> {
+        slot.iter().for_each(|session| session.folder.record_failure(&failure));
         // If the folder was moved during the round, opening it again finds it or says why not.
         let closed = slot.take_if(|session| session.folder.needs_reopen());
         let is_moved =

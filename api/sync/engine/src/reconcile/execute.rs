@@ -65,7 +65,8 @@ impl Done {
         let path = step.path();
         if matches!(step, Step::Download { .. }) {
             // The user has moved or deleted its folder.
-            let is_gone = matches!(&error, TransferError::File { source, .. } if source.kind() == ErrorKind::NotFound);
+            let is_gone = matches!(&error, TransferError::File { source, .. }
+                if source.kind() == ErrorKind::NotFound);
             return self
                 .fail(path, if is_gone { TransferError::ChangedHere(path.into()) } else { error });
         }

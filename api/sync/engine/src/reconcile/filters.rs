@@ -3,19 +3,23 @@
 
 use std::collections::BTreeMap;
 
-use api_sync_core::{Base, Inode};
+use api_sync_core::{Base, Inode, Step, rename, split};
 use node_base::sha256;
 
 use crate::failure::{Cause, Failure};
 use crate::local::disk;
+use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
 use crate::local::index::Index;
 use crate::local::scan::LeftAlone;
+use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
 use crate::reconcile::unchecked;
 use crate::state::records::{Filters, SelectedFolder};
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
+use crate::transfer::engine::Engine;
 
 const IGNORE_FILE_MAX: usize = 1 << 20;
 
@@ -97,6 +101,40 @@ impl ActiveFilters {
     }
 }
 
+/// Keeps local items excluded that these moves take out of the reach of their patterns. Otherwise a
+/// colleague's rename would publish them.
+pub(super) fn follow_moves(
+    engine: &Engine,
+    state: &State,
+    round: &Round,
+    steps: &[Step],
+) -> Result<(), StateError> {
+    let is_taken = |path: &str, is_folder| {
+        round.selection.takes(path, is_folder)
+            && chain(split(path).0).all(|at| round.selection.takes(at, true))
+    };
+    let is_folder = |kind| matches!(kind, Kind::Folder { .. });
+    let all = round.scan.excluded.iter().map(|it| (it.path.clone(), is_folder(it.kind)));
+    let mut excluded: BTreeMap<String, bool> =
+        all.filter(|(path, is_folder)| !is_taken(path, *is_folder)).collect();
+    for step in steps {
+        if let Step::MoveLocal { from, to, .. } = step {
+            rename(&mut excluded, from, to);
+        }
+    }
+    excluded.retain(|path, is_folder| is_taken(path, *is_folder));
+    if excluded.is_empty() {
+        return Ok(());
+    }
+    let mut filters = state.filters()?;
+    for path in excluded.keys() {
+        engine.warn(format!("{path} stays excluded on this device after the move of its folder"));
+        filters.exclude.push(unchecked::pattern_for(path));
+        filters.followed.push(unchecked::pattern_for(path));
+    }
+    state.write(&[Edit::Filters(filters)])
+}
+
 fn changed(stored: &Filters, pair: &Pair) -> Filters {
     let change = &pair.filters;
     let selected = |given: String| {
@@ -108,8 +146,17 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
         let is_everything = paths.iter().any(String::is_empty);
         paths.into_iter().filter(|_| !is_everything).map(selected).collect()
     });
+    let mut exclude = change.exclude.clone().unwrap_or_else(|| stored.exclude.clone());
+    // A service keeps passing the old patterns. The added ones last until the user removes any.
+    let is_kept = |it: &String| exclude.contains(it) || stored.followed.contains(it);
+    let is_intact = !exclude.is_empty() && stored.exclude.iter().all(is_kept);
+    let mut followed = stored.followed.clone();
+    followed.retain(|pattern| is_intact && stored.exclude.contains(pattern));
+    exclude.retain(|pattern| !followed.contains(pattern));
+    exclude.extend_from_slice(&followed);
     Filters {
-        exclude: change.exclude.clone().unwrap_or_else(|| stored.exclude.clone()),
+        exclude,
+        followed,
         select: select.unwrap_or_else(|| stored.select.clone()),
         no_default_excludes: change.no_default_excludes.unwrap_or(stored.no_default_excludes),
         unchecked: stored.unchecked.clone(),

@@ -73,7 +73,7 @@ impl FolderReader {
         Ok(trees)
     }
 
-    /// Restores the base of the children that are no longer excluded. Returns whether there are any.
+    /// Restores the base of the children that are included again. Returns whether there are any.
     fn include(&mut self, view: &View, folder: &str, scan: &Scan) -> Result<bool, StateError> {
         let known = self.edits.len();
         for (path, (was, _)) in view.excluded_children(folder)? {

@@ -75,7 +75,10 @@ impl Failures {
         outcome: &mut Outcome,
     ) {
         self.recall(memory, steps, outcome);
-        steps.retain(|it| !matches!(it, Step::DeleteLocalFolder { path } if self.kept_folders.contains(path)));
+        steps.retain(|step| match step {
+            Step::DeleteLocalFolder { path } => !self.kept_folders.contains(path),
+            _ => true,
+        });
         let failed = &self.failed;
         let void = steps.iter().filter_map(|step| match step {
             Step::KeepBeside { from, to } if failed.contains(from) => Some(to.clone()),

@@ -132,7 +132,8 @@ async fn delete_unneeded(
             if used.ids.contains(child.id()) {
                 continue;
             }
-            let is_above_used = matches!(&child, Item::Folder(it) if used.folders.contains(&it.id) || used.folders.contains(&it.path));
+            let is_above_used = matches!(&child, Item::Folder(it)
+                if used.folders.contains(&it.id) || used.folders.contains(&it.path));
             if needed.contains(child.id()) || is_above_used {
                 folders.extend((kind == ItemType::Folder).then(|| child.id().to_owned()));
                 continue;

@@ -377,7 +377,7 @@ impl RunningTransfers {
         self.cancel(|step| volume(step) >= LARGE_MIN && is_outdated(step)).await
     }
 
-    /// Cancels the transfers whose paths these steps move or remove. Returns whether there were any.
+    /// Cancels the transfers that these steps would move or remove. Returns whether there were any.
     pub(super) async fn make_way(&mut self, steps: &[Step]) -> Result<bool, Failure> {
         let mut paths = BTreeSet::new();
         for step in steps.iter().take_while(|_| !self.is_empty()) {

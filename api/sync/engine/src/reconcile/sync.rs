@@ -33,7 +33,7 @@ use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{answers, protection, recover, restore, transfers};
+use crate::reconcile::{answers, filters, protection, recover, restore, transfers};
 use crate::remote::feed::{Feed, Pulled};
 use crate::remote::read_ahead::FetchedPage;
 use crate::state::{Edit, State};
@@ -344,6 +344,7 @@ impl<'a> Run<'a> {
             if self.transfers.make_way(&arrangement.steps).await? {
                 return Ok(Progress::Restart);
             }
+            filters::follow_moves(engine, state, &round, &arrangement.steps)?;
             self.protect(&mut round, &arrangement.steps, &options)?;
             return self.make_moves(round, &arrangement).await;
         }

@@ -149,7 +149,7 @@ impl Executor<'_> {
         Ok(paths)
     }
 
-    /// Records results until the jobs from `first_job` on have ended, or are left to the background.
+    /// Records results until the jobs from `first_job` on end, or are left to the background.
     async fn finish(&mut self, first_job: u64) -> Result<(), Failure> {
         self.stage();
         let mut fetched = 0;

@@ -2,7 +2,7 @@
 //!
 //! A batch of intents is durable before its first effect, and is removed in the transaction that
 //! records its results. One that outlives its operation is settled before the next plan: otherwise
-//! the client would take its own effect for a user's change. All types here are stored: append only.
+//! the client would take its own effect for a user's change. The types are stored: append only.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -14,6 +14,9 @@ pub struct Filters {
     pub no_default_excludes: bool,
     #[serde(default)]
     pub unchecked: Vec<UncheckedFolder>,
+    /// The patterns in `exclude` that sync added when a colleague moved a folder.
+    #[serde(default)]
+    pub followed: Vec<String>,
 }
 
 /// A folder that is left out in the desktop client. Each of its paths has an exclude pattern.

@@ -12,7 +12,7 @@ use crate::host::{Host, OpenFile};
 
 /// Entries of each list in a summary.
 pub const LISTED_MAX: usize = 100;
-/// Three full lists of the longest paths fit.
+/// Four full lists of the longest paths fit.
 const FILE_MAX: usize = 4 << 20;
 
 /// The state of a synced folder at the end of its last round.
@@ -30,6 +30,10 @@ pub struct FolderStatus {
     pub pending: usize,
     pub held_deletions: Vec<String>,
     pub refused: Vec<Refused>,
+    /// The other items that the last round could not sync. They are retried.
+    pub waiting: Vec<Refused>,
+    /// What has kept rounds from running since. `pending` does not count later changes then.
+    pub problem: Option<String>,
     /// Paths of conflict copies.
     pub conflicts: Vec<String>,
     pub select: Vec<String>,

@@ -98,17 +98,24 @@ fn lines(output: Output, report: &StatusReport) -> Vec<String> {
 
 fn folder_lines(output: Output, status: &FolderStatus) -> Vec<String> {
     let last = status.last_sync_ms.map(|ms| output.time(Time(Timestamp::from_millis(ms))));
+    let caveat = if status.running && status.problem.is_none() {
+        ""
+    } else {
+        " at the last sync; later changes are not counted"
+    };
     let mut lines = vec![
         field("folder", &status.folder.display().to_string()),
         field("syncs with", &status.place),
         field("sync", if status.running { "running" } else { "not running" }),
         field("last sync", last.as_deref().unwrap_or("never")),
-        field("pending", &format!("{} changes", status.pending)),
+        field("pending", &format!("{} changes{caveat}", status.pending)),
     ];
     let refused = status.refused.iter().map(|one| format!("{}: {}", one.path, one.reason));
     let lists = [
+        ("problem", Vec::from_iter(status.problem.clone().filter(|_| status.running))),
         ("held", status.held_deletions.iter().map(|path| format!("deletion of {path}")).collect()),
         ("not synced", refused.collect()),
+        ("waiting", status.waiting.iter().map(|one| one.reason.clone()).collect()),
         ("conflict", status.conflicts.clone()),
         ("selected", status.select.clone()),
         ("excluded", status.exclude.clone()),
