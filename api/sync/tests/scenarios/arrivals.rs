@@ -142,7 +142,39 @@ async fn a_returning_folder_is_restored_despite_a_torn_and_compacted_ledger() {
     source.sync().await;
     fs::remove_file(ledger.join("owner")).expect("removed");
     source.rename("../outside", "paid");
+    fs::remove_file(source.path("paid/old/b")).expect("removed");
     source.sync().await;
+    assert_eq!(Vec::from_iter(team.files().into_keys()), ["keep", "paid/a"]);
     assert_eq!(team.find("paid/a"), id);
     alike(&source, &team);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_original_stays_until_a_read_only_destination_has_stored_it() {
+    for is_deleted in [false, true] {
+        let two = TwoFolders::new().await;
+        two.archive.set_role(Some("reader"));
+        two.drag("pay", "pay");
+        if is_deleted {
+            two.source.sync().await;
+        }
+        assert!(!two.target.sync_with(|_| ()).await.1.problems.is_empty());
+        two.source.sync().await;
+        assert_eq!(two.team.find("pay/a"), two.id);
+        two.archive.set_role(Some("contributor"));
+        two.check(&["keep"], &["pay/a", "pay/old/b"]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_drag_keeps_the_deletions_of_others_and_reports_excluded_items() {
+    let mut two = TwoFolders::new().await;
+    two.source.exclude = vec!["a".to_owned()];
+    two.source.sync().await;
+    fs::remove_file(two.source.path("pay/a")).expect("removed");
+    two.team.delete("pay/old");
+    two.drag("pay", "pay");
+    let (_, outcome) = two.target.sync_with(|_| ()).await;
+    assert!(outcome.warnings.iter().any(|it| it.contains("did not sync, such as pay/a")));
+    two.check(&["keep"], &["pay/a"]).await;
 }

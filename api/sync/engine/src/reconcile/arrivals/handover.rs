@@ -3,7 +3,7 @@
 //! Both sides do this before they scan, and regardless of what is on the disk. So the planner
 //! handles whatever the user did before or after the drag.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -12,18 +12,21 @@ use api_sync_core::{Base, BaseFile, RemoteFile, join, split};
 use futures_util::future::try_join_all;
 
 use super::relocate::{Claim, Claims, Release, verdict};
+use super::trace::{Evidence, Traces};
 use super::{Arrivals, IN_FLIGHT};
 use crate::failure::Failure;
 use crate::local::disk::Kind;
 use crate::reconcile::folders::chain;
 use crate::reconcile::history::History;
 use crate::remote::confirmations::version_chunks;
-use crate::state::ledger::{Key, Row, upload_tag};
+use crate::state::ledger::{Key, Ledger, Row, upload_tag};
 use crate::state::{Chunk, Edit, State, StateError};
 use crate::transfer::engine::Engine;
 
 /// The coarsest clock of a file system, in milliseconds.
 const TICK_MAX_MS: i64 = 2_000;
+/// How long a source polls for the upload after a refused move. Later, any round notices it.
+const UPLOAD_WAIT_MS: i64 = 30_000;
 
 /// A ledger's rows by id, each with its position in the ledger, oldest first.
 type RowsById = BTreeMap<String, Vec<(usize, Row)>>;
@@ -37,6 +40,8 @@ struct Adoption {
     entries: BTreeMap<String, (Base, Option<RemoteFile>)>,
     /// The uploads that the sources began, by the id of the file.
     uploads: BTreeMap<String, Vec<BaseFile>>,
+    /// For each folder from elsewhere, the paths in it that its source did not sync.
+    unseen: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Arrivals<'_> {
@@ -55,12 +60,10 @@ impl Arrivals<'_> {
         let (state, mut taken) = (self.state, Vec::new());
         let view = state.view()?;
         self.in_transit.clear();
+        self.is_waiting = false;
         for ledger in state.ledger().others()? {
             let claims = Claims::load(&ledger)?;
-            for id in claims.restored.keys().filter(|_| ledger.is_syncing()) {
-                let Some(path) = view.nodes.path(self.pair.root_id(), id)? else { continue };
-                self.in_transit.extend(view.base(&path)?.is_none().then_some(path));
-            }
+            self.note_transit(&ledger, &claims)?;
             for (id, claim) in claims.items {
                 if claim.from_share == self.pair.device.share_id
                     && !(claim.is_adopted && self.claims.has_released(&id, &claim))
@@ -96,6 +99,59 @@ impl Arrivals<'_> {
         Ok(())
     }
 
+    /// Notes what must be neither downloaded nor deleted while another folder works on it.
+    fn note_transit(&mut self, other: &Ledger, claims: &Claims) -> Result<(), StateError> {
+        let (view, now) = (self.state.view()?, self.engine.world.wall().millis());
+        for id in claims.temporary_restores().filter(|_| other.is_syncing()) {
+            if let Some(path) = view.nodes.path(self.pair.root_id(), id)?
+                && view.base(&path)?.is_none()
+            {
+                self.in_transit.insert(path);
+                self.is_waiting = true;
+            }
+        }
+        for (id, refused) in &claims.refused {
+            if let Some(path) = view.nodes.path(self.pair.root_id(), id)?
+                && other
+                    .host
+                    .files()
+                    .stat(Path::new(&refused.disk))
+                    .is_ok_and(|it| it.inode == refused.inode)
+            {
+                self.in_transit.insert(path);
+                self.is_waiting |= now - refused.since < UPLOAD_WAIT_MS && other.is_syncing();
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes over the entries at and below paths whose items are in the server's trash, so that the
+    /// planner sees the deletions. Returns whether there are any.
+    pub(super) fn adopt_deleted(
+        &mut self,
+        traces: &Traces,
+        tops: &BTreeSet<String>,
+    ) -> Result<bool, StateError> {
+        let mut edits = Vec::new();
+        for (path, all) in traces {
+            let Some(trace) = all.iter().find(|it| it.evidence == Evidence::Moved) else {
+                continue;
+            };
+            let folder = self.deleted.get(split(path).0).map(String::as_str);
+            let is_below = folder.is_some() && folder == trace.ids().nth(1);
+            if (is_below || tops.contains(path)) && !self.deleted.contains_key(path) {
+                self.deleted.insert(path.clone(), trace.id().to_owned());
+                edits.push(Edit::Base {
+                    path: path.clone(),
+                    base: trace.row.base.clone(),
+                    chunks: None,
+                });
+            }
+        }
+        self.state.write(&edits)?;
+        Ok(!edits.is_empty())
+    }
+
     /// Takes over the base entries of the claimed items that are in the server's tree.
     async fn adopt(&mut self) -> Result<(), Failure> {
         let open = self.claims.items.iter().filter(|it| !it.1.is_adopted);
@@ -108,7 +164,15 @@ impl Arrivals<'_> {
         let find = move || Adoption::find(&state, &root, &root_id, &open);
         let mut adoption = engine.world.blocking(find).await?;
         adoption.confirm_uploads(engine).await?;
-        let Adoption { claims, entries, .. } = adoption;
+        let Adoption { claims, entries, unseen, .. } = adoption;
+        for (top, paths) in unseen {
+            let Some(first) = paths.first() else { continue };
+            engine.warn(format!(
+                "{top} was moved with items that this device did not sync, such as {first} ({} in \
+                 all). If they should not be here, move them back",
+                paths.len()
+            ));
+        }
         let mut edits = Vec::new();
         for batch in Vec::from_iter(entries).chunks(IN_FLIGHT) {
             let chunks = batch.iter().map(|(_, it)| base_chunks(engine, &it.0, it.1.as_ref()));
@@ -195,7 +259,18 @@ impl Adoption {
                     continue;
                 }
                 adoption.claims.push(ids[0].clone());
-                for (below, row) in subtree(&rows, ids, &claims[&ids[0]]) {
+                let known = subtree(&rows, ids, &claims[&ids[0]]);
+                let seen = BTreeSet::from_iter(known.values().map(|row| row.base.id()));
+                if *source != state.ledger().name() {
+                    for id in ids.iter().filter(|id| !seen.contains(id.as_str())) {
+                        adoption
+                            .unseen
+                            .entry(top.clone())
+                            .or_default()
+                            .extend(view.nodes.path(root_id, id)?);
+                    }
+                }
+                for (below, row) in known {
                     let (path, id) = (format!("{top}{below}"), row.base.id());
                     let has_folder = path == top || adoption.entries.contains_key(split(&path).0);
                     if !has_folder || synced.contains_key(id) {

@@ -17,7 +17,7 @@ use api_types::v1::folders::Target;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, sha256};
 
-use self::relocate::{Claims, Move};
+use self::relocate::{Claims, Move, Relocation};
 use self::trace::{Evidence, NewItem, Search, Trace, Traces};
 use crate::failure::Failure;
 use crate::host::{LockMode, OpenFile};
@@ -49,8 +49,12 @@ pub(super) struct Arrivals<'a> {
     attempts: BTreeMap<String, usize>,
     /// The paths that are uploaded as new items, with everything below them.
     unmovable: BTreeSet<String>,
-    /// The paths that another folder has taken out of the trash only to move something.
+    /// The paths that another folder has restored for a move, or has yet to upload.
     in_transit: BTreeSet<String>,
+    /// Some of them should be free in a moment.
+    is_waiting: bool,
+    /// The ids, by path, of the items that came with a folder and are in the trash on the server.
+    deleted: BTreeMap<String, String>,
     /// The latest pass left items to the next one.
     has_postponed: bool,
 }
@@ -80,6 +84,8 @@ impl<'a> Arrivals<'a> {
             attempts,
             unmovable: BTreeSet::new(),
             in_transit: BTreeSet::new(),
+            is_waiting: false,
+            deleted: BTreeMap::new(),
             has_postponed: false,
         })
     }
@@ -93,20 +99,31 @@ impl<'a> Arrivals<'a> {
         let (engine, ledger) = (self.engine, self.state.ledger());
         self.has_postponed &= !round.is_first;
         let traces = self.search(round).await?;
+        // The contents of a deleted folder may have been in another slice.
+        if self.adopt_deleted(&traces, &BTreeSet::new())? {
+            return Ok(true);
+        }
         let mut decisions = self.decide(round, &traces)?;
         let mut is_outdated = false;
         if !decisions.moves.is_empty() {
             self.state.check_anchor()?;
             let share_id = &self.pair.device.share_id;
-            let moved = self.claims.relocate(engine, ledger, share_id, &decisions.moves).await?;
+            let Relocation { moved, deleted } =
+                self.claims.relocate(engine, ledger, share_id, &decisions.moves).await?;
             for Move { path, trace, .. } in &decisions.moves {
                 *self.attempts.entry(trace.id().to_owned()).or_default() += 1;
                 self.unmovable.extend((!moved.contains(*path)).then(|| (*path).to_owned()));
             }
-            is_outdated |= !moved.is_empty();
+            is_outdated = self.adopt_deleted(&traces, &deleted)? || !moved.is_empty();
             decisions = self.decide(round, &traces)?;
         } else if !round.is_sliced && decisions.postponed.is_empty() {
             self.claims.withdraw(ledger)?;
+        }
+        if !round.is_sliced && !self.claims.refused.is_empty() {
+            let Trees { local, base, .. } = &round.trees;
+            let new = local.keys().filter(|path| !base.contains_key(*path));
+            let unsent = BTreeSet::from_iter(new.flat_map(|path| chain(path)));
+            self.claims.retain_refused(ledger, |path| unsent.contains(path))?;
         }
         self.claims.undo_restores(&engine.client, ledger).await?;
         if !is_outdated {
@@ -123,10 +140,11 @@ impl<'a> Arrivals<'a> {
     pub(super) fn finish(mut self, is_complete: bool) -> Result<bool, StateError> {
         if is_complete && !self.has_postponed {
             self.claims.withdraw(self.state.ledger())?;
+            self.claims.retain_refused(self.state.ledger(), |_| false)?;
             self.claims.prune(self.state.ledger(), self.engine.world.wall().millis())?;
         }
-        let has_restores = !self.in_transit.is_empty() || !self.claims.restored.is_empty();
-        Ok(is_complete && (self.has_postponed || has_restores))
+        let has_restores = self.claims.temporary_restores().next().is_some();
+        Ok(is_complete && (self.has_postponed || self.is_waiting || has_restores))
     }
 
     /// Returns whether a plan's deletions wait, because another folder may be about to claim them.
@@ -289,7 +307,10 @@ impl<'a> Arrivals<'a> {
         }
         let target_share_id = Some(self.pair.device.share_id.clone());
         let target = Target { target_folder_id, target_share_id, name: Some(name.to_owned()) };
-        decisions.moves.push(Move { path, trace, target });
+        let came_with_folder = split(&trace.row.path).1 == name
+            && known.is_some_and(|it| Some(it) == trace.folders.first());
+        let disk = self.pair.root.join(round.scan.on_disk(path));
+        decisions.moves.push(Move { path, trace, target, disk, came_with_folder });
         Ok(false)
     }
 }

@@ -1,9 +1,11 @@
 //! Brings items to their new places on the server, out of the trash if necessary.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::PathBuf;
 
 use api_client::{CallError, Client};
-use api_sync_core::Inode;
+use api_sync_core::{Inode, Step};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{FolderQuery, Target};
 use api_types::v1::{Item, ItemType};
@@ -31,6 +33,28 @@ pub(super) struct Claims {
     pub(super) released: BTreeMap<String, Release>,
     /// What was taken out of the trash, by id. It goes back unless its move succeeds.
     pub(super) restored: BTreeMap<String, Deletion>,
+    /// The items that could not be moved, by id. They stay in their shares until they are uploaded.
+    pub(super) refused: BTreeMap<String, RefusedMove>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct RefusedMove {
+    /// In milliseconds.
+    pub(super) since: i64,
+    path: String,
+    pub(super) disk: OsString,
+    pub(super) inode: Inode,
+    /// Its id and those of its former folders.
+    ids: Vec<String>,
+}
+
+/// The paths of moves, by what became of them.
+#[derive(Default)]
+pub(super) struct Relocation {
+    /// Moved, or to be tried again.
+    pub(super) moved: BTreeSet<String>,
+    /// Deleted elsewhere before their folder was moved here.
+    pub(super) deleted: BTreeSet<String>,
 }
 
 /// The intent to move an item here. It lasts until both folders have updated their bases.
@@ -69,9 +93,19 @@ pub(super) struct Move<'a> {
     pub(super) path: &'a str,
     pub(super) trace: &'a Trace,
     pub(super) target: Target,
+    pub(super) disk: PathBuf,
+    /// It has kept its name and its local folder.
+    pub(super) came_with_folder: bool,
 }
 
 impl Move<'_> {
+    fn as_step(&self) -> Step {
+        let Trace { owner, row, .. } = self.trace;
+        let from = PathBuf::from(&owner.root).join(&row.path).display().to_string();
+        let (to, id) = (self.path.to_owned(), row.base.id().to_owned());
+        Step::MoveRemote { from, to, id, is_folder: row.base.is_folder(), wanted: None }
+    }
+
     fn kind(&self) -> ItemType {
         if self.trace.row.base.is_folder() { ItemType::Folder } else { ItemType::File }
     }
@@ -149,19 +183,58 @@ impl Claims {
         if self.items.len() + self.released.len() < count { self.store(ledger) } else { Ok(()) }
     }
 
-    /// Makes the moves that are possible. Returns their paths, and those to try again.
+    /// Returns the restored ids that no refused move keeps out of the trash.
+    pub(super) fn temporary_restores(&self) -> impl Iterator<Item = &String> {
+        let held = BTreeSet::from_iter(self.refused.values().flat_map(|it| &it.ids));
+        self.restored.keys().filter(move |id| !held.contains(id))
+    }
+
+    /// Lets the originals of refused moves go, except for the paths that `is_unsent` accepts.
+    pub(super) fn retain_refused(
+        &mut self,
+        ledger: &Ledger,
+        is_unsent: impl Fn(&str) -> bool,
+    ) -> Result<(), StateError> {
+        let count = self.refused.len();
+        self.refused.retain(|_, it| is_unsent(&it.path));
+        if self.refused.len() < count { self.store(ledger) } else { Ok(()) }
+    }
+
+    fn record_refusal(&mut self, engine: &Engine, step: &Move<'_>, error: &CallError) {
+        let Move { path, trace, disk, .. } = step;
+        self.items.remove(trace.id());
+        let earlier = self.refused.get(trace.id()).map(|it| it.since);
+        if earlier.is_none() {
+            engine.warn(format!(
+                "{path} can only be uploaded as a new item, without its versions and links, \
+                 because the server refused to move it: {error}"
+            ));
+        }
+        if !trace.is_own {
+            let refused = RefusedMove {
+                since: earlier.unwrap_or(engine.world.wall().millis()),
+                path: (*path).to_owned(),
+                disk: disk.into(),
+                inode: trace.row.base.inode(),
+                ids: trace.ids().map(str::to_owned).collect(),
+            };
+            self.refused.insert(trace.id().to_owned(), refused);
+        }
+    }
+
+    /// Makes the moves that are possible.
     pub(super) async fn relocate(
         &mut self,
         engine: &Engine,
         ledger: &Ledger,
         share_id: &str,
         moves: &[Move<'_>],
-    ) -> Result<BTreeSet<String>, Failure> {
-        let (client, mut moved) = (&engine.client, BTreeSet::new());
+    ) -> Result<Relocation, Failure> {
+        let (client, mut done) = (&engine.client, Relocation::default());
         let _lock = lock_share(engine, ledger, share_id).await?;
-        let (moves, restores) = self.claim(engine, share_id, moves).await?;
+        let (moves, restores) = self.claim(engine, share_id, moves, &mut done.deleted).await?;
         if moves.is_empty() {
-            return Ok(moved);
+            return Ok(done);
         }
         self.store(ledger)?;
         for batch in Vec::from_iter(restores).chunks(IN_FLIGHT) {
@@ -169,25 +242,25 @@ impl Claims {
         }
         for batch in moves.chunks(IN_FLIGHT) {
             let results = try_join_all(batch.iter().map(|it| send(client, it))).await?;
-            for (Move { path, trace, .. }, refusal) in batch.iter().zip(results) {
-                // The source's deletion may overtake the move.
-                let refusal = refusal
-                    .filter(|it| it.code() != Some(ErrorCode::Trashed) || self.is_begun(trace));
-                let Some(refusal) = refusal else {
-                    moved.insert((*path).to_owned());
-                    continue;
-                };
-                self.items.remove(trace.id());
-                engine.warn(format!(
-                    "{path} is uploaded as a new item, without its versions and links, because \
-                     the server refused to move it: {refusal}"
-                ));
+            for (step, refusal) in batch.iter().zip(results) {
+                match refusal {
+                    None => engine.did(&step.as_step()),
+                    // The source's deletion may overtake the move.
+                    Some(error)
+                        if error.code() == Some(ErrorCode::Trashed)
+                            && !self.is_begun(step.trace) => {}
+                    Some(error) => {
+                        self.record_refusal(engine, step, &error);
+                        continue;
+                    }
+                }
+                done.moved.insert(step.path.to_owned());
             }
         }
-        if moved.len() < moves.len() {
+        if done.moved.len() < moves.len() {
             self.store(ledger)?;
         }
-        Ok(moved)
+        Ok(done)
     }
 
     /// Returns the moves that undo no change of another user, and what to restore for them.
@@ -196,6 +269,7 @@ impl Claims {
         engine: &Engine,
         share_id: &str,
         moves: &'m [Move<'a>],
+        deleted: &mut BTreeSet<String>,
     ) -> Result<(Vec<&'m Move<'a>>, BTreeMap<String, ItemType>), CallError> {
         let (client, mut trash) = (&engine.client, Trash::default());
         let (mut claimed, mut restores) = (BTreeMap::new(), BTreeMap::new());
@@ -206,7 +280,7 @@ impl Claims {
                 let (trace, source) = (step.trace, step.trace.owner.share_id.as_str());
                 let taker = trace.ids().find_map(|id| Some(self.released.get(id)?.share.as_str()));
                 let from_share = match found.as_ref().map(share_of) {
-                    _ if claimed.contains_key(step.path) => continue,
+                    _ if claimed.contains_key(step.path) || deleted.contains(step.path) => continue,
                     Ok(share) if share == share_id && self.since(trace).is_some() => source,
                     Ok(share) if Some(share) == taker => share,
                     // An item that left the base and still exists was excluded, or moved by others.
@@ -215,6 +289,19 @@ impl Claims {
                     Err(error) if error.code() == Some(ErrorCode::Trashed) => {
                         trash.list(client, [source, share_id, taker.unwrap_or(source)]).await?;
                         let nearest = trace.ids().find_map(|id| trash.entries.get_key_value(id));
+                        // If the source had deleted it, it would have left the base before the claim.
+                        let is_foreign = |since| {
+                            !trace.row.is_removed
+                                || trace.row.written_at >= since
+                                || matches!(nearest, Some((_, None)))
+                        };
+                        if step.came_with_folder
+                            && !self.items.contains_key(trace.id())
+                            && self.since(trace).is_some_and(is_foreign)
+                        {
+                            deleted.insert(step.path.to_owned());
+                            continue;
+                        }
                         let Some((id, Some(deletion))) = nearest else { continue };
                         restores.insert(id.clone(), deletion.kind);
                         self.restored.insert(id.clone(), deletion.clone());
@@ -247,7 +334,10 @@ impl Claims {
         client: &Client,
         ledger: &Ledger,
     ) -> Result<(), Failure> {
-        let is_unclaimed = |id: &String| self.items.get(id).is_none_or(|it| it.is_adopted);
+        let temporary = BTreeSet::from_iter(self.temporary_restores().cloned());
+        let is_unclaimed = |id: &String| {
+            temporary.contains(id) && self.items.get(id).is_none_or(|it| it.is_adopted)
+        };
         let unclaimed = Vec::from_iter(self.restored.extract_if(.., |id, _| is_unclaimed(id)));
         if unclaimed.is_empty() {
             return Ok(());
