@@ -196,7 +196,7 @@ impl Arrivals<'_> {
 }
 
 impl Adoption {
-    /// Advances the entries whose version on the server is an upload that the source did not record.
+    /// Advances the entries whose current version is an upload that the source did not record.
     async fn confirm_uploads(&mut self, engine: &Engine) -> Result<(), CallError> {
         for entry in self.entries.values_mut() {
             let (Base::File(base), Some(remote)) = entry else { continue };

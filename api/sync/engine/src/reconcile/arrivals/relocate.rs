@@ -289,7 +289,7 @@ impl Claims {
                     Err(error) if error.code() == Some(ErrorCode::Trashed) => {
                         trash.list(client, [source, share_id, taker.unwrap_or(source)]).await?;
                         let nearest = trace.ids().find_map(|id| trash.entries.get_key_value(id));
-                        // If the source had deleted it, it would have left the base before the claim.
+                        // What the source deleted left its base before the claim.
                         let is_foreign = |since| {
                             !trace.row.is_removed
                                 || trace.row.written_at >= since
