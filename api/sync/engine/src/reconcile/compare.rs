@@ -208,6 +208,14 @@ impl Comparison {
         };
         let unloaded = slice.trees.base.iter().filter(is_unloaded);
         stale.extend(unloaded.map(|(path, _)| split(path).0.to_owned()));
+        // And for a folder that the last pass made, if its event is late.
+        let is_unlisted = |path: &&String| {
+            self.index.digest(path).is_none()
+                && slice.trees.base.contains_key(*path)
+                && slice.scan.tree.get(*path).is_some_and(|now| now.is_folder())
+        };
+        let unlisted = folders.iter().filter(is_unlisted).flat_map(|path| chain(path));
+        stale.extend(unlisted.map(|path| split(path).0.to_owned()));
         stale.extend(cache.vanished);
         slice.scan.is_calm = cache.is_calm;
         if stale.is_empty() {
