@@ -15,6 +15,7 @@ use crate::local::disk::{self, Kind};
 use crate::local::durable::GroupSync;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::restore;
+use crate::reconcile::running::lasting;
 use crate::remote::confirmations::version_chunks;
 use crate::state::intents::{
     Intent, IntentBatch, LocalEffect, LocalPlace, PlannedUpload, RemoteEffect, UploadTarget,
@@ -351,6 +352,7 @@ impl Recovery<'_> {
             },
         };
         if is_same {
+            let file = BaseFile { stamp: lasting(stamp, engine.world.wall()), ..file };
             self.write(Edit::Base { path, base: Base::File(file), chunks: Some(chunks) })?;
         }
         Ok(())

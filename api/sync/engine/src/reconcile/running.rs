@@ -312,7 +312,8 @@ impl RunningTransfers {
             (Moved::Down(remote, fetched), _) => {
                 self.touched.extend(target.path.parent().map(PathBuf::from));
                 self.edits.push(Edit::Own { path: path.clone(), noted: fetched.noted });
-                let (id, version_id, stamp) = (remote.id, remote.version_id, fetched.stamp);
+                let stamp = lasting(fetched.stamp, Timestamp::from_millis(fetched.noted));
+                let (id, version_id) = (remote.id, remote.version_id);
                 let executable = remote.executable.unwrap_or_default();
                 (
                     BaseFile { id, version_id, stamp, executable },

@@ -77,8 +77,19 @@ impl Arrivals<'_> {
         let (mut edits, mut base, mut has_changed) = (Vec::new(), BTreeMap::new(), false);
         for (id, claim) in taken {
             history.restrictions.forget_hidden(&id);
-            // With another inode it is a download, which the planner removes.
-            if let Some((path, _)) = paths.get(&id).filter(|it| it.1.inode() == claim.inode) {
+            // With another inode it is a download, which the planner removes, or an older folder
+            // that a pass took for this one because of its children.
+            let is_mistaken = |it: &Base| {
+                it.is_folder()
+                    && (1..claim.since - TICK_MAX_MS).contains(&(it.inode().born / 1_000_000))
+            };
+            let entry =
+                paths.get(&id).filter(|it| it.1.inode() == claim.inode || is_mistaken(&it.1));
+            if let Some((path, entry)) = entry {
+                if entry.inode() != claim.inode {
+                    let base = Base::Folder { id: id.clone(), inode: claim.inode };
+                    edits.push(Edit::Base { path: path.clone(), base, chunks: None });
+                }
                 for at in chain(path) {
                     base.extend(view.base(at)?.map(|it| (at.to_owned(), it)));
                 }
