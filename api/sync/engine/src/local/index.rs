@@ -69,6 +69,8 @@ pub struct Index {
     selection: Selection,
     watcher: Option<Arc<Watcher>>,
     folders: BTreeMap<String, Folder>,
+    /// When the pass began, in milliseconds.
+    pub(crate) began: i64,
     /// Folders that the next refresh lists even without an event.
     stale: Mutex<BTreeSet<String>>,
     /// Folders that were seen to gain or lose an entry since the last refresh.
@@ -100,6 +102,7 @@ impl Index {
             folders,
             stale,
             modified,
+            began: 0,
             listed_before: BTreeMap::new(),
             spellings,
             notes,
@@ -145,7 +148,13 @@ impl Index {
                 }
                 Err(error) => self.unreadable(&path, &error),
             };
-            if !is_watched || !listing.scan.problems.is_empty() {
+            // A time in seconds does not show a further move within the same tick.
+            let is_late = self.watcher.as_ref().is_some_and(|it| it.is_late());
+            let coarse = stirred.map(|it| it.1).filter(|time| is_late && time % 1_000_000_000 == 0);
+            has_moves |= coarse.is_some() && self.digest(&path) != Some(listing.digest);
+            let is_recent =
+                coarse.is_some_and(|time| (time / 1_000_000).abs_diff(self.began) <= 2_000);
+            if !is_watched || is_recent || !listing.scan.problems.is_empty() {
                 self.invalidate(&path);
             }
             open.extend(self.record(&path, &listing, stirred.unwrap_or_default().1));

@@ -65,6 +65,7 @@ pub(super) async fn first(
             has_skipped_folders: false,
             has_skipped_items: false,
         };
+        comparison.index.began = engine.world.wall().millis();
         let scan = move || (comparison.first_slice(&filters), comparison, filters);
         let (slice, comparison, returned) = engine.world.blocking(scan).await;
         filters = returned;
