@@ -69,7 +69,7 @@ pub struct Index {
     selection: Selection,
     watcher: Option<Arc<Watcher>>,
     folders: BTreeMap<String, Folder>,
-    /// When the pass began, in milliseconds.
+    /// When the pass began, in milliseconds. Until it is set, no folder counts as just changed.
     pub(crate) began: i64,
     /// Folders that the next refresh lists even without an event.
     stale: Mutex<BTreeSet<String>>,
@@ -102,7 +102,7 @@ impl Index {
             folders,
             stale,
             modified,
-            began: 0,
+            began: i64::MAX,
             listed_before: BTreeMap::new(),
             spellings,
             notes,
