@@ -22,7 +22,8 @@ pub const FIRST_LEVEL: u32 = 1;
 /// | 1 | everything in release 0.1.0 |
 /// | 2 | link and system actors, jobs, listing indexes |
 /// | 3 | saves, stable share paths, credential limits, detailed audit events, encryption |
-pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 3 };
+/// | 4 | recorded damage of content and backups, repairs, corrections of clock and address |
+pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 4 };
 
 const _: () = assert!(LEVELS.oldest <= LEVELS.newest && LEVELS.oldest >= FIRST_LEVEL);
 

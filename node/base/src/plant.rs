@@ -72,10 +72,14 @@ pub enum Bug {
     WaitForTransfers,
     /// The sync client uploads an item from another synced folder as a new one.
     CopyAcrossFolders,
+    /// A chunk that has too few shards is not recorded as lost.
+    IgnoreLostChunk,
+    /// A backup with a corrupt or missing object is reported as verified.
+    VerifyDamagedBackup,
 }
 
 impl Bug {
-    pub const ALL: [Self; 32] = [
+    pub const ALL: [Self; 34] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -108,6 +112,8 @@ impl Bug {
         Self::ReplaceOpenFile,
         Self::WaitForTransfers,
         Self::CopyAcrossFolders,
+        Self::IgnoreLostChunk,
+        Self::VerifyDamagedBackup,
     ];
 }
 
