@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::panic::resume_unwind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use node_base::{Duration, NodeId};
-use node_world::{FetchReply, FetchRequest, Peer, World};
+use node_world::{Disk, FetchReply, FetchRequest, Peer, World};
 use rand::RngExt;
 use tokio::runtime::{Builder, RngSeed};
 use tokio::sync::Notify;
@@ -74,6 +74,7 @@ pub(crate) struct Shared {
     trace: Trace,
     nodes: Mutex<BTreeMap<NodeId, Node>>,
     servers: Mutex<BTreeMap<String, Server>>,
+    mounts: Mutex<BTreeMap<PathBuf, Arc<dyn Disk>>>,
     http_delay: Mutex<Duration>,
     panic: Mutex<Option<Box<dyn Any + Send>>>,
     tasks: AtomicU64,
@@ -112,6 +113,7 @@ impl Shared {
             trace: Trace::new(options.trace_kept),
             nodes: Mutex::default(),
             servers: Mutex::default(),
+            mounts: Mutex::default(),
             http_delay: Mutex::default(),
             panic: Mutex::default(),
             tasks: AtomicU64::new(0),
@@ -157,6 +159,11 @@ impl Shared {
 
     pub(crate) fn server(&self, origin: &str) -> Option<Server> {
         lock(&self.servers).get(origin).cloned()
+    }
+
+    pub(crate) fn mount_of(&self, path: &Path) -> Option<Arc<dyn Disk>> {
+        let mounts = lock(&self.mounts);
+        mounts.iter().find(|(folder, _)| path.starts_with(folder)).map(|(_, disk)| Arc::clone(disk))
     }
 
     pub(crate) fn http_delay(&self) -> Duration {
@@ -340,6 +347,7 @@ impl Sim {
         up.into_iter().for_each(|node| self.crash(node));
         lock(&self.0.nodes).clear();
         lock(&self.0.servers).clear();
+        lock(&self.0.mounts).clear();
     }
 
     fn drives(&self, node: NodeId) -> Arc<Drives> {
@@ -364,6 +372,11 @@ impl Sim {
         faults: DiskFaults,
     ) -> io::Result<()> {
         self.drives(node).set_faults(folder, faults)
+    }
+
+    /// Mounts shared storage at an absolute path on every node. `disk` receives complete paths.
+    pub fn mount(&self, folder: &Path, disk: Arc<dyn Disk>) {
+        lock(&self.0.mounts).insert(folder.to_owned(), disk);
     }
 
     /// Turns one bit of a file on a node's drives, for good; whether the file reaches that far.

@@ -202,6 +202,13 @@ impl Outside {
 }
 
 impl PretendDisk {
+    /// Returns the shared storage that holds a path. The node may end instead of any access to it.
+    fn mount_of(&self, path: &Path) -> io::Result<Option<Arc<dyn Disk>>> {
+        let Some(disk) = self.0.shared.mount_of(path) else { return Ok(None) };
+        drop(self.0.change()?);
+        Ok(Some(disk))
+    }
+
     fn handle(&self, path: PathBuf, content: Arc<Mutex<Content>>, mode: OpenMode) -> Arc<dyn File> {
         let writable = mode != OpenMode::Read;
         let _open = Arc::clone(&lock(&self.0.drives().0).open);
@@ -212,6 +219,9 @@ impl PretendDisk {
 
 impl Disk for PretendDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
+        if let Some(disk) = self.mount_of(path)? {
+            return disk.open(path, mode);
+        }
         let path = normal(path)?;
         let found = self.0.look()?.names.get(&path);
         match (found, mode) {
@@ -232,6 +242,9 @@ impl Disk for PretendDisk {
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        if let Some(disk) = self.mount_of(from)? {
+            return disk.rename(from, to);
+        }
         let (from, to) = (normal(from)?, normal(to)?);
         let mut state = self.0.change()?;
         let node = match state.names.get(&from) {
@@ -252,6 +265,9 @@ impl Disk for PretendDisk {
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
+        if let Some(disk) = self.mount_of(path)? {
+            return disk.remove(path);
+        }
         let path = normal(path)?;
         let mut state = self.0.change()?;
         match state.names.get(&path) {
@@ -265,6 +281,9 @@ impl Disk for PretendDisk {
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<Entry>> {
+        if let Some(disk) = self.mount_of(folder)? {
+            return disk.list(folder);
+        }
         let folder = normal(folder)?;
         let state = self.0.look()?;
         is_folder(&state.names, &folder)?;
@@ -285,6 +304,9 @@ impl Disk for PretendDisk {
     }
 
     fn create_folder(&self, path: &Path) -> io::Result<()> {
+        if let Some(disk) = self.mount_of(path)? {
+            return disk.create_folder(path);
+        }
         let path = normal(path)?;
         let mut state = self.0.change()?;
         let above: Vec<&Path> = path.ancestors().collect();
@@ -304,6 +326,9 @@ impl Disk for PretendDisk {
     }
 
     fn sync_folder(&self, path: &Path) -> io::Result<()> {
+        if let Some(disk) = self.mount_of(path)? {
+            return disk.sync_folder(path);
+        }
         let path = normal(path)?;
         let mut state = self.0.change()?;
         is_folder(&state.names, &path)?;
@@ -314,6 +339,9 @@ impl Disk for PretendDisk {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
+        if let Some(disk) = self.mount_of(path)? {
+            return disk.lock(path);
+        }
         drop(self.open(path, OpenMode::Create)?);
         let path = normal(path)?;
         if !self.0.look()?.locks.insert(path.clone()) {
@@ -324,6 +352,9 @@ impl Disk for PretendDisk {
     }
 
     fn space(&self, path: &Path) -> io::Result<Space> {
+        if let Some(disk) = self.mount_of(path)? {
+            return disk.space(path);
+        }
         let path = normal(path)?;
         let state = self.0.look()?;
         if state.names.get(&path).is_none() {
