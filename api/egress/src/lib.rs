@@ -7,6 +7,7 @@
 //! Never here: rules about tenants or files.
 
 mod client;
+mod pinning;
 mod policy;
 #[cfg(test)]
 mod tests;

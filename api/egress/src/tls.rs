@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustls::client::WebPkiServerVerifier;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -14,13 +16,17 @@ use tokio_rustls::client::TlsStream;
 use url::Url;
 
 use crate::client::EgressError;
+use crate::pinning::PinningVerifier;
 
 /// The wait for the reset with which a peer reports that it closed before reading everything.
 const RESET_WAIT: Duration = Duration::from_millis(200);
 
-/// Certificate authorities that replace those of the machine.
+/// Certificate authorities, or a server's own certificate. They replace those of the machine.
 #[derive(Debug, Clone)]
-pub struct TrustedRoots(pub(crate) Arc<RootCertStore>);
+pub struct TrustedRoots {
+    roots: Arc<RootCertStore>,
+    certificates: Arc<[CertificateDer<'static>]>,
+}
 
 impl TrustedRoots {
     /// Returns `None` unless the text is one or more certificates in PEM format.
@@ -28,10 +34,22 @@ impl TrustedRoots {
         let lines = pem.lines().map(|line| line.trim_start_matches('\u{feff}').trim());
         let pem = lines.collect::<Vec<_>>().join("\n");
         let mut roots = RootCertStore::empty();
-        for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-            roots.add(certificate.ok()?).ok()?;
+        let certificates = CertificateDer::pem_slice_iter(pem.as_bytes());
+        let certificates: Arc<[CertificateDer<'static>]> =
+            certificates.collect::<Result<_, _>>().ok()?;
+        for certificate in certificates.iter() {
+            roots.add(certificate.clone()).ok()?;
         }
-        (!roots.is_empty()).then(|| Self(Arc::new(roots)))
+        (!roots.is_empty()).then(|| Self { roots: Arc::new(roots), certificates })
+    }
+
+    pub(crate) fn verifier(
+        &self,
+        provider: Arc<CryptoProvider>,
+    ) -> Result<PinningVerifier, EgressError> {
+        let chains = WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.roots), provider);
+        let pinned = Arc::clone(&self.certificates);
+        Ok(PinningVerifier { pinned, chains: chains.build().map_err(failed)? })
     }
 }
 
@@ -42,10 +60,13 @@ pub(crate) fn failed(error: impl ToString) -> EgressError {
 /// May block, because it reads the machine's certificates.
 pub(crate) fn config(roots: Option<&TrustedRoots>) -> Result<ClientConfig, EgressError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(provider);
+    let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
     let builder = builder.with_safe_default_protocol_versions().map_err(failed)?;
     let builder = match roots {
-        Some(roots) => builder.with_root_certificates(Arc::clone(&roots.0)),
+        Some(roots) => {
+            let verifier = Arc::new(roots.verifier(provider)?);
+            builder.dangerous().with_custom_certificate_verifier(verifier)
+        }
         None => builder.with_platform_verifier().map_err(failed)?,
     };
     Ok(builder.with_no_client_auth())
