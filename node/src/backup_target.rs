@@ -24,7 +24,10 @@ pub(crate) struct S3Args {
     /// File that holds the secret of the access key
     #[arg(long, value_name = "FILE", value_parser = path_parser(), help_heading = S3_OPTIONS)]
     s3_secret_key_file: Option<PathBuf>,
-    /// Certificate authorities to trust instead of the machine's, in PEM
+    /// File that holds the session token of temporary credentials
+    #[arg(long, value_name = "FILE", value_parser = path_parser(), help_heading = S3_OPTIONS)]
+    s3_session_token_file: Option<PathBuf>,
+    /// CA or server certificates to trust instead of the machine's, in PEM
     #[arg(long, value_name = "FILE", value_parser = path_parser(), help_heading = S3_OPTIONS)]
     s3_ca_file: Option<PathBuf>,
     /// Name the bucket in the host name instead of the path
@@ -65,6 +68,7 @@ impl S3Args {
             region: self.s3_region.clone(),
             access_key_id: self.s3_access_key_id.clone(),
             secret_access_key: read(&self.s3_secret_key_file)?.map(SecretAccessKey),
+            session_token: read(&self.s3_session_token_file)?.map(SecretAccessKey),
             ca_certificate: read(&self.s3_ca_file)?,
             virtual_hosted: self.s3_virtual_hosted,
         })

@@ -1,21 +1,24 @@
 //! Opens the targets and repositories of a running node.
 
 use api_egress::{EgressClient, EgressPolicy};
-use api_ops::Ops;
 use api_ops::secrets::{Secrets, UnsealError};
+use api_ops::{OpError, Ops};
 use api_types::v1::backup_target::{BackupTarget, SecretAccessKey};
 use node_base::TenantId;
 use node_base::crypto::KeyFingerprint;
 use node_world::World;
 use raft_meta::backup_target::{S3Access, StoredTarget};
+use raft_meta::{Refusal, query};
 
 use crate::error::{RepositoryError, Result};
 use crate::repository::{Owner, Repository, RepositoryKey};
-use crate::target::{Target, bucket_path, optional, required};
+use crate::target::{Target, bucket_path, optional, required, session_token};
 
 const SECRET_PURPOSE: &str = "backup target";
 /// A target's credentials belong to no tenant.
 const NO_TENANT: u128 = 0;
+/// From this level on, a sealed secret can have a session token as its second line.
+const SESSION_TOKEN_LEVEL: u32 = 4;
 
 /// Converts between the public and the stored description of a target, and opens it under the
 /// egress policy. Cheap to clone.
@@ -29,7 +32,7 @@ pub struct Targets {
 
 impl Targets {
     pub fn new(world: World, ops: Ops, secrets: Secrets, egress: EgressPolicy) -> Self {
-        Self { world, ops, secrets, client: EgressClient::new(egress) }
+        Self { world, ops, secrets, client: EgressClient::for_backups(egress) }
     }
 
     /// Validates a description and encrypts its secret. Without a secret it keeps that of
@@ -52,11 +55,22 @@ impl Targets {
         let secret = description.secret_access_key.as_ref().map(|secret| &secret.0);
         let previous = previous.and_then(|previous| previous.s3.as_ref());
         let previous = previous.filter(|it| it.endpoint == endpoint && it.access_key_id == key_id);
+        let token = session_token(description)?;
         let secret_access_key = match previous {
-            Some(previous) if optional(secret).is_none() => previous.secret_access_key.clone(),
+            Some(previous) if optional(secret).or(token).is_none() => {
+                previous.secret_access_key.clone()
+            }
             _ => {
-                let secret = required("secret_access_key", secret)?;
-                self.secrets.seal(NO_TENANT.into(), SECRET_PURPOSE, secret).await?
+                let mut secret = required("secret_access_key", secret)?.to_owned();
+                if let Some(token) = token {
+                    let agreed = self.ops.read_local(query::level::agreed).await?;
+                    if agreed < SESSION_TOKEN_LEVEL {
+                        let refusal = Refusal::LevelTooLow { needed: SESSION_TOKEN_LEVEL, agreed };
+                        return Err(OpError::from(refusal).into());
+                    }
+                    secret.extend(["\n", token]);
+                }
+                self.secrets.seal(NO_TENANT.into(), SECRET_PURPOSE, &secret).await?
             }
         };
         let access = S3Access {
@@ -81,6 +95,7 @@ impl Targets {
             region: s3.and_then(|s3| s3.region.clone()),
             access_key_id: s3.map(|s3| s3.access_key_id.clone()),
             secret_access_key: None,
+            session_token: None,
             ca_certificate: s3.and_then(|s3| s3.ca_certificate.clone()),
             virtual_hosted: s3.is_some_and(|s3| s3.virtual_hosted),
         }
@@ -99,7 +114,9 @@ impl Targets {
                     RepositoryError::invalid("secret_access_key", format!("is unusable: {error}"))
                 }
             })?;
-            description.secret_access_key = Some(SecretAccessKey(secret));
+            let mut lines = secret.lines().map(|line| SecretAccessKey(line.to_owned()));
+            description.secret_access_key = lines.next();
+            description.session_token = lines.next();
         }
         Target::new(&self.world, &description, &self.client)
     }

@@ -112,6 +112,14 @@ impl EgressClient {
         Self::with_lookup(policy, Arc::new(|host| Ok((host, 0).to_socket_addrs()?.collect())))
     }
 
+    /// Like [`Self::new`], but uses the environment's proxy if the policy allows that for backups.
+    /// The policy still applies to literal addresses, and to every name that this node resolves.
+    pub fn for_backups(policy: EgressPolicy) -> Self {
+        let (uses_proxy, client) = (policy.proxy_backups, Self::new(policy));
+        let resolver = client.resolver.map(|resolver| PolicyResolver { uses_proxy, ..resolver });
+        Self { resolver, ..client }
+    }
+
     /// Returns a client without a policy, for addresses that the operator or the program chose. It
     /// uses the proxy that the environment names.
     pub fn unrestricted() -> Self {
@@ -119,7 +127,7 @@ impl EgressClient {
     }
 
     pub(crate) fn with_lookup(policy: EgressPolicy, lookup: Lookup) -> Self {
-        let resolver = PolicyResolver { policy: Arc::new(policy), lookup };
+        let resolver = PolicyResolver { policy: Arc::new(policy), lookup, uses_proxy: false };
         Self { resolver: Some(resolver), ..Self::unrestricted() }
     }
 
@@ -312,6 +320,7 @@ async fn build(
             None => builder,
         };
         match resolver {
+            Some(resolver) if resolver.uses_proxy => builder.dns_resolver(resolver).build(),
             Some(resolver) => builder.no_proxy().dns_resolver(resolver).build(),
             None => builder.build(),
         }
@@ -345,6 +354,7 @@ fn convert(error: reqwest::Error) -> EgressError {
 struct PolicyResolver {
     policy: Arc<EgressPolicy>,
     lookup: Lookup,
+    uses_proxy: bool,
 }
 
 impl PolicyResolver {

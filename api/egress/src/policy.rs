@@ -78,6 +78,8 @@ impl From<Network> for String {
 #[serde(default, deny_unknown_fields)]
 pub struct EgressPolicy {
     pub allow: Vec<Network>,
+    /// Whether buckets for backups and archives are reached through the environment's proxy.
+    pub proxy_backups: bool,
 }
 
 impl EgressPolicy {

@@ -18,7 +18,10 @@ use crate::header::HeaderMap;
 use crate::{EgressClient, EgressError, EgressPolicy, Method, Network, Request};
 
 fn policy(allow: &[&str]) -> EgressPolicy {
-    EgressPolicy { allow: allow.iter().map(|network| network.parse().unwrap()).collect() }
+    EgressPolicy {
+        allow: allow.iter().map(|network| network.parse().unwrap()).collect(),
+        ..Default::default()
+    }
 }
 
 #[test]

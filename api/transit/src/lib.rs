@@ -59,7 +59,7 @@ impl VaultClient {
     pub fn new(world: World, settings: EncryptionSettings) -> Self {
         let local = || {
             let allow = ["127.0.0.0/8", "::1/128"].map(|net| net.parse().expect("a network"));
-            EgressClient::new(EgressPolicy { allow: allow.into() })
+            EgressClient::new(EgressPolicy { allow: allow.into(), ..Default::default() })
         };
         Self { world, settings, remote: EgressClient::unrestricted(), local: LazyLock::new(local) }
     }

@@ -88,6 +88,10 @@ pub(super) const ENTRIES: &[Entry] = &[
          sinks, connectors, directory sync, S3 buckets, embedding providers and tenants' identity \
          providers. Other loopback, link-local and private addresses are refused.",
     ),
+    entry(
+        "egress.proxy_backups",
+        "Whether nodes reach S3 buckets through the proxy in HTTPS_PROXY or HTTP_PROXY.",
+    ),
     entry("http.head_seconds", "Timeout for a request's headers, and for a TLS handshake."),
     entry("http.idle_seconds", "Time after which an idle connection is closed."),
     entry("http.body_idle_seconds", "Longest pause while a client sends a request body."),

@@ -2,6 +2,7 @@
 
 mod directory;
 mod s3;
+mod transport;
 
 use std::ops::Range;
 use std::path::Path;
@@ -18,6 +19,7 @@ use s3::Bucket;
 
 /// The longest location, endpoint or credential. S3 limits an object's key to 1,024 bytes.
 const TEXT_BYTES_MAX: usize = 900;
+const SESSION_TOKEN_BYTES_MAX: usize = 8 << 10;
 /// The largest read. It limits a manifest, and so a snapshot to roughly 50 TB.
 pub(crate) const READ_BYTES_MAX: usize = 256 << 20;
 
@@ -25,6 +27,16 @@ pub(crate) const READ_BYTES_MAX: usize = 256 << 20;
 pub(crate) struct Object {
     pub(crate) name: String,
     pub(crate) len: u64,
+}
+
+/// What a deletion did to the storage of an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Deletion {
+    Freed,
+    /// The object is no longer listed, but the bucket keeps it as an old version.
+    Versioned,
+    /// A retention rule prevented the deletion. The object is still listed.
+    Locked,
 }
 
 #[derive(Clone)]
@@ -97,7 +109,7 @@ impl Target {
             Fault::Unreachable(reason) => RepositoryError::Unreachable { target, reason },
             Fault::Full(reason) => RepositoryError::Full { target, reason },
             Fault::Denied(reason) => RepositoryError::Denied { target, reason },
-            Fault::Other(reason) => RepositoryError::Io { target, reason },
+            Fault::Locked(reason) | Fault::Other(reason) => RepositoryError::Io { target, reason },
         }
     }
 
@@ -125,11 +137,21 @@ impl Target {
 
     /// Returns exactly the bytes of the range.
     pub(crate) async fn get(&self, path: &str, range: Range<u64>) -> Result<Bytes> {
+        self.read(path, range, false).await
+    }
+
+    /// Returns an entire object, whose length is known from a listing.
+    pub(crate) async fn get_all(&self, path: &str, len: u64) -> Result<Bytes> {
+        self.read(path, 0..len, true).await
+    }
+
+    async fn read(&self, path: &str, range: Range<u64>, is_entire: bool) -> Result<Bytes> {
         let len = range.end.saturating_sub(range.start);
         let result = match &self.backend {
             _ if len == 0 => Err(Fault::Truncated),
             _ if len > READ_BYTES_MAX as u64 => Err(Fault::Unreadable("it is too large".into())),
             Backend::Directory(directory) => directory.get(path, range).await,
+            Backend::Bucket(bucket) if is_entire => Box::pin(bucket.get_all(path)).await,
             Backend::Bucket(bucket) => Box::pin(bucket.get(path, range)).await,
         };
         match result {
@@ -139,13 +161,15 @@ impl Target {
     }
 
     /// Succeeds also if the object does not exist.
-    pub(crate) async fn delete(&self, path: &str) -> Result<()> {
+    pub(crate) async fn delete(&self, path: &str) -> Result<Deletion> {
         let result = match &self.backend {
-            Backend::Directory(directory) => directory.delete(path).await,
+            Backend::Directory(directory) => directory.delete(path).await.map(|()| Deletion::Freed),
             Backend::Bucket(bucket) => Box::pin(bucket.delete(path)).await,
         };
         match result {
-            Ok(()) | Err(Fault::Missing) => Ok(()),
+            Ok(deletion) => Ok(deletion),
+            Err(Fault::Missing) => Ok(Deletion::Freed),
+            Err(Fault::Locked(_)) => Ok(Deletion::Locked),
             Err(fault) => Err(self.error(path, fault)),
         }
     }
@@ -162,6 +186,7 @@ enum Fault {
     Unreachable(String),
     Full(String),
     Denied(String),
+    Locked(String),
     Other(String),
 }
 
@@ -173,6 +198,17 @@ pub(crate) fn bucket_path(location: &str) -> Option<&str> {
 /// Trims a field. Forms send an empty text for a field that was left out.
 pub(crate) fn optional(text: Option<&String>) -> Option<&str> {
     text.map(|text| text.trim()).filter(|text| !text.is_empty())
+}
+
+pub(crate) fn session_token(description: &BackupTarget) -> Result<Option<&str>> {
+    let token = optional(description.session_token.as_ref().map(|token| &token.0));
+    let is_valid = |token: &str| {
+        token.len() <= SESSION_TOKEN_BYTES_MAX && token.bytes().all(|byte| byte.is_ascii_graphic())
+    };
+    if token.is_none_or(is_valid) {
+        return Ok(token);
+    }
+    Err(RepositoryError::invalid("session_token", "must be at most 8 KiB of ASCII without spaces"))
 }
 
 pub(crate) fn required<'a>(field: &'static str, text: Option<&'a String>) -> Result<&'a str> {

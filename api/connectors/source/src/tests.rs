@@ -21,7 +21,7 @@ use crate::{ByteStream, Entry, ErrorKind, Listing, Source, SourceError, Upload};
 const MODIFIED_MS: i64 = 1_600_000_000_000;
 
 fn loopback() -> EgressPolicy {
-    EgressPolicy { allow: vec!["127.0.0.1".parse().unwrap()] }
+    EgressPolicy { allow: vec!["127.0.0.1".parse().unwrap()], ..Default::default() }
 }
 
 /// A source with blocking calls, like those of the test servers.

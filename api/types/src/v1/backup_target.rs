@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The secret of an S3 access key. Its `Debug` output is redacted.
+/// The secret or the session token of an S3 access key. Its `Debug` output is redacted.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SecretAccessKey(pub String);
@@ -32,7 +32,12 @@ pub struct BackupTarget {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub secret_access_key: Option<SecretAccessKey>,
-    /// Certificate authorities in PEM format, which replace those of the node's machine.
+    /// The session token of temporary credentials. Never returned, and replaced with the secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub session_token: Option<SecretAccessKey>,
+    /// Certificate authorities or the server's own certificate, in PEM format. They replace those
+    /// of the node's machine.
     pub ca_certificate: Option<String>,
     /// Whether requests name the bucket in the host name instead of the path.
     #[serde(default)]

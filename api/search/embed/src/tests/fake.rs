@@ -37,7 +37,10 @@ pub(super) async fn serve(router: Router) -> String {
 }
 
 pub(super) fn embedders() -> Embedders {
-    let egress = api_egress::EgressPolicy { allow: vec!["127.0.0.1".parse().unwrap()] };
+    let egress = api_egress::EgressPolicy {
+        allow: vec!["127.0.0.1".parse().unwrap()],
+        ..Default::default()
+    };
     Embedders::new(EmbedSettings { egress, ..EmbedSettings::default() })
 }
 
