@@ -160,6 +160,20 @@ impl Target {
         }
     }
 
+    /// Finds an object without a listing, which can lag behind. It reads a byte, because the
+    /// response to `HEAD` has no error code.
+    pub(crate) async fn exists(&self, path: &str) -> Result<bool> {
+        let result = match &self.backend {
+            Backend::Directory(directory) => directory.get(path, 0..1).await,
+            Backend::Bucket(bucket) => Box::pin(bucket.get(path, 0..1)).await,
+        };
+        match result {
+            Ok(_) | Err(Fault::Truncated | Fault::Unreadable(_)) => Ok(true),
+            Err(Fault::Missing) => Ok(false),
+            Err(fault) => Err(self.error(path, fault)),
+        }
+    }
+
     /// Succeeds also if the object does not exist.
     pub(crate) async fn delete(&self, path: &str) -> Result<Deletion> {
         let result = match &self.backend {
