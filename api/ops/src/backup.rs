@@ -88,8 +88,12 @@ impl BackupOps<'_> {
     pub async fn resume(
         self,
         authority: Authority<'_>,
-        integrations: Vec<Integration>,
+        mut integrations: Vec<Integration>,
     ) -> Result<Vec<Integration>, OpError> {
+        let level = self.ops.read_linearizable(raft_meta::query::level::agreed).await?;
+        if level < Integration::EXPIRY_LEVEL {
+            integrations.retain(|kind| *kind != Integration::Expiry);
+        }
         let resume = command::cluster::Resume { integrations };
         self.ops.propose_as(authority, resume).await?;
         self.ops.read_linearizable(restore::paused).await

@@ -31,6 +31,9 @@ pub(crate) async fn resume_as(
     authority: Authority<'_>,
     request: &ResumeIntegrations,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
-    let left = state.ops.backup().resume(authority, parse(&request.integrations)?).await?;
-    Ok(Json(PausedIntegrations { paused: names(&left) }))
+    let wanted = parse(&request.integrations)?;
+    let has_backups = wanted.contains(&Integration::Backups);
+    let left = state.ops.backup().resume(authority, wanted).await?;
+    let backup_warning = if has_backups { state.backups.check_schedule().await? } else { None };
+    Ok(Json(PausedIntegrations { paused: names(&left), backup_warning }))
 }

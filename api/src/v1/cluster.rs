@@ -329,7 +329,7 @@ async fn get_garbage(
 /// List paused integrations
 ///
 /// A cluster that was restored from a backup contacts no file server, webhook, SIEM sink or mail
-/// server until it is resumed. Tenant administrators can read this too.
+/// server, and deletes nothing by age, until it is resumed. Tenant administrators can read this.
 #[utoipa::path(get, path = "/admin/paused-integrations", operation_id = "get_paused_integrations",
     tag = "cluster",
     responses((status = 200, description = "What is paused.", body = PausedIntegrations)))]
@@ -338,7 +338,7 @@ async fn get_paused(
     Authenticated(call): Authenticated,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
     let paused = state.ops.query(&call, restore::paused_for).await?;
-    Ok(Json(PausedIntegrations { paused: resume::names(&paused) }))
+    Ok(Json(PausedIntegrations { paused: resume::names(&paused), backup_warning: None }))
 }
 
 /// Resume integrations after a restore

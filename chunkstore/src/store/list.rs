@@ -1,5 +1,6 @@
 //! Listing shards, so that the caller can compare them with what it knows: orphans are found so.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
@@ -53,6 +54,22 @@ impl Store {
     ) -> Result<ListPage, ListError> {
         let inner = Arc::clone(&self.0);
         self.0.world.blocking(move || inner.list_now(cursor, limit)).await.map_err(ListError)
+    }
+
+    /// Returns the shape of each chunk of which this node's drives have every shard.
+    pub async fn complete_shapes(&self, keys: Vec<ChunkKey>) -> Vec<Option<Shape>> {
+        let inner = Arc::clone(&self.0);
+        let shape_of = move |key: ChunkKey| {
+            let (mut shape, mut indexes) = (None, BTreeSet::new());
+            for (at, held) in inner.sources(&key) {
+                if let Ok(header) = inner.drives[at].read(held.print, |_| None) {
+                    shape = Some(header.shape);
+                    indexes.insert(header.index);
+                }
+            }
+            shape.filter(|shape| indexes.len() == shape.shards())
+        };
+        self.0.world.blocking(move || keys.into_iter().map(shape_of).collect()).await
     }
 }
 

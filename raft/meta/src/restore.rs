@@ -3,7 +3,8 @@
 //! People, files, rights and keys stay as they are. What was true of the old cluster's nodes alone
 //! goes: its map, its nodes, their leases, its authority. Every share gets another incarnation, so
 //! that a client with a cursor of before merges and takes no absence for a deletion. Whatever acts
-//! on other systems is paused, because the old cluster may still be running.
+//! on other systems is paused, because the old cluster may still be running. So is expiry,
+//! because the backup may be older than any retention period.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -18,8 +19,9 @@ use crate::table::cluster::{
     AgreedLevels, Authorities, Clusters, JoinTokens, Maps, Nodes, Releases,
 };
 use crate::table::connector::ConnectorStates;
+use crate::table::conversion::{Conversion, Conversions, Stage};
 use crate::table::job::JobState;
-use crate::table::keys::{RootKey, RootKeys, TenantKeys};
+use crate::table::keys::{Encryption, Encryptions, RootKey, RootKeys, TenantKeys};
 use crate::table::people::Tenants;
 use crate::table::quota::{QuotaTarget, Usages};
 use crate::table::restore::{
@@ -105,6 +107,20 @@ pub fn adopt_root(tables: &mut dyn Writer, fingerprint: KeyFingerprint) -> Resul
         return Ok(());
     }
     table::put::<RootKeys>(tables, &(version,), &RootKey { fingerprint, ..row })
+}
+
+/// Turns encryption on in the tables of a backup that predates it. The restore encrypts every
+/// chunk, so encryption counts from log index 0 and nothing is left to convert.
+///
+/// # Errors
+/// If the tables fail.
+pub fn enable_encryption(tables: &mut dyn Writer, root: &RootKey) -> Result<(), TableError> {
+    clear::<RootKeys>(tables)?;
+    table::put::<RootKeys>(tables, &(1,), root)?;
+    let encryption = Encryption { enabled_at: root.created_at, enabled_index: 0, rotated_index: 0 };
+    table::put::<Encryptions>(tables, &(), &encryption)?;
+    let finished = Conversion { started: 0, stage: Stage::Finished, reported: [].into(), lost: 0 };
+    table::put::<Conversions>(tables, &(), &finished)
 }
 
 /// Makes these tables a new cluster's.

@@ -34,7 +34,9 @@ pub fn is_ready(
 ) -> Result<bool, TableError> {
     Ok(match row.phase {
         DeletionPhase::Scheduled(_) | DeletionPhase::Checking(_) => {
-            row.purge_at <= now && !super::transfer::is_exporting(tables, tenant)?
+            row.purge_at <= now
+                && !super::restore::is_deletion_paused(tables, row.requested_at)?
+                && !super::transfer::is_exporting(tables, tenant)?
         }
         DeletionPhase::Collecting => {
             let first = table::range::read::<Chunks>(tables, &(tenant,), None, false, 1)?;

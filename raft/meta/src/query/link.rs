@@ -427,6 +427,9 @@ pub fn sweep_batch(
     start: Option<(TenantId, LinkId)>,
     limit: usize,
 ) -> Result<SweepBatch, TableError> {
+    if super::restore::is_expiry_paused(tables)? {
+        return Ok(SweepBatch::default());
+    }
     let rows = range::read::<Links>(tables, &(), start.as_ref(), false, limit + 1)?;
     let mut batch = SweepBatch { due: Vec::new(), next: rows.get(limit).map(|(key, _)| *key) };
     for (key, link) in rows.into_iter().take(limit) {

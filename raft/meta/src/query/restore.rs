@@ -31,6 +31,20 @@ pub fn is_paused(tables: &dyn Reader, integration: Integration) -> Result<bool, 
     Ok(paused(tables)?.contains(&integration))
 }
 
+/// Whether nothing may be deleted because of its age. This needs no check of the feature level:
+/// no older version writes that pause.
+pub fn is_expiry_paused(tables: &dyn Reader) -> Result<bool, TableError> {
+    is_paused(tables, Integration::Expiry)
+}
+
+/// Whether a deletion waits for the pause to end. One requested after the restore does not.
+pub fn is_deletion_paused(
+    tables: &dyn Reader,
+    requested_at: Timestamp,
+) -> Result<bool, TableError> {
+    Ok(is_expiry_paused(tables)? && history(tables)?.0.iter().any(|((at,), _)| requested_at < *at))
+}
+
 /// Whether a connector's records are from a backup, so that its run must delete nothing.
 pub fn is_merging(tables: &dyn Reader, key: (TenantId, ConnectorId)) -> Result<bool, TableError> {
     table::has::<MergingConnectors>(tables, &key)

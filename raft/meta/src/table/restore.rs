@@ -22,7 +22,7 @@ tables! {
     LastBackup(313, "last_backup"): () => Timestamp, owner Cluster, archive Stays;
 }
 
-/// A kind of work that acts on another system. A restore pauses each of them.
+/// A kind of work that acts on another system or destroys data. A restore pauses each of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Integration {
     Connectors,
@@ -34,16 +34,22 @@ pub enum Integration {
     Directory,
     /// Scheduled backups.
     Backups,
+    /// Deletion by age. Access still ends on time.
+    Expiry,
 }
 
 impl Integration {
-    pub const ALL: [Self; 6] = [
+    /// Nodes below this feature level cannot decode [`Self::Expiry`].
+    pub const EXPIRY_LEVEL: u32 = 4;
+
+    pub const ALL: [Self; 7] = [
         Self::Connectors,
         Self::Webhooks,
         Self::Forwarding,
         Self::Mail,
         Self::Directory,
         Self::Backups,
+        Self::Expiry,
     ];
 
     /// The name in the API, on the command line and in metrics.
@@ -55,6 +61,7 @@ impl Integration {
             Self::Mail => "mail",
             Self::Directory => "directory",
             Self::Backups => "backups",
+            Self::Expiry => "expiry",
         }
     }
 

@@ -202,6 +202,9 @@ pub(super) fn keep_count(
     item: &Item,
 ) -> Result<(), Stop> {
     let Some(most) = settings(step.reader(), tenant, item.share)?.1 else { return Ok(()) };
+    if crate::query::restore::is_expiry_paused(step.reader())? {
+        return Ok(());
+    }
     let most = most as usize;
     let versions = oldest(step.reader(), tenant, id, most + LET_GO_MAX)?;
     for (number, row) in versions.iter().take(versions.len().saturating_sub(most)) {

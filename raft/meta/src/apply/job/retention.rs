@@ -66,6 +66,12 @@ pub(super) fn advance(
     let (Some(tenant), Some(run)) = (job.tenant, run) else {
         return Ok(finish(step, id, job, JobState::Succeeded)?);
     };
+    if query::restore::is_expiry_paused(step.reader())? {
+        // Due again as soon as the pause ends.
+        let run = RetentionRun { next_at: step.now, ..run };
+        table::put::<RetentionRuns>(step.tables, &(tenant,), &run)?;
+        return Ok(finish(step, id, job, JobState::Cancelled)?);
+    }
     let page = files_after(step.reader(), tenant, run.after, rows as usize)?;
     // The actions change only files, which the cache does not hold.
     let mut coverage = Coverage::new(tenant);

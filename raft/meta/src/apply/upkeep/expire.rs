@@ -21,14 +21,22 @@ pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     worked += grants(step, limit)?;
     worked += hold::expire(step)?;
     worked += crate::apply::lock::expire(step, limit)?;
-    worked += job::expire(step, limit)?;
+    if !crate::query::restore::is_expiry_paused(step.reader())? {
+        worked += delete_by_age(step, limit)?;
+    }
+    worked += share::expire_invitations(step, limit)?;
+    worked += share::expire_memberships(step, limit)?;
+    Ok(worked)
+}
+
+/// Deletes content and history that have outlived their retention.
+fn delete_by_age(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
+    let mut worked = job::expire(step, limit)?;
     worked += crate::apply::compliance::expire(step, limit)?;
     worked += item::expire_trash(step, limit)?;
     worked += item::version::prune_expired(step, limit)?;
     worked += feed::trim(step, limit)?;
     worked += crate::apply::audit_trail::expire(step, limit)?;
-    worked += share::expire_invitations(step, limit)?;
-    worked += share::expire_memberships(step, limit)?;
     Ok(worked)
 }
 
