@@ -28,8 +28,8 @@ pub struct NewRecoveryKey {
     pub recovery_key: RecoveryKeyText,
 }
 
-/// How much of the content that a backup reuses it reads back, and replaces if it is damaged.
-/// `rolling` covers everything in 14 backups.
+/// How much of the retained backups each backup run reads back. `rolling` covers everything in
+/// `verification_days`. Missing objects are detected in every mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BackupVerification {
@@ -59,6 +59,10 @@ pub struct BackupSchedule {
     pub bytes_per_second_max: Option<u64>,
     /// `rolling` by default.
     pub verification: Option<BackupVerification>,
+    /// The days in which `rolling` verification reads everything, from 1 to 3650. By default 14
+    /// for a directory and 90 for a bucket.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification_days: Option<u32>,
     /// Required if the cluster has no recovery key yet. Never returned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -73,12 +77,14 @@ pub struct PatchBackupSchedule {
     pub paused: bool,
 }
 
-/// Whether a run makes a backup, or reads and checks a stored one.
+/// Whether a run makes a backup, checks stored ones, applies the retention or deletes one backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BackupRunKind {
     Backup,
     Verify,
+    Prune,
+    Delete,
 }
 
 /// A run to start now.
@@ -86,11 +92,11 @@ pub enum BackupRunKind {
 #[serde(deny_unknown_fields)]
 pub struct StartBackupRun {
     pub kind: BackupRunKind,
-    /// The number of the backup to verify. The newest by default.
+    /// The number of the backup to verify or delete. A verification covers all by default.
     pub backup: Option<u32>,
 }
 
-/// A backup or verification. The figures are those of its latest attempt.
+/// A backup, verification or deletion. The figures are those of its latest attempt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupRun {
     /// The id of its job.
@@ -105,7 +111,7 @@ pub struct BackupRun {
     pub started_at: Time,
     /// When it ended.
     pub finished_at: Option<Time>,
-    /// The number of the backup that it stored or verifies.
+    /// The number of the backup that it stored or deletes, or of the newest that it verifies.
     pub backup: Option<u32>,
     /// The number of chunks in the backup.
     pub chunks: u64,
@@ -121,7 +127,7 @@ pub struct BackupRun {
     pub uploaded_bytes: u64,
     /// Content that was read from the target and checked.
     pub verified_bytes: u64,
-    /// Chunks that were found damaged in the target. A backup copies them again.
+    /// Chunks that were found damaged in the target. A backup copies those that it needs again.
     pub damaged_chunks: u64,
     /// Chunks that the backup lacks because the cluster could not read them.
     pub lost_chunks: u64,
@@ -129,6 +135,29 @@ pub struct BackupRun {
     pub removed_backups: u64,
     /// The size of all backups in the target afterwards.
     pub stored_bytes: Option<u64>,
+    /// The backups that it checked, completely or in part.
+    #[serde(default)]
+    pub checked_backups: u64,
+    /// Those of them that are damaged.
+    #[serde(default)]
+    pub damaged_backups: u64,
+    /// The space that pruning freed in the target.
+    #[serde(default)]
+    pub freed_bytes: u64,
+    /// The space that pruning could not free, because objects are locked, versioned or protected.
+    #[serde(default)]
+    pub retained_bytes: u64,
+}
+
+/// A retained backup that the current recovery key cannot restore completely.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DamagedBackup {
+    /// The number of the backup.
+    pub number: u32,
+    /// Chunks without an intact copy in the target. 0 if the backup's metadata is unreadable.
+    pub damaged_chunks: u64,
+    /// Names the first damaged object.
+    pub reason: String,
 }
 
 /// The backup schedule and its recent runs.
@@ -146,6 +175,15 @@ pub struct BackupStatus {
     pub error: Option<String>,
     /// Identifies the recovery key that new backups need. Null if the cluster has none.
     pub recovery_key_fingerprint: Option<String>,
+    /// Whether the recovery key was replaced while the target could not be written. The stored
+    /// backups then need the previous key until a backup has run.
+    #[serde(default)]
+    pub recovery_key_outdated: bool,
+    /// The period of rolling verification that is in effect. Null without a schedule.
+    pub verification_days: Option<u32>,
+    /// Each is listed until it is repaired, expires or is deleted. Oldest first.
+    #[serde(default)]
+    pub damaged_backups: Vec<DamagedBackup>,
     /// The last 100 runs, newest first.
     pub runs: Vec<BackupRun>,
 }
@@ -155,7 +193,7 @@ pub struct BackupStatus {
 pub struct BackupSnapshot {
     /// Rises with each backup.
     pub number: u32,
-    /// Identifies the recovery key that it needs.
+    /// Identifies the recovery key that it was made with. Empty if the backup is missing.
     pub recovery_key_fingerprint: String,
     /// The time whose state it holds. Null if it cannot be read.
     pub created_at: Option<Time>,
@@ -163,8 +201,12 @@ pub struct BackupSnapshot {
     pub bytes: u64,
     /// Chunks that it lacks because the cluster could not read them.
     pub lost_chunks: u64,
-    /// Why it cannot be read.
+    /// Why the current recovery key cannot open it.
     pub error: Option<String>,
+    /// When a run last read all of it. Null if none has, or if damage was found since.
+    pub verified_at: Option<Time>,
+    /// The damage that verification has found.
+    pub damage: Option<String>,
 }
 
 /// The backups in the target.

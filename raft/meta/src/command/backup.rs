@@ -1,15 +1,29 @@
 //! Commands for scheduled backups. A user must be a super administrator.
 
+use std::collections::BTreeSet;
+
 use node_base::JobId;
+use node_base::crypto::KeyFingerprint;
+use serde::{Deserialize, Serialize};
 
 use super::{JobLease, LeaseStatus, commands};
 use crate::backup_target::StoredTarget;
-use crate::table::backup::{BackupPolicy, RunKind, RunProgress};
+use crate::table::backup::{BackupPolicy, BackupRecord, RunKind, RunProgress, RunTotals};
 
-/// The kind of the job that makes or verifies a backup.
+/// The kind of the job that makes, verifies or deletes backups.
 pub const BACKUP_JOB: &str = "backup";
 /// The kind of the job that restores files from a backup into the live cluster.
 pub const PARTIAL_RESTORE_JOB: &str = "backup_restore";
+
+/// Something that a run has learned about the target.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Finding {
+    Backup(u32, BackupRecord),
+    /// The backup with this number has been deleted.
+    Gone(u32),
+    Suspects(BTreeSet<u16>),
+    Totals(RunTotals),
+}
 
 commands! {
     pub enum BackupCommand in Command::Backup {
@@ -27,5 +41,17 @@ commands! {
         /// Also holds garbage collection for a backup, until its snapshot is stored.
         ReportProgress { lease: JobLease, progress: Box<RunProgress> }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Unaffected;
+        /// As `SetSchedule`, with the days in which rolling verification reads everything.
+        SetScheduleWithPeriod { target: StoredTarget, policy: BackupPolicy, days: Option<u32> }
+            -> (), level 4, by User | Node, delegates Cluster, tenant Unaffected;
+        /// Starts a run that deletes this backup, or else applies the retention.
+        StartPruning { backup: Option<u32> } -> JobId, level 4, by User | Node,
+            delegates Cluster, tenant Unaffected;
+        /// Ignored unless `sequence` exceeds that of the lease's previous finding.
+        RecordFinding { lease: JobLease, sequence: u64, finding: Box<Finding> }
+            -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;
+        /// Records that this recovery key opens the backups of the keys that it replaced.
+        RecordStoredKey { key: KeyFingerprint } -> (), level 4, by Node,
+            delegates Nothing, tenant Unaffected;
     }
 }

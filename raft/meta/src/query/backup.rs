@@ -1,19 +1,50 @@
 //! Queries about scheduled backups. None checks permissions.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::Timestamp;
 
-use super::{job, restore};
+use super::{job, keys, restore};
 use crate::command::backup::PARTIAL_RESTORE_JOB;
 use crate::table;
-use crate::table::backup::{BackupRun, BackupRuns, BackupSchedule, BackupSchedules, RunKind};
+use crate::table::backup::{
+    BackupDamage, BackupRecord, BackupRecords, BackupRun, BackupRuns, BackupSchedule,
+    BackupSchedules, RunKind, TargetState, TargetStates,
+};
 use crate::table::job::{Job, JobFailure, JobState};
 use crate::table::restore::Integration;
 use crate::tables::{Reader, TableError};
 
 pub fn schedule(tables: &dyn Reader) -> Result<Option<BackupSchedule>, TableError> {
     table::get::<BackupSchedules>(tables, &())
+}
+
+pub fn target_state(tables: &dyn Reader) -> Result<TargetState, TableError> {
+    Ok(table::get::<TargetStates>(tables, &())?.unwrap_or_default())
+}
+
+/// Returns what is known about the backups in the schedule's target, by number.
+pub fn records(tables: &dyn Reader) -> Result<BTreeMap<u32, BackupRecord>, TableError> {
+    let rows = table::all::<BackupRecords>(tables, &())?;
+    Ok(rows.into_iter().map(|((number,), record)| (number, record)).collect())
+}
+
+/// What would keep the current recovery key from restoring the retained backups.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BackupHealth {
+    /// By number, oldest first.
+    pub damaged: Vec<(u32, BackupDamage)>,
+    /// The recovery key was replaced, and the target has not been updated since.
+    pub is_key_outdated: bool,
+}
+
+pub fn health(tables: &dyn Reader) -> Result<BackupHealth, TableError> {
+    let damaged =
+        records(tables)?.into_iter().filter_map(|(number, it)| Some((number, it.damage?)));
+    let current = keys::root(tables)?.map(|(_, root)| root.fingerprint);
+    let is_key_outdated = target_state(tables)?.stored_key.is_some_and(|key| Some(key) != current);
+    Ok(BackupHealth { damaged: damaged.collect(), is_key_outdated })
 }
 
 /// Returns when the next backup is due, unless there is no schedule or it is paused.
@@ -57,8 +88,10 @@ pub(crate) fn error_of(job: &Job) -> Option<String> {
 /// Whether a run may be deleting from the target. A restore waits for it, and the run checks
 /// [`is_restoring`] after this has become true, so the two exclude each other.
 pub fn is_pruning(tables: &dyn Reader) -> Result<bool, TableError> {
-    let run = current_run(tables)?;
-    Ok(run.is_some_and(|(_, run)| run.kind == RunKind::Backup && run.progress.snapshot.is_some()))
+    let Some((_, run)) = current_run(tables)? else { return Ok(false) };
+    // A run that records no findings does not announce its pruning.
+    let is_unannounced = run.last_finding == (0, 0) && run.kind == RunKind::Backup;
+    Ok(run.totals.is_pruning || (is_unannounced && run.progress.snapshot.is_some()))
 }
 
 /// Whether files are being restored from a backup.

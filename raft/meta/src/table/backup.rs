@@ -1,18 +1,29 @@
-//! The cluster's backup schedule and its recent runs.
+//! The cluster's backup schedule, its recent runs, and what they found in the target.
 
+use std::collections::BTreeSet;
+
+use node_base::crypto::KeyFingerprint;
 use node_base::{JobId, NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::job::JobState;
 use super::tables;
 use crate::backup_target::StoredTarget;
+use crate::format::{Initial, Upgrade, Upgraded};
 
 tables! {
     BackupSchedules(540, "backup_schedules"): () => BackupSchedule, owner Cluster, archive Stays;
     /// By the log index of the start, which also identifies the run's hold on garbage collection.
     /// Only the newest run can be unfinished.
-    BackupRuns(541, "backup_runs"): (u64,) => BackupRun, owner Cluster, archive Stays;
+    BackupRuns(541, "backup_runs"): (u64,) => BackupRun, in Upgraded<BackupRun>,
+        owner Cluster, archive Stays;
+    /// The backups in the schedule's target, by number.
+    BackupRecords(542, "backup_records"): (u32,) => BackupRecord, owner Cluster, archive Stays;
+    TargetStates(543, "backup_target_state"): () => TargetState, owner Cluster, archive Stays;
 }
+
+/// From this level, the cluster remembers what runs find, and prunes on request.
+pub const FINDINGS_LEVEL: u32 = 4;
 
 pub const DAY_MINUTES: u32 = 24 * 60;
 
@@ -68,7 +79,7 @@ impl BackupPolicy {
     }
 }
 
-/// How much of the content that a backup reuses it reads back.
+/// How much of the retained backups each backup run reads back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VerificationMode {
     None,
@@ -79,8 +90,11 @@ pub enum VerificationMode {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunKind {
     Backup,
-    /// Reads this snapshot, or the newest.
+    /// Reads this snapshot, or all.
     Verify(Option<u32>),
+    /// Applies the retention, and deletes what failed runs have left.
+    Prune,
+    Delete(u32),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +109,105 @@ pub struct BackupRun {
     pub started_at: Timestamp,
     pub finished_at: Option<Timestamp>,
     pub progress: RunProgress,
+    pub totals: RunTotals,
+    /// The fence and the sequence number of the last finding that was applied.
+    pub last_finding: (u64, u64),
+}
+
+/// [`BackupRun`] at level 3.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupRunV1 {
+    job: JobId,
+    kind: RunKind,
+    state: JobState,
+    error: Option<String>,
+    node: Option<NodeId>,
+    started_at: Timestamp,
+    finished_at: Option<Timestamp>,
+    progress: RunProgress,
+}
+
+impl Upgrade for BackupRun {
+    type Previous = Initial<BackupRunV1>;
+    const LEVEL: u32 = FINDINGS_LEVEL;
+
+    fn upgrade(old: BackupRunV1) -> Self {
+        let BackupRunV1 { job, kind, state, error, node, started_at, finished_at, progress } = old;
+        let (totals, last_finding) = (RunTotals::default(), (0, 0));
+        Self {
+            job,
+            kind,
+            state,
+            error,
+            node,
+            started_at,
+            finished_at,
+            progress,
+            totals,
+            last_finding,
+        }
+    }
+
+    fn downgrade(&self) -> Option<BackupRunV1> {
+        let Self { job, kind, state, error, node, started_at, finished_at, progress, .. } =
+            self.clone();
+        let old = BackupRunV1 { job, kind, state, error, node, started_at, finished_at, progress };
+        (self.totals == RunTotals::default() && self.last_finding == (0, 0)).then_some(old)
+    }
+}
+
+/// What a run's verification and pruning have done.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunTotals {
+    pub checked_backups: u64,
+    pub damaged_backups: u64,
+    pub freed_bytes: u64,
+    /// Expired, but locked, versioned or otherwise not freed.
+    pub retained_bytes: u64,
+    /// Whether the run may be deleting objects now.
+    pub is_pruning: bool,
+}
+
+/// What is known about a backup in the target.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupRecord {
+    /// `None` if no run could read its summary.
+    pub created_at: Option<Timestamp>,
+    /// The start of the last run that read all of it, unless damage has been found since.
+    pub verified_at: Option<Timestamp>,
+    pub damage: Option<BackupDamage>,
+    /// Its deletion has begun, so its absence is no damage.
+    pub is_expired: bool,
+}
+
+/// Why the recovery key cannot restore all of a backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupDamage {
+    /// Chunks without an intact copy in the target. 0 if the backup's metadata is unreadable.
+    pub chunks: u64,
+    pub reason: String,
+}
+
+/// What runs need to know about the schedule's target as a whole.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TargetState {
+    /// The period of rolling verification, unless it is the default.
+    pub verification_days: Option<u32>,
+    /// Counts stored backups. It selects the part that rolling verification reads next.
+    pub turn: u32,
+    /// Short hashes of the objects that failed verification. Every run reads those again.
+    pub suspects: BTreeSet<u16>,
+    /// Rises with each [`RunKind::Prune`], which may delete the uploads of earlier epochs.
+    pub upload_epoch: u32,
+    /// The recovery key under which the target holds the keys of all its backups.
+    pub stored_key: Option<KeyFingerprint>,
+}
+
+impl TargetState {
+    /// Returns the period of rolling verification. Downloads from a bucket are often billed.
+    pub fn verification_days(&self, target: &StoredTarget) -> u32 {
+        self.verification_days.unwrap_or(if target.s3.is_some() { 90 } else { 14 })
+    }
 }
 
 /// The figures of a run's latest attempt.

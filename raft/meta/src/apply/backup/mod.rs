@@ -1,5 +1,6 @@
 //! The backup schedule and its runs. Each run is one job, and ends in the same command as that job.
 
+mod findings;
 #[cfg(test)]
 mod tests;
 
@@ -15,8 +16,8 @@ use crate::outcome::{Answer, Invalid, Refusal};
 use crate::query::backup::{current_run, error_of, next_run_at};
 use crate::table::audit::{Category, Severity};
 use crate::table::backup::{
-    BackupPolicy, BackupRun, BackupRuns, BackupSchedule, BackupSchedules, DAY_MINUTES, RunKind,
-    RunProgress, VerificationMode,
+    BackupPolicy, BackupRun, BackupRuns, BackupSchedule, BackupSchedules, DAY_MINUTES,
+    FINDINGS_LEVEL, RunKind, RunProgress, RunTotals, TargetStates, VerificationMode,
 };
 use crate::table::chunk::Holds;
 use crate::table::cluster::Clusters;
@@ -33,6 +34,7 @@ const HOLD: Duration = Duration::from_secs(24 * 3_600);
 const INTERVAL_MINUTES_MIN: u64 = 5;
 const INTERVAL_MINUTES_MAX: u64 = 30 * DAY_MINUTES as u64;
 const KEEP_MAX: u64 = 500;
+const VERIFICATION_DAYS_MAX: u64 = 3_650;
 const RATE_MIN: u64 = 1_000;
 const RATE_MAX: u64 = 1 << 40;
 
@@ -60,6 +62,16 @@ impl BackupPolicy {
         }
         Ok(())
     }
+
+    /// # Errors
+    /// If the period of rolling verification is out of range.
+    pub fn check_period(days: Option<u32>) -> Result<(), Refusal> {
+        let (min, max) = (1, VERIFICATION_DAYS_MAX);
+        if days.is_some_and(|days| !(min..=max).contains(&u64::from(days))) {
+            return Err(Refusal::invalid("verification_days", Invalid::OutOfRange { min, max }));
+        }
+        Ok(())
+    }
 }
 
 fn rule(field: &str, text: &str) -> Refusal {
@@ -69,7 +81,11 @@ fn rule(field: &str, text: &str) -> Refusal {
 pub(crate) fn run(step: &mut Step<'_>, command: &BackupCommand) -> Result<Answer, Stop> {
     require_operator(step)?;
     match command {
-        BackupCommand::SetSchedule { target, policy } => set_schedule(step, target, *policy)?,
+        BackupCommand::SetSchedule { target, policy } => set_schedule(step, target, *policy, None)?,
+        BackupCommand::SetScheduleWithPeriod { target, policy, days } => {
+            set_schedule(step, target, *policy, *days)?;
+            findings::update_target(step, |state| state.verification_days = *days)?;
+        }
         BackupCommand::SetPaused { is_paused } => {
             let schedule = BackupSchedule { is_paused: *is_paused, ..load(step)? };
             table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
@@ -80,7 +96,15 @@ pub(crate) fn run(step: &mut Step<'_>, command: &BackupCommand) -> Result<Answer
             let payload = vec![("location", load(step)?.target.location)];
             cancel(step)?;
             table::delete::<BackupSchedules>(step.tables, &())?;
+            findings::clear(step.tables)?;
+            crate::restore::clear::<TargetStates>(step.tables)?;
             record_event(step, event("backup.schedule_removed", payload))?;
+        }
+        BackupCommand::StartPruning { backup } => {
+            return start(step, backup.map_or(RunKind::Prune, RunKind::Delete)).map(Answer::Job);
+        }
+        BackupCommand::StartRun { kind: RunKind::Prune | RunKind::Delete(_) } => {
+            return Err(rule("kind", "must be a backup or a verification").into());
         }
         BackupCommand::StartRun { kind } => return start(step, *kind).map(Answer::Job),
         BackupCommand::CancelRun {} => cancel(step)?,
@@ -89,6 +113,13 @@ pub(crate) fn run(step: &mut Step<'_>, command: &BackupCommand) -> Result<Answer
                 |step: &mut Step<'_>, job: &mut Job| report(step, lease.job, job, progress);
             return job::with_lease(step, *lease, report);
         }
+        BackupCommand::RecordFinding { lease, sequence, finding } => {
+            let record = |step: &mut Step<'_>, _: &mut Job| {
+                findings::record(step, *lease, *sequence, finding)
+            };
+            return job::with_lease(step, *lease, record);
+        }
+        BackupCommand::RecordStoredKey { key } => findings::record_key(step, *key)?,
     }
     Ok(Answer::Done)
 }
@@ -115,9 +146,19 @@ fn event(action: &'static str, payload: Vec<(&'static str, String)>) -> Draft {
 }
 
 fn run_event(action: &'static str, run: &BackupRun) -> Draft {
-    let kind = if run.kind == RunKind::Backup { "backup" } else { "verify" };
+    let stored = run.progress.snapshot.map(|(number, _)| number);
+    let (kind, number) = match run.kind {
+        RunKind::Backup => ("backup", stored),
+        RunKind::Verify(_) => ("verify", stored),
+        RunKind::Prune => ("prune", None),
+        RunKind::Delete(number) => ("delete", Some(number)),
+    };
     let mut payload = vec![("kind", kind.to_owned())];
-    payload.extend(run.progress.snapshot.map(|(number, _)| ("backup", number.to_string())));
+    payload.extend(number.map(|number| ("backup", number.to_string())));
+    if matches!(run.kind, RunKind::Prune | RunKind::Delete(_)) && run.state.is_final() {
+        payload.push(("removed_backups", run.progress.removed_backups.to_string()));
+        payload.push(("freed_bytes", run.totals.freed_bytes.to_string()));
+    }
     payload.extend(run.error.clone().map(|error| ("error", error)));
     let severity = if run.state == JobState::Failed { Severity::Warning } else { Severity::Info };
     Draft { severity, ..Draft::info(Category::Admin, action, run.job, payload) }
@@ -132,8 +173,10 @@ fn set_schedule(
     step: &mut Step<'_>,
     target: &StoredTarget,
     policy: BackupPolicy,
+    verification_days: Option<u32>,
 ) -> Result<(), Stop> {
     policy.check()?;
+    BackupPolicy::check_period(verification_days)?;
     if query::keys::root(step.reader())?.is_none() {
         return Err(rule("recovery_key", "save a recovery key first").into());
     }
@@ -154,6 +197,7 @@ fn set_schedule(
         ("verification", verification.to_owned()),
     ];
     payload.extend(target.s3.as_ref().map(|s3| ("endpoint", s3.endpoint.clone())));
+    payload.extend(verification_days.map(|days| ("verification_days", days.to_string())));
     record_event(step, event("backup.schedule_set", payload))?;
 
     let old = query::backup::schedule(step.reader())?;
@@ -167,6 +211,7 @@ fn set_schedule(
         return Ok(table::put::<BackupSchedules>(step.tables, &(), &schedule)?);
     }
     cancel(step)?;
+    findings::clear(step.tables)?;
     let schedule = BackupSchedule {
         target: target.clone(),
         policy,
@@ -195,10 +240,14 @@ fn start(step: &mut Step<'_>, kind: RunKind) -> Result<JobId, Stop> {
     if current_run(step.reader())?.is_some() {
         return Err(Refusal::AlreadyExists.into());
     }
+    let is_read_only = matches!(kind, RunKind::Verify(_));
+    if !is_read_only && query::restore::is_paused(step.reader(), Integration::Backups)? {
+        return Err(rule("kind", &Integration::Backups.paused_message()).into());
+    }
+    if kind == RunKind::Prune {
+        findings::update_target(step, |it| it.upload_epoch = it.upload_epoch.wrapping_add(1))?;
+    }
     if kind == RunKind::Backup {
-        if query::restore::is_paused(step.reader(), Integration::Backups)? {
-            return Err(rule("kind", &Integration::Backups.paused_message()).into());
-        }
         schedule.next_run_at = schedule.policy.next_after(step.now);
         table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
     }
@@ -211,12 +260,18 @@ fn start(step: &mut Step<'_>, kind: RunKind) -> Result<JobId, Stop> {
         started_at: step.now,
         finished_at: None,
         progress: RunProgress::default(),
+        totals: RunTotals::default(),
+        last_finding: (0, 0),
     };
     table::put::<BackupRuns>(step.tables, &(step.index,), &run)?;
     for (key, _) in table::all::<BackupRuns>(step.reader(), &())?.iter().rev().skip(RUNS_KEPT) {
         table::delete::<BackupRuns>(step.tables, key)?;
     }
-    record_event(step, run_event("backup.started", &run))?;
+    let action = match kind {
+        RunKind::Backup | RunKind::Verify(_) => "backup.started",
+        RunKind::Prune | RunKind::Delete(_) => "backup.deletion_started",
+    };
+    record_event(step, run_event(action, &run))?;
     Ok(run.job)
 }
 
@@ -235,7 +290,7 @@ fn report(
     (run.node, run.progress) = (job.holder, *progress);
     job.progress = Progress { done: progress.done_bytes, total: Some(progress.bytes) };
     match (run.kind, progress.snapshot) {
-        (RunKind::Verify(_), _) => {}
+        (RunKind::Verify(_) | RunKind::Prune | RunKind::Delete(_), _) => {}
         (RunKind::Backup, None) => {
             table::put::<Holds>(step.tables, &(index,), &step.now.after(HOLD))?;
         }
@@ -299,8 +354,21 @@ pub(crate) fn end(step: &mut Step<'_>, id: JobId, job: &Job) -> Result<(), Table
             schedule.next_run_at = schedule.policy.next_after(step.now);
             "backup.cancelled"
         }
-        (_, RunKind::Verify(_)) => "backup.cancelled",
+        (JobState::Succeeded, RunKind::Prune) => "backup.pruned",
+        (JobState::Succeeded, RunKind::Delete(_)) => "backup.deleted",
+        (JobState::Failed, RunKind::Prune | RunKind::Delete(_)) => "backup.failed",
+        (_, RunKind::Verify(_) | RunKind::Prune | RunKind::Delete(_)) => "backup.cancelled",
     };
+    if step.level()? >= FINDINGS_LEVEL {
+        if run.kind == RunKind::Backup && run.progress.snapshot.is_some() {
+            findings::update_target(step, |state| state.turn = state.turn.wrapping_add(1))?;
+        }
+        if run.state == JobState::Succeeded
+            && query::backup::health(step.reader())?.damaged.is_empty()
+        {
+            schedule.failure.take_if(|(kind, _)| matches!(kind, RunKind::Verify(_)));
+        }
+    }
     table::delete::<Holds>(step.tables, &(index,))?;
     table::put::<BackupRuns>(step.tables, &(index,), &run)?;
     table::put::<BackupSchedules>(step.tables, &(), &schedule)?;
@@ -318,5 +386,6 @@ pub(crate) fn reset(tables: &mut dyn Writer, at: Timestamp) -> Result<(), TableE
         (row.state, row.updated_at, row.finished_at) = (JobState::Cancelled, at, Some(at));
         job::store(tables, run.job, &mut row)?;
     }
+    findings::clear(tables)?;
     crate::restore::clear::<BackupRuns>(tables)
 }

@@ -6,7 +6,8 @@ use proptest::sample::select;
 use super::{RETRY_AFTER, RUNS_KEPT};
 use crate::backup_target::StoredTarget;
 use crate::command::backup::{
-    BACKUP_JOB, CancelRun, RemoveSchedule, ReportProgress, SetPaused, SetSchedule, StartRun,
+    BACKUP_JOB, CancelRun, Finding, RecordFinding, RemoveSchedule, ReportProgress, SetPaused,
+    SetSchedule, StartPruning, StartRun,
 };
 use crate::command::job::{Claim, Report, Start};
 use crate::command::{CommandOutput, JobLease, JobReport, TypedCommand, cluster, keys};
@@ -17,9 +18,11 @@ use crate::restore::{Founding, refound};
 use crate::secret::{KeySource, SealedSecret};
 use crate::table;
 use crate::table::backup::{
-    BackupPolicy, BackupRun, BackupSchedule, RunKind, RunProgress, VerificationMode,
+    BackupDamage, BackupPolicy, BackupRecord, BackupRun, BackupSchedule, RunKind, RunProgress,
+    VerificationMode,
 };
 use crate::table::chunk::Holds;
+use crate::table::cluster::AgreedLevels;
 use crate::table::job::JobState;
 use crate::table::keys::WrappedRoot;
 use crate::table::restore::Integration;
@@ -197,4 +200,30 @@ fn a_restored_cluster_makes_no_backup_until_it_is_resumed() {
     assert!(propose(&mut fixture, StartRun { kind: RunKind::Backup }).is_err());
     propose(&mut fixture, cluster::Resume { integrations: vec![Integration::Backups] }).unwrap();
     start_due(&mut fixture).unwrap();
+}
+
+#[test]
+fn damage_outlasts_a_late_command_and_a_successful_backup_but_not_its_target() {
+    let (mut fixture, lease) = running();
+    let damage = BackupDamage { chunks: 1, reason: "a pack is missing".to_owned() };
+    for (sequence, damage) in [(2, Some(damage.clone())), (1, None)] {
+        let finding = Box::new(Finding::Backup(7, BackupRecord { damage, ..Default::default() }));
+        propose(&mut fixture, RecordFinding { lease, sequence, finding }).unwrap();
+    }
+    propose(&mut fixture, Report { lease, report: JobReport::Succeeded }).unwrap();
+    propose(&mut fixture, set("/a")).unwrap();
+    assert_eq!(backup::health(&fixture.tables).unwrap().damaged, [(7, damage)]);
+    propose(&mut fixture, set("/b")).unwrap();
+    assert_eq!(backup::health(&fixture.tables).unwrap().damaged, []);
+}
+
+#[test]
+fn only_an_operator_deletes_backups_and_only_from_level_4() {
+    let (mut fixture, _) = running();
+    propose(&mut fixture, CancelRun {}).unwrap();
+    let delete = || StartPruning { backup: Some(1) };
+    assert_eq!(fixture.run(fixture.ann, delete().into_command()), Err(Refusal::RoleMissing));
+    table::put::<AgreedLevels>(&mut fixture.tables, &(), &3).unwrap();
+    assert_eq!(propose(&mut fixture, delete()), Err(Refusal::LevelTooLow { needed: 4, agreed: 3 }));
+    assert!(propose(&mut fixture, StartRun { kind: RunKind::Delete(1) }).is_err());
 }
