@@ -32,6 +32,7 @@ pub use store::care::CareReport;
 pub use store::check::{DriveCheck, StoreCheck};
 pub use store::error::{DeleteError, GetError, ListError, PutError};
 pub use store::list::{ListCursor, ListPage, Listed};
+pub use store::losses::ShardCounts;
 pub use store::read::VerifiedChunk;
 pub use store::recode::RecodeError;
 pub use store::scrub::Scrubbed;

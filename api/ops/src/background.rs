@@ -68,7 +68,7 @@ impl Background {
         let verifying = verify::run(ops.clone(), every);
         let recoding = recode::run(ops.clone(), every, loops.settings.free_percent);
         let search_every = Duration::from_secs(loops.settings.orphan_seconds);
-        let looking = lost::run(ops.clone(), every, search_every);
+        let looking = lost::check::Checker::new(ops.clone(), search_every).run(every);
         let (verifying, recoding) = (ops.world.spawn(verifying), ops.world.spawn(recoding));
         let mut tasks =
             vec![ops.world.spawn(loops.run()), verifying, recoding, ops.world.spawn(looking)];

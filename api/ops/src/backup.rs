@@ -149,7 +149,10 @@ impl BackupOps<'_> {
             match read {
                 Ok(plain) => return Ok(Copied::Whole(plain)),
                 // Not where it was coded anew meanwhile.
-                Err(error) if error.is_lost() && lacking == Some(key) => return Ok(Copied::Lost),
+                Err(error) if error.is_lost() && lacking == Some(key) => {
+                    Box::pin(self.ops.losses().report_failed_reads(vec![key])).await;
+                    return Ok(Copied::Lost);
+                }
                 Err(error) if tries == 0 => return Err(error.into()),
                 Err(error) => lacking = error.is_lost().then_some(key),
             }

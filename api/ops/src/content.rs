@@ -313,6 +313,7 @@ impl Ops {
         keys: Vec<ChunkKey>,
     ) -> Vec<Result<VerifiedChunk, GetError>> {
         let mut results = self.store.get_verified(keys.clone()).await;
+        let mut failed = Vec::new();
         for (mut key, result) in keys.into_iter().zip(&mut results) {
             while result.as_ref().is_err_and(|error| !matches!(error, GetError::Key(_))) {
                 match Box::pin(self.replacement(key)).await {
@@ -322,6 +323,10 @@ impl Ops {
                 }
                 *result = Box::pin(self.store.get_verified(vec![key])).await.remove(0);
             }
+            failed.extend(result.as_ref().is_err_and(GetError::is_lost).then_some(key));
+        }
+        if !failed.is_empty() {
+            Box::pin(self.losses().report_failed_reads(failed)).await;
         }
         results
     }

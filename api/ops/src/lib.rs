@@ -64,8 +64,10 @@ pub use error::OpError;
 pub use follow::{FeedOps, From as FollowFrom, WaitStats, Walking};
 pub use lease::Lease;
 pub use lookup::LookupOps;
+pub use lost::{ChunkHealth, LossOps};
 pub use quota_admin::{QuotaOps, QuotaReport};
 pub use repeat::StoredResponse;
+pub use scrub::ScrubProgress;
 pub use settings::BackgroundSettings;
 pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 

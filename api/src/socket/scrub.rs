@@ -24,6 +24,12 @@ pub struct ScrubStep {
     pub mended_chunks: u64,
     pub lost_chunks: u64,
     pub postponed_chunks: u64,
+    /// Referenced chunks whose shards were counted, in the entire cluster.
+    #[serde(default)]
+    pub checked_chunks: u64,
+    /// Whether some could not be checked, because a node or drive does not respond.
+    #[serde(default)]
+    pub is_incomplete: bool,
 }
 
 pub(super) async fn scrub(
@@ -31,13 +37,15 @@ pub(super) async fn scrub(
     JsonBody(order): JsonBody<ScrubOrder>,
 ) -> Result<Json<ScrubStep>, ApiError> {
     let scrubbed = state.ops.scrub(order.anew).await;
-    let report = scrubbed.report;
+    let report = scrubbed.drives.report;
     Ok(Json(ScrubStep {
         read_bytes: report.read_bytes,
-        left_bytes: scrubbed.left_bytes,
+        left_bytes: scrubbed.drives.left_bytes,
         unread_shards: report.unread_shards,
         mended_chunks: report.mended_chunks,
         lost_chunks: report.lost_chunks,
         postponed_chunks: report.postponed_chunks,
+        checked_chunks: scrubbed.checked_chunks,
+        is_incomplete: scrubbed.is_incomplete,
     }))
 }

@@ -35,11 +35,18 @@ pub(super) struct Compaction {
     pub(super) unread: BTreeSet<u32>,
     /// When they are looked at again, and how long after that the next time.
     pub(super) again: (Instant, Duration),
+    /// Packs whose file has disappeared since the drive was opened.
+    pub(super) missing: BTreeSet<u32>,
 }
 
 impl Compaction {
     pub(super) fn keeping(unread: BTreeSet<u32>) -> Self {
-        Self { held_back: BTreeMap::new(), unread, again: (Instant::default(), AGAIN_AFTER) }
+        Self {
+            held_back: BTreeMap::new(),
+            unread,
+            again: (Instant::default(), AGAIN_AFTER),
+            missing: BTreeSet::new(),
+        }
     }
 
     fn holds_back(&self, pack: u32, live: u64, now: Instant) -> bool {

@@ -251,6 +251,11 @@ impl Index {
         self.get(print) == Some(slot) && self.rotten.insert(print)
     }
 
+    pub(crate) fn mark_pack_rotten(&mut self, pack: u32) {
+        let shards = self.live.iter().filter(|(_, slot)| slot.pack == pack);
+        self.rotten.extend(shards.map(|(print, _)| print));
+    }
+
     pub(crate) fn is_rotten(&self, print: Print) -> bool {
         self.rotten.contains(&print)
     }
@@ -300,6 +305,11 @@ impl Index {
 
     pub(crate) fn rotten_count(&self) -> u64 {
         self.rotten.len() as u64
+    }
+
+    /// Counts the corrupt shards outside the trash. The others need no repair.
+    pub(crate) fn unrepaired_count(&self) -> u64 {
+        self.rotten.iter().filter(|print| !self.trashed.contains_key(print)).count() as u64
     }
 
     pub(crate) fn live_bytes(&self) -> u64 {

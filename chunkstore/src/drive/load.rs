@@ -49,6 +49,7 @@ impl Drive {
             suspect_until: Mutex::new(None),
             lost_a_sync: AtomicBool::new(false),
             is_torn: found.is_torn,
+            lacks_pack: found.lacks_pack,
             compacting: Mutex::new(Compaction::keeping(found.unread)),
             _lock: lock,
         })
@@ -59,6 +60,7 @@ impl Drive {
 #[derive(Default)]
 struct Amiss {
     is_torn: bool,
+    lacks_pack: bool,
     /// Packs with heads that could not be read this time.
     unread: BTreeSet<u32>,
 }
@@ -69,9 +71,11 @@ fn load(
     seal: &Seal,
     index: &mut Index,
 ) -> io::Result<(super::Appender, Amiss)> {
-    let packs = pack_numbers(world, folder)?;
-    let mut last = packs.last().copied().unwrap_or(0);
-    let (mut open, mut amiss) = (None, Amiss::default());
+    let (packs, missing) = pack_numbers(world, folder)?;
+    // The number of a missing pack stays free, so that an operator can put the file back.
+    let after_missing = missing.map(|pack| pack.saturating_add(1));
+    let mut last = packs.last().copied().max(after_missing).unwrap_or(0);
+    let (mut open, mut amiss) = (None, Amiss { lacks_pack: missing.is_some(), ..Amiss::default() });
     for pack in packs {
         let loaded = load_pack(world, folder, seal, pack, pack == last, index)?;
         amiss.is_torn |= loaded.is_torn;
@@ -132,17 +136,22 @@ fn complete_hints(
     Ok(())
 }
 
-/// The numbers of the packs, rising; hints that lost their pack are removed.
-pub(super) fn pack_numbers(world: &World, folder: &Path) -> io::Result<Vec<u32>> {
+/// Returns the numbers of the packs in order, and the highest number that has only a hint file.
+/// Such hints are removed.
+pub(super) fn pack_numbers(world: &World, folder: &Path) -> io::Result<(Vec<u32>, Option<u32>)> {
     let number = |name: &str, ending: &str| name.strip_suffix(ending)?.parse::<u32>().ok();
     let entries = world.disk().list(&folder.join("packs"))?;
     let packs: Vec<u32> = entries.iter().filter_map(|entry| number(&entry.name, ".pack")).collect();
+    let mut missing = None;
     for pack in entries.iter().filter_map(|entry| number(&entry.name, ".hint")) {
         if !packs.contains(&pack) {
+            // A crash while a pack is created or removed leaves the same trace.
+            tracing::warn!(path = %pack_path(folder, pack).display(), "a pack file is missing");
+            missing = missing.max(Some(pack));
             world.disk().remove(&hint_path(folder, pack))?;
         }
     }
-    Ok(packs)
+    Ok((packs, missing))
 }
 
 /// What was found of a pack.

@@ -20,6 +20,7 @@ mod hint;
 pub(crate) mod identity;
 pub(crate) mod index;
 mod load;
+mod missing;
 pub(crate) mod record;
 mod unread;
 pub(crate) mod wipe;
@@ -74,6 +75,8 @@ pub(crate) struct Drive {
     lost_a_sync: AtomicBool,
     /// Something was written here that could not be read when the drive was opened.
     pub(crate) is_torn: bool,
+    /// A hint file had no pack file when the drive was opened.
+    pub(crate) lacks_pack: bool,
     compacting: Mutex<compact::Compaction>,
     _lock: Box<dyn Send + Sync>,
 }
@@ -364,7 +367,7 @@ impl Drive {
 
     /// The numbers of its packs, rising; none where the drive does not answer.
     pub(crate) fn pack_numbers(&self) -> Vec<u32> {
-        load::pack_numbers(&self.world, &self.folder).unwrap_or_default()
+        load::pack_numbers(&self.world, &self.folder).unwrap_or_default().0
     }
 
     pub(crate) fn seal(&self) -> &record::Seal {

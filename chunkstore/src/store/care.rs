@@ -143,11 +143,16 @@ impl Store {
         }
     }
 
-    /// Looks for shards of which the drives could not tell when they were opened.
+    /// Looks for missing pack files, and for shards that were unreadable at the start.
     pub async fn look_again(&self) {
         for drive in &self.0.drives {
-            let again = Arc::clone(drive);
-            if self.0.world.blocking(move || again.look_again()).await > 0 {
+            let (inner, drive) = (Arc::clone(&self.0), Arc::clone(drive));
+            let look = move || {
+                inner.find_missing_packs(&drive);
+                drive.look_again()
+            };
+            if self.0.world.blocking(look).await > 0 {
+                self.0.evidence.want_check();
                 self.0.want_survey();
             }
         }

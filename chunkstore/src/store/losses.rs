@@ -28,6 +28,14 @@ pub(super) struct Lost(Mutex<BTreeMap<ChunkKey, bool>>);
 #[derive(Default)]
 pub(super) struct Uncommitted(Mutex<BTreeSet<ChunkKey>>);
 
+/// The shards of some chunks, according to the drives' indexes.
+pub struct ShardCounts {
+    /// For each chunk, its distinct shards that are not known to be corrupt.
+    pub intact: Vec<usize>,
+    /// Whether every node responded, and all of this node's drives are open.
+    pub is_complete: bool,
+}
+
 impl Store {
     /// Chunks of which this node has found too few shards and that were not judged yet, the first
     /// of them. They are lost; or they were never acknowledged, because their write broke off.
@@ -67,14 +75,10 @@ impl Store {
         }
     }
 
-    /// How many different sound shards there are of each of these chunks, on all nodes together.
-    /// Nothing while a node does not answer, or a drive of this one is away.
-    pub async fn sound_shards(&self, keys: &[ChunkKey]) -> Option<Vec<usize>> {
-        let (inner, layout) = (&self.0, self.0.layout());
-        let mut own = layout.drives_of(inner.settings.node);
-        if own.any(|drive| inner.drive(drive).is_none()) {
-            return None;
-        }
+    /// Counts the shards of these chunks on all nodes, without reading them.
+    pub async fn count_shards(&self, keys: &[ChunkKey]) -> ShardCounts {
+        let inner = &self.0;
+        let mut is_complete = inner.has_all_drives();
         let sound = |found: Vec<Found>| {
             found.into_iter().filter(|found| found.is_sound).map(|found| found.index)
         };
@@ -85,18 +89,39 @@ impl Store {
             let keys: Vec<Key> = some.iter().copied().map(Key::from).collect();
             let ask = |node: &NodeId| (*node, Request::Find { keys: keys.clone() });
             for (_, reply) in inner.ask_all(others.iter().map(ask).collect()).await {
-                let Some(Reply::Find(found)) = reply else { return None };
+                let Some(Reply::Find(found)) = reply else {
+                    is_complete = false;
+                    continue;
+                };
                 shards
                     .iter_mut()
                     .zip(found)
                     .for_each(|(shards, found)| shards.extend(sound(found)));
             }
         }
-        Some(shards.iter().map(BTreeSet::len).collect())
+        ShardCounts { intact: shards.iter().map(BTreeSet::len).collect(), is_complete }
     }
 }
 
 impl Inner {
+    /// Returns whether all drives are open that an active layout places on this node.
+    pub(super) fn has_all_drives(&self) -> bool {
+        self.layout().drives_of(self.settings.node).all(|drive| self.drive(drive).is_some())
+    }
+
+    /// Blocks.
+    pub(super) fn find_missing_packs(&self, drive: &Drive) {
+        match drive.find_missing_packs() {
+            Ok(false) => {}
+            Ok(true) => {
+                self.losses.fetch_add(1, Ordering::Relaxed);
+                self.evidence.note_missing_pack();
+                self.want_survey_now();
+            }
+            Err(error) => tracing::debug!(drive = %drive.id, %error, "cannot list the pack files"),
+        }
+    }
+
     /// Keeps in mind that a chunk is lost; whether that was not known.
     pub(super) fn note_lost(&self, key: ChunkKey) -> bool {
         let mut lost = held(&self.lost.0);
@@ -144,6 +169,7 @@ impl Inner {
     pub(super) fn note_nameless(&self, drive: &Drive, shard: &Held) {
         if drive.mark_rotten(shard.print, shard.slot) {
             self.losses.fetch_add(1, Ordering::Relaxed);
+            self.evidence.want_check();
             // Of drives of the same node there may be siblings too.
             self.want_survey();
         }

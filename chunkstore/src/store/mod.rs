@@ -5,12 +5,13 @@ pub(crate) mod check;
 mod doubts;
 mod encryption;
 pub(crate) mod error;
+mod evidence;
 pub(crate) mod fresh;
 pub(crate) mod layout;
 mod leave;
 pub(crate) mod list;
 mod look;
-mod losses;
+pub(crate) mod losses;
 mod mend;
 pub(crate) mod read;
 mod reclaim;
@@ -84,6 +85,7 @@ pub(crate) struct Inner {
     lost: losses::Lost,
     uncommitted: losses::Uncommitted,
     doubts: doubts::Doubts,
+    evidence: evidence::Evidence,
     pub(crate) counts: stats::Counts,
 }
 
@@ -130,10 +132,14 @@ impl Store {
             lost: losses::Lost::default(),
             uncommitted: losses::Uncommitted::default(),
             doubts: doubts::Doubts::default(),
+            evidence: evidence::Evidence::default(),
             counts: stats::Counts::default(),
             drives,
             settings,
         }));
+        if store.0.drives.iter().any(|drive| drive.lacks_pack) {
+            store.0.evidence.note_missing_pack();
+        }
         // Until the cluster's map is known, the node is a cluster of its own.
         store.set_map(ClusterMap { drives: store.drives(), ..ClusterMap::default() });
         let inner = Arc::clone(&store.0);
@@ -235,6 +241,7 @@ impl Inner {
 
     fn set_layout(&self, layout: Layout) {
         *self.layout.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(layout);
+        self.evidence.want_check();
         self.want_survey_now();
     }
 

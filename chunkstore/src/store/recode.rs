@@ -39,8 +39,9 @@ impl Store {
     /// # Errors
     /// When the chunk is not here, or too little of it, or its key is unavailable.
     pub async fn get_behind(&self, key: &ChunkKey) -> Result<Bytes, GetError> {
-        let whole = self.collect_behind(key).await?;
-        Ok(Box::pin(self.0.content_of(whole)).await?.plain)
+        let whole = self.collect_behind(key).await;
+        self.0.evidence.note_read(*key, &whole);
+        Ok(Box::pin(self.0.content_of(whole?)).await?.plain)
     }
 
     /// Checks that a chunk can be reconstructed. Needs no key.

@@ -83,6 +83,7 @@ impl Store {
 
     /// Begins to read every byte of all drives of this node: what was read before counts no more.
     pub async fn begin_scrub(&self) {
+        self.look_again().await;
         for drive in &self.0.drives {
             let _alone = drive.scrubbing.lock().await;
             self.0.with_progress(drive.id, |progress| {

@@ -9,6 +9,7 @@
 use node_base::{ClusterMap, Epoch, NodeId, Sha256, Timestamp};
 
 use crate::restore::{clear, close_leases, renew_feeds};
+use crate::table::chunk::ContentChecks;
 use crate::table::cluster::{
     Authorities, Authority, JoinToken, JoinTokens, Maps, Node, Nodes, Seat,
 };
@@ -52,6 +53,8 @@ pub fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<(), Tab
     let seat = Seat::MayVote;
     let own = Node { seat, lease: None, is_out: false, settled: Epoch::default(), ..own };
     table::put::<Nodes>(tables, &(survivor.0,), &own)?;
+    // The other nodes may have held shards that are needed. No command has log index zero.
+    table::put::<ContentChecks>(tables, &(), &0)?;
     close_leases(tables)?;
     renew_feeds(tables, recovery.at)?;
     crate::apply::deletion::restart_grace(tables, recovery.at)?;

@@ -33,6 +33,7 @@ pub mod language;
 pub mod links;
 pub mod listing;
 pub mod locks;
+pub mod lost_files;
 pub mod offboarding;
 pub mod partners;
 pub mod permissions;

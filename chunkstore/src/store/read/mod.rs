@@ -83,6 +83,7 @@ impl Store {
             if is_damaged {
                 self.0.mend_soon(key);
             }
+            self.0.evidence.note_read(key, &chunk);
             if matches!(chunk, Err(GetError::Key(_))) {
                 retries.push(async move { (position, self.get_shared(key).await) });
             }
@@ -105,6 +106,7 @@ impl Store {
         if is_damaged {
             self.0.mend_soon(key);
         }
+        self.0.evidence.note_read(key, &plain);
         plain
     }
 }

@@ -30,6 +30,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &Upkeep) -> Result<Answer, Stop>
         | Upkeep::Recode { .. }
         | Upkeep::Hold { .. }
         | Upkeep::KeepAnswer { .. }
+        | Upkeep::StartContentCheck { .. }
+        | Upkeep::FinishContentCheck { .. }
+        | Upkeep::DropLostResults { .. }
         | Upkeep::StateLost { .. } => Err(Refusal::WrongCaller.into()),
     }
 }

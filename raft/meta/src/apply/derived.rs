@@ -130,6 +130,21 @@ fn append(
     Ok(true)
 }
 
+/// Removes those of the results that are obsolete, and returns their number.
+pub(super) fn drop_obsolete(step: &mut Step<'_>, keys: &[ResultKey]) -> Result<u32, TableError> {
+    let mut dropped = 0;
+    for key in keys.iter().take(node_base::limits::STATED_LOST_MAX) {
+        if let Some(row) = table::get::<DerivedResults>(step.reader(), key)?
+            && is_obsolete(step.reader(), key.0, &row, step.now)?
+        {
+            release(step.tables, step.index, key.0, &row)?;
+            table::delete::<DerivedResults>(step.tables, key)?;
+            dropped += 1;
+        }
+    }
+    Ok(dropped)
+}
+
 fn release(
     tables: &mut dyn Writer,
     index: u64,

@@ -65,6 +65,14 @@ commands! {
             chunks: Vec<(Sha256, Generation)>,
             are_lost: bool,
         } -> u32, level 1, by Node, delegates Nothing, tenant Loaded;
+        /// Requests a check of all referenced chunks, in place of a pending one. Returns its id.
+        StartContentCheck {} -> u64, level 4, by Node, delegates Nothing, tenant Unaffected;
+        /// Ends that check, unless another one was requested since.
+        FinishContentCheck { check: u64 } -> u32, level 4, by Node,
+            delegates Nothing, tenant Unaffected;
+        /// Removes those of these derived results that have to be computed again.
+        DropLostResults { results: Vec<(TenantId, Sha256, String)> } -> u32, level 4, by Node,
+            delegates Nothing, tenant Loaded;
     }
 }
 

@@ -244,6 +244,8 @@ pub struct Collecting {
     pub holds: u64,
     /// Chunks that cannot be read any more, counted as far.
     pub lost: u64,
+    /// Whether more may be lost: a check of all referenced chunks has not finished.
+    pub is_check_pending: bool,
 }
 
 /// Whoever asks how collecting stands need not wait for a count of millions.
@@ -258,6 +260,7 @@ pub fn collecting(tables: &dyn Reader, now: Timestamp) -> Result<Collecting, Tab
         reaped: table::some::<Reaped>(tables, &(), counted)?.len() as u64,
         holds: holds.iter().filter(|(_, until)| *until > now).count() as u64,
         lost: table::some::<Lost>(tables, &(), counted)?.len() as u64,
+        is_check_pending: super::lost::pending_check(tables)?.is_some(),
     })
 }
 

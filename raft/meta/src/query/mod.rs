@@ -32,6 +32,7 @@ pub mod keys;
 pub mod level;
 pub mod link;
 pub mod lock;
+pub mod lost;
 pub mod mail;
 pub mod names;
 pub mod offboarding;

@@ -29,6 +29,9 @@ tables! {
     /// Chunks whose bytes are lost, with the generation that is: they have to be sent again.
     Lost(77, "lost"): (TenantId, Sha256) => Generation,
         owner Tenant, archive Stays, where child_of Chunks[0, 1];
+    /// The id of a check of all referenced chunks that has not finished (feature level 4). A
+    /// recovery writes it at any level: its node is alone, and raises the level when it starts.
+    ContentChecks(78, "content_checks"): () => u64, owner Cluster, archive Stays;
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

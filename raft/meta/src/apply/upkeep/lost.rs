@@ -8,7 +8,7 @@ use node_base::limits::STATED_LOST_MAX;
 use node_base::{Generation, Sha256, TenantId};
 
 use crate::apply::Step;
-use crate::table::chunk::{Chunks, Lost};
+use crate::table::chunk::{Chunks, ContentChecks, Lost};
 use crate::table::{self};
 use crate::tables::TableError;
 
@@ -35,4 +35,17 @@ pub(super) fn state(
         }
     }
     Ok(worked)
+}
+
+pub(super) fn start_check(step: &mut Step<'_>) -> Result<u64, TableError> {
+    table::put::<ContentChecks>(step.tables, &(), &step.index)?;
+    Ok(step.index)
+}
+
+pub(super) fn finish_check(step: &mut Step<'_>, check: u64) -> Result<u32, TableError> {
+    let is_current = table::get::<ContentChecks>(step.reader(), &())? == Some(check);
+    if is_current {
+        table::delete::<ContentChecks>(step.tables, &())?;
+    }
+    Ok(u32::from(is_current))
 }

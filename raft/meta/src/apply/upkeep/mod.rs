@@ -40,6 +40,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &Upkeep) -> Result<Answer, Stop>
         Upkeep::StateLost { tenant, chunks, are_lost } => {
             lost::state(step, *tenant, chunks, *are_lost)?
         }
+        Upkeep::StartContentCheck {} => return Ok(Answer::Lease(lost::start_check(step)?)),
+        Upkeep::FinishContentCheck { check } => lost::finish_check(step, *check)?,
+        Upkeep::DropLostResults { results } => super::derived::drop_obsolete(step, results)?,
         Upkeep::KeepAnswer { tenant, user, key, answer } => {
             return Ok(outcomes::keep(step, &(*tenant, *user, key.clone()), answer)?);
         }

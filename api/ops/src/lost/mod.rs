@@ -1,0 +1,287 @@
+//! Lost chunks: those of which too few shards remain.
+//!
+//! A lost chunk keeps its record and gets a replicated mark. The next upload of the same bytes, or
+//! a repair from a backup, replaces it for every file that contains it.
+//!
+//! Reads, repair scans and the [content check](check) all report losses. A loss is recorded only
+//! if every node has responded.
+
+pub(crate) mod check;
+
+use std::collections::BTreeMap;
+
+use chunkstore::ChunkKey;
+use node_base::limits::STATED_LOST_MAX;
+use node_base::plant::{self, Bug};
+use node_base::{Duration, NodeId, Sha256, TenantId};
+use raft_meta::query::chunk::{self, Standing};
+use raft_meta::query::lost::{self, Cursor, Damage, FilePage, LostFile};
+use raft_meta::query::version;
+use raft_meta::table::chunk::{Chunk, Lost};
+use raft_meta::table::cluster::{Nodes, Seat};
+use raft_meta::table::conflict::Conflicts;
+use raft_meta::table::item::Versions;
+use raft_meta::{Reader, TableError, command, table};
+
+use crate::call::Ops;
+use crate::error::OpError;
+
+/// How long a failed read waits for its loss to be recorded. The background loop does the rest.
+const RECORD_WITHIN: Duration = Duration::from_secs(2);
+
+/// The result of reading a chunk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChunkHealth {
+    Readable,
+    Lost,
+    /// A node or drive does not respond, or the chunk was replaced meanwhile. Try again later.
+    Unknown,
+    /// The tenant has no such chunk.
+    Absent,
+}
+
+/// The operations on lost content. They check no permissions.
+#[derive(Clone, Copy)]
+pub struct LossOps<'a> {
+    ops: &'a Ops,
+}
+
+impl Ops {
+    pub fn losses(&self) -> LossOps<'_> {
+        LossOps { ops: self }
+    }
+}
+
+impl LossOps<'_> {
+    /// Reads and verifies chunks, and records or clears their loss. Needs no encryption key.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read or the result cannot be committed.
+    pub async fn check_chunks(
+        self,
+        tenant: TenantId,
+        hashes: &[Sha256],
+    ) -> Result<Vec<ChunkHealth>, OpError> {
+        let hashes = hashes.to_vec();
+        let read = move |tables: &dyn Reader| {
+            hashes.iter().map(|hash| Record::find(tables, tenant, *hash)).collect()
+        };
+        let found: Vec<Option<Record>> = self.ops.read_linearizable(read).await?;
+        let records: Vec<Record> = found.iter().flatten().copied().collect();
+        let mut results = Box::pin(examine(self.ops, &records)).await?.into_iter();
+        let results = found.iter().map(|record| record.and_then(|_| results.next()));
+        Ok(results.map(|health| health.unwrap_or(ChunkHealth::Absent)).collect())
+    }
+
+    /// Checks every chunk of a lost file. A read stops at the first lost chunk, so more of the file
+    /// may be corrupt than is recorded.
+    ///
+    /// # Errors
+    /// See [`Self::check_chunks`].
+    pub async fn check_file(self, file: &LostFile) -> Result<(), OpError> {
+        let (tenant, conflict, numbered) =
+            (file.tenant, file.conflict, file.file.zip(file.version));
+        let mut next = Some(0);
+        while let Some(from) = next {
+            let read = move |tables: &dyn Reader| {
+                let row = match (numbered, conflict) {
+                    (Some((id, number)), _) => {
+                        table::get::<Versions>(tables, &(tenant, id, number))?
+                    }
+                    (None, Some(id)) => {
+                        table::get::<Conflicts>(tables, &(tenant, id))?.and_then(|it| it.content)
+                    }
+                    (None, None) => None,
+                };
+                row.map_or(Ok(None), |row| version::chunks(tables, tenant, &row.content, from))
+            };
+            let Some(page) = self.ops.read_local(read).await? else { break };
+            let hashes: Vec<Sha256> = page.chunks.iter().map(|chunk| chunk.hash).collect();
+            self.check_chunks(tenant, &hashes).await?;
+            next = page.next;
+        }
+        Ok(())
+    }
+
+    /// Returns a page of the files with a recorded loss, from this node's metadata, so that it
+    /// also works without a quorum.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn files(
+        self,
+        tenant: Option<TenantId>,
+        after: Option<Cursor>,
+        limit: usize,
+    ) -> Result<FilePage, OpError> {
+        self.ops
+            .read_local(move |tables| lost::files(tables, Damage::Recorded, tenant, after, limit))
+            .await
+    }
+
+    /// Records the losses before the reader reports its failure, so that `status` agrees with it.
+    pub(crate) async fn report_failed_reads(self, keys: Vec<ChunkKey>) {
+        let record = Box::pin(record_failed_reads(self.ops, keys));
+        if !matches!(self.ops.world.within(RECORD_WITHIN, record).await, Ok(Ok(()))) {
+            tracing::debug!("a failed read is left to the background check");
+        }
+    }
+}
+
+/// A chunk as the metadata describes it.
+#[derive(Clone, Copy)]
+struct Record {
+    key: ChunkKey,
+    row: Chunk,
+    is_lost: bool,
+}
+
+impl Record {
+    fn new(
+        tables: &dyn Reader,
+        tenant: TenantId,
+        hash: Sha256,
+        row: Chunk,
+    ) -> Result<Self, TableError> {
+        let is_lost = table::get::<Lost>(tables, &(tenant, hash))? == Some(row.generation);
+        Ok(Self { key: ChunkKey { tenant, hash, generation: row.generation }, row, is_lost })
+    }
+
+    fn find(
+        tables: &dyn Reader,
+        tenant: TenantId,
+        hash: Sha256,
+    ) -> Result<Option<Self>, TableError> {
+        let row = chunk::present(tables, tenant, hash)?;
+        row.map(|row| Self::new(tables, tenant, hash, row)).transpose()
+    }
+}
+
+async fn record_failed_reads(ops: &Ops, keys: Vec<ChunkKey>) -> Result<(), OpError> {
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let failed = keys.clone();
+    let read = move |tables: &dyn Reader| {
+        let mut records = Vec::new();
+        for key in failed {
+            let record = Record::find(tables, key.tenant, key.hash)?;
+            records.extend(record.filter(|record| record.key == key && !record.is_lost));
+        }
+        Ok(records)
+    };
+    let records = ops.read_local(read).await?;
+    if !examine(ops, &records).await?.contains(&ChunkHealth::Unknown) {
+        ops.store.forget_failed_reads(&keys);
+    }
+    Ok(())
+}
+
+async fn probe(ops: &Ops, record: &Record) -> ChunkHealth {
+    // One read can miss a shard that is moving between two nodes.
+    for _ in 0..if record.is_lost { 1 } else { 2 } {
+        match Box::pin(ops.store.probe(&record.key)).await {
+            Ok(()) => return ChunkHealth::Readable,
+            Err(error) if error.is_lost() || record.is_lost => {}
+            Err(_) => return ChunkHealth::Unknown,
+        }
+    }
+    ChunkHealth::Lost
+}
+
+/// Reads the chunks, and commits every result that differs from its record.
+async fn examine(ops: &Ops, records: &[Record]) -> Result<Vec<ChunkHealth>, OpError> {
+    let searched = ops.store.searched_nodes();
+    let mut results = vec![ChunkHealth::Unknown; records.len()];
+    let (mut lost, mut found) = (Vec::new(), Vec::new());
+    for (at, record) in records.iter().enumerate() {
+        results[at] = probe(ops, record).await;
+        match (results[at], record.is_lost) {
+            (ChunkHealth::Lost, false) => lost.push(at),
+            (ChunkHealth::Readable, true) => found.push(record.key),
+            // Each further chunk could wait for the same timeout.
+            (ChunkHealth::Unknown, _) => break,
+            _ => {}
+        }
+    }
+    if lost.is_empty() && found.is_empty() {
+        return Ok(results);
+    }
+    if !found.is_empty() {
+        state(ops, &found, false).await?;
+        tracing::warn!(chunks = found.len(), "lost chunks can be read again");
+    }
+    let is_certain = ops.read_linearizable(move |tables| are_all_nodes(tables, &searched)).await?;
+    let current = standings(ops, lost.iter().map(|at| records[*at].key).collect()).await?;
+    if is_certain {
+        tell(ops, &current).await?;
+        // The caller may read this node's replica next.
+        ops.read_linearizable(|_| Ok(())).await?;
+    }
+    for (at, (_, standing)) in lost.into_iter().zip(current) {
+        if !is_certain || standing != Standing::Recorded {
+            results[at] = ChunkHealth::Unknown;
+        }
+    }
+    Ok(results)
+}
+
+/// A node that is catching up may not know yet of the node to which shards have moved.
+fn are_all_nodes(tables: &dyn Reader, searched: &[NodeId]) -> Result<bool, TableError> {
+    let nodes = table::all::<Nodes>(tables, &())?;
+    Ok(nodes.iter().all(|(_, node)| node.seat == Seat::Removed || searched.contains(&node.id)))
+}
+
+/// What the tables say of shards, by one moment that is after they were found: a node that is
+/// behind would not know of the writers that they came under, and take what is new for left over.
+pub(crate) async fn standings(
+    ops: &Ops,
+    keys: Vec<ChunkKey>,
+) -> Result<Vec<(ChunkKey, Standing)>, OpError> {
+    if keys.is_empty() {
+        return Ok(Vec::new());
+    }
+    let look = move |tables: &dyn Reader| {
+        let standing = |key: &ChunkKey| {
+            chunk::standing(tables, key.tenant, key.hash, key.generation).map(|it| (*key, it))
+        };
+        keys.iter().map(standing).collect()
+    };
+    ops.read_linearizable(look).await
+}
+
+/// The chunks that stand so.
+pub(crate) fn those(standings: &[(ChunkKey, Standing)], so: Standing) -> Vec<ChunkKey> {
+    standings.iter().filter(|(_, standing)| *standing == so).map(|(key, _)| *key).collect()
+}
+
+/// Says of those chunks whose bytes a record names that they are lost.
+pub(crate) async fn tell(ops: &Ops, standings: &[(ChunkKey, Standing)]) -> Result<(), OpError> {
+    let lost = those(standings, Standing::Recorded);
+    let Some(first) = lost.first() else { return Ok(()) };
+    if plant::on(Bug::IgnoreLostChunk) {
+        return Ok(());
+    }
+    state(ops, &lost, true).await?;
+    tracing::error!(
+        chunks = lost.len(),
+        first = %first.hash,
+        "chunks are lost: too few of their shards remain; `scaidrived lost-files` lists the files"
+    );
+    Ok(())
+}
+
+/// Has it agreed that these chunks are lost, or are not.
+async fn state(ops: &Ops, chunks: &[ChunkKey], are_lost: bool) -> Result<(), OpError> {
+    let mut by_tenant: BTreeMap<TenantId, Vec<_>> = BTreeMap::new();
+    for key in chunks {
+        by_tenant.entry(key.tenant).or_default().push((key.hash, key.generation));
+    }
+    for (tenant, chunks) in by_tenant {
+        for some in chunks.chunks(STATED_LOST_MAX) {
+            let state = command::upkeep::StateLost { tenant, chunks: some.to_vec(), are_lost };
+            ops.propose_as_node(state).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! Pack files that disappear while the drive is open.
+//!
+//! An open handle keeps a deleted file readable and writable, so nothing would fail until the next
+//! start. Its shards are marked corrupt instead, and repair copies them while it still can.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+
+use super::{Drive, held, pack_path};
+
+impl Drive {
+    /// Returns whether a pack with live shards has disappeared since the last call. Blocks.
+    pub(crate) fn find_missing_packs(&self) -> io::Result<bool> {
+        // Read before the listing, which a newer pack may miss.
+        let open = held(&self.appender).pack;
+        let closed = self.with_index(|index| index.closed_packs(open));
+        let folder = self.folder.join("packs");
+        let entries = self.world.disk().list(&folder)?;
+        let present: BTreeSet<_> = entries.iter().map(|entry| folder.join(&entry.name)).collect();
+        let packs = closed.iter().map(|pack| pack.number).chain([open]);
+        let mut is_found = false;
+        for pack in packs.filter(|pack| !present.contains(&pack_path(&self.folder, *pack))) {
+            if let Err(error) = self.stop_appending_to(pack) {
+                tracing::warn!(drive = %self.id, %error, "cannot start a new pack file");
+            }
+            // Compaction removes only packs without live shards.
+            if held(&self.index).live_in(pack) > 0 && held(&self.compacting).missing.insert(pack) {
+                held(&self.index).mark_pack_rotten(pack);
+                tracing::error!(
+                    path = %pack_path(&self.folder, pack).display(),
+                    "a pack file has disappeared; run `scaidrived scrub` before you stop this node"
+                );
+                is_found = true;
+            }
+        }
+        Ok(is_found)
+    }
+
+    fn stop_appending_to(&self, pack: u32) -> io::Result<()> {
+        let mut appender = held(&self.appender);
+        if appender.pack != pack {
+            return Ok(());
+        }
+        if appender.end > 0 {
+            held(&self.files).entry(pack).or_insert_with(|| Arc::clone(&appender.file));
+        }
+        self.roll(&mut appender)
+    }
+}
