@@ -10,6 +10,7 @@
 
 mod account_links;
 mod backup;
+mod backup_repair;
 mod cluster;
 mod deletion;
 pub mod endpoints;
@@ -41,8 +42,8 @@ pub use account_links::{LinkAllRequest, LinkRequest};
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::v1::account_links::{AccountLink, LinkAccount, LinkAccounts, LinkedAccounts};
 pub use api_types::v1::backup_restores::{
-    BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
-    StartBackupRestore,
+    BackupEntriesQuery, BackupEntryList, BackupMatch, BackupMatchList, BackupMatchesQuery,
+    BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind, SkippedBackup, StartBackupRestore,
 };
 pub use api_types::v1::backups::{
     BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, BackupVerification,
@@ -50,7 +51,7 @@ pub use api_types::v1::backups::{
 };
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
-pub use api_types::v1::jobs::JobStatus;
+pub use api_types::v1::jobs::{Job, JobStatus};
 pub use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 pub use api_types::v1::tenant_deletions::{
     DeleteTenant, TenantDeletion, TenantDeletionList, TenantDeletionState,
@@ -60,6 +61,7 @@ pub use api_types::v1::transfers::{
 };
 pub use api_types::v1::users::AdminRole;
 pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
+pub use backup_repair::LostBatch;
 pub use cluster::{JoinToken, RepairOrder, SeatOrder, TokenWish};
 pub use deletion::DeletionChange;
 pub use keys::{KeyCheck, KeyRequest};
@@ -191,4 +193,15 @@ fn backup_routes() -> Routes {
         .serve(endpoints::GET_RESTORE, |State(state), Path(id)| async move {
             backup_restores::get_as(&state, Operator, &id).await
         })
+        .serve(endpoints::FIND_IN_BACKUPS, |State(state), JsonBody(body)| async move {
+            backup_restores::find_as(&state, Operator, body).await
+        })
+        .serve(endpoints::START_REPAIR, |State(state), ()| async move {
+            backup_restores::repair_as(&state, Operator).await
+        })
+        .serve(endpoints::GET_REPAIR, |State(state), Path(id)| async move {
+            backup_restores::get_repair_as(&state, Operator, &id).await
+        })
+        .serve(endpoints::NEXT_LOST_CHUNKS, backup_repair::next_lost)
+        .serve(endpoints::REPLACE_CHUNKS, backup_repair::replace)
 }

@@ -144,6 +144,13 @@ fn describe(issue: &BackupRestoreIssue) -> String {
         BackupRestoreIssueKind::ContentUnreadable => {
             "not restored: its content is missing or corrupt in the backup"
         }
+        BackupRestoreIssueKind::AccessReduced if issue.detail.is_none() => {
+            "no longer inherits permissions, like its original"
+        }
+        BackupRestoreIssueKind::AccessReduced => "restrictions made since the backup apply to ",
+        BackupRestoreIssueKind::LinksBlocked => {
+            "hidden from links that would expose it, by denying SHARE to "
+        }
         BackupRestoreIssueKind::Failed => "not restored: ",
     };
     format!("{}: {text}{}", issue.subject, issue.detail.as_deref().unwrap_or_default())

@@ -40,6 +40,7 @@ impl Backups {
             import,
             Arc::new(schedule::BackupWorker(self.clone())),
             Arc::new(partial::RestoreWorker(self.clone())),
+            Arc::new(partial::RepairWorker(self.clone())),
         ]
     }
 }

@@ -1,15 +1,24 @@
-//! Stores the chunks that a restore has read from a backup, and commits the batch that uses them.
+//! Stores the chunks that a restore or a repair has read from a backup, and commits them.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use node_base::{Sha256, TenantId};
-use raft_meta::command::partial_restore::{Action, ApplyBatch, Batch};
+use raft_meta::Reader;
+use raft_meta::command::partial_restore::{
+    Action, ApplyBatch, ApplyRestrictedBatch, Batch, LATER_RESTRICTIONS_LEVEL, Origin,
+    REPAIR_CHUNKS_MAX, RepairChunks,
+};
 use raft_meta::command::{LeaseStatus, Written};
+use raft_meta::query::{chunk, level};
 
+use crate::call::Ops;
 use crate::error::OpError;
 use crate::jobs::HeldJob;
 use crate::lease::Ticket;
+
+/// The most content in one batch of a repair.
+pub const REPAIR_BYTES_MAX: usize = 16 << 20;
 
 /// Writes one batch. If it is not committed, the search for orphans deletes its chunks.
 pub struct BatchWriter<'a> {
@@ -46,14 +55,77 @@ impl<'a> BatchWriter<'a> {
     ///
     /// # Errors
     /// If the batch is refused or the cluster is unavailable.
-    pub async fn commit(self, mut batch: Batch) -> Result<LeaseStatus, OpError> {
+    pub async fn commit(
+        self,
+        mut batch: Batch,
+        origins: Vec<Origin>,
+    ) -> Result<LeaseStatus, OpError> {
         for chunk in batch.actions.iter_mut().filter_map(Action::chunks_mut).flatten() {
             chunk.written = self.written.get(&chunk.hash).copied();
         }
         let (ops, lease, tenant) = (&self.job.ops, self.job.lease, self.tenant);
-        let status = ops.propose_as_node(ApplyBatch { lease, tenant, batch: batch.into() }).await?;
+        let batch = Box::new(batch);
+        let status = if ops.read_local(level::agreed).await? >= LATER_RESTRICTIONS_LEVEL {
+            ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins }).await?
+        } else {
+            ops.propose_as_node(ApplyBatch { lease, tenant, batch }).await?
+        };
         let copies = self.written.iter().map(|(hash, written)| (*hash, written.generation));
         ops.drop_refused(tenant, copies.collect()).await;
         Ok(status)
+    }
+}
+
+/// The operations that replace lost chunks. The caller authorizes them.
+#[derive(Clone, Copy)]
+pub struct ChunkRepair<'a> {
+    ops: &'a Ops,
+}
+
+impl Ops {
+    pub fn chunk_repair(&self) -> ChunkRepair<'_> {
+        ChunkRepair { ops: self }
+    }
+}
+
+impl ChunkRepair<'_> {
+    /// Returns the next batch of lost chunks, all of one tenant. It is empty after the last.
+    ///
+    /// # Errors
+    /// If the cluster is unavailable.
+    pub async fn next_lost(
+        self,
+        after: Option<(TenantId, Sha256)>,
+    ) -> Result<Vec<(TenantId, Sha256)>, OpError> {
+        let query = move |tables: &dyn Reader| chunk::lost(tables, after, REPAIR_CHUNKS_MAX);
+        let (mut batch, mut bytes) = (Vec::<(TenantId, Sha256)>::new(), 0);
+        for (tenant, hash, row) in self.ops.read_linearizable(query).await?.chunks {
+            bytes += row.size as usize;
+            if batch.first().is_some_and(|first| first.0 != tenant || bytes > REPAIR_BYTES_MAX) {
+                break;
+            }
+            batch.push((tenant, hash));
+        }
+        Ok(batch)
+    }
+
+    /// Stores each content in place of the lost chunk with its hash. Returns how many were used.
+    ///
+    /// # Errors
+    /// If they cannot be stored or committed. The search for orphans then deletes the copies.
+    pub async fn replace(self, tenant: TenantId, contents: Vec<Bytes>) -> Result<u64, OpError> {
+        let (ticket, mut new, count) = (self.ops.lease.ticket(), Vec::new(), contents.len());
+        if count == 0 {
+            return Ok(0);
+        }
+        for plain in contents {
+            let generation = ticket.next().ok_or(OpError::unavailable())?;
+            let payload = plain.into();
+            new.push(chunkstore::NewChunk { tenant, generation, payload, expected: None });
+        }
+        let chunks = self.ops.write_chunks(new).await.into_iter().collect::<Result<_, _>>()?;
+        let redundant = self.ops.propose_as_node(RepairChunks { tenant, chunks }).await?.0;
+        self.ops.drop_superfluous(tenant, &redundant);
+        Ok(count.saturating_sub(redundant.len()) as u64)
     }
 }

@@ -1,23 +1,8 @@
-//! The entries of a backup and the restores from it, as JSON.
+//! The restores from backups, as JSON.
 
 use api_ops::meta::query::partial_restore::RestoreView;
-use api_ops::meta::query::partial_restore::browse::{self, EntryId};
-use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::partial_restore::{Issue, IssueKind};
-use api_types::v1::backup_restores::{
-    BackupEntry, BackupEntryKind, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
-};
-
-pub(crate) fn entry(entry: browse::BackupEntry) -> BackupEntry {
-    let browse::BackupEntry { id, name, owner, size, modified_at } = entry;
-    let (kind, id) = match id {
-        EntryId::Tenant(id) => (BackupEntryKind::Tenant, id.to_string()),
-        EntryId::Share(id) => (BackupEntryKind::Share, id.to_string()),
-        EntryId::Item(ItemId::Folder(id)) => (BackupEntryKind::Folder, id.to_string()),
-        EntryId::Item(ItemId::File(id)) => (BackupEntryKind::File, id.to_string()),
-    };
-    BackupEntry { kind, id, name, owner, size, modified_at: modified_at.map(Into::into) }
-}
+use api_types::v1::backup_restores::{BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind};
 
 fn issue(Issue { kind, subject, detail }: Issue) -> BackupRestoreIssue {
     let kind = match kind {
@@ -27,6 +12,8 @@ fn issue(Issue { kind, subject, detail }: Issue) -> BackupRestoreIssue {
         IssueKind::Closed => BackupRestoreIssueKind::Closed,
         IssueKind::ContentUnreadable => BackupRestoreIssueKind::ContentUnreadable,
         IssueKind::Failed => BackupRestoreIssueKind::Failed,
+        IssueKind::AccessReduced => BackupRestoreIssueKind::AccessReduced,
+        IssueKind::LinksBlocked => BackupRestoreIssueKind::LinksBlocked,
     };
     BackupRestoreIssue { kind, subject, detail }
 }

@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
 use axum::Json;
+use axum::body::Body;
 use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::MethodFilter;
@@ -13,14 +14,14 @@ use http::{Method, Request};
 use serde::Serialize;
 
 use super::{
-    AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupRestore, BackupRun,
-    BackupSchedule, BackupSnapshotList, BackupStatus, ChunksWanted, DeletionChange,
-    EncryptionStatus, Held, HoldOrder, InTenant, JoinToken, KeyCheck, KeyRequest, KeysWanted,
-    LinkAllRequest, LinkRequest, LinkedAccounts, Made, MadePerson, NamedUser, NewPartner,
-    NewPassword, NewPerson, NewRole, NewStatus, NewTenant, Partners, PatchBackupSchedule,
-    PausedIntegrations, Person, QuotaLine, QuotaList, QuotaSelector, RepairOrder,
-    ResumeIntegrations, Rotation, ScrubOrder, ScrubStep, SeatOrder, SetPassword, SetQuota,
-    StartBackupRestore, StartBackupRun, StartTenantExport, StartTenantImport, Status,
+    AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupMatchList,
+    BackupMatchesQuery, BackupRestore, BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus,
+    ChunksWanted, DeletionChange, EncryptionStatus, Held, HoldOrder, InTenant, Job, JoinToken,
+    KeyCheck, KeyRequest, KeysWanted, LinkAllRequest, LinkRequest, LinkedAccounts, LostBatch, Made,
+    MadePerson, NamedUser, NewPartner, NewPassword, NewPerson, NewRole, NewStatus, NewTenant,
+    Partners, PatchBackupSchedule, PausedIntegrations, Person, QuotaLine, QuotaList, QuotaSelector,
+    RepairOrder, ResumeIntegrations, Rotation, ScrubOrder, ScrubStep, SeatOrder, SetPassword,
+    SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport, StartTenantImport, Status,
     TenantDeletionList, TenantTransfer, TenantTransferList, Tenants, Token, TokenOrder, TokenWish,
     Users,
 };
@@ -94,6 +95,12 @@ endpoints! {
     BROWSE_BACKUP: POST "/backups/entries", JsonBody<BackupEntriesQuery> => Json<BackupEntryList>;
     START_RESTORE: POST "/backups/restores", JsonBody<StartBackupRestore> => Json<BackupRestore>;
     GET_RESTORE: GET "/backups/restores/{id}", Path<String> => Json<BackupRestore>;
+    FIND_IN_BACKUPS: POST "/backups/matches", JsonBody<BackupMatchesQuery> => Json<BackupMatchList>;
+    START_REPAIR: POST "/backups/repairs", () => Json<Job>;
+    GET_REPAIR: GET "/backups/repairs/{id}", Path<String> => Json<Job>;
+    NEXT_LOST_CHUNKS: POST "/backup/lost-chunks", JsonBody<LostBatch> => Json<LostBatch>;
+    /// Responds with the number of lost chunks that were replaced.
+    REPLACE_CHUNKS: PUT "/backup/lost-chunks", Body => Json<u64>;
 }
 
 /// The findings about the user and the role of an identity.

@@ -1,4 +1,4 @@
-//! Browsing a backup, and restoring one share, folder or file from it.
+//! Browsing and searching backups, restoring one share, folder or file, and repairing lost files.
 
 use api_backup::partial::Restores;
 use api_http::error::ApiError;
@@ -8,8 +8,10 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Authority;
 use api_types::v1::PageQuery;
 use api_types::v1::backup_restores::{
-    BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreList, StartBackupRestore,
+    BackupEntriesQuery, BackupEntryList, BackupMatchList, BackupMatchesQuery, BackupRestore,
+    BackupRestoreList, StartBackupRestore,
 };
+use api_types::v1::jobs::Job;
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
@@ -17,7 +19,7 @@ use node_base::limits;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::admin::backup_restores::{browse_as, get_as, start_as};
+use crate::admin::backup_restores::{browse_as, find_as, get_as, repair_as, start_as};
 use crate::present::backup_restore as present;
 use crate::state::ApiState;
 
@@ -27,6 +29,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(Cost::LIST.of_api(routes!(list)))
         .routes(routes!(start))
         .routes(routes!(get))
+        .routes(Cost::LIST.of_api(routes!(find)))
+        .routes(routes!(repair))
 }
 
 /// Browse a backup
@@ -94,4 +98,36 @@ async fn get(
     Path(id): Path<String>,
 ) -> Result<Json<BackupRestore>, ApiError> {
     get_as(&api, Authority::User(&call), &id).await
+}
+
+/// Find a name or path in all backups
+///
+/// The search includes the trash of each backup. Requires a super administrator.
+#[utoipa::path(
+    get, path = "/cluster/backups/matches", operation_id = "list_backup_matches", tag = "cluster",
+    params(BackupMatchesQuery),
+    responses((status = 200, description = "A page of matches.", body = BackupMatchList)),
+)]
+async fn find(
+    State(api): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<BackupMatchesQuery>,
+) -> Result<Json<BackupMatchList>, ApiError> {
+    find_as(&api, Authority::User(&call), query).await
+}
+
+/// Repair lost files from the backups
+///
+/// Files keep their ids, versions and links. The job's `progress.done` counts repaired chunks.
+/// Files that no backup can repair remain in the list of lost files. While a repair is running, it
+/// is returned instead. Requires a super administrator.
+#[utoipa::path(
+    post, path = "/cluster/backups/repairs", operation_id = "start_backup_repair", tag = "cluster",
+    responses((status = 202, description = "The job of the repair.", body = Job)),
+)]
+async fn repair(
+    State(api): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<(StatusCode, Json<Job>), ApiError> {
+    Ok((StatusCode::ACCEPTED, repair_as(&api, Authority::User(&call)).await?))
 }

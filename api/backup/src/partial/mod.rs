@@ -1,22 +1,31 @@
-//! Browses a scheduled backup, and restores one share, folder or file of it into the live cluster.
+//! Browses and searches scheduled backups, restores one share, folder or file into the live
+//! cluster, and repairs lost content.
 //!
 //! The rules are in `raft_meta`'s `partial_restore` modules.
 
+mod find;
+mod repair;
 mod tables;
 mod worker;
 
 use api_ops::{Authority, OpError};
+use api_types::v1::backup_restores::BackupMatchList;
 use node_base::JobId;
 use raft_meta::Refusal;
-use raft_meta::command::partial_restore::StartRestore;
+use raft_meta::command::partial_restore::{StartRepair, StartRestore};
 use raft_meta::outcome::Noun;
+use raft_meta::query::job;
 use raft_meta::query::page::Page;
 use raft_meta::query::partial_restore::browse::{self, BackupEntry, Location};
 use raft_meta::query::partial_restore::{self as restores, RestoreView};
+use raft_meta::table::job::Job;
 
 use crate::error::Result;
-use crate::service::Backups;
-use tables::BackupTables;
+use crate::repository::Snapshot;
+use crate::service::{Backups, invalid};
+pub use find::{Search, present_entry};
+pub(crate) use repair::RepairWorker;
+pub use tables::BackupTables;
 pub(crate) use worker::RestoreWorker;
 
 /// The operations on restores, for a super administrator or the operator.
@@ -25,9 +34,18 @@ pub struct Restores<'a> {
     authority: Authority<'a>,
 }
 
-async fn open(backups: &Backups, number: Option<u32>) -> Result<BackupTables> {
+async fn open(backups: &Backups, number: Option<u32>) -> Result<Snapshot> {
     let repository = Box::pin(backups.repository()).await?;
-    Ok(BackupTables::new(Box::pin(repository.snapshot(number)).await?))
+    Box::pin(repository.snapshot(number)).await
+}
+
+/// Describes a refusal without the name of a request's field.
+pub fn reason(refusal: &Refusal) -> String {
+    let Refusal::Invalid { field, reason } = refusal else { return refusal.to_string() };
+    let text = reason.to_string();
+    // Apply words its reasons to follow the field, and its outcomes cannot change.
+    let lacks_subject = text.starts_with("is ") || text.starts_with("was ");
+    if lacks_subject { format!("the {} {text}", field.join(" ")) } else { text }
 }
 
 impl<'a> Restores<'a> {
@@ -51,7 +69,7 @@ impl<'a> Restores<'a> {
         location: &Location,
         page: (u64, u32),
     ) -> Result<Page<BackupEntry>, OpError> {
-        let mut backup = open(self.backups, number).await?;
+        let mut backup = BackupTables::new(open(self.backups, number).await?);
         Ok(backup.query(|tables| browse::list(tables, location, page)).await?)
     }
 
@@ -64,11 +82,47 @@ impl<'a> Restores<'a> {
         number: Option<u32>,
         location: &Location,
     ) -> Result<RestoreView, OpError> {
-        let mut backup = open(self.backups, number).await?;
+        let snapshot = open(self.backups, number).await?;
+        let (info, mut backup) = (*snapshot.info(), BackupTables::new(snapshot));
         let selection = backup.query(|tables| browse::select(tables, location)).await?;
-        let info = backup.snapshot.info();
         let start = StartRestore { snapshot: info.number, backup_at: info.at, selection };
-        self.get(self.backups.ops.propose_as(self.authority, start).await?).await
+        match self.backups.ops.propose_as(self.authority, start).await {
+            Err(OpError::Refused(refusal @ Refusal::Invalid { .. })) => {
+                Err(invalid("tenant", reason(&refusal)))
+            }
+            started => self.get(started?).await,
+        }
+    }
+
+    /// Returns a page of the matches in all backups.
+    ///
+    /// # Errors
+    /// If the cursor is invalid or the target cannot be read.
+    pub async fn find(
+        &self,
+        search: &Search,
+        cursor: Option<&str>,
+    ) -> Result<BackupMatchList, OpError> {
+        let repository = Box::pin(self.backups.repository()).await?;
+        Ok(Box::pin(search.in_repository(&repository, cursor)).await?)
+    }
+
+    /// Starts to replace all lost chunks, or returns the job that is doing so.
+    ///
+    /// # Errors
+    /// If no backups are scheduled.
+    pub async fn start_repair(&self) -> Result<JobId, OpError> {
+        self.backups.schedule().await?;
+        self.backups.ops.propose_as(self.authority, StartRepair {}).await
+    }
+
+    /// Returns the job of a repair.
+    ///
+    /// # Errors
+    /// If there is no such job.
+    pub async fn job(&self, id: JobId) -> Result<Job, OpError> {
+        let found = self.backups.ops.read_linearizable(move |tables| job::row(tables, id));
+        Ok(found.await?.ok_or(Refusal::NotFound(Noun::Job))?)
     }
 
     /// Returns a restore with its report.

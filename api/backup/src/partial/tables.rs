@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
 
 use api_ops::OpError;
 use raft_meta::query::Denied;
@@ -17,18 +18,29 @@ use crate::repository::{RowPage, Snapshot};
 /// Bytes of rows that are kept from one query to the next.
 const KEPT_MAX: usize = 32 << 20;
 
-pub(super) struct BackupTables {
-    pub(super) snapshot: Snapshot,
+/// The metadata of a backup.
+pub struct BackupTables {
+    /// `None` if all rows are in memory.
+    snapshot: Option<Arc<Snapshot>>,
     loaded: LoadedRows,
 }
 
 impl BackupTables {
-    pub(super) fn new(snapshot: Snapshot) -> Self {
-        Self { snapshot, loaded: LoadedRows::default() }
+    pub fn new(snapshot: impl Into<Arc<Snapshot>>) -> Self {
+        Self { snapshot: Some(snapshot.into()), loaded: LoadedRows::default() }
+    }
+
+    /// For a backup whose rows can only be read from start to end.
+    pub fn in_memory(rows: MemoryTables) -> Self {
+        let ranges = BTreeMap::from([(Vec::new(), None)]);
+        Self { snapshot: None, loaded: LoadedRows { rows, ranges, bytes: 0 } }
     }
 
     /// Runs a query, with the backup's committed staging layers applied.
-    pub(super) async fn query<T, E: Into<Denied>>(
+    ///
+    /// # Errors
+    /// If the query fails, or the rows that it needs cannot be read.
+    pub async fn query<T, E: Into<Denied>>(
         &mut self,
         query: impl Fn(&dyn Reader) -> Result<T, E>,
     ) -> Result<T> {
@@ -46,8 +58,9 @@ impl BackupTables {
             };
             // Reading further ahead each time keeps a long scan from restarting for every block.
             blocks = if to == scan_end { blocks.saturating_mul(2) } else { 1 };
+            let snapshot = self.snapshot.as_ref().expect("rows in memory have no gaps");
             for _ in 0..blocks {
-                let page = Box::pin(self.snapshot.rows(&from, None)).await?;
+                let page = Box::pin(snapshot.rows(&from, None)).await?;
                 let next = page.next.clone().filter(|next| *next < to);
                 self.loaded.add(from, page)?;
                 let Some(next) = next else { break };

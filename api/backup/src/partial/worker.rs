@@ -1,6 +1,7 @@
 //! The job that reads a selection from a backup and commits it in batches.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::restore::BatchWriter;
@@ -10,7 +11,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Duration, Sha256, TenantId};
 use raft_meta::Refusal;
 use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
-use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch};
+use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin};
 use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
 use raft_meta::outcome::Invalid;
 use raft_meta::query::partial_restore::{self as restores, plan};
@@ -20,6 +21,7 @@ use raft_meta::table::partial_restore::{Cursor, Selection};
 
 use super::tables::BackupTables;
 use crate::error::{RepositoryError, Result};
+use crate::repository::Snapshot;
 use crate::service::Backups;
 
 /// A batch ends once it has this much content, and this much is read from the target at a time.
@@ -38,18 +40,21 @@ impl Worker for RestoreWorker {
 
     /// Commits batches until the job ends, so that the backup is opened once.
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
-        Box::pin(async move {
-            let Err(error) = Box::pin(run(&self.0, job)).await else {
-                return Ok(LeaseStatus::Released);
-            };
-            let is_retryable = match error {
-                RepositoryError::Cluster(OpError::Refused(ref it)) => restores::is_temporary(it),
-                RepositoryError::Cluster(error) => return Err(error),
-                _ => error.is_transient(),
-            };
-            job.report(JobReport::Failed { message: error.to_string(), is_retryable }).await
-        })
+        Box::pin(async move { conclude(job, Box::pin(run(&self.0, job)).await).await })
     }
+}
+
+/// Records why a job has failed, if it has.
+pub(super) async fn conclude(job: &HeldJob, result: Result<()>) -> Result<LeaseStatus, OpError> {
+    let (message, is_retryable) = match result {
+        Ok(()) => return Ok(LeaseStatus::Released),
+        Err(RepositoryError::Cluster(OpError::Refused(refusal))) => {
+            (super::reason(&refusal), restores::is_temporary(&refusal))
+        }
+        Err(RepositoryError::Cluster(error)) => return Err(error),
+        Err(error) => (error.to_string(), error.is_transient()),
+    };
+    job.report(JobReport::Failed { message, is_retryable }).await
 }
 
 fn refusal(field: &str, rule: &str) -> RepositoryError {
@@ -63,23 +68,26 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
     }
     let view = ops.read_linearizable(move |tables| restores::get(tables, id)).await?;
     let state = view.ok_or_else(|| refusal("tenant", "was deleted during the restore"))?.state;
-    let mut backup = super::open(backups, Some(state.snapshot)).await?;
-    if backup.snapshot.info().at != state.backup_at {
+    let snapshot = Arc::new(super::open(backups, Some(state.snapshot)).await?);
+    let mut backup = BackupTables::new(Arc::clone(&snapshot));
+    if snapshot.info().at != state.backup_at {
         return Err(refusal("target", "was changed during the restore"));
     }
     let (selection, tenant) = (&state.selection, state.selection.tenant);
     let (mut number, mut cursor) = (state.batches, state.cursor);
     loop {
-        let batch = match cursor {
-            None => first_batch(ops, &mut backup, selection).await?,
-            Some(cursor) => Batch { number, ..next_batch(&mut backup, selection, cursor).await? },
+        let (mut batch, origins) = match cursor {
+            None => (first_batch(ops, &mut backup, selection).await?, Vec::new()),
+            Some(cursor) => next_batch(&mut backup, selection, cursor).await?,
         };
+        batch.number = number;
         (number, cursor) = (number + 1, batch.next);
         let named = plan::principals(&batch);
         let missing = ops.read_linearizable(move |it| restores::missing(it, tenant, named)).await?;
         let batch =
             backup.query(|it| plan::replace_missing(it, tenant, batch.clone(), &missing)).await?;
-        if Box::pin(commit(job, &backup, tenant, batch)).await? == LeaseStatus::Released {
+        let status = Box::pin(commit(job, &snapshot, tenant, batch, origins)).await?;
+        if status == LeaseStatus::Released {
             return Ok(());
         }
     }
@@ -112,9 +120,9 @@ async fn next_batch(
     backup: &mut BackupTables,
     selection: &Selection,
     from: Cursor,
-) -> Result<Batch> {
+) -> Result<(Batch, Vec<Origin>)> {
     let (mut batch, mut bytes) = (Batch { next: Some(from), ..Batch::default() }, 0);
-    let mut metadata_bytes = 0;
+    let (mut origins, mut metadata_bytes) = (Vec::new(), 0);
     while let Some(cursor) = batch.next
         && batch.actions.len() < ACTIONS_MAX
         && bytes < BATCH_BYTES
@@ -129,25 +137,31 @@ async fn next_batch(
         bytes +=
             action.chunks_mut().into_iter().flatten().map(|it| u64::from(it.size)).sum::<u64>();
         metadata_bytes += postcard::to_stdvec(&action).map_or(BATCH_METADATA_BYTES, |it| it.len());
+        if matches!(action, Action::Item(_)) {
+            let origin = backup.query(|it| plan::origin(it, selection, cursor.item)).await?;
+            metadata_bytes += size_of_val(origin.links.as_slice());
+            origins.push(origin);
+        }
         batch.actions.push(action);
         batch.next = next;
     }
-    Ok(batch)
+    Ok((batch, origins))
 }
 
 /// Copies the chunks that the cluster lacks, and commits the batch without the unreadable ones.
 async fn commit(
     job: &HeldJob,
-    backup: &BackupTables,
+    snapshot: &Snapshot,
     tenant: TenantId,
     mut batch: Batch,
+    origins: Vec<Origin>,
 ) -> Result<LeaseStatus> {
     let chunks = batch.actions.iter_mut().filter_map(Action::chunks_mut).flatten();
     let chunks = chunks.map(|chunk| *chunk).collect();
     let (mut writer, mut unreadable) = (BatchWriter::new(job, tenant), BTreeSet::new());
     for wanted in absent_chunks(&job.ops, tenant, chunks).await? {
         let mut intact = Vec::new();
-        for ((_, hash), read) in wanted.iter().zip(backup.snapshot.chunks(&wanted).await?) {
+        for ((_, hash), read) in wanted.iter().zip(snapshot.chunks(&wanted).await?) {
             match read {
                 Ok(plain) => intact.push((*hash, plain)),
                 Err(error) => {
@@ -161,7 +175,7 @@ async fn commit(
     for chunks in batch.actions.iter_mut().filter_map(Action::chunks_mut) {
         chunks.retain(|chunk| !unreadable.contains(&chunk.hash));
     }
-    Ok(writer.commit(batch).await?)
+    Ok(writer.commit(batch, origins).await?)
 }
 
 /// Returns the chunks that the cluster lacks or has lost, in groups to read together.

@@ -1,4 +1,4 @@
-//! Browsing a backup, and restoring one share, folder or file from it.
+//! Browsing and searching backups, and restoring one share, folder or file from one.
 
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -16,7 +16,7 @@ pub struct BackupEntriesQuery {
     pub tenant: Option<String>,
     /// A share's name or id.
     pub share: Option<String>,
-    /// A folder in the share. The default is its root.
+    /// The path or id of a folder in the share. The default is its root.
     pub path: Option<String>,
     #[param(minimum = 1, maximum = 100, default = 50)]
     pub limit: Option<u32>,
@@ -46,12 +46,14 @@ pub struct BackupEntry {
     /// A file's size in bytes.
     pub size: Option<u64>,
     pub modified_at: Option<Time>,
+    /// When it was moved to the trash, if it was there at the time of the backup.
+    pub trashed_at: Option<Time>,
 }
 
 /// A page of the entries at one place in a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupEntryList {
-    /// Sorted by name.
+    /// Sorted by name. The items in the trash follow the others.
     pub entries: Vec<BackupEntry>,
     pub total: u64,
 }
@@ -66,7 +68,8 @@ pub struct StartBackupRestore {
     pub tenant: Option<String>,
     /// The share's name or id.
     pub share: String,
-    /// A folder or file in the share. The default is the entire share.
+    /// The path or id of a folder or file in the share. The default is the entire share. A path
+    /// selects an item in the trash only if no other item has it.
     pub path: Option<String>,
 }
 
@@ -86,6 +89,11 @@ pub enum BackupRestoreIssueKind {
     ContentUnreadable,
     /// The item or version was not restored. `detail` is the reason.
     Failed,
+    /// Restrictions made since the backup were applied. `detail` names the users and groups.
+    AccessReduced,
+    /// Links on its folders would have exposed the item. Their creators, whom `detail` names, are
+    /// denied the permission to share it.
+    LinksBlocked,
 }
 
 /// An entry in the report of a restore.
@@ -94,7 +102,7 @@ pub struct BackupRestoreIssue {
     pub kind: BackupRestoreIssueKind,
     /// A path in the backup, or the name of a share, user or group.
     pub subject: String,
-    /// The new name, or the reason for a failure.
+    /// The new name, the reason for a failure, or the users and groups that were restricted.
     pub detail: Option<String>,
 }
 
@@ -140,4 +148,57 @@ pub struct BackupRestoreList {
     /// Newest first.
     pub restores: Vec<BackupRestore>,
     pub total: u64,
+}
+
+/// What to look for in all backups.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct BackupMatchesQuery {
+    /// A part of a name, or the end of a path. Case is ignored, and `*` matches any text in a name.
+    pub pattern: String,
+    /// A tenant's name or id. The default is all tenants.
+    pub tenant: Option<String>,
+    /// The `next_cursor` of the previous page.
+    pub cursor: Option<String>,
+    #[param(minimum = 1, maximum = 100, default = 50)]
+    pub limit: Option<u32>,
+}
+
+/// A folder or file that was found in a backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct BackupMatch {
+    /// The backup's number.
+    pub backup: u32,
+    /// When the backup was made.
+    pub backup_at: Time,
+    pub tenant_id: String,
+    pub tenant_name: String,
+    pub share_id: String,
+    pub share_name: String,
+    /// The path in the share.
+    pub path: String,
+    /// The number of a file's current version.
+    pub version: Option<u32>,
+    /// It also has `trashed_at` if its folder or share was in the trash.
+    pub entry: BackupEntry,
+}
+
+/// A backup that could not be searched completely.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SkippedBackup {
+    /// The backup's number.
+    pub backup: u32,
+    /// Why, in English.
+    pub reason: String,
+}
+
+/// A page of matches, from the newest backup to the oldest.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct BackupMatchList {
+    /// A page before the last can be empty.
+    pub matches: Vec<BackupMatch>,
+    /// The backups that are corrupt, need another key or lack the tenant.
+    pub skipped: Vec<SkippedBackup>,
+    /// Continues the search; `null` on the last page.
+    pub next_cursor: Option<String>,
 }

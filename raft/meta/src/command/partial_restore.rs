@@ -1,12 +1,13 @@
-//! Commands that restore one share, folder or file from a backup.
+//! Commands that restore one share, folder or file from a backup, or repair lost content.
 
-use node_base::{JobId, TenantId, Timestamp};
+use node_base::{JobId, Sha256, TenantId, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::output::RedundantCopies;
 use super::{JobLease, LeaseStatus, NewChunk, ParentRef, commands};
 use crate::table::acl::Entry;
 use crate::table::dav::Properties;
-use crate::table::item::{Item, Version};
+use crate::table::item::{Item, ItemId, Version};
 use crate::table::partial_restore::{Cursor, Selection};
 use crate::table::people::Principal;
 use crate::table::quota::Quota;
@@ -14,6 +15,12 @@ use crate::table::share::{Member, Share};
 
 /// The most actions in one batch.
 pub const ACTIONS_MAX: usize = 100;
+/// From this level, a restore also applies the restrictions made since the backup.
+pub const LATER_RESTRICTIONS_LEVEL: u32 = 4;
+/// The kind of the job that replaces lost chunks from the scheduled backups.
+pub const REPAIR_JOB: &str = "backup_repair";
+/// The most chunks that one command replaces.
+pub const REPAIR_CHUNKS_MAX: usize = 1_000;
 
 commands! {
     pub enum PartialRestoreCommand in Command::PartialRestore {
@@ -22,7 +29,28 @@ commands! {
             -> JobId, level 3, by User | Node, delegates WriteContent, tenant Loaded;
         ApplyBatch { lease: JobLease, tenant: TenantId, batch: Box<Batch> }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
+        /// Applies a batch together with the restrictions made since the backup. There is one
+        /// origin for each item, in the same order.
+        ApplyRestrictedBatch {
+            lease: JobLease,
+            tenant: TenantId,
+            batch: Box<Batch>,
+            origins: Vec<Origin>,
+        } -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Loaded;
+        /// Starts a repair, or returns the unfinished one.
+        StartRepair {} -> JobId, level 4, by User | Node, delegates Nothing, tenant Loaded;
+        /// Replaces those of the chunks that are recorded as lost.
+        RepairChunks { tenant: TenantId, chunks: Vec<NewChunk> }
+            -> RedundantCopies, level 4, by Node, delegates Nothing, tenant Loaded;
     }
+}
+
+/// The identity of an item in the backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    pub item: ItemId,
+    /// Digests of the links on its folders and share that showed it.
+    pub links: Vec<Sha256>,
 }
 
 /// Consecutive actions of a restore.

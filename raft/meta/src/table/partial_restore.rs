@@ -96,7 +96,7 @@ pub struct Issue {
     pub kind: IssueKind,
     /// A path in the backup, or the name of a share, user or group.
     pub subject: String,
-    /// The new name, or the reason for a failure.
+    /// The new name, the reason for a failure, or the users and groups that were restricted.
     pub detail: Option<String>,
 }
 
@@ -110,4 +110,8 @@ pub enum IssueKind {
     Closed,
     ContentUnreadable,
     Failed,
+    /// Restrictions made since the backup were applied. Needs feature level 4.
+    AccessReduced,
+    /// Users may not share the item, because their links would expose it. Needs feature level 4.
+    LinksBlocked,
 }

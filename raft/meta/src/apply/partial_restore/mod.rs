@@ -3,11 +3,14 @@
 //! A restore only adds. Each item appears together with its ACL and its current content, so a job
 //! that is cancelled leaves nothing incomplete or unprotected.
 
+mod repair;
+mod restrict;
 #[cfg(test)]
 mod tests;
 
 use node_base::{JobId, NamePolicy, Role, TenantId, Timestamp};
 
+use self::restrict::RestoredCopy;
 use super::audit::{self, Draft};
 use super::item::place::bottom;
 use super::item::restored;
@@ -17,7 +20,7 @@ use crate::chain::Chain;
 use crate::command::ParentRef;
 use crate::command::backup::PARTIAL_RESTORE_JOB;
 use crate::command::partial_restore::{
-    ACTIONS_MAX, Action, Batch, PartialRestoreCommand, SavedItem, SavedShare, SavedVersion,
+    ACTIONS_MAX, Action, Batch, Origin, PartialRestoreCommand, SavedItem, SavedShare, SavedVersion,
 };
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
 use crate::query::partial_restore::{self as restores, exists, path_of};
@@ -45,8 +48,17 @@ pub(super) fn run(step: &mut Step<'_>, command: &PartialRestoreCommand) -> Resul
         }
         PartialRestoreCommand::ApplyBatch { lease, tenant, batch } => {
             job::with_lease(step, *lease, |step, job| {
-                advance(step, (*tenant, lease.job), job, batch)
+                advance(step, (*tenant, lease.job), job, batch, None)
             })
+        }
+        PartialRestoreCommand::ApplyRestrictedBatch { lease, tenant, batch, origins } => {
+            job::with_lease(step, *lease, |step, job| {
+                advance(step, (*tenant, lease.job), job, batch, Some(origins.as_slice()))
+            })
+        }
+        PartialRestoreCommand::StartRepair {} => repair::start(step).map(Answer::Job),
+        PartialRestoreCommand::RepairChunks { tenant, chunks } => {
+            repair::replace(step, *tenant, chunks)
         }
     }
 }
@@ -117,6 +129,7 @@ fn advance(
     key: (TenantId, JobId),
     job: &mut Job,
     batch: &Batch,
+    origins: Option<&[Origin]>,
 ) -> Result<(), Stop> {
     require_active(step, key.0)?;
     let state = table::get::<PartialRestores>(step.reader(), &key)?;
@@ -129,8 +142,9 @@ fn advance(
             Refusal::invalid("actions", Invalid::TooMany { max: ACTIONS_MAX as u64 }).into()
         );
     }
+    let mut origins = origins.map(<[Origin]>::iter);
     for action in &batch.actions {
-        apply_action(step, &mut state, action)?;
+        apply_action(step, &mut state, action, origins.as_mut())?;
         job.progress.done += u64::from(matches!(action, Action::Item(_)));
     }
     for name in &batch.missing_principals {
@@ -154,17 +168,27 @@ fn apply_action(
     step: &mut Step<'_>,
     state: &mut PartialRestore,
     action: &Action,
+    origins: Option<&mut std::slice::Iter<'_, Origin>>,
 ) -> Result<(), Stop> {
     let tenant = state.selection.tenant;
     match action {
-        Action::Share(saved) => create_share(step, state, saved)?,
+        Action::Share(saved) => {
+            let original = Chain::root(step.reader(), tenant, state.selection.share)?;
+            match original.filter(|_| origins.is_some()) {
+                Some(original) => create_restricted_share(step, state, saved, &original)?,
+                None => drop(create_share(step, state, saved)?),
+            }
+        }
         Action::Destination(folder) => state.destination = Some(*folder),
         Action::Page(chunks) => {
             let share = state.destination.ok_or_else(destination_lost)?.share;
             let manifest = *state.manifest.get_or_insert_with(|| step.new_id());
             return restored::append_page(step, (tenant, share), manifest, chunks);
         }
-        Action::Item(saved) => create_item(step, state, saved)?,
+        Action::Item(saved) => {
+            let origin = origins.map(|it| it.next().ok_or(Refusal::PreconditionFailed));
+            create_item(step, state, saved, origin.transpose()?)?;
+        }
         Action::Version { path, version } => add_version(step, state, path, version)?,
     }
     if let Some(manifest) = state.manifest.take() {
@@ -177,7 +201,7 @@ fn create_share(
     step: &mut Step<'_>,
     state: &mut PartialRestore,
     saved: &SavedShare,
-) -> Result<(), Stop> {
+) -> Result<Chain, Stop> {
     let (tenant, id, old) = (state.selection.tenant, step.new_id(), &saved.row);
     let row = Share {
         name: saved.new_name.clone().unwrap_or_else(|| old.name.clone()),
@@ -216,8 +240,23 @@ fn create_share(
     }
     state.destination = Some(ParentRef { share: id, parent: None });
     note_result(state, "/", &root);
-    let payload = vec![("name", root.share.name), ("source", "backup".to_owned())];
-    audit::record(step, tenant, Draft::info(Category::Sharing, "share.created", id, payload))
+    let payload = vec![("name", root.share.name.clone()), ("source", "backup".to_owned())];
+    audit::record(step, tenant, Draft::info(Category::Sharing, "share.created", id, payload))?;
+    Ok(root)
+}
+
+/// Creates a share that is no more open than its original, which still exists.
+fn create_restricted_share(
+    step: &mut Step<'_>,
+    state: &mut PartialRestore,
+    saved: &SavedShare,
+    original: &Chain,
+) -> Result<(), Stop> {
+    let tenant = state.selection.tenant;
+    let saved = restrict::share(step, tenant, (saved, original), &mut state.report)?;
+    let chain = create_share(step, state, &saved)?;
+    let mut copy = RestoredCopy { tenant, chain, path: "/", report: &mut state.report };
+    Ok(copy.limit(step, original)?)
 }
 
 fn note_result(state: &mut PartialRestore, saved_path: &str, restored: &Chain) {
@@ -231,6 +270,7 @@ fn create_item(
     step: &mut Step<'_>,
     state: &mut PartialRestore,
     saved: &SavedItem,
+    origin: Option<&Origin>,
 ) -> Result<(), Stop> {
     state.folders.resize(saved.depth as usize, None);
     state.file = None;
@@ -239,7 +279,11 @@ fn create_item(
         return Ok(());
     };
     let (tenant, manifest) = (state.selection.tenant, state.manifest);
-    let created = step.attempt(|step| restored::create(step, tenant, folder, saved, manifest))?;
+    let original = origin.map_or(Ok(None), |it| Chain::of(step.reader(), tenant, it.item))?;
+    // An owner can change the ACL, so the copy must not return to a previous owner.
+    let mut new = saved.clone();
+    new.row.owner = original.as_ref().and_then(Chain::item).map_or(new.row.owner, |it| it.owner);
+    let created = step.attempt(|step| restored::create(step, tenant, folder, &new, manifest))?;
     let (chain, issue) = match created {
         Ok(created) => created,
         Err(refusal) => return note_failure(&mut state.report, &saved.path, refusal),
@@ -263,6 +307,10 @@ fn create_item(
         state.report.note(kind, &saved.path, None);
     }
     note_result(state, &saved.path, &chain);
+    if let Some(origin) = origin {
+        let mut copy = RestoredCopy { tenant, chain, path: &saved.path, report: &mut state.report };
+        copy.restrict_item(step, (saved, origin), original.as_ref())?;
+    }
     Ok(())
 }
 

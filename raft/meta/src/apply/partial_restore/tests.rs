@@ -4,8 +4,8 @@ use node_base::{Duration, GroupId, Permission, PermissionSet, Role, UserId};
 
 use crate::access::Viewer;
 use crate::chain::Chain;
-use crate::command::partial_restore::{Action, ApplyBatch, Batch, StartRestore};
-use crate::command::permission::{AddEntry, RemoveEntries, SetInheritance};
+use crate::command::partial_restore::{Action, ApplyRestrictedBatch, Batch, StartRestore};
+use crate::command::permission::{AddEntry, RemoveEntries, SetInheritance, TransferOwnership};
 use crate::command::{
     CommandOutput, EntryFilter, FileDestination, JobLease, JobReport, TypedCommand, item, job,
     people, share, upkeep,
@@ -13,6 +13,7 @@ use crate::command::{
 use crate::outcome::{Outcome, Refusal};
 use crate::query::feed::tests::{Follower, Tree};
 use crate::query::partial_restore::browse::{self, Location};
+use crate::query::partial_restore::find::{Pattern, describe, scan};
 use crate::query::partial_restore::{self as restores, plan};
 use crate::table;
 use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
@@ -131,6 +132,9 @@ impl Scene {
             let destination = restores::destination(self.live(), tenant, &saved).unwrap();
             plan::first(backup, &selection, &destination).unwrap()
         };
+        let item = cursor.filter(|_| matches!(action, Action::Item(_)));
+        let origins =
+            item.iter().map(|it| plan::origin(backup, &selection, it.item).unwrap()).collect();
         let batch = Batch { number, actions: vec![action], next, ..Batch::default() };
         let missing = restores::missing(self.live(), tenant, plan::principals(&batch)).unwrap();
         let mut batch = Box::new(plan::replace_missing(backup, tenant, batch, &missing).unwrap());
@@ -140,7 +144,7 @@ impl Scene {
                 *chunk = self.tree.content(chunk.hash.0[0]).chunks[0];
             }
         }
-        let command = ApplyBatch { lease, tenant, batch }.into_command();
+        let command = ApplyRestrictedBatch { lease, tenant, batch, origins }.into_command();
         self.tree.fixture.run_node(command.clone())?;
         assert!(self.tree.fixture.run_node(command).is_err(), "a batch is applied only once");
         Ok(next.is_some())
@@ -155,7 +159,16 @@ impl Scene {
 
     /// Returns what Ann, Bob and Cleo may do.
     fn masks(&self, tables: &MemoryTables, path: &str) -> Option<[PermissionSet; 3]> {
-        let (fixture, chain) = (&self.tree.fixture, find(tables, "Work", path)?);
+        self.masks_in(tables, "Work", path)
+    }
+
+    fn masks_in(
+        &self,
+        tables: &MemoryTables,
+        share: &str,
+        path: &str,
+    ) -> Option<[PermissionSet; 3]> {
+        let (fixture, chain) = (&self.tree.fixture, find(tables, share, path)?);
         Some([fixture.ann, fixture.bob, fixture.cleo].map(|user| {
             let viewer = Viewer::of_user(tables, fixture.now, fixture.tenant, user).unwrap();
             viewer.mask(tables, &chain).unwrap()
@@ -381,4 +394,113 @@ fn nothing_is_restored_into_a_folder_that_was_moved_meanwhile() {
     assert!(scene.step(lease).unwrap() && scene.step(lease).unwrap());
     scene.admin(item::Move { item: scene.item("/a/b"), to: scene.tree.place(None), name: None });
     assert_eq!(scene.step(lease), Err(super::destination_lost()));
+}
+
+/// P7. Every third seed changes nothing after the backup, and must give identical permissions.
+#[test]
+fn a_copy_is_no_more_open_than_its_original_was_or_is() {
+    let copies = [
+        ("/", "Work (restored)", "/"),
+        ("/a", "Work", "/a (restored)"),
+        ("/a/b", "Work", "/a/b (restored)"),
+        (PATHS[2], "Work", "/a/b/c (restored).txt"),
+    ];
+    let mut reduced = 0;
+    for seed in 0..150_u8 {
+        let mut state = node_base::sha256(&[seed]);
+        let mut draw = |below: usize| {
+            state = node_base::sha256(&state.0);
+            usize::from(state.0[0]) % below
+        };
+        let (mut scene, changes) = (Scene::new(), seed % 3 * 6);
+        (0..10).for_each(|_| scene.change_access(&mut draw));
+        scene.backup = scene.live().clone();
+        (0..changes).for_each(|_| scene.change_access(&mut draw));
+        let (selected, share, copy) = copies[draw(4)];
+        let report = scene.restore(selected);
+        for path in PATHS.into_iter().filter(|path| path.starts_with(selected)) {
+            let got =
+                scene.masks_in(scene.live(), share, &path.replacen(selected, copy, 1)).unwrap();
+            for tables in [&scene.backup, scene.live()] {
+                let limit = scene.masks(tables, path).unwrap();
+                // An owner who is a member can always change the ACL.
+                let stated = !PermissionSet::from(Permission::ManagePermissions);
+                let gains = got.into_iter().zip(limit).any(|(a, b)| !(a & stated & !b).is_empty());
+                assert!(!gains && (changes > 0 || got == limit), "{seed} {path} {limit:?} {got:?}");
+            }
+        }
+        assert!(changes > 0 || report.issues.len() == 1, "{seed} {report:?}");
+        reduced += report.issues.iter().filter(|it| it.kind == IssueKind::AccessReduced).count();
+    }
+    assert!(reduced >= 10, "{reduced}");
+}
+
+#[test]
+fn a_user_who_was_shut_out_in_any_way_gets_nothing_of_a_copy() {
+    let cases: [fn(&mut Scene, Trustee); 4] = [
+        |scene, bob| scene.deny("/e.txt", bob),
+        |scene, bob| {
+            scene.deny("/e.txt", bob);
+            scene.attempt(item::Delete { item: scene.item("/e.txt") }).unwrap();
+        },
+        |scene, bob| {
+            scene.deny("/a", bob);
+            let ItemId::Folder(folder) = scene.item("/a") else { panic!("a folder") };
+            let to = scene.tree.place(Some(folder));
+            scene.admin(item::Move { item: scene.item("/e.txt"), to, name: None });
+        },
+        |scene, bob| {
+            scene.purge("/e.txt");
+            scene.tree.file(None, "e.txt", 5);
+            scene.deny("/e.txt", bob);
+        },
+    ];
+    for shut_out in cases {
+        let mut scene = Scene::new();
+        let bob = Trustee::User(scene.tree.fixture.bob);
+        shut_out(&mut scene, bob);
+        let report = scene.restore("/e.txt");
+        let masks = scene.masks(scene.live(), report.path.as_deref().unwrap()).unwrap();
+        assert_eq!(masks, [PermissionSet::ALL, PermissionSet::NONE, PermissionSet::NONE]);
+        assert_eq!(report.issues.last().unwrap().detail.as_deref(), Some("bob@example.org"));
+    }
+}
+
+#[test]
+fn a_copy_does_not_return_to_a_previous_owner() {
+    let mut scene = Scene::new();
+    let (target, bob) = (Target::Item(scene.item("/e.txt")), scene.tree.fixture.bob);
+    scene.admin(TransferOwnership { target, new_owner: Principal::User(bob) });
+    let path = scene.restore("/e.txt").path.unwrap();
+    assert_eq!(find(scene.live(), "Work", &path).unwrap().items[0].1.owner, bob);
+}
+
+#[test]
+fn items_in_the_trash_are_listed_found_and_restored() {
+    let mut scene = Scene::new();
+    let trashed = scene.item("/a");
+    scene.attempt(item::Delete { item: trashed }).unwrap();
+    scene.tree.folder(None, "a");
+    scene.backup = scene.live().clone();
+    let root = browse::list(&scene.backup, &location("Work", "/"), (0, 10)).unwrap().items;
+    let root: Vec<_> = root.iter().map(|it| (it.name.as_str(), it.trashed_at.is_some())).collect();
+    assert_eq!(root, [("a", false), ("e.txt", false), ("a", true)]);
+    for (text, expected) in [
+        ("C.T", &PATHS[2..3]),
+        ("*.txt", &PATHS[2..]),
+        ("b/*", &PATHS[2..4]),
+        ("work/e.txt", &PATHS[4..]),
+        ("/*.t*t", &PATHS[4..]),
+        ("/b/c.txt", &PATHS[..0]),
+    ] {
+        let pattern = Pattern::new(text).unwrap();
+        let keys = scan(&scene.backup, (&pattern, None), None, 10).unwrap().0;
+        let found = keys.iter().filter_map(|key| describe(&scene.backup, &pattern, *key).unwrap());
+        let mut paths: Vec<_> = found.map(|it| it.path).collect();
+        paths.sort();
+        assert_eq!(paths, expected, "{text}");
+    }
+    assert_eq!(scene.restore(PATHS[2]).path.as_deref(), Some(PATHS[2]));
+    let report = scene.restore(&crate::access::id_text(Target::Item(trashed)));
+    assert_eq!((report.path.as_deref(), report.files), (Some("/a (restored)"), 2));
 }

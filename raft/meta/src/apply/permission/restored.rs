@@ -3,6 +3,8 @@
 //! Three things may have changed: what the parent passes down, the roles behind copied memberships,
 //! and which users and groups exist.
 
+pub(crate) mod limit;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{PermissionSet, TenantId, Timestamp, limits};

@@ -1,8 +1,10 @@
 //! Queries for restoring one share, folder or file from a backup.
 //!
-//! This module reads the live metadata. [`browse`] and [`plan`] read that of a backup.
+//! This module reads the live metadata. [`browse`], [`mod@find`] and [`plan`] read that of a backup.
 
 pub mod browse;
+pub mod find;
+pub(crate) mod links;
 pub mod plan;
 
 use std::collections::BTreeSet;

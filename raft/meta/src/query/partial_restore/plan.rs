@@ -1,19 +1,19 @@
 //! Turns the metadata of a backup into the actions that restore a selection.
 //!
 //! The order is: the folders above the selection that no longer exist, then the selection depth
-//! first. Items in the trash are left out.
+//! first. Items in the trash below the selection are left out.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{FileId, NamePolicy, PermissionSet, ShareId, TenantId, Timestamp, limits};
 
-use super::{Destination, path_of, principal_of};
+use super::{Destination, links, path_of, principal_of};
 use crate::access::is_live;
 use crate::apply::permission::{given, restored};
 use crate::chain::Chain;
 use crate::command::NewChunk;
-use crate::command::partial_restore::{Action, Batch, SavedItem, SavedShare, SavedVersion};
+use crate::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare, SavedVersion};
 use crate::query::children;
 use crate::table;
 use crate::table::acl::{Effect, Entry, Lists, Target, Trustee};
@@ -29,6 +29,8 @@ use crate::table::share::Members;
 use crate::tables::{Reader, TableError};
 
 const MISSING_ROW: TableError = TableError::Invariant("a row is missing from the backup");
+/// The links that may continue to show one restored item. Further ones are kept out.
+const LINKS_MAX: usize = 100;
 
 /// An action, and the position of the one after it.
 pub type PlannedAction = (Action, Option<Cursor>);
@@ -131,6 +133,21 @@ pub fn at(
     let item =
         if older.is_some() { Some(cursor.item) } else { next_item(backup, selection, &chain)? };
     Ok((action, item.map(|item| Cursor { item, version: older, page: 0, ..cursor })))
+}
+
+/// Returns the origin of an item of the selection.
+pub fn origin(
+    backup: &dyn Reader,
+    selection: &Selection,
+    item: ItemId,
+) -> Result<Origin, TableError> {
+    let chain = chain_of(backup, (selection.tenant, selection.share), Some(item))?;
+    if chain.is_trashed() {
+        return Ok(Origin { item, links: Vec::new() });
+    }
+    let then = table::get::<Clusters>(backup, &())?.ok_or(MISSING_ROW)?.log_time;
+    let links = links::showing(backup, then, selection.tenant, &chain)?;
+    Ok(Origin { item, links: links.into_keys().take(LINKS_MAX).collect() })
 }
 
 fn version_before(
@@ -240,7 +257,7 @@ pub fn principals(batch: &Batch) -> BTreeSet<Principal> {
 }
 
 /// Returns a user's e-mail address or a group's name, unless it was deleted before the backup.
-pub(super) fn principal_name(
+pub(crate) fn principal_name(
     backup: &dyn Reader,
     tenant: TenantId,
     principal: Principal,
