@@ -242,7 +242,7 @@ pub(crate) struct Workload {
     /// Whether encryption is turned on, keys are rotated, and the key file goes missing.
     #[serde(default)]
     pub(crate) encryption: bool,
-    /// Whether backups are scheduled. Ignored with `encryption`, which replaces the recovery key.
+    /// Whether backups are scheduled.
     #[serde(default)]
     pub(crate) backups: bool,
     /// A client rests up to this long between two operations.

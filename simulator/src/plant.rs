@@ -55,6 +55,9 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::CompleteFailedBackup => {
             ("complete-failed-backup", "a failed backup counts as complete")
         }
+        Bug::VerifyDamagedBackup => {
+            ("verify-damaged-backup", "a backup with damaged content passes verification")
+        }
         Bug::IgnoreDirectoryStatus => {
             ("ignore-directory-status", "directory sync leaves a disabled user active")
         }
@@ -113,7 +116,7 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::AcknowledgeBeforeSync | Bug::ResumeAsLeader | Bug::ReuseGeneration => {
             options.faults.crash_ms = Some(5_000);
         }
-        Bug::DropRestoredAcl => options.workload.backups = true,
+        Bug::DropRestoredAcl | Bug::VerifyDamagedBackup => options.workload.backups = true,
         Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap => options.workload.links = true,
@@ -139,7 +142,7 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::CompleteFailedBackup
         | Bug::SkipConversion => {}
     }
-    if matches!(bug, Bug::CompleteFailedBackup | Bug::DropRestoredAcl | Bug::DropImportedAcls) {
+    if options.workload.backups || matches!(bug, Bug::DropImportedAcls) {
         options = quiet(options);
     }
     Run { bug: Some(bug), ..Run::of(options) }

@@ -17,7 +17,7 @@
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
-//! | [`backups`] | runs scheduled backups, and restores each that is recorded as complete |
+//! | [`backups`] | backs up to a faulty target, and restores what is complete or verified |
 //! | [`accounts`] | races for account links and one-time codes; directory sync; off-boarding |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
@@ -307,7 +307,7 @@ impl Crew {
             let may_lose = self.cluster.may_lose_bytes();
             workers.push(cluster.spawn(saver::run(self.actor(0), may_lose)));
         }
-        if workload.backups && !workload.encryption {
+        if workload.backups {
             workers.push(cluster.spawn(backups::run(self.actor(0))));
         }
         if workload.jobs {

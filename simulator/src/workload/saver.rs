@@ -12,7 +12,7 @@ use raft_meta::restore::Needed;
 use serde_json::{Value, json};
 
 use super::ground::Actor;
-use crate::cluster::NEXT;
+use crate::cluster::{NEXT, key_file};
 
 /// Chunks that are asked for together.
 const TOGETHER: usize = 20;
@@ -127,6 +127,10 @@ pub(super) async fn restore(actor: &Actor, name: &str, from: &Source) -> Result<
         ..Settings::default()
     };
     settings.chunks.reserve_bytes = 1 << 20;
+    if from.recovery_key.is_some() {
+        key_file::write(&world);
+        settings.encryption.key_file = Some(key_file::PATH.into());
+    }
     let as_whom = (NodeId(1), "node-1");
     let restored = backup::restore(&world, &settings, from, as_whom, NEXT, |_, _| ());
     Box::pin(restored).await.map_err(|error| chain(&error))?;
