@@ -3,6 +3,7 @@
 mod connectors;
 mod gauges;
 mod page;
+mod problems;
 mod search;
 
 use axum::Router;
@@ -11,6 +12,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::{StatusCode, header};
 
+use crate::admin::health::assess;
+use crate::admin::status::status;
 use crate::state::ApiState;
 
 /// The metrics listener's only address: `GET /metrics`.
@@ -36,6 +39,11 @@ async fn metrics(State(state): State<ApiState>) -> Response {
     let mut page = page::Page::after(text);
     search::write(&mut page, state.search.stats());
     Box::pin(connectors::write(&mut page, &state.connectors)).await;
-    Box::pin(gauges::write(&mut page, &state)).await;
+    // Both may wait for a node that does not respond.
+    let (status, ()) =
+        tokio::join!(Box::pin(status(&state)), Box::pin(gauges::write(&mut page, &state)));
+    if let Ok(status) = status {
+        problems::write(&mut page, &assess(&status, ""));
+    }
     ([(header::CONTENT_TYPE, OPEN_METRICS)], page.text + "# EOF\n").into_response()
 }

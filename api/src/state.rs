@@ -1,5 +1,7 @@
 //! What every handler has at hand.
 
+mod service_problems;
+
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -53,6 +55,8 @@ pub struct Services {
     pub release: Release,
     /// Receive the chunks of batch uploads.
     pub(crate) buffers: Buffers,
+    /// Held while failed services are tried again, and for a pause afterwards.
+    recheck: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// Shared by all requests. Cheap to clone.
@@ -63,7 +67,7 @@ impl ApiState {
     pub fn new(parts: Parts) -> Self {
         let Parts { world, ops, metrics, settings, public_url, trusted_proxies, .. } = parts;
         let http = HttpParts { world, ops, metrics, settings, public_url, trusted_proxies };
-        Self(Arc::new(Services {
+        let services = Arc::new(Services {
             base: IdentityState { http: HttpState::new(http), identity: Arc::new(parts.identity) },
             editor: Arc::new(parts.editor),
             backups: parts.backups,
@@ -74,7 +78,10 @@ impl ApiState {
             webhooks: parts.webhooks,
             release: parts.release,
             buffers: Buffers::keeping(BUFFERS_KEPT_MAX),
-        }))
+            recheck: Arc::default(),
+        });
+        service_problems::register(&services);
+        Self(services)
     }
 }
 

@@ -46,7 +46,8 @@ enum Command {
     #[command(after_help = "\
 The verdict is HEALTHY (no known problem), DEGRADED (serving, with a fault or
 reduced redundancy) or UNAVAILABLE (no leader or quorum). The exit code does
-not depend on it. Use --wait before you stop the next node of a cluster.
+not depend on it. Use --wait before you stop the next node of a cluster. It
+does not wait for failing backups, jobs or integrations.
 
 Examples:
   scaidrived status --data-dir /srv/a

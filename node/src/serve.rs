@@ -390,6 +390,9 @@ pub(crate) fn start_failure(error: &StartError) -> Failure {
     match error {
         StartError::Join(error) => not_joined(error),
         StartError::RaftFolder(FolderError::InUse { .. }) => failure.exit(Exit::Unavailable),
+        StartError::JoinKey(_) => Failure::because("cannot join the cluster", error)
+            .exit(Exit::Usage)
+            .hint("use the [encryption] settings and key of the other nodes; the token is unused"),
         StartError::Identity(_) => failure.exit(Exit::Usage),
         _ => failure,
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
 
 use node_base::{Duration, NodeId};
-use node_world::{Instant, Peer, World};
+use node_world::{BoxFuture, Instant, Peer, World};
 use raft_meta::TableError;
 use tokio::sync::{Semaphore, mpsc, watch};
 
@@ -53,7 +53,11 @@ pub(crate) struct Group {
     /// What broke outside of openraft.
     pub(crate) broken: watch::Sender<Option<String>>,
     pub(crate) gossip_handler: OnceLock<GossipHandler>,
+    pub(crate) report_handler: OnceLock<ReportHandler>,
 }
+
+/// Returns what peers get from [`Raft::request_report`](crate::Raft::request_report).
+pub type ReportHandler = Box<dyn Fn() -> BoxFuture<Vec<u8>> + Send + Sync>;
 
 /// Receives what peers send with [`Raft::gossip`](crate::Raft::gossip).
 pub type GossipHandler = Box<dyn Fn(&[u8]) + Send + Sync>;

@@ -318,6 +318,27 @@ impl Raft {
         }
     }
 
+    /// Sets the source of this node's health report. Only the first call has an effect.
+    pub fn on_report_request(&self, handler: crate::ReportHandler) {
+        self.group.report_handler.get_or_init(|| handler);
+    }
+
+    /// Returns a peer's health report, if it responds in time. Needs feature level 4.
+    pub fn request_report(
+        &self,
+        peer: Peer,
+        timeout: Duration,
+    ) -> impl Future<Output = Option<Vec<u8>>> + Send + use<> {
+        let request = pack(*self.group.cluster.borrow(), &Control::Report);
+        let call = self.group.world.net().call(peer, Class::Control, request, timeout);
+        async move {
+            match unpack_reply(&call.await.ok()?) {
+                Ok(ControlReply::Report(report)) => Some(report),
+                _ => None,
+            }
+        }
+    }
+
     /// How this node stands.
     pub fn status(&self) -> Status {
         let metrics = self.group.raft.metrics();
@@ -577,6 +598,7 @@ async fn start(
         heard: watch::channel(world.now()).0,
         successor: watch::channel(Successor::default()).0,
         broken,
+        report_handler: std::sync::OnceLock::new(),
         gossip_handler: std::sync::OnceLock::new(),
     });
     let weak = Arc::downgrade(&group);

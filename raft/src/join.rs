@@ -18,7 +18,8 @@ use node_world::{Class, CredentialError, Credentials, NetError, Peer, Subject, W
 use raft_meta::command::ClusterCommand;
 use raft_meta::outcome::JoinRefusal;
 use raft_meta::table::cluster::{JoinTokens, Node, Nodes};
-use raft_meta::{Answer, Command, Outcome, Proposal, Refusal, TableError, table};
+use raft_meta::table::keys::WrappedRoot;
+use raft_meta::{Answer, Command, Outcome, Proposal, Refusal, TableError, query, table};
 
 use crate::folder::{Folder, FolderError, Identity};
 use crate::group::Group;
@@ -103,6 +104,39 @@ pub async fn join(
     let inner = world.clone();
     world.blocking(move || keep(&inner, &mut folder, identity, shown.as_deref())).await?;
     Ok(identity)
+}
+
+/// Returns the wrapped root key of an encrypted cluster, so that a node can test its key provider
+/// before it uses up the token. A refusal returns `None`: either the cluster runs an older version,
+/// or [`join`] is refused too and says why.
+///
+/// # Errors
+/// If the token is malformed, or no node can serve the request.
+pub async fn required_key(
+    world: &World,
+    request: &JoinRequest,
+) -> Result<Option<WrappedRoot>, JoinError> {
+    let message = pack(None, &Control::JoinKey { token: introduce(world, &request.token)? });
+    let (mut last, mut is_refused) = (JoinError::NoAddress, false);
+    for round in 1..=request.rounds.max(1) {
+        for address in &request.via {
+            let peer = Peer::at(address.as_str());
+            let reply = world.net().call(peer, Class::Control, message.clone(), QUESTION_LIMIT);
+            match reply.await.map(|reply| unpack_reply(&reply)) {
+                Ok(Ok(ControlReply::JoinKey(key))) => return Ok(key),
+                Ok(Ok(_)) => last = JoinError::Unavailable("the cluster has no leader".to_owned()),
+                Ok(Err(_)) | Err(NetError::Refused(_)) => is_refused = true,
+                Err(error) => last = JoinError::Unavailable(format!("{address}: {error}")),
+            }
+        }
+        if is_refused {
+            return Ok(None);
+        }
+        if round < request.rounds {
+            world.sleep(PAUSE).await;
+        }
+    }
+    Err(last)
 }
 
 /// Asks to join, and shows the certificate that this gives; answers who the node is to be, and what
@@ -263,6 +297,27 @@ impl Group {
             Ok(_) => ControlReply::NotLeader,
             Err(_) => ControlReply::Uncertain,
         }
+    }
+
+    /// Gives the wrapped root key to the holder of a valid token, who could get it by joining.
+    pub(crate) async fn join_key(&self, token: &str) -> ControlReply {
+        if token.len() > TOKEN_MAX {
+            return ControlReply::JoinKey(None);
+        }
+        if self.catch_up().await.is_err() {
+            return ControlReply::NotLeader;
+        }
+        let (secret, wall) = (sha256(token.as_bytes()), self.world.wall());
+        let read = move |tables: &dyn Engine| {
+            let tables = tables.snapshot()?;
+            let now = query::log_time(&*tables)?.max(wall);
+            let token = table::get::<JoinTokens>(&*tables, &(secret,))?;
+            let is_valid = token.is_some_and(|token| token.expires_at > now);
+            let wrapped = query::keys::root(&*tables)?.map(|(_, root)| root.wrapped);
+            Ok(wrapped.filter(|wrapped| is_valid && wrapped.is_external()))
+        };
+        let key: Result<_, TableError> = self.machine.on_tables(read).await;
+        key.map_or(ControlReply::Uncertain, ControlReply::JoinKey)
     }
 
     /// Whether the tables may know of the token, or of the asker. Anybody who can reach the port

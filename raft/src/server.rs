@@ -191,6 +191,9 @@ impl Group {
             let asked = Asked { nonce, token, wish, address, zone, public_key, release };
             return Ok(self.take_in(asked).await);
         }
+        if let (None, Control::JoinKey { token }) = (cluster, &message) {
+            return Ok(self.join_key(token).await);
+        }
         if from == NodeId::default() {
             return Err(refuse("an unauthenticated peer may only send join requests"));
         }
@@ -220,7 +223,13 @@ impl Group {
             }
             Control::Watch => self.watched(from).await,
             Control::Probe => ControlReply::Applied(self.machine.progress().borrow().entry),
-            Control::Join { .. } => return Err(refuse("the node already belongs to a cluster")),
+            Control::Report => match self.report_handler.get() {
+                Some(report) => ControlReply::Report(report().await),
+                None => ControlReply::Busy,
+            },
+            Control::Join { .. } | Control::JoinKey { .. } => {
+                return Err(refuse("the node already belongs to a cluster"));
+            }
         })
     }
 

@@ -9,6 +9,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use node_base::Release;
 use raft_meta::outcome::JoinRefusal;
+use raft_meta::table::keys::WrappedRoot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -140,6 +141,10 @@ pub(crate) enum Control<'a> {
     Watch,
     /// Soft state for the layer above, sent to any node from feature level 2.
     Gossip(#[serde(borrow)] Raw<'a>),
+    /// Asks any node for the health report of the layer above, from feature level 4.
+    Report,
+    /// Asks for the wrapped root key before joining. Older versions refuse it.
+    JoinKey { token: &'a str },
 }
 
 /// What came of a proposal.
@@ -180,6 +185,9 @@ pub(crate) enum ControlReply {
     /// The leader stops: the sender should lead now.
     TakeOver,
     GossipReceived,
+    Report(Vec<u8>),
+    /// `None` if encryption is off, or if the token is not valid.
+    JoinKey(Option<WrappedRoot>),
 }
 
 /// A whole message.

@@ -125,7 +125,9 @@ impl Connectors {
     pub async fn count_by_state(&self) -> Result<[(&'static str, u64); 4], OpError> {
         let mut counts = [("paused", 0), ("failing", 0), ("held", 0), ("ok", 0)];
         for ConnectorView { state, .. } in self.0.ops.read_local(connector::all).await? {
-            let causes = [state.is_paused, state.failure.is_some(), state.held_deletions > 0];
+            let is_held = state.held_deletions > 0;
+            let is_failing = state.failure.is_some() || (state.error_count > 0 && !is_held);
+            let causes = [state.is_paused, is_failing, is_held];
             counts[causes.iter().position(|applies| *applies).unwrap_or(causes.len())].1 += 1;
         }
         Ok(counts)

@@ -37,6 +37,7 @@ mod lost;
 pub mod mail;
 mod meter;
 mod node;
+pub mod problems;
 mod quota_admin;
 mod recode;
 mod repeat;

@@ -8,9 +8,12 @@ use node_base::{Duration, Timestamp};
 use node_world::{Instant, World};
 
 use crate::call::Ops;
+use crate::problems::{Problem, ProblemKind};
 
-/// Failures during an election are normal. A loop that fails for this long logs one warning.
+/// Failures during an election are normal. A loop that fails for this long is a problem.
 const WARN_AFTER: Duration = Duration::from_secs(60);
+/// A loop without a round for this long has no work here any more, as after a change of leader.
+const IDLE_AFTER: Duration = Duration::from_secs(15 * 60);
 
 /// The results of a loop's rounds since the node started.
 #[derive(Debug, Clone, Default)]
@@ -20,6 +23,7 @@ pub struct LoopStatus {
     pub last_error: Option<(Timestamp, String)>,
     /// Set if the latest round failed.
     pub failing_since: Option<Instant>,
+    failed_at: Option<Instant>,
     has_warned: bool,
 }
 
@@ -54,6 +58,7 @@ impl LoopMonitor {
             return;
         };
         let now = self.world.now();
+        status.failed_at = Some(now);
         if now.since(*status.failing_since.get_or_insert(now)) >= WARN_AFTER && !status.has_warned {
             status.has_warned = true;
             tracing::warn!(name = self.name, error, "a background loop keeps failing");
@@ -70,4 +75,15 @@ pub fn statuses(ops: &Ops) -> Vec<(&'static str, LoopStatus)> {
     let copy =
         |status: &Mutex<LoopStatus>| status.lock().unwrap_or_else(PoisonError::into_inner).clone();
     loops.iter().map(|(name, status)| (*name, copy(status))).collect()
+}
+
+/// Returns the loops whose rounds have all failed for [`WARN_AFTER`].
+pub(crate) fn problems(ops: &Ops) -> Vec<Problem> {
+    let problem = |(name, status): (&str, LoopStatus)| {
+        let is_active = ops.world.now().since(status.failed_at?) < IDLE_AFTER;
+        let (_, error) = status.last_error.filter(|_| status.has_warned && is_active)?;
+        let message = format!("the background loop {name} keeps failing");
+        Some(Problem::new(ProblemKind::LoopFailing, message).because(error))
+    };
+    statuses(ops).into_iter().filter_map(problem).collect()
 }

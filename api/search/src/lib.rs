@@ -18,6 +18,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
 use api_ops::meta::query::catalog::MediaTypeOf;
+use api_ops::problems::Problem;
 use api_ops::{Call, OpenContent, Ops};
 use api_search_types::preview::{PageContent, Preview};
 use node_base::{Duration, FileId, TenantId, Timestamp};
@@ -90,6 +91,12 @@ pub trait Search: Send + Sync {
     ) -> Pending<'_, Vec<Option<Timestamp>>>;
 
     fn stats(&self) -> Stats;
+
+    /// Returns what fails on this node, for all tenants.
+    fn problems(&self) -> Pending<'_, Vec<Problem>>;
+
+    /// Tries the failed embedding providers for which no document is waiting.
+    fn recheck_providers(&self) -> Pending<'_, ()>;
 }
 
 /// What the search service is made of.
@@ -181,5 +188,13 @@ impl Search for Disabled {
 
     fn stats(&self) -> Stats {
         Stats::default()
+    }
+
+    fn problems(&self) -> Pending<'_, Vec<Problem>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
+    fn recheck_providers(&self) -> Pending<'_, ()> {
+        Box::pin(async { Ok(()) })
     }
 }

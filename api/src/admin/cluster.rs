@@ -49,6 +49,9 @@ pub struct ClusterLine {
     pub repair_rate: Option<u64>,
     /// Chunks that cannot be read any more.
     pub lost_chunks: u64,
+    /// Chunks may have been lost, and not all referenced ones have been checked since.
+    #[serde(default)]
+    pub is_content_check_pending: bool,
     /// What is collected since nobody needs it, and what it comes to.
     pub garbage: GarbageStatus,
 }
@@ -76,6 +79,7 @@ pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
         chunks_to_recode: status.chunks_to_recode,
         repair_rate: status.repair_rate,
         lost_chunks: status.lost_chunks(),
+        is_content_check_pending: status.collecting.is_check_pending,
         garbage,
     })
 }

@@ -1,19 +1,29 @@
-//! Derives a verdict, the failure tolerance and the next steps from a node's status.
+//! Derives the list of problems, a verdict and the failure tolerance from a node's status. The
+//! command line, the console and the metrics all show this one list.
 //!
 //! `scaidrived status` runs this itself, so that it also works against a node that still runs the
 //! previous version during an upgrade.
 
+mod steps;
+
 use std::collections::BTreeSet;
 use std::fmt;
 
+use api_ops::problems::{ProblemKind, Severity};
 use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
-pub use api_types::v1::console::HealthReport;
+pub use api_types::v1::console::{HealthProblem, HealthReport};
 
+use self::steps::next_step;
 use super::cluster::{ClusterLine, NodeLine};
 use super::status::Status;
 
 /// A node is nearly full when less than one part in this many is free.
 const FREE_PARTS: u64 = 20;
+/// Drives accept no shards within their reserve: by default this part of them, up to this size.
+const RESERVE_PARTS: u64 = 50;
+const RESERVE_BYTES: u64 = 1 << 30;
+/// The problems that the summary names. It counts the rest.
+const SUMMARY_PROBLEMS_MAX: usize = 5;
 
 fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
@@ -57,10 +67,6 @@ impl Problem {
 
     pub fn may_be_starting(&self) -> bool {
         matches!(self, Self::Starting(_) | Self::NoShardTraffic { .. })
-    }
-
-    fn degrades(&self) -> bool {
-        !matches!(self, Self::Starting(_) | Self::NearlyFull(_))
     }
 
     /// `flags` make a suggested command reach the same node as this one.
@@ -187,7 +193,7 @@ fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
     let profiles = stored.chain(&cluster.profile).filter_map(|name| Profile::parse(name));
     let tolerated = profiles.map(|profile| profile.survives(all, missing)).min().unwrap_or(0);
     let spare = tolerated.checked_sub(domains(|node| node.drives.is_none()));
-    spare.filter(|_| cluster.lost_chunks == 0)
+    spare.filter(|_| cluster.lost_chunks == 0 && !cluster.is_content_check_pending)
 }
 
 /// Returns the next step for a dead node if another one has joined since.
@@ -214,80 +220,130 @@ fn replacement_step(cluster: &ClusterLine, dead: &Node, flags: &str) -> Option<S
     Some(format!("Start node {id}, unless the new node {new} replaces it. In that case: {rest}"))
 }
 
-/// What was noticed, in the words of the summary, and what to do about it.
+fn is_full(drives: &NodeDrives) -> bool {
+    let reserve = (drives.total_bytes / RESERVE_PARTS).min(RESERVE_BYTES * drives.drives);
+    // Writes are refused a little before the reserve is reached.
+    drives.free_bytes < reserve + reserve / 10
+}
+
+fn kind_of(problem: &HealthProblem) -> ProblemKind {
+    ProblemKind::from_name(&problem.kind)
+}
+
+/// Whether a rolling restart must wait for one of these problems.
+pub(crate) fn blocks_restart(problems: &[HealthProblem]) -> bool {
+    problems.iter().any(|problem| kind_of(problem).blocks_restart())
+}
+
 #[derive(Default)]
-struct Findings {
-    /// These degrade the cluster.
-    faults: Vec<String>,
+struct Findings<'a> {
+    flags: &'a str,
+    problems: Vec<HealthProblem>,
     /// Normal background work, which ends without help.
     pending: Vec<String>,
-    /// Neither, but worth knowing.
-    remarks: Vec<String>,
     /// Background work is left that does not end without help.
     is_stalled: bool,
+    /// Steps that belong to no problem.
     steps: Vec<String>,
 }
 
-impl Findings {
-    fn add_nodes(&mut self, cluster: &ClusterLine, flags: &str) {
-        for line in &cluster.nodes {
-            let Node { id, seat, is_needed, drives, .. } = &line.shown;
-            let problem = Problem::of(line);
-            if *seat == NodeSeat::Drains && !is_needed {
-                self.steps.push(format!("Node {id} is drained: scaidrived remove {id}{flags}"));
-            } else if let Some(step) = replacement_step(cluster, &line.shown, flags) {
-                self.steps.push(step);
-            } else {
-                self.steps.extend(problem.as_ref().map(|problem| problem.next_step(flags)));
+impl Findings<'_> {
+    /// Adds a problem with the usual next step of its kind.
+    fn add(&mut self, kind: ProblemKind, node: Option<u64>, message: String) -> &mut HealthProblem {
+        self.problems.push(HealthProblem {
+            kind: kind.name().to_owned(),
+            severity: kind.severity().name().to_owned(),
+            node,
+            message,
+            cause: None,
+            next_step: next_step(kind, node, self.flags),
+        });
+        self.problems.last_mut().expect("one was just added")
+    }
+
+    fn has(&self, kind: ProblemKind) -> bool {
+        self.problems.iter().any(|problem| kind_of(problem) == kind)
+    }
+
+    fn add_node(&mut self, cluster: &ClusterLine, line: &NodeLine) {
+        let (Node { id, seat, is_needed, drives, .. }, flags) = (&line.shown, self.flags);
+        let step = match *seat == NodeSeat::Drains && !is_needed {
+            true => Some(format!("Node {id} is drained: scaidrived remove {id}{flags}")),
+            false => replacement_step(cluster, &line.shown, flags),
+        };
+        match Problem::of(line) {
+            None => self.steps.extend(step),
+            Some(problem @ Problem::Starting(_)) => {
+                self.pending.push(problem.to_string());
+                self.steps.push(problem.next_step(flags));
             }
-            match problem {
-                Some(problem) if problem.degrades() => self.faults.push(problem.to_string()),
-                Some(problem @ Problem::Starting(_)) => self.pending.push(problem.to_string()),
-                Some(problem) => self.remarks.push(problem.to_string()),
-                None => {}
+            Some(Problem::NearlyFull(_)) if drives.as_ref().is_some_and(is_full) => {
+                self.add(ProblemKind::NodeFull, Some(*id), format!("node {id} is full"));
             }
-            if let Some(suspect @ 1..) = drives.as_ref().map(|drives| drives.suspect_drives) {
-                self.faults.push(format!("node {id} has {}", count(suspect, "failing drive")));
-                self.steps.push(format!("Check the log of node {id}, and replace the drive."));
+            Some(problem) => {
+                let kind = match problem {
+                    Problem::NearlyFull(_) => ProblemKind::LowSpace,
+                    Problem::NoShardTraffic { .. } => ProblemKind::NodeUnreachable,
+                    _ => ProblemKind::NodeDown,
+                };
+                let step = step.unwrap_or_else(|| problem.next_step(flags));
+                self.add(kind, Some(*id), problem.to_string()).next_step = step;
             }
+        }
+        if let Some(suspect @ 1..) = drives.as_ref().map(|drives| drives.suspect_drives) {
+            let message = format!("node {id} has {}", count(suspect, "failing drive"));
+            self.add(ProblemKind::DriveFailing, Some(*id), message);
         }
     }
 
-    fn add_keys(&mut self, status: &Status) {
+    fn add_reported(&mut self, status: &Status) {
         for problem in &status.key_problems {
-            let (node, message) = (problem.node, &problem.message);
-            self.faults.push(format!("node {node} cannot get the encryption key"));
-            self.steps.push(format!("Restore the key provider of node {node}: {message}"));
+            let message = format!("node {} cannot get the encryption key", problem.node);
+            let added = self.add(ProblemKind::KeyUnavailable, Some(problem.node), message);
+            added.cause = Some(problem.message.clone());
+        }
+        for line in &status.reported_problems {
+            let kind = ProblemKind::from_name(&line.kind);
+            let responds = |node: &Node| Some(node.id) == line.node && node.drives.is_some();
+            // A node that is down or starting is already listed as such.
+            if kind == ProblemKind::ReportMissing && !nodes(&status.cluster).any(responds) {
+                continue;
+            }
+            let place = line.node.map(|node| format!("node {node}: ")).unwrap_or_default();
+            self.add(kind, line.node, place + &line.message).cause.clone_from(&line.cause);
+        }
+        // An older version reports only this field.
+        if status.backup_error.is_some() && status.reported_problems.is_empty() {
+            let added = self.add(ProblemKind::BackupFailed, None, "a backup failed".to_owned());
+            added.cause.clone_from(&status.backup_error);
+        }
+        if !status.paused.is_empty() {
+            let message = format!("paused after a restore: {}", status.paused.join(", "));
+            let added = self.add(ProblemKind::Paused, None, message);
+            if !status.is_encrypted {
+                added.next_step.insert_str(0, "Encryption at rest is off. ");
+            }
         }
     }
 
-    fn add_paused(&mut self, paused: &[String], flags: &str) {
-        if !paused.is_empty() {
-            self.remarks.push(format!("paused after a restore: {}", paused.join(", ")));
-            self.steps.push(format!(
-                "Inspect the restored data. Unless this is a test copy, then run: scaidrived \
-                 resume all{flags}"
-            ));
-        }
-    }
-
-    fn add_data(&mut self, cluster: &ClusterLine, flags: &str) {
+    fn add_data(&mut self, cluster: &ClusterLine) {
         if cluster.lost_chunks > 0 {
-            self.faults.push(format!("{} lost", count(cluster.lost_chunks, "chunk")));
-            self.steps.push(
-                "Bring back missing nodes and drives, or restore the affected files from a backup."
-                    .to_owned(),
-            );
+            let message = format!("{} lost", count(cluster.lost_chunks, "chunk"));
+            self.add(ProblemKind::ChunksLost, None, message);
+        }
+        if cluster.is_content_check_pending {
+            let message = "the check of all file content has not finished".to_owned();
+            self.add(ProblemKind::ContentUnchecked, None, message);
         }
         let figures = [
             (sum(cluster, |drives| drives.shards_to_repair), "shard", "to rebuild"),
             (sum(cluster, |drives| drives.rotten_shards), "corrupt shard", "to repair"),
             (weak_chunks(cluster), "chunk", "with reduced redundancy to re-encode"),
         ];
-        let repairs = figures.iter().filter(|(number, ..)| *number > 0);
-        let repairs =
-            repairs.map(|(number, noun, what)| format!("{} {what}", count(*number, noun)));
-        self.faults.extend(repairs);
+        for (number, noun, what) in figures.into_iter().filter(|(number, ..)| *number > 0) {
+            let message = format!("{} {what}", count(number, noun));
+            self.add(ProblemKind::RedundancyReduced, None, message);
+        }
         if cluster.maps > 1 || sum(cluster, |drives| drives.misplaced_shards) > 0 {
             self.pending.push("rebalancing".to_owned());
         }
@@ -295,56 +351,76 @@ impl Findings {
         let full: Vec<String> = full.map(|line| format!("node {}", line.node)).collect();
         if cluster.chunks_to_recode > 0 && !full.is_empty() {
             self.is_stalled = true;
-            self.remarks.push("re-encoding is paused for lack of space".to_owned());
-            self.steps.push(format!(
+            let message = "re-encoding is paused for lack of space".to_owned();
+            self.add(ProblemKind::LowSpace, None, message).next_step = format!(
                 "Free space or add a drive on {}. Re-encoding waits while a node has less free \
                  space than upkeep.free_percent.",
                 full.join(", ")
-            ));
+            );
         } else if cluster.chunks_to_recode > weak_chunks(cluster) {
             self.pending.push("re-encoding".to_owned());
         }
         if sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0 {
             self.pending.push("integrity check pending".to_owned());
         }
-        if self.steps.is_empty() && !(self.faults.is_empty() && self.pending.is_empty()) {
-            self.steps.push(format!(
+    }
+
+    fn add_leader(&mut self, status: &Status) {
+        let (voters, up) = voters(&status.cluster);
+        let quorum = voters / 2 + 1;
+        let figures = format!("{up} of {} reachable, {quorum} needed", count(voters, "voter"));
+        if up < quorum {
+            let step = "Start the voters that are down, or restore the network. If they are \
+                        permanently lost, see `scaidrived recover --help`.";
+            let added = self.add(ProblemKind::NoLeader, None, format!("no quorum ({figures})"));
+            added.next_step = step.to_owned();
+        } else if status.leader.is_none() {
+            self.add(ProblemKind::NoLeader, None, format!("no leader ({figures})"));
+        }
+    }
+
+    fn messages(&self) -> Vec<String> {
+        let named = self.problems.iter().take(SUMMARY_PROBLEMS_MAX);
+        let rest = self.problems.len().saturating_sub(SUMMARY_PROBLEMS_MAX);
+        let rest = (rest > 0).then(|| count(rest as u64, "more problem"));
+        named.map(|problem| problem.message.clone()).chain(rest).collect()
+    }
+
+    /// Lists each step once. Waiting is suggested only if there is nothing else to do.
+    fn next_steps(&self) -> Vec<String> {
+        if self.has(ProblemKind::NoLeader) {
+            return vec![self.problems[0].next_step.clone()];
+        }
+        let manual =
+            self.problems.iter().filter(|it| kind_of(it) != ProblemKind::RedundancyReduced);
+        let mut seen = BTreeSet::new();
+        let steps = manual.map(|problem| &problem.next_step).chain(&self.steps);
+        let mut steps: Vec<String> = steps.filter(|step| seen.insert(*step)).cloned().collect();
+        if steps.is_empty() && !(self.problems.is_empty() && self.pending.is_empty()) {
+            steps.push(format!(
                 "No action is needed. Before you stop a node, wait for this work: scaidrived \
-                 status --wait{flags}"
+                 status --wait{}",
+                self.flags
             ));
         }
+        steps
     }
 }
 
 /// `flags` make a suggested command reach the same node as this one.
 pub fn assess(status: &Status, flags: &str) -> HealthReport {
     let cluster = &status.cluster;
-    let (voters, voters_up) = voters(cluster);
-    let quorum = voters / 2 + 1;
-    let mut found = Findings::default();
-    found.add_nodes(cluster, flags);
-    found.add_keys(status);
-    found.add_paused(&status.paused, flags);
-    found.add_data(cluster, flags);
+    let mut found = Findings { flags, ..Findings::default() };
+    found.add_leader(status);
+    cluster.nodes.iter().for_each(|line| found.add_node(cluster, line));
+    found.add_data(cluster);
+    found.add_reported(status);
+    found.problems.sort_by_key(|problem| kind_of(problem).severity());
     let spare = spare_domains(cluster);
-    let (verdict, summary) = if status.leader.is_none() || voters_up < quorum {
-        let (cause, step) = if voters_up < quorum {
-            (
-                "no quorum",
-                "Start the voters that are down, or restore the network. If they are \
-                               permanently lost, see `scaidrived recover --help`.",
-            )
-        } else {
-            (
-                "no leader",
-                "Wait a few seconds for an election. If none succeeds, check the \
-                               network and the logs.",
-            )
-        };
-        found.steps = vec![step.to_owned()];
-        let up = format!("{voters_up} of {} reachable, {quorum} needed", count(voters, "voter"));
-        (ClusterHealth::Unavailable, format!("{cause} ({up}). Reads and writes fail."))
-    } else if found.faults.is_empty() {
+    let (verdict, summary) = if found.has(ProblemKind::NoLeader) {
+        let cause = &found.problems[0].message;
+        (ClusterHealth::Unavailable, format!("{cause}. Reads and writes fail."))
+    } else if found.problems.iter().all(|problem| kind_of(problem).severity() == Severity::Info) {
         (ClusterHealth::Healthy, healthy_summary(cluster, &found))
     } else {
         let files = match (spare, cluster.lost_chunks) {
@@ -355,23 +431,24 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
             (None, 0) => "Some files may be unreadable.",
             (None, _) => "Some files are unreadable.",
         };
-        let faults = [found.faults.as_slice(), found.remarks.as_slice()].concat().join("; ");
-        (ClusterHealth::Degraded, format!("{faults}. {files}"))
+        (ClusterHealth::Degraded, format!("{}. {files}", found.messages().join("; ")))
     };
     let spare = spare.filter(|_| verdict != ClusterHealth::Unavailable).unwrap_or(0);
+    let (voters, voters_up) = voters(cluster);
     HealthReport {
         verdict,
-        is_settled: verdict == ClusterHealth::Healthy
+        is_settled: !blocks_restart(&found.problems)
             && found.pending.is_empty()
             && !found.is_stalled,
-        tolerated_node_failures: spare.min(voters_up.saturating_sub(quorum)),
+        tolerated_node_failures: spare.min(voters_up.saturating_sub(voters / 2 + 1)),
         tolerated_drive_failures: (cluster.nodes.len() == 1).then_some(spare),
         summary,
-        next_steps: found.steps,
+        next_steps: found.next_steps(),
+        problems: found.problems,
     }
 }
 
-fn healthy_summary(cluster: &ClusterLine, found: &Findings) -> String {
+fn healthy_summary(cluster: &ClusterLine, found: &Findings<'_>) -> String {
     let up = match cluster.nodes.len() {
         1 => "the only node is up".to_owned(),
         nodes => format!("all {nodes} nodes are up"),
@@ -381,11 +458,11 @@ fn healthy_summary(cluster: &ClusterLine, found: &Findings) -> String {
         .as_deref()
         .and_then(Profile::parse)
         .is_some_and(|profile| profile.parity > 0);
-    let notes = [found.pending.as_slice(), found.remarks.as_slice()].concat().join("; ");
+    let notes = [found.pending.as_slice(), found.messages().as_slice()].concat().join("; ");
     match (notes.is_empty(), has_parity) {
         (true, true) => format!("{up} and all data is fully redundant."),
         (true, false) => format!("{up} and all data is intact."),
-        (false, _) if found.remarks.is_empty() => format!("{up}; {notes}. No problems known."),
+        (false, _) if found.problems.is_empty() => format!("{up}; {notes}. No problems known."),
         (false, _) => format!("{up}; {notes}."),
     }
 }

@@ -2,6 +2,7 @@
 
 use api_http::error::ApiError;
 use api_ops::loops::{self, LoopStatus};
+use api_ops::problems::Problem;
 use api_types::v1::encryption::KeyProblem;
 use axum::Json;
 use node_base::Timestamp;
@@ -44,7 +45,23 @@ pub struct Status {
     /// Empty in the response of a version that does not report them.
     #[serde(default)]
     pub loops: Vec<LoopLine>,
+    /// What the metadata and the nodes report, beyond the figures in `cluster`.
+    #[serde(default)]
+    pub reported_problems: Vec<ProblemLine>,
     pub cluster: ClusterLine,
+}
+
+/// The JSON form of a [`Problem`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProblemLine {
+    pub kind: String,
+    pub node: Option<u64>,
+    pub message: String,
+    pub cause: Option<String>,
+}
+
+fn problem_line(Problem { kind, node, message, cause }: Problem) -> ProblemLine {
+    ProblemLine { kind: kind.name().to_owned(), node: node.map(|node| node.0), message, cause }
 }
 
 /// A background loop of this node. Times are Unix times, and cover the rounds since its start.
@@ -103,7 +120,10 @@ pub struct DriveLine {
 }
 
 pub(crate) async fn status(state: &ApiState) -> Result<Json<Status>, ApiError> {
-    let cluster = cluster::look(state).await?;
+    let problems = Box::pin(state.ops.problems().of_cluster());
+    let (cluster, problems) = tokio::try_join!(Box::pin(cluster::look(state)), async {
+        problems.await.map_err(ApiError::from)
+    })?;
     let jobs = state.ops.jobs().job_counts().await?;
     let paused = super::resume::names(&state.ops.backup().paused().await?);
     let local_backup = Some(state.metrics.last_backup_at.get()).filter(|at| *at > 0);
@@ -151,6 +171,7 @@ pub(crate) async fn status(state: &ApiState) -> Result<Json<Status>, ApiError> {
         key_problems: key_problems.collect(),
         jobs: Some(JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed }),
         loops: loops::statuses(&state.ops).into_iter().map(loop_line).collect(),
+        reported_problems: problems.into_iter().map(problem_line).collect(),
         cluster,
     }))
 }

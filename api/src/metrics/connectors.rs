@@ -8,8 +8,8 @@ use super::page::Page;
 
 pub(super) async fn write(page: &mut Page, connectors: &Connectors) {
     if let Ok(counts) = connectors.count_by_state().await {
-        let help = "Connectors by state: ok, paused, failing (the last run failed) or held \
-                    (deletions wait for a decision); cluster-wide";
+        let help = "Connectors by state: ok, paused, failing (the last run failed for some or \
+                    all files) or held (deletions wait for a decision); cluster-wide";
         page.gauges(("connectors", "state"), help, counts);
     }
     let stats = connectors.stats();

@@ -26,7 +26,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::admin::cluster::{SECONDS, USES, explain_seat_error};
-use crate::admin::health::{HealthReport, assess};
+use crate::admin::health::{HealthReport, assess, blocks_restart};
 use crate::admin::resume;
 use crate::present::cluster as present;
 use crate::state::ApiState;
@@ -94,7 +94,8 @@ async fn check_seat_change(
 /// Get the cluster's status
 ///
 /// Returns the view of the node that serves the request. With `consistency=stale` it also responds
-/// without a quorum. `status` is `degraded` while a repair scan is pending.
+/// without a quorum. `status` is `degraded` while a repair scan is pending. It covers nodes, keys
+/// and data, so a rolling restart can wait for it. `/cluster/health` covers everything.
 #[utoipa::path(get, path = "/cluster/status", operation_id = "get_cluster_status", tag = "cluster",
     responses((status = 200, description = "The cluster's status.", body = ClusterStatus)))]
 async fn get_status(
@@ -113,7 +114,8 @@ async fn get_status(
     let is_whole = up == nodes.len()
         && repair.silent_node_ids.is_empty()
         && !repair.nodes.iter().any(|node| node.is_survey_wanted)
-        && [repair.shards_to_repair, repair.lost_chunks, repair.chunks_to_recode] == [0; 3];
+        && [repair.shards_to_repair, repair.lost_chunks, repair.chunks_to_recode] == [0; 3]
+        && !blocks_restart(&health(&state).await?.problems);
     Ok(Json(ClusterStatus {
         status: match (raft.leader, is_whole) {
             (None, _) => ClusterHealth::Unavailable,
@@ -216,8 +218,12 @@ async fn get_health(
     Authenticated(call): Authenticated,
 ) -> Result<Json<HealthReport>, ApiError> {
     require_super_admin(&state, &call).await?;
-    let Json(status) = crate::admin::status::status(&state).await?;
-    Ok(Json(assess(&status, "")))
+    health(&state).await.map(Json)
+}
+
+async fn health(state: &ApiState) -> Result<HealthReport, ApiError> {
+    let Json(status) = Box::pin(crate::admin::status::status(state)).await?;
+    Ok(assess(&status, ""))
 }
 
 async fn set_seat(

@@ -51,8 +51,8 @@ async fn get_health(State(state): State<ApiState>) -> Json<Health> {
 
 /// Check that the node is ready
 ///
-/// Tests the metadata store, the drives and the identity provider. The state of the search index
-/// is reported, but does not make the node unready.
+/// Tests the metadata store, the drives, the identity provider and the encryption key. The state
+/// of the search index is reported, but does not make the node unready.
 #[utoipa::path(get, path = "/ready", tag = "service", security(()),
     responses(
         (status = 200, description = "The node is ready.", body = Ready),
@@ -64,7 +64,12 @@ async fn get_ready(State(state): State<ApiState>) -> Response {
     let stats = state.ops.storage_stats();
     let mut drives = stats.drives.iter();
     let stores = drives.any(|drive| drive.free_bytes.is_some() && !drive.is_left_alone);
+    let encryption = Box::pin(encryption(&state)).await;
+    // When no node has the key, users must still reach one to sign in and to see the cause.
+    let lacks_key = encryption == Some(CheckStatus::Failed)
+        && !state.ops.keys().is_unavailable_on_peers().await.unwrap_or(false);
     let checks = ReadyChecks {
+        encryption,
         raft: status(matches!(agrees, Ok(Ok(())))),
         storage: status(stores),
         identity: status(signs_in == Ok(true)),
@@ -77,7 +82,7 @@ async fn get_ready(State(state): State<ApiState>) -> Response {
     // A full drive fails the index on every node, and users must still be able to delete files.
     let all = [checks.raft, checks.storage, checks.identity];
     let works = all.into_iter().all(|check| check != CheckStatus::Failed);
-    if works && !state.ops.is_leaving() {
+    if works && !lacks_key && !state.ops.is_leaving() {
         Json(Ready { status: ReadyStatus::Ready, checks }).into_response()
     } else {
         let unready = Json(Ready { status: ReadyStatus::Unready, checks });
@@ -87,6 +92,15 @@ async fn get_ready(State(state): State<ApiState>) -> Response {
 
 const fn status(works: bool) -> CheckStatus {
     if works { CheckStatus::Ok } else { CheckStatus::Failed }
+}
+
+/// A cached key counts: the node serves content with it while the provider is down.
+async fn encryption(state: &ApiState) -> Option<CheckStatus> {
+    if !state.ops.keys().is_encrypting().await.ok()? {
+        return None;
+    }
+    let available = state.world.within(CHECK_LIMIT, state.ops.keys().check_available()).await;
+    Some(status(matches!(available, Ok(Ok(())))))
 }
 
 /// Whether somebody could sign in: an outside issuer has answered, or ours reads its keys.

@@ -7,7 +7,7 @@
 
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 use api_egress::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use api_egress::{EgressClient, EgressPolicy, Method, Request, TrustedRoots, Url};
@@ -24,6 +24,7 @@ const RESPONSE_BYTES_MAX: usize = 32 << 10;
 const MESSAGE_CHARS_MAX: usize = 200;
 /// `scaidrive` in Base64. A derived key requires a context, and other keys ignore it.
 const CONTEXT: &str = "c2NhaWRyaXZl";
+const DAY_SECONDS: u64 = 24 * 3_600;
 
 pub struct VaultClient {
     world: World,
@@ -31,6 +32,7 @@ pub struct VaultClient {
     remote: EgressClient,
     /// Ignores proxy variables: a proxy could read a request without TLS.
     local: LazyLock<EgressClient>,
+    token_warning: Mutex<Option<String>>,
 }
 
 /// Parses `encryption.vault_url`.
@@ -61,7 +63,13 @@ impl VaultClient {
             let allow = ["127.0.0.0/8", "::1/128"].map(|net| net.parse().expect("a network"));
             EgressClient::new(EgressPolicy { allow: allow.into(), ..Default::default() })
         };
-        Self { world, settings, remote: EgressClient::unrestricted(), local: LazyLock::new(local) }
+        Self {
+            world,
+            settings,
+            remote: EgressClient::unrestricted(),
+            local: LazyLock::new(local),
+            token_warning: Mutex::default(),
+        }
     }
 
     async fn read_text(&self, path: &Path) -> Result<String, KeyError> {
@@ -98,8 +106,30 @@ impl VaultClient {
         Ok(client.trusting(roots))
     }
 
-    /// Returns the `data` of the response. Redirects are not followed, because of the token.
+    /// Renews the token, and returns why it will nevertheless expire.
+    async fn renew_token(&self) -> Option<String> {
+        let failure = self.post("auth/token/renew-self", json!({})).await.err();
+        let failure = failure.map(|error| format!("it cannot be renewed: {error}"));
+        let Ok(token) = self.send(Method::GET, "auth/token/lookup-self", Vec::new()).await else {
+            return failure;
+        };
+        // A token that never expires, such as a root token, has no expiry time.
+        let expires_at = token["expire_time"].as_str()?;
+        let (left, granted) = (token["ttl"].as_u64()?, token["creation_ttl"].as_u64()?);
+        // Short-lived tokens come from an agent, which replaces them late in their life.
+        let margin = if granted > DAY_SECONDS { granted / 4 } else { granted / 10 };
+        if left < margin.min(7 * DAY_SECONDS) {
+            return Some(format!("it expires at {expires_at}, and renewals do not extend it"));
+        }
+        failure.filter(|_| token["renewable"] == true)
+    }
+
     async fn post(&self, path: &str, body: Value) -> Result<Value, KeyError> {
+        self.send(Method::POST, path, body.to_string().into_bytes()).await
+    }
+
+    /// Returns the `data` of the response. Redirects are not followed, because of the token.
+    async fn send(&self, method: Method, path: &str, body: Vec<u8>) -> Result<Value, KeyError> {
         let url = self.settings.vault_url.as_deref().ok_or("is not set").and_then(parse_url);
         let mut url = url.map_err(|rule| invalid("vault_url", rule))?;
         let server = url.origin().ascii_serialization();
@@ -108,10 +138,10 @@ impl VaultClient {
         url.set_path(&format!("{prefix}/v1/{}", parts.join("/")));
         let client = self.client(&url).await?;
         let response = client.send_once(Request {
-            method: Method::POST,
+            method,
             url,
             headers: self.headers().await?,
-            body: body.to_string().into_bytes(),
+            body,
             timeout: Duration::from_secs(self.settings.vault_timeout_seconds),
             response_bytes_max: RESPONSE_BYTES_MAX,
         });
@@ -162,9 +192,13 @@ impl Transit for VaultClient {
         Box::pin(async move {
             let body = json!({ "ciphertext": ciphertext, "context": CONTEXT });
             let data = self.post(&format!("{mount}/decrypt/{key}"), body).await?;
-            // Keeps a periodic token alive. Other kinds may not be renewable.
-            let _ = self.post("auth/token/renew-self", json!({})).await;
+            let warning = self.renew_token().await;
+            *self.token_warning.lock().unwrap_or_else(PoisonError::into_inner) = warning;
             plaintext(&data)
         })
+    }
+
+    fn token_warning(&self) -> Option<String> {
+        self.token_warning.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }

@@ -27,7 +27,8 @@ use api_directory::DirectorySync;
 use api_http::metrics::Metrics;
 use api_identity::auth::{Authenticator, IssuerSettingsError};
 use api_identity::issuer::OwnIssuer;
-use api_ops::keys::KeyProviders;
+use api_ops::keys::{KeyError, KeyProviders};
+use api_ops::problems::{Problem, ProblemKind};
 use api_ops::secrets::{KeyFileError, Secrets};
 use api_ops::{Background, Lease, OpsParts};
 use api_search::{EmbedSettings, Providers, Search, SearchParts, SearchSlot};
@@ -107,6 +108,8 @@ pub enum StartError {
     Password(#[from] api_identity::issuer::password::PasswordError),
     #[error(transparent)]
     KeyFile(#[from] KeyFileError),
+    #[error("the cluster is encrypted, and this node cannot get its key")]
+    JoinKey(#[source] KeyError),
 }
 
 /// A running node.
@@ -172,6 +175,10 @@ pub async fn enter(
     let home = settings.data_dirs.first().ok_or(StartError::NoFolder)?;
     let Some(join) = &settings.join else { return Ok(FIRST_NODE) };
     let request = join.request(address.to_owned(), &settings.zone, wish, release);
+    if let Some(wrapped) = Box::pin(raft::required_key(world, &request)).await? {
+        let providers = key_providers(world, settings);
+        Box::pin(providers.open(&wrapped)).await.map_err(StartError::JoinKey)?;
+    }
     Ok(raft::join(world, home.join("raft"), &request).await?.node)
 }
 
@@ -228,6 +235,7 @@ impl Node {
             lease: Lease::new(lease),
         });
         ops.keys().configure(key_providers(&world, settings), settings.secrets.clone());
+        report_missing_drives(&ops, settings);
         let providers = open_providers(&ops, settings, home).await?;
         let webhooks = open_webhooks(&ops, settings, &addresses.public_url).await?;
         let secrets = Secrets::open(ops.clone(), &settings.secrets).await?;
@@ -459,6 +467,17 @@ async fn open_webhooks(ops: &Ops, settings: &Settings, url: &str) -> Result<Webh
         url,
         api::present::audit::event,
     ))
+}
+
+/// A node starts without the drives that it cannot open.
+fn report_missing_drives(ops: &Ops, settings: &Settings) {
+    let drives = ops.storage_stats().drives;
+    for folder in &settings.data_dirs {
+        if !drives.iter().any(|drive| drive.folder == folder.join("chunks")) {
+            let message = format!("the drive {} could not be opened", folder.display());
+            ops.problems().add_until_restart(Problem::new(ProblemKind::DriveMissing, message));
+        }
+    }
 }
 
 async fn open_store(

@@ -28,7 +28,7 @@ const STARTUP_RETRIES: u32 = 2;
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
-    /// Wait until the cluster is healthy and has finished checking, rebuilding and moving data
+    /// Wait until nodes, keys and data are in order, and nothing is being checked, rebuilt or moved
     #[arg(long)]
     wait: bool,
     /// With --wait, give up after this time (such as 30m) with exit code 6

@@ -18,6 +18,13 @@ pub(super) fn lines(status: &Status, health: &HealthReport) -> Vec<String> {
     if health.verdict != ClusterHealth::Unavailable {
         lines.push(tolerance(health));
     }
+    for problem in &health.problems {
+        match &problem.cause {
+            Some(cause) => lines.push(format!("Problem: {}: {cause}", problem.message)),
+            None if health.summary.contains(&problem.message) => {}
+            None => lines.push(format!("Problem: {}", problem.message)),
+        }
+    }
     lines.extend(health.next_steps.iter().map(|step| format!("Next: {step}")));
     lines.push(String::new());
     let rows: Vec<_> = cluster.nodes.iter().map(|line| row(&line.shown, status.node)).collect();

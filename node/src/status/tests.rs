@@ -60,6 +60,7 @@ fn the_verdict_names_its_cause() {
         "nodes/0/drives/is_survey_wanted=true",
         "maps=2",
         "nodes/2/drives=null nodes/2/is_needed=false",
+        "nodes/2/drives/free_bytes=90",
         "nodes/2/drives/free_bytes=9",
         "nodes/2/drives=null",
         DOWN,
@@ -79,6 +80,7 @@ fn the_verdict_names_its_cause() {
         ~ HEALTHY: all 3 nodes are up; rebalancing. No problems known.
         ~ HEALTHY: all 3 nodes are up; node 3 is starting. No problems known.
         = HEALTHY: all 3 nodes are up; node 3 is nearly full.
+        = DEGRADED: node 3 is full. All files are readable.
         ~ DEGRADED: node 3 is starting or unreachable over UDP. All files are readable.
         ~ DEGRADED: node 3 is down. All files are readable.
         ~ DEGRADED: node 3 is down and marked out; 7 shards to rebuild. All files are readable.
@@ -198,6 +200,34 @@ fn a_failing_loop_shows_its_error() {
     let status = Status { loops: loops.unwrap(), ..status(3, "2+1", "") };
     let last = lines(&status, &assess(&status, "")).pop().unwrap();
     assert!(last.starts_with("jobs  failing  -") && last.ends_with(": no quorum"), "{last}");
+}
+
+#[test]
+fn a_reported_problem_degrades_the_verdict_without_holding_up_a_restart() {
+    for (kind, verdict) in [
+        ("loop_failing", "DEGRADED"),
+        ("of_a_newer_version", "DEGRADED"),
+        ("job_failed", "HEALTHY"),
+    ] {
+        let mut document = cluster(3, "2+1");
+        document["reported_problems"] =
+            json!([{"kind": kind, "node": 2, "message": "it fails", "cause": "no route"}]);
+        let status: Status = parse(document).expect("a complete status");
+        let health = assess(&status, "");
+        let text = lines(&status, &health);
+        assert!(text[0].starts_with(verdict) && health.is_settled, "{text:?}");
+        assert_eq!(text[2], "Problem: node 2: it fails: no route");
+        assert!(text[3].starts_with("Next: "), "{text:?}");
+    }
+}
+
+#[test]
+fn unchecked_content_is_neither_healthy_nor_settled() {
+    let mut status = status(1, "1+0", "");
+    status.cluster.is_content_check_pending = true;
+    let health = assess(&status, "");
+    assert!(headline(&health).starts_with("DEGRADED") && !health.is_settled);
+    assert!(health.summary.ends_with("Some files may be unreadable."), "{}", health.summary);
 }
 
 #[test]

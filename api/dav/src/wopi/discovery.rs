@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_http::error::ApiError;
 use api_types::v1::error::ErrorCode;
@@ -45,6 +46,7 @@ impl Default for WopiSettings {
 pub struct Editor {
     settings: WopiSettings,
     cache: Mutex<Cache>,
+    is_failing: AtomicBool,
 }
 
 #[derive(Default)]
@@ -56,7 +58,19 @@ struct Cache {
 
 impl Editor {
     pub fn new(settings: WopiSettings) -> Self {
-        Self { settings, cache: Mutex::default() }
+        Self { settings, ..Self::default() }
+    }
+
+    /// Whether the latest attempt to load the discovery document failed.
+    pub fn is_failing(&self) -> bool {
+        self.is_failing.load(Ordering::Relaxed)
+    }
+
+    /// Repeats a failed attempt, which updates [`Self::is_failing`].
+    pub async fn recheck(&self, world: &World) {
+        if self.is_failing() {
+            let _ = self.discovery(world, Duration::ZERO).await;
+        }
     }
 
     pub(super) fn settings(&self) -> &WopiSettings {
@@ -80,7 +94,9 @@ impl Editor {
         let has_just_failed =
             cache.failure.as_ref().is_some_and(|(_, at)| now.since(*at) < RETRY_INTERVAL);
         if !is_fresh && !has_just_failed {
-            match fetch(world, url).await {
+            let fetched = fetch(world, url).await;
+            self.is_failing.store(fetched.is_err(), Ordering::Relaxed);
+            match fetched {
                 Ok(document) => cache.document = Some((Arc::new(document), world.now())),
                 Err(error) => cache.failure = Some((error, world.now())),
             }

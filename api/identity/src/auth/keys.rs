@@ -79,12 +79,25 @@ pub struct Outside {
     last_keys: std::sync::Mutex<Option<(JwkSet, Instant)>>,
     /// When it last said something of itself.
     answered: std::sync::Mutex<Option<Instant>>,
+    /// Why the latest request for its discovery document or keys failed.
+    failure: std::sync::Mutex<Option<IssuerError>>,
 }
 
 impl Outside {
     pub fn new(settings: IssuerSettings, world: World) -> Self {
-        let (known, last_keys, answered) = Default::default();
-        Self { settings, world, binding: None, known, last_keys, answered }
+        let (known, last_keys, answered, failure) = Default::default();
+        Self { settings, world, binding: None, known, last_keys, answered, failure }
+    }
+
+    pub fn failure(&self) -> Option<IssuerError> {
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Repeats a failed request, which updates [`Self::failure`].
+    pub async fn recheck(&self) {
+        if self.failure().is_some() {
+            let _ = self.signing_key_count().await;
+        }
     }
 
     /// Checks a token of this issuer.
@@ -246,6 +259,8 @@ impl Outside {
             return Err(error.clone());
         }
         let asked = self.get(url).await;
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) =
+            asked.as_ref().err().cloned();
         if let Err(error) = &asked {
             known.failed = Some((error.clone(), self.world.now()));
         }

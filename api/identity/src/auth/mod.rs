@@ -193,6 +193,11 @@ impl Authenticator {
         self.outside.iter().find(|issuer| issuer.settings.client_id.is_some()).map(Arc::as_ref)
     }
 
+    /// Returns the providers of `identity.issuers`.
+    pub fn configured_providers(&self) -> &[Arc<Outside>] {
+        &self.outside
+    }
+
     /// Who the bearer of a token is.
     ///
     /// # Errors

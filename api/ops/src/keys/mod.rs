@@ -19,6 +19,7 @@ use self::cache::KeyState;
 use crate::authority::Authority;
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::problems::{Problem, ProblemKind};
 use crate::secrets::{Secrets, SecretsSettings};
 
 const SECRET_PURPOSE: &str = "root key";
@@ -78,6 +79,20 @@ impl<'a> KeyOps<'a> {
             self.roots(&rows).await?;
         }
         Ok(())
+    }
+
+    /// Whether the cluster has other nodes, and none of them can unwrap the root key.
+    pub async fn is_unavailable_on_peers(self) -> Result<bool, OpError> {
+        let mut reports = self.ops.read_local(query::keys::reports).await?;
+        reports.retain(|(node, _)| *node != self.ops.node);
+        Ok(!reports.is_empty() && reports.iter().all(|(_, report)| report.problem.is_some()))
+    }
+
+    pub(crate) async fn token_problem(self) -> Option<Problem> {
+        let warning = self.providers().ok()?.transit.token_warning()?;
+        let (_, root) = self.ops.read_local(query::keys::root).await.ok()??;
+        let problem = Problem::new(ProblemKind::VaultToken, "the Vault token is running out");
+        matches!(root.wrapped, WrappedRoot::Transit { .. }).then(|| problem.because(warning))
     }
 
     /// Returns the newest root key, if the cluster has one.

@@ -75,6 +75,9 @@ pub trait Transit: Send + Sync {
         key: &'a str,
         ciphertext: &'a str,
     ) -> BoxFuture<'a, Result<SecretKey, KeyError>>;
+
+    /// Returns why the node's token will stop working, as of the last decryption.
+    fn token_warning(&self) -> Option<String>;
 }
 
 /// The providers that a node's settings name. Files are read on every use, so replacing one needs
@@ -114,7 +117,11 @@ impl KeyProviders {
         Ok(wrapped)
     }
 
-    pub(super) async fn open(&self, wrapped: &WrappedRoot) -> Result<SecretKey, KeyError> {
+    /// Unwraps a root key.
+    ///
+    /// # Errors
+    /// If the provider is not configured, is unreachable or has another key.
+    pub async fn open(&self, wrapped: &WrappedRoot) -> Result<SecretKey, KeyError> {
         let corrupt = || KeyError("the provider's key does not decrypt the root key".to_owned());
         let (key, sealed) = match wrapped {
             WrappedRoot::KeyFile { key, sealed } => (self.find_key(*key).await?, sealed),

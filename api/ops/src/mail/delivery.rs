@@ -99,7 +99,7 @@ async fn deliver(
         tracing::warn!(%tenant, attempts, "dropped an e-mail that could not be delivered in time");
         DeliveryResult::Expired
     } else {
-        attempt(mailer, row).await
+        attempt(ops, mailer, row).await
     };
     // Giving up here would send the message again.
     loop {
@@ -110,7 +110,7 @@ async fn deliver(
     }
 }
 
-async fn attempt(mailer: &Mailer, row: QueuedMail) -> DeliveryResult {
+async fn attempt(ops: &Ops, mailer: &Mailer, row: QueuedMail) -> DeliveryResult {
     let (subject, body) = text::render(&row.mail.content, &mailer.public_url);
     let (id, date, tenant) = (row.message_id, row.created_at, row.tenant);
     match mailer.transport.send(OutgoingMail { to: row.mail.to, subject, body, id, date }).await {
@@ -122,6 +122,9 @@ async fn attempt(mailer: &Mailer, row: QueuedMail) -> DeliveryResult {
         Err(error) => {
             let attempts = row.failed_attempts.saturating_add(1);
             tracing::warn!(%tenant, attempts, %error, "cannot send an e-mail; it will be retried");
+            if let Ok(totals) = ops.mail().mail_totals().await {
+                *ops.mail().failure() = Some((error.reason, totals.sent));
+            }
             DeliveryResult::Deferred
         }
     }

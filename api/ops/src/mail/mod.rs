@@ -7,7 +7,7 @@ mod delivery;
 mod text;
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use node_base::{Duration, Timestamp};
 use node_world::BoxFuture;
@@ -18,6 +18,7 @@ use raft_meta::table::mail::MailTotals;
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops::LoopMonitor;
+use crate::problems::{Problem, ProblemKind};
 
 pub(crate) use delivery::MailWorker;
 
@@ -63,6 +64,8 @@ pub(crate) struct MailState {
     mailer: OnceLock<Option<Mailer>>,
     /// Whether the leader has no mail settings, so that this node must run the job.
     replaces_leader: AtomicBool,
+    /// This node's last temporary failure, and how many messages the cluster had sent by then.
+    failure: Mutex<Option<(String, u64)>>,
 }
 
 /// The operations of mail.
@@ -90,6 +93,18 @@ impl<'a> MailOps<'a> {
     /// If the metadata cannot be read.
     pub async fn mail_totals(self) -> Result<MailTotals, OpError> {
         self.ops.read_local(mail::totals).await
+    }
+
+    /// Returns this node's last failure until any node sends a message. An empty queue proves
+    /// nothing, because undelivered messages expire.
+    pub(crate) async fn delivery_problem(self) -> Option<Problem> {
+        let (error, sent) = self.failure().clone()?;
+        let problem = Problem::new(ProblemKind::MailFailing, "mail cannot be sent").because(error);
+        (self.mail_totals().await.ok()?.sent == sent).then_some(problem)
+    }
+
+    fn failure(self) -> MutexGuard<'a, Option<(String, u64)>> {
+        self.ops.state::<MailState>().failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn mailer(self) -> Option<&'a Mailer> {

@@ -1,10 +1,19 @@
 //! Reports how far a tenant is indexed, and what failed.
 
+use std::sync::Arc;
+
 use api_ops::meta::query::vectorization;
-use api_search::{Health, OcrState, ProviderStatus, SearchError, Unreadable, UnreadableQuery};
+use api_ops::meta::table;
+use api_ops::meta::table::people::{Standing, Tenants};
+use api_ops::problems::{Problem, ProblemKind};
+use api_search::{
+    Embedder, Health, OcrState, ProviderStatus, SearchError, Unreadable, UnreadableQuery,
+};
 use roaring::RoaringBitmap;
 
 use crate::query::Scope;
+use crate::resources::{Shared, lock};
+use crate::tenant::{Tenant, VectorState};
 
 /// The failed files that are listed.
 const FAILURES_MAX: usize = 100;
@@ -74,5 +83,61 @@ impl Scope<'_> {
             ocr_languages: ocr.settings.languages.clone(),
             ocr_pending: scans.intersection_len(&self.keys),
         })
+    }
+}
+
+/// Returns the failures of this node's index, of OCR and of the tenants' embedding.
+pub(crate) async fn problems(
+    shared: &Shared,
+    tenants: Vec<Arc<Tenant>>,
+) -> Result<Vec<Problem>, SearchError> {
+    let failing = |message: &str| Problem::new(ProblemKind::SearchFailing, message);
+    let mut found = Vec::new();
+    found.extend(shared.error().map(|error| failing("search indexing has stopped").because(error)));
+    if let OcrState::Failing(Some(error)) = shared.ocr.state() {
+        found.push(failing("OCR is failing").because(error));
+    }
+    for tenant in tenants {
+        let Some(error) = embedding_error(&tenant) else { continue };
+        let key = (tenant.id,);
+        let row = shared.contents.ops.read_local(move |tables| table::get::<Tenants>(tables, &key));
+        if let Some(row) = row.await?.filter(|row| row.standing == Standing::Active) {
+            let message = format!("embedding is failing for tenant {}", row.name);
+            found.push(Problem::new(ProblemKind::EmbeddingFailing, message).because(error));
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the previous result while the indexer holds the tenant's state.
+fn embedding_error(tenant: &Tenant) -> Option<String> {
+    let mut last = lock(&tenant.embedding_error);
+    if let Ok(state) = tenant.state.try_read() {
+        let vectors = &state.vectors;
+        // Another node may have embedded the documents that failed here.
+        let waiting =
+            vectors.provider_errors.values().next().filter(|_| !vectors.pending.is_empty());
+        let error = vectors.error.as_ref().or(waiting).cloned();
+        *last = error.or_else(|| failed_embedders(vectors).first()?.health().error);
+    }
+    last.clone()
+}
+
+fn failed_embedders(vectors: &VectorState) -> Vec<Embedder> {
+    let in_use = vectors.plan.as_ref().map(|plan| plan.in_use()).unwrap_or_default();
+    let open = vectors.collections.values().filter(|it| in_use.contains(&it.provider));
+    open.map(|it| &it.embedder).filter(|it| it.health().error.is_some()).cloned().collect()
+}
+
+pub(crate) async fn recheck_providers(tenants: Vec<Arc<Tenant>>) {
+    for tenant in tenants {
+        let failed = {
+            let vectors = &tenant.state.read().await.vectors;
+            if vectors.pending.is_empty() { failed_embedders(vectors) } else { Vec::new() }
+        };
+        for embedder in failed {
+            // The embedder records the result as its health.
+            let _ = embedder.test().await;
+        }
     }
 }

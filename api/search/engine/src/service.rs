@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use api_ops::audit::ReadKind;
 use api_ops::meta::query::catalog::Filter;
+use api_ops::problems::Problem;
 use api_ops::{Call, OpError, OpenContent};
 use api_search::preview::{PageContent, Preview};
 use api_search::{
@@ -20,6 +21,7 @@ use tokio::sync::watch;
 use crate::content::{Contents, FileContent, NOT_A_DOCUMENT};
 use crate::conversions::Conversions;
 use crate::engine::Engine;
+use crate::health;
 use crate::ocr::Ocr;
 use crate::previews::Previews;
 use crate::resources::{Shared, lock};
@@ -245,6 +247,21 @@ impl Search for Service {
                 vectors::vectorized_at(tables, tenant, &files, media_type_of)
             });
             Ok(read.await?)
+        })
+    }
+
+    fn problems(&self) -> Pending<'_, Vec<Problem>> {
+        let engine = self.engine.as_ref().and_then(|engine| engine.borrow().clone());
+        let tenants = engine.map(|engine| engine.tenants()).unwrap_or_default();
+        Box::pin(health::problems(&self.shared, tenants))
+    }
+
+    fn recheck_providers(&self) -> Pending<'_, ()> {
+        let engine = self.engine.as_ref().and_then(|engine| engine.borrow().clone());
+        let tenants = engine.map(|engine| engine.tenants()).unwrap_or_default();
+        Box::pin(async move {
+            health::recheck_providers(tenants).await;
+            Ok(())
         })
     }
 

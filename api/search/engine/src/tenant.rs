@@ -139,6 +139,8 @@ pub(crate) struct Tenant {
     pub(crate) has_vector_task: AtomicBool,
     /// The last counts, for a scrape that finds the state locked.
     pub(crate) stats: Mutex<Stats>,
+    /// As last reported, for the times when `state` is locked.
+    pub(crate) embedding_error: Mutex<Option<String>>,
 }
 
 impl Tenant {
@@ -164,6 +166,7 @@ impl Tenant {
             vector_work: Notify::new(),
             has_vector_task: AtomicBool::new(false),
             stats: Mutex::default(),
+            embedding_error: Mutex::default(),
         }
     }
 }

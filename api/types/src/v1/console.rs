@@ -77,7 +77,8 @@ pub struct CreatedAdministrator {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct HealthReport {
     pub verdict: ClusterHealth,
-    /// Healthy, with no integrity check, rebalancing or re-encoding outstanding.
+    /// Nodes, keys and data are in order, with no integrity check, rebalancing or re-encoding
+    /// outstanding. Problems of backups, jobs and integrations do not count.
     pub is_settled: bool,
     /// How many more nodes can fail, whichever they are, with quorum kept and all files readable.
     pub tolerated_node_failures: u64,
@@ -85,4 +86,23 @@ pub struct HealthReport {
     pub tolerated_drive_failures: Option<u64>,
     pub summary: String,
     pub next_steps: Vec<String>,
+    /// What the verdict is based on, most severe first.
+    #[serde(default)]
+    #[schema(required)]
+    pub problems: Vec<HealthProblem>,
+}
+
+/// Something that needs attention. It is listed until its cause is gone.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HealthProblem {
+    /// Such as `backup_failed`. Later versions may add kinds.
+    pub kind: String,
+    /// `critical`, `warning` or `info`. Only `info` leaves the verdict healthy.
+    pub severity: String,
+    /// The node that has the problem, unless it concerns the cluster.
+    pub node: Option<u64>,
+    pub message: String,
+    /// The underlying error.
+    pub cause: Option<String>,
+    pub next_step: String,
 }

@@ -42,9 +42,13 @@ pub struct ReadyChecks {
     pub storage: CheckStatus,
     pub identity: CheckStatus,
     pub search: CheckStatus,
+    /// Whether the node has the encryption key. Absent while encryption is off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<CheckStatus>,
 }
 
-/// The response of `/ready`. The status is 503 if a check other than `search` failed.
+/// The response of `/ready`. The status is 503 if a check other than `search` failed, except when
+/// several nodes all lack the encryption key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Ready {
     pub status: ReadyStatus,

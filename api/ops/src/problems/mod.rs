@@ -1,0 +1,199 @@
+//! Collects the failures that the metadata records, and those that single nodes see.
+//!
+//! Problems are derived from the current state on every request, so each lasts as long as its
+//! cause. Nodes ask each other directly, which works without a quorum and commits nothing.
+
+mod kind;
+mod replicated;
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use futures_util::future::join_all;
+use node_base::{Duration, NodeId};
+use node_world::BoxFuture;
+use raft_meta::query::level;
+
+pub use self::kind::{ProblemKind, Severity};
+use crate::call::Ops;
+use crate::error::OpError;
+use crate::loops;
+
+/// From this feature level on, every node can read a request for its problems.
+const PEER_REPORTS_LEVEL: u32 = 4;
+const REPORT_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// Problems of one kind that the metadata, or one node, contributes to the list.
+const PER_KIND_MAX: usize = 20;
+const TEXT_CHARS_MAX: usize = 600;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    pub kind: ProblemKind,
+    /// The node that sees it, unless the metadata records it.
+    pub node: Option<NodeId>,
+    /// A lower-case clause that names the failing item.
+    pub message: String,
+    pub cause: Option<String>,
+}
+
+impl Problem {
+    pub fn new(kind: ProblemKind, message: impl Display) -> Self {
+        Self { kind, node: None, message: printable(&message.to_string()), cause: None }
+    }
+
+    #[must_use]
+    pub fn because(self, cause: impl Display) -> Self {
+        Self { cause: Some(printable(&cause.to_string())).filter(|it| !it.is_empty()), ..self }
+    }
+}
+
+/// Names and errors come from tenants and other servers, and end up in the operator's terminal.
+fn printable(text: &str) -> String {
+    text.chars().map(|it| if it.is_control() { ' ' } else { it }).take(TEXT_CHARS_MAX).collect()
+}
+
+/// Keeps the first problems of each kind, and replaces the rest with their number.
+fn limit(mut problems: Vec<Problem>) -> Vec<Problem> {
+    let mut counts = BTreeMap::<ProblemKind, usize>::new();
+    problems.retain(|problem| {
+        let count = counts.entry(problem.kind).or_default();
+        *count += 1;
+        *count <= PER_KIND_MAX
+    });
+    for (kind, count) in counts.into_iter().filter(|(_, count)| *count > PER_KIND_MAX) {
+        let message = format!("{} more of the kind {}", count - PER_KIND_MAX, kind.name());
+        problems.push(Problem::new(kind, message));
+    }
+    problems
+}
+
+/// A problem between nodes: the name of its kind, its message and its cause.
+type WireProblem = (String, String, String);
+
+fn encode(problems: Vec<Problem>) -> Vec<u8> {
+    let row = |it: Problem| (it.kind.name().to_owned(), it.message, it.cause.unwrap_or_default());
+    let rows: Vec<WireProblem> = problems.into_iter().map(row).collect();
+    postcard::to_extend(&rows, Vec::new()).expect("strings can be encoded")
+}
+
+fn decode(bytes: &[u8]) -> Option<Vec<Problem>> {
+    let rows: Vec<WireProblem> = postcard::from_bytes(bytes).ok()?;
+    let problem = |(kind, message, cause): WireProblem| {
+        Problem::new(ProblemKind::from_name(&kind), message).because(cause)
+    };
+    Some(rows.into_iter().map(problem).collect())
+}
+
+/// Returns all of this node's problems. It must not own the node's [`Ops`], which own it.
+pub type ProblemSource = Arc<dyn Fn() -> BoxFuture<Vec<Problem>> + Send + Sync>;
+
+#[derive(Default)]
+struct ProblemState {
+    source: OnceLock<ProblemSource>,
+    until_restart: Mutex<Vec<Problem>>,
+}
+
+/// The operations that report problems.
+#[derive(Clone, Copy)]
+pub struct ProblemOps<'a> {
+    ops: &'a Ops,
+}
+
+impl Ops {
+    pub fn problems(&self) -> ProblemOps<'_> {
+        ProblemOps { ops: self }
+    }
+}
+
+impl<'a> ProblemOps<'a> {
+    /// Sets where this node's problems come from. Only the first call has an effect.
+    pub fn set_source(self, source: ProblemSource) {
+        let source = Arc::clone(self.ops.state::<ProblemState>().source.get_or_init(|| source));
+        self.ops.raft.on_report_request(Box::new(move || {
+            let problems = source();
+            Box::pin(async move { encode(limit(problems.await)) })
+        }));
+    }
+
+    /// Records a failure of the node's start, which only another start can resolve.
+    pub fn add_until_restart(self, problem: Problem) {
+        self.until_restart().push(problem);
+    }
+
+    fn until_restart(self) -> MutexGuard<'a, Vec<Problem>> {
+        let problems = &self.ops.state::<ProblemState>().until_restart;
+        problems.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns what this package sees on this node. The source adds the services above it.
+    pub async fn of_operations(self) -> Vec<Problem> {
+        let mut found = self.until_restart().clone();
+        found.extend(loops::problems(self.ops));
+        for drive in self.ops.store.stats().drives {
+            if drive.total_bytes.is_none() {
+                let message = format!("the drive {} does not respond", drive.folder.display());
+                found.push(Problem::new(ProblemKind::DriveMissing, message));
+            }
+        }
+        found.extend(self.ops.keys().token_problem().await);
+        found.extend(self.ops.mail().delivery_problem().await);
+        found
+    }
+
+    /// Returns the problems of the metadata and of every node, ordered by kind.
+    ///
+    /// # Errors
+    /// If this node's metadata cannot be read.
+    pub async fn of_cluster(self) -> Result<Vec<Problem>, OpError> {
+        let now = self.ops.world.wall();
+        let read = self.ops.read_local(move |tables| {
+            Ok((limit(replicated::problems(tables, now)?), level::agreed(tables)?))
+        });
+        let (mut found, level) = read.await?;
+        let mut peers = self.ops.raft.status().members;
+        peers.retain(|peer| peer.node != self.ops.node && level >= PEER_REPORTS_LEVEL);
+        let requests = peers.into_iter().map(|peer| {
+            let (node, request) = (peer.node, self.ops.raft.request_report(peer, REPORT_TIMEOUT));
+            async move { (node, request.await.and_then(|bytes| decode(&bytes))) }
+        });
+        let mut reports = join_all(requests).await;
+        if let Some(source) = self.ops.state::<ProblemState>().source.get() {
+            reports.push((self.ops.node, Some(limit(source().await))));
+        }
+        for (node, report) in reports {
+            let missing = || vec![Problem::new(ProblemKind::ReportMissing, "no health report")];
+            let report = report.unwrap_or_else(missing).into_iter();
+            found.extend(report.map(|problem| Problem { node: Some(node), ..problem }));
+        }
+        found.sort_by_key(|problem| (problem.kind, problem.node));
+        Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::{prop_assert, prop_assert_eq, proptest};
+    use proptest::sample::select;
+
+    use super::{PER_KIND_MAX, Problem, ProblemKind, decode, encode, limit};
+
+    proptest! {
+        #[test]
+        fn a_report_round_trips_without_control_characters(
+            kind in select(ProblemKind::ALL), message in "[a-z\x1b\n]{0,9}", cause: String,
+        ) {
+            let report = vec![Problem::new(kind, message).because(cause)];
+            prop_assert!(!report[0].message.contains(char::is_control));
+            prop_assert_eq!(decode(&encode(report.clone())), Some(report));
+        }
+    }
+
+    #[test]
+    fn many_problems_of_one_kind_hide_no_other() {
+        let mut problems = vec![Problem::new(ProblemKind::WebhookFailing, "a"); PER_KIND_MAX + 5];
+        problems.push(Problem::new(ProblemKind::BackupFailed, "b"));
+        let rest: Vec<_> = limit(problems).drain(PER_KIND_MAX..).map(|it| it.message).collect();
+        assert_eq!(rest, ["b", "5 more of the kind webhook_failing"]);
+    }
+}

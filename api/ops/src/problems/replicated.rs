@@ -1,0 +1,202 @@
+//! Derives problems from the metadata: backups, jobs, the clock and the tenants' integrations.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+
+use node_base::{Duration, TenantId, Timestamp};
+use raft_meta::command::backup::BACKUP_JOB;
+use raft_meta::command::compliance::RETENTION_JOB;
+use raft_meta::command::connector::CONNECTOR_JOB;
+use raft_meta::command::conversion::ENCRYPTION_JOB;
+use raft_meta::command::deletion::TENANT_PURGE_JOB;
+use raft_meta::query::connector::ConnectorView;
+use raft_meta::query::{backup, connector, job, mail};
+use raft_meta::table::backup::RunKind;
+use raft_meta::table::connector::{ConnectorRuns, RunMode, RunStatus};
+use raft_meta::table::directory_sync::DirectoryStates;
+use raft_meta::table::job::{Job, JobFailure, JobState, JobsByExpiry};
+use raft_meta::table::people::{Standing, Tenants};
+use raft_meta::table::webhook::{WebhookCursors, Webhooks};
+use raft_meta::{Reader, TableError, table};
+
+use super::{Problem, ProblemKind};
+
+/// A job or message is reported after this many consecutive failures. Fewer are routine.
+const ATTEMPTS_MIN: u32 = 3;
+/// How late a backup may start, and how late if an earlier run is still in its way.
+const START_GRACE: Duration = Duration::from_secs(15 * 60);
+const RUNNING_GRACE: Duration = Duration::from_secs(24 * 3_600);
+/// The newest finished jobs, and the first queued messages, that are examined.
+const JOBS_MAX: usize = 10_000;
+const MESSAGES_MAX: usize = 100;
+/// Jobs that the cluster starts again by itself, so that a later success resolves a failure.
+const RECURRING_JOBS: [&str; 3] = [RETENTION_JOB, ENCRYPTION_JOB, TENANT_PURGE_JOB];
+
+type Problems = Result<Vec<Problem>, TableError>;
+
+pub(super) fn problems(tables: &dyn Reader, now: Timestamp) -> Problems {
+    let mut found = backups(tables, now)?;
+    for source in [active_jobs, finished_jobs, webhooks, directories, connectors, queued_mail] {
+        found.extend(source(tables)?);
+    }
+    Ok(found)
+}
+
+fn backups(tables: &dyn Reader, now: Timestamp) -> Problems {
+    let Some(schedule) = backup::schedule(tables)? else { return Ok(Vec::new()) };
+    let mut found = Vec::new();
+    if let Some((kind, error)) = &schedule.failure {
+        let message = match kind {
+            RunKind::Backup => "the last backup failed",
+            _ => "the last verification or pruning of backups failed",
+        };
+        found.push(Problem::new(ProblemKind::BackupFailed, message).because(error));
+    }
+    let health = backup::health(tables)?;
+    for (number, damage) in health.damaged {
+        let message = format!("backup {number} is damaged");
+        found.push(Problem::new(ProblemKind::BackupDamaged, message).because(damage.reason));
+    }
+    if health.is_key_outdated {
+        let message = "the current recovery key does not open the backups yet";
+        found.push(Problem::new(ProblemKind::BackupDamaged, message));
+    }
+    let grace = if backup::current_run(tables)?.is_some() { RUNNING_GRACE } else { START_GRACE };
+    if let Some(due) = backup::next_run_at(tables)?.filter(|due| now.since(*due) > grace) {
+        let message = format!("the backup that was due at {due} has not started");
+        found.push(Problem::new(ProblemKind::BackupOverdue, message));
+    }
+    Ok(found)
+}
+
+/// A refusal is the result of a user's request, and no failure of the cluster.
+fn job_error(job: &Job) -> Option<&str> {
+    match job.failure.as_ref()? {
+        JobFailure::Error(error) => Some(error),
+        JobFailure::Refused(_) => None,
+    }
+}
+
+fn active_jobs(tables: &dyn Reader) -> Problems {
+    let mut found = Vec::new();
+    for (id, job) in job::active(tables)? {
+        if job.failed_attempts >= ATTEMPTS_MIN {
+            let is_backup = job.kind == BACKUP_JOB;
+            let kind = if is_backup { ProblemKind::BackupFailed } else { ProblemKind::JobFailing };
+            let message = format!("the {} job {id} keeps failing", job.kind);
+            found.push(Problem::new(kind, message).because(job_error(&job).unwrap_or_default()));
+        }
+    }
+    Ok(found)
+}
+
+fn finished_jobs(tables: &dyn Reader) -> Problems {
+    let mut newest_first = Vec::new();
+    table::scan_back::<JobsByExpiry>(tables, &(), &mut |(_, id), state| {
+        newest_first.push((id, state));
+        if newest_first.len() < JOBS_MAX {
+            ControlFlow::Continue(())
+        } else {
+            ControlFlow::Break(())
+        }
+    })?;
+    let oldest_failure = newest_first.iter().rposition(|(_, state)| *state == JobState::Failed);
+    newest_first.truncate(oldest_failure.map_or(0, |at| at + 1));
+    let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
+    for (id, state) in newest_first {
+        let Some(job) = job::row(tables, id)? else { continue };
+        let has_own_status = [BACKUP_JOB, CONNECTOR_JOB].contains(&job.kind.as_str());
+        let is_latest =
+            state != JobState::Cancelled && seen.insert((job.kind.clone(), job.tenant, job.owner));
+        if is_latest
+            && !has_own_status
+            && state == JobState::Failed
+            && let Some(error) = job_error(&job)
+        {
+            let recurs = RECURRING_JOBS.contains(&job.kind.as_str());
+            let kind = if recurs { ProblemKind::JobFailing } else { ProblemKind::JobFailed };
+            let message = format!("the {} job {id} failed", job.kind);
+            found.push(Problem::new(kind, message).because(error));
+        }
+    }
+    Ok(found)
+}
+
+/// Returns `None` for a suspended tenant, whose administrators cannot sign in to fix anything.
+fn active_name(tables: &dyn Reader, tenant: TenantId) -> Result<Option<String>, TableError> {
+    let row = table::get::<Tenants>(tables, &(tenant,))?;
+    Ok(row.filter(|row| row.standing == Standing::Active).map(|row| row.name))
+}
+
+fn webhooks(tables: &dyn Reader) -> Problems {
+    let mut found = Vec::new();
+    for (key, cursor) in table::all::<WebhookCursors>(tables, &())? {
+        if cursor.failures > 0
+            && let Some(row) = table::get::<Webhooks>(tables, &key)?.filter(|row| row.is_enabled)
+            && let Some(tenant) = active_name(tables, key.0)?
+        {
+            let (kind, noun) = match row.kind.is_sink() {
+                true => (ProblemKind::SinkFailing, "SIEM sink"),
+                false => (ProblemKind::WebhookFailing, "webhook"),
+            };
+            let message = format!("the {noun} '{}' of tenant {tenant} is failing", row.name);
+            found.push(Problem::new(kind, message).because(cursor.last_error.unwrap_or_default()));
+        }
+    }
+    Ok(found)
+}
+
+fn directories(tables: &dyn Reader) -> Problems {
+    let mut found = Vec::new();
+    for ((tenant,), state) in table::all::<DirectoryStates>(tables, &())? {
+        let Some((last, tenant)) = state.last.zip(active_name(tables, tenant)?) else { continue };
+        let subject = format!("the directory sync of tenant {tenant}");
+        if let Some(error) = last.error {
+            let message = format!("{subject} is failing");
+            found.push(Problem::new(ProblemKind::DirectoryFailing, message).because(error));
+        } else if last.found.held_removals > 0 {
+            let message = format!("{subject} holds back removals");
+            found.push(Problem::new(ProblemKind::ConfirmationNeeded, message));
+        }
+    }
+    Ok(found)
+}
+
+fn connectors(tables: &dyn Reader) -> Problems {
+    let mut found = Vec::new();
+    for view in connector::all(tables)?.iter().filter(|view| !view.state.is_paused) {
+        let Some(tenant) = active_name(tables, view.tenant)? else { continue };
+        let subject = format!("the connector '{}' of tenant {tenant}", view.row.name);
+        let failing = |how| Problem::new(ProblemKind::ConnectorFailing, format!("{subject} {how}"));
+        if let Some(error) = &view.state.failure {
+            found.push(failing("is failing").because(error));
+        } else if view.state.held_deletions > 0 {
+            let message = format!("{subject} holds back deletions");
+            found.push(Problem::new(ProblemKind::ConfirmationNeeded, message));
+        } else if view.state.error_count > 0 {
+            found.push(failing("cannot sync some files").because(path_error(tables, view)?));
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the first error of the latest partial run. Its path is for the tenant alone.
+fn path_error(tables: &dyn Reader, view: &ConnectorView) -> Result<String, TableError> {
+    let mut first = None;
+    table::scan_back::<ConnectorRuns>(tables, &(view.tenant, view.id), &mut |_, run| {
+        if run.status != RunStatus::Partial || run.mode == RunMode::DryRun {
+            return ControlFlow::Continue(());
+        }
+        first = run.report.errors.into_iter().next();
+        ControlFlow::Break(())
+    })?;
+    Ok(first.map(|error| error.message).unwrap_or_default())
+}
+
+/// The sending node reports the cause. This outlasts its restart.
+fn queued_mail(tables: &dyn Reader) -> Problems {
+    let queue = mail::next(tables, MESSAGES_MAX)?;
+    let is_stuck = queue.iter().any(|(_, row)| row.failed_attempts >= ATTEMPTS_MIN);
+    let problem = || Problem::new(ProblemKind::MailFailing, "queued mail keeps being deferred");
+    Ok(is_stuck.then(problem).into_iter().collect())
+}

@@ -1,0 +1,112 @@
+//! What to do about each kind of problem.
+
+use api_ops::problems::ProblemKind as Kind;
+
+/// `flags` make a suggested command reach the same node as this one.
+pub(super) fn next_step(kind: Kind, node: Option<u64>, flags: &str) -> String {
+    let node = node.map_or("the leader".to_owned(), |node| format!("node {node}"));
+    let template = STEPS.iter().find(|(kinds, _)| kinds.contains(&kind));
+    let template = template.map_or("Check the log of {node}.", |(_, step)| step);
+    template.replace("{node}", &node).replace("{flags}", flags)
+}
+
+const STEPS: &[(&[Kind], &str)] = &[
+    (
+        &[Kind::NoLeader],
+        "Wait a few seconds for an election. If none succeeds, check the network and the logs.",
+    ),
+    (
+        &[Kind::ChunksLost],
+        "List the lost files with `scaidrived lost-files{flags}`. Bring back missing nodes and \
+         drives, or run: scaidrived backup repair{flags}",
+    ),
+    (&[Kind::KeyUnavailable], "Restore the key provider of {node}."),
+    (&[Kind::NodeFull], "Add a drive to {node}, add a node, or delete files and empty the trash."),
+    (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
+    (
+        &[Kind::DriveMissing],
+        "Mount or replace the drive, or remove it from the data directories. Then restart {node}.",
+    ),
+    (
+        &[Kind::RedundancyReduced],
+        "Repair is automatic while enough nodes respond and have space. Wait for it: scaidrived \
+         status --wait{flags}",
+    ),
+    (
+        &[Kind::ContentUnchecked],
+        "Keep all nodes running, and wait for the check: scaidrived status --wait{flags}",
+    ),
+    (
+        &[Kind::Clock],
+        "Compare `date` on every node with the real time, correct it, and run the `scaidrived \
+         clock` command that the problem names.",
+    ),
+    (
+        &[Kind::VaultToken],
+        "Write a periodic token with Vault's default policy to encryption.vault_token_file on \
+         {node}. No restart is needed.",
+    ),
+    (&[Kind::BackupFailed], "Fix the cause, then run: scaidrived backup run{flags}"),
+    (
+        &[Kind::BackupOverdue],
+        "Look for a run that is stuck or too slow: scaidrived backup status{flags}",
+    ),
+    (
+        &[Kind::BackupDamaged],
+        "Repair what the cluster still has with `scaidrived backup run{flags}`. If a backup \
+         stays damaged, delete it: scaidrived backup delete NUMBER{flags}",
+    ),
+    (&[Kind::JobFailing], "Fix the cause. The console's Jobs page shows the next attempts."),
+    (
+        &[Kind::JobFailed],
+        "Repeat the operation if it is still needed. A failed job is listed for up to 7 days.",
+    ),
+    (
+        &[Kind::LoopFailing, Kind::SearchFailing],
+        "Fix the cause on {node}; its log has the details. The node retries by itself.",
+    ),
+    (
+        &[Kind::SinkFailing, Kind::WebhookFailing],
+        "Restore the receiver, or have the tenant's administrator correct or disable it on the \
+         console's Webhooks page. The next delivery clears this.",
+    ),
+    (
+        &[Kind::DirectoryFailing],
+        "Restore the directory server, or have the tenant's administrator correct the settings \
+         on the console's Directory page and sync again.",
+    ),
+    (
+        &[Kind::ConnectorFailing],
+        "Have the tenant's administrator fix the errors on the console's Connectors page and \
+         sync again, or pause the connector.",
+    ),
+    (
+        &[Kind::EmbeddingFailing],
+        "Restore the embedding provider or vector store, or have the tenant's administrator \
+         check the provider and the token budget in the console.",
+    ),
+    (
+        &[Kind::MailFailing],
+        "Check the mail server and the [mail] settings. This clears once messages are delivered \
+         again.",
+    ),
+    (
+        &[Kind::IdentityFailing],
+        "Restore the identity provider, or correct identity.issuers on {node}.",
+    ),
+    (
+        &[Kind::EditorFailing],
+        "Start the office editor, or correct wopi.discovery_url on {node}. Its log has the cause.",
+    ),
+    (
+        &[Kind::Paused],
+        "Inspect the restored data. Access that ended after the backup is back: repeat the \
+         off-boardings, revocations and password resets. Unless this is a test copy, then run: \
+         scaidrived resume all{flags}",
+    ),
+    (
+        &[Kind::ConfirmationNeeded],
+        "Have the tenant's administrator review the deletions in the console.",
+    ),
+    (&[Kind::ReportMissing], "If this lasts, run `scaidrived status` on {node}."),
+];
