@@ -1,13 +1,12 @@
 //! `scaidrived backup`.
 
-use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::Args;
 use node_assembly::backup::{
-    self, BackupError, EncryptedBackup, Needed, Repository, RepositoryError, RepositoryKey,
-    SnapshotWriter, Target, Writing, parse_chunks,
+    self, BackupError, ClusterIdReader, DirectoryBackup, Needed, Repository, RepositoryError,
+    RepositoryKey, Target, parse_chunks,
 };
 use node_assembly::socket::{BackupKeys, ChunksWanted, HoldOrder, KeysWanted, endpoints};
 use node_base::Duration;
@@ -65,7 +64,10 @@ fn repository_failure(error: &RepositoryError) -> Failure {
     };
     let failure = Failure::new(exit, error.to_string());
     match error {
-        RepositoryError::NoKey { .. } => failure.hint("give the key with --recovery-key-file"),
+        RepositoryError::NoKey { .. } => failure.hint(
+            "give the key with --recovery-key-file; if the cluster was not encrypted and `backup \
+             --to` wrote the directory, put its file backup.key back",
+        ),
         _ => failure,
     }
 }
@@ -74,22 +76,17 @@ pub(crate) fn backup_failure(error: &BackupError) -> Failure {
     let exit = match error {
         BackupError::Repository(error) => return repository_failure(error),
         BackupError::InUse { .. } => Exit::Unavailable,
-        BackupError::NotOurs { .. } | BackupError::OtherCluster { .. } => Exit::Conflict,
+        BackupError::NotOurs { .. }
+        | BackupError::OtherCluster { .. }
+        | BackupError::NoStoredKey { .. } => Exit::Conflict,
         BackupError::None { .. } | BackupError::Unknown { .. } => Exit::NotFound,
         BackupError::Disk { .. }
         | BackupError::Damaged { .. }
         | BackupError::Newer { .. }
         | BackupError::Answer
-        | BackupError::Gone(_)
-        | BackupError::Tables(_)
-        | BackupError::Chunk(_) => Exit::Failed,
+        | BackupError::Tables(_) => Exit::Failed,
     };
-    let failure = Failure::because("cannot use the backup directory", error).exit(exit);
-    if matches!(error, BackupError::Gone(_)) {
-        failure.hint("run the backup again")
-    } else {
-        failure
-    }
+    Failure::because("cannot use the backup directory", error).exit(exit)
 }
 
 /// Makes a backup of the cluster, through one running node.
@@ -111,8 +108,7 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
                 Err(Failure::new(Exit::Conflict, format!("{location} holds the scheduled backups"))
                     .hint("use `scaidrived backup run`, or choose another directory"))
             }
-            Some(_) => Box::pin(making.run_encrypted()).await,
-            None => Box::pin(making.run()).await,
+            keys => Box::pin(making.run(keys.is_some())).await,
         };
         making.release().await;
         let report = made?;
@@ -139,8 +135,10 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
             "the backup lacks {} that the cluster has lost",
             count(report.lost_chunks, "chunk")
         );
-        Err(Failure::new(Exit::Incomplete, message)
-            .hint("everything else is backed up; bring back any missing nodes and drives"))
+        Err(Failure::new(Exit::Incomplete, message).hint(
+            "everything else is backed up; `scaidrived lost-files` lists the files. Bring back any \
+             missing nodes and drives, or run `scaidrived backup repair`",
+        ))
     })
 }
 
@@ -216,24 +214,41 @@ impl Making<'_> {
         Repository::open(target, keys).await.map_err(failed)?.store_keys().await.map_err(failed)
     }
 
-    async fn run_encrypted(&mut self) -> Result<backup::Report, Failure> {
+    /// Reads the tables as far as the cluster's own row.
+    async fn cluster_id(&self) -> Result<u128, Failure> {
+        let (mut reader, mut id) = (ClusterIdReader::default(), None);
+        let no_id = || backup_failure(&BackupError::Tables("it has no cluster id".to_owned()));
+        let mut take = |bytes: &[u8]| {
+            id = reader.feed(bytes).map_err(|error| backup_failure(&error))?;
+            // Only an error ends the download early.
+            id.map_or(Ok(()), |_| Err(Failure::new(Exit::Failed, "the download was cancelled")))
+        };
+        let result = self.order.at.stream(endpoints::BACKUP_TABLES, &(), &mut take).await;
+        id.ok_or_else(|| result.err().unwrap_or_else(no_id))
+    }
+
+    async fn run(&mut self, is_encrypted: bool) -> Result<backup::Report, Failure> {
         let (failed, path) = (|error| backup_failure(&error), &self.order.to);
-        let (cluster, keys) = self.repository_keys().await?;
-        let mut backup =
-            EncryptedBackup::begin(&self.world, path, cluster, keys).await.map_err(failed)?;
-        if let Err(failure) = self.copy_encrypted(&mut backup.writer).await {
+        let (cluster, keys) = if is_encrypted {
+            self.repository_keys().await?
+        } else {
+            (self.cluster_id().await?, Vec::new())
+        };
+        let begin = Box::pin(DirectoryBackup::begin(&self.world, path, cluster, keys));
+        let mut backup = begin.await.map_err(failed)?;
+        if let Err(failure) = self.copy(&mut backup).await {
             backup.writer.abort().await;
             return Err(failure);
         }
-        let report = backup.finish(self.order.keep).await.map_err(failed)?;
-        if let Err(failure) = self.store_keys().await {
+        let report = Box::pin(backup.finish(self.order.keep)).await.map_err(failed)?;
+        if is_encrypted && let Err(failure) = self.store_keys().await {
             let reason = failure.message();
             warn(&format!("the backup needs the recovery key with which it began: {reason}"));
         }
         Ok(report)
     }
 
-    async fn copy_encrypted(&mut self, writer: &mut SnapshotWriter) -> Result<(), Failure> {
+    async fn copy(&mut self, backup: &mut DirectoryBackup) -> Result<(), Failure> {
         let failed = |error| repository_failure(&error);
         self.hold(HELD_SECONDS).await?;
         let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
@@ -241,59 +256,29 @@ impl Making<'_> {
         let store = async {
             while let Some(bytes) = receiver.recv().await {
                 self.keep_holding().await?;
-                writer.add_table_bytes(Some(&bytes)).await.map_err(failed)?;
+                backup.writer.add_table_bytes(Some(&bytes)).await.map_err(failed)?;
             }
             Ok(())
         };
         futures_util::future::try_join(download, store).await?;
-        writer.add_table_bytes(None).await.map_err(failed)?;
-        let mut progress = Progress::new(&self.world, "backed up", writer.info().chunk_bytes);
+        backup.writer.add_table_bytes(None).await.map_err(failed)?;
+        let mut progress =
+            Progress::new(&self.world, "backed up", backup.writer.info().chunk_bytes);
         let started = self.world.now();
-        while let Some(wanted) = writer.next_chunks().await.map_err(failed)? {
+        while let Some(wanted) = backup.writer.next_chunks().await.map_err(failed)? {
             self.keep_holding().await?;
-            let (mut wanted, mut chunks) = (VecDeque::from(wanted), Vec::new());
-            while !wanted.is_empty() {
-                let response = self.fetch(&next_group(&wanted)).await?;
+            let mut chunks = Vec::new();
+            while chunks.len() < wanted.len() {
+                let response = self.fetch(&next_group(&wanted[chunks.len()..])).await?;
                 let received = parse_chunks(response).map_err(|error| backup_failure(&error))?;
-                wanted.drain(..received.len().min(wanted.len()));
                 chunks.extend(received);
             }
-            writer.add_chunks(chunks).await.map_err(failed)?;
-            progress.show(writer.info().done_bytes);
-            self.slow_down(started, writer.info().copied_bytes).await;
+            backup.add_chunks(&wanted, chunks).await.map_err(|error| backup_failure(&error))?;
+            progress.show(backup.writer.info().done_bytes);
+            self.slow_down(started, backup.writer.info().copied_bytes).await;
         }
         progress.end();
         Ok(())
-    }
-
-    async fn run(&mut self) -> Result<backup::Report, Failure> {
-        let failed = |error| backup_failure(&error);
-        let mut writing = Writing::begin(&self.world, &self.order.to).map_err(failed)?;
-        // Before there is a hold, which would have to be renewed meanwhile.
-        let mut progress: Option<Progress> = None;
-        let show = |done, all| {
-            progress.get_or_insert_with(|| Progress::new(&self.world, "checked", all)).show(done);
-        };
-        writing.check(show).map_err(failed)?;
-        if let Some(mut progress) = progress {
-            progress.end();
-        }
-        self.hold(HELD_SECONDS).await?;
-        let mut tables = |bytes: &[u8]| writing.tables(bytes).map_err(failed);
-        self.order.at.stream(endpoints::BACKUP_TABLES, &(), &mut tables).await?;
-        let mut wanted = writing.tables_done().map_err(failed)?;
-        let all = wanted.iter().map(|chunk| u64::from(chunk.size)).sum();
-        let mut progress = Progress::new(&self.world, "copied", all);
-        let (started, mut copied) = (self.world.now(), 0);
-        while !wanted.is_empty() {
-            self.keep_holding().await?;
-            let answer = self.fetch(&next_group(&wanted)).await?;
-            copied += writing.answer(&mut wanted, answer).map_err(failed)?;
-            progress.show(copied);
-            self.slow_down(started, copied).await;
-        }
-        progress.end();
-        writing.finish(self.order.keep).map_err(failed)
     }
 
     /// Begins to hold, or goes on.
@@ -361,8 +346,8 @@ impl Making<'_> {
 }
 
 /// The next chunks of one tenant that one question asks for.
-fn next_group(wanted: &VecDeque<Needed>) -> Vec<Needed> {
-    let tenant = wanted.front().map(|chunk| chunk.tenant);
+fn next_group(wanted: &[Needed]) -> Vec<Needed> {
+    let tenant = wanted.first().map(|chunk| chunk.tenant);
     let mut bytes = 0;
     let fits = |chunk: &&Needed| {
         let fits = Some(chunk.tenant) == tenant && bytes < BYTES_MAX;

@@ -153,7 +153,7 @@ Example:
     Backup(crate::backup_schedule::BackupCommand),
     /// Restore a backup into an empty data directory, as the first node of a new cluster
     #[command(after_help = "\
-Connectors, webhooks, forwarding, mail, directory sync and backups stay paused until `resume`.
+Connectors, webhooks, forwarding, mail, directory sync, backups and expiry wait for `resume`.
 Exit code 8 means that some chunks were missing or corrupt in the backup.
 
 Examples:
@@ -163,7 +163,7 @@ Examples:
     --s3-endpoint https://s3.example.com --s3-access-key-id ID \\
     --s3-secret-key-file s3.secret --data-dir /srv/a")]
     Restore(WithNode<crate::restore::RestoreArgs>),
-    /// Resume connectors, webhooks, forwarding, mail, directory sync and backups after a restore
+    /// Resume integrations, scheduled backups and expiry after a restore
     #[command(after_help = "\
 This cannot be undone. Do not resume a test copy of a running cluster.
 

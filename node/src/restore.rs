@@ -3,7 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use node_assembly::backup::{self, BackupEntry, RestoreError, Source, Summary};
+use node_assembly::backup::{
+    self, BackupEntry, BackupVerifier, DamageReport, RestoreError, RestoreReport,
+    RestoredEncryption, Source, Summary,
+};
 use node_assembly::socket::Integration;
 use node_assembly::{FIRST_NODE, Settings};
 use node_base::LEVELS;
@@ -17,8 +20,8 @@ use crate::backup_target::S3Args;
 use crate::cluster::runtime;
 use crate::input::path_parser;
 use crate::key_file;
-use crate::outcome::{Exit, Failure};
-use crate::output::{count, print_json, print_line, print_rows, size, time};
+use crate::outcome::{Exit, Failure, warn};
+use crate::output::{count, print_json, print_line, print_rows, printable, size, time};
 use crate::progress::Progress;
 use crate::runtime::block_on;
 use crate::serve::start_log;
@@ -41,7 +44,7 @@ pub(crate) struct RestoreArgs {
     /// Only list the backups
     #[arg(long, conflicts_with_all = ["backup", "accept_loss", "verify"])]
     list: bool,
-    /// Only read and check all data of the backup
+    /// Only read and check the data: of all backups, or of the one that --backup names
     #[arg(long, conflicts_with = "accept_loss")]
     verify: bool,
     #[command(flatten)]
@@ -67,13 +70,24 @@ pub(crate) fn run(
     let runtime = runtime()?;
     block_on(&runtime, async {
         let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
-        if args.list {
-            list(&world, &source, as_json).await
+        let result = if args.list {
+            Box::pin(list(&world, &source, as_json)).await
         } else if args.verify {
-            verify(&world, &source, as_json).await
+            Box::pin(verify(&world, &source, as_json)).await
         } else {
             Box::pin(restore(&world, settings, &source, flags, as_json)).await
+        };
+        if result.as_ref().is_err_and(|failure| !failure.is_not_found()) {
+            return result;
         }
+        let nested = printable(&source.nested_locations(&world).await.join(", "));
+        if nested.is_empty() {
+            return result;
+        }
+        let hint = format!("these subdirectories hold backups; give one to --from: {nested}");
+        result.map_err(|failure| failure.hint(hint))?;
+        warn(&format!("these subdirectories hold other backups, which may be newer: {nested}"));
+        Ok(())
     })
 }
 
@@ -129,18 +143,97 @@ async fn list(world: &World, source: &Source, as_json: bool) -> Result<(), Failu
     print_rows(&["BACKUP", "MADE", "SIZE", "KEY", "NOTE"], &rows)
 }
 
-async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Failure> {
-    let mut progress = Progress::counting(world, "verified", 0);
-    let verified = source.verify(world, LEVELS, |done, all| progress.show_of(done, all)).await;
-    progress.end();
-    let summary = verified.map_err(|error| backup_failure(&error))?;
-    if as_json {
-        print_json(&summary_json(&summary))?;
-    } else {
-        let verdict = if summary.missing_chunks == 0 { "intact" } else { "incomplete" };
-        print_line(&format!("Read {}. It is {verdict}.", summary_text(&summary)))?;
+fn report_json(summary: &Summary, damage: &DamageReport) -> Value {
+    let files = damage.files.iter().map(|file| {
+        json!({
+            "tenant_name": file.tenant_name,
+            "share_name": file.share_name,
+            "path": file.path,
+            "version": file.version,
+            "is_trashed": file.is_trashed,
+        })
+    });
+    let mut document = summary_json(summary);
+    document["damaged_files"] = files.collect();
+    document["damaged_files_total"] = json!(damage.total);
+    document
+}
+
+fn print_damage(damage: &DamageReport) -> Result<(), Failure> {
+    for file in &damage.files {
+        print_line(&format!("  Damaged  {}", printable(&file.to_string())))?;
     }
-    check_complete(&summary)
+    match damage.total - damage.files.len() as u64 {
+        0 => Ok(()),
+        more => print_line(&format!("  and {more} more")),
+    }
+}
+
+/// Verifies the named backup, or all of them. The newest one that fails decides the exit code.
+async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Failure> {
+    let mut numbers = Vec::new();
+    if source.number.is_none() {
+        let entries = source.list(world).await.map_err(|error| backup_failure(&error))?;
+        numbers.extend(entries.iter().map(|entry| Some(entry.number)));
+    }
+    if numbers.is_empty() {
+        numbers.push(source.number);
+    }
+    let (mut verifier, mut documents, mut result) = (BackupVerifier::default(), Vec::new(), Ok(()));
+    for number in numbers.iter().copied() {
+        let source = Source { number, ..source.clone() };
+        let mut progress = Progress::counting(world, "verified", 0);
+        let show = |done, all| progress.show_of(done, all);
+        let verified = Box::pin(verifier.verify(world, &source, LEVELS, show)).await;
+        progress.end();
+        match verified.map_err(|error| backup_failure(&error)) {
+            Ok((summary, damage)) => {
+                if as_json {
+                    documents.push(report_json(&summary, &damage));
+                } else {
+                    let verdict = if summary.missing_chunks == 0 { "intact" } else { "incomplete" };
+                    print_line(&format!("Read {}. It is {verdict}.", summary_text(&summary)))?;
+                    print_damage(&damage)?;
+                }
+                result = check_complete(&summary).and(result);
+            }
+            Err(failure) if numbers.len() == 1 || failure.is_passing() => return Err(failure),
+            // It has been pruned since the listing.
+            Err(failure) if failure.is_not_found() && numbers.last() != Some(&number) => {}
+            Err(failure) => {
+                let (number, error) = (number.unwrap_or_default(), failure.message());
+                if as_json {
+                    documents.push(json!({ "backup": number, "error": error }));
+                } else {
+                    print_line(&format!("Backup {number} is unreadable: {error}"))?;
+                }
+                result = Err(failure);
+            }
+        }
+    }
+    // The top-level fields describe the newest backup.
+    if let Some(mut document) = documents.last().cloned() {
+        document["backups"] = documents.into();
+        print_json(&document)?;
+    }
+    result
+}
+
+/// Returns the protections that the restored cluster has lost.
+fn warnings(restored: &Summary, encryption: RestoredEncryption) -> Vec<String> {
+    let mut warnings = vec![format!(
+        "access that ended after {} is back: users, members, links, devices, keys and old \
+         passwords. Revoke it again before you let users in. The old cluster's audit log or your \
+         SIEM lists the changes; see deploy/runbooks/restore.md#repeat-revocations",
+        time(restored.at_ms / 1_000)
+    )];
+    if encryption == RestoredEncryption::Dropped {
+        let text = "encryption at rest is off, as it was in this backup, so the drives hold \
+                    unencrypted content. To turn it on, start the node with a key provider and run \
+                    `scaidrived encryption enable`";
+        warnings.push(text.to_owned());
+    }
+    warnings
 }
 
 /// Fills an empty data directory from a backup: the first node of a new cluster.
@@ -155,14 +248,21 @@ async fn restore(
     let mut progress = Progress::counting(world, "restored", 0);
     let show = |done, all| progress.show_of(done, all);
     let restored =
-        backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show).await;
+        Box::pin(backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show))
+            .await;
     progress.end();
-    let restored = restored.map_err(|error| restore_failure(&error))?;
+    let RestoreReport { summary: restored, damage, encryption } =
+        restored.map_err(|error| restore_failure(&error))?;
+    let warnings = warnings(&restored, encryption);
+    warnings.iter().for_each(|warning| warn(warning));
+    let is_encrypted = matches!(encryption, RestoredEncryption::On | RestoredEncryption::Continued);
     let seconds = world.now().since(started).as_secs_f64();
     let paused = Integration::ALL.map(Integration::name);
     let home = settings.data_dirs.first().cloned().unwrap_or_default();
     if as_json {
-        let mut document = summary_json(&restored);
+        let mut document = report_json(&restored, &damage);
+        document["is_encrypted"] = json!(is_encrypted);
+        document["warnings"] = json!(warnings);
         document["node"] = json!(FIRST_NODE.0);
         document["paused"] = json!(paused);
         document["data_dir"] = json!(home.display().to_string());
@@ -171,6 +271,12 @@ async fn restore(
         return check_complete(&restored);
     }
     print_line(&format!("Restored {}, in {seconds:.1} s.", summary_text(&restored)))?;
+    print_damage(&damage)?;
+    print_line(match encryption {
+        RestoredEncryption::On => "Encryption at rest is on.",
+        RestoredEncryption::Continued => "Encryption at rest is on, as in the later backups.",
+        RestoredEncryption::Dropped | RestoredEncryption::Off => "Encryption at rest is off.",
+    })?;
     print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
     print_line(&format!("Paused until you resume them: {}.", paused.join(", ")))?;
     print_line(&format!("  Next  scaidrived serve{flags}"))?;
@@ -185,15 +291,20 @@ fn check_complete(restored: &Summary) -> Result<(), Failure> {
     if restored.missing_chunks == 0 {
         return Ok(());
     }
-    let message = format!("{} missing; see the log above", count(restored.missing_chunks, "chunk"));
+    let message = format!(
+        "{} missing in backup {}",
+        count(restored.missing_chunks, "chunk"),
+        restored.number
+    );
     Err(Failure::new(Exit::Incomplete, message)
-        .hint("files that contain these chunks are unreadable"))
+        .hint("the files that are listed as damaged cannot be restored from this backup"))
 }
 
 fn restore_failure(error: &RestoreError) -> Failure {
     match error {
         RestoreError::Backup(error) if error.is_damage() => backup_failure(error).hint(
-            "choose an earlier backup with --backup, or skip corrupt chunks with --accept-loss",
+            "--verify lists the damaged files; choose an earlier backup with --backup, or skip \
+             corrupt chunks with --accept-loss",
         ),
         RestoreError::Backup(error) => backup_failure(error),
         RestoreError::NotEmpty { .. } | RestoreError::Other { .. } => {

@@ -288,6 +288,15 @@ impl Restoring {
         self.world.blocking(write).await
     }
 
+    /// Moves the rows that are buffered in memory to the drive.
+    ///
+    /// # Errors
+    /// If the drive fails.
+    pub async fn flush(&self) -> Result<(), TableError> {
+        let tables = Arc::clone(&self.tables);
+        self.world.blocking(move || tables.sync()).await
+    }
+
     /// Reads rows.
     ///
     /// # Errors

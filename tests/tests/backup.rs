@@ -1,7 +1,7 @@
 //! A cluster backed up and restored into another one, with a client that followed the first.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use tests::{Client, Ran, Server, Start, binary};
@@ -19,6 +19,11 @@ fn back_up(server: &Server, to: &Path) -> serde_json::Value {
 
 fn restore(start: &Start, from: &Path) -> Ran {
     start.form(&["restore", "--from", &from.display().to_string()])
+}
+
+fn largest_pack(backups: &Path) -> PathBuf {
+    let packs = crate::check::files(&backups.join("data")).into_iter();
+    packs.max_by_key(|path| path.metadata().expect("a file").len()).expect("a pack")
 }
 
 /// The chunks that are yet to be coded as new ones are.
@@ -124,19 +129,20 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
 
     let none = restore(&node(home.path(), 6), &home.path().join("nothing"));
     assert!(none.code == Some(1) || none.code == Some(4), "{}", none.errors);
-    let pack = backups.join("packs/00000001.pack");
+    let pack = largest_pack(&backups);
     let mut bytes = fs::read(&pack).expect("a pack");
     bytes[1_000] ^= 1;
     fs::write(&pack, &bytes).expect("writable");
     let start = node(home.path(), 6);
     let refused = restore(&start, &backups);
     assert_eq!(refused.code, Some(1));
-    assert!(refused.errors.contains("00000001.pack is corrupt: chunk "), "{}", refused.errors);
+    assert!(refused.errors.contains("is corrupt: it was altered"), "{}", refused.errors);
     let lossy = node(home.path(), 8);
     let from = backups.display().to_string();
     let restored = lossy.form(&["restore", "--accept-loss", "--from", &from]);
     assert_eq!(restored.code, Some(8), "{}", restored.errors);
     assert!(restored.errors.contains("1 chunk missing"), "{}", restored.errors);
+    assert!(restored.output.contains("a.bin"), "{}", restored.output);
     lossy.ready();
     // Nothing runs on what is half there; the same again, of a mended backup, goes on.
     let (_, said) = start.try_ready().err().expect("it does not start");
@@ -150,9 +156,9 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
 /// Starts a backup that takes its time, and waits until it has copied some.
 fn begin_backup(server: &Server, to: &Path) -> Child {
     let written_at = || {
-        let packs = fs::read_dir(to.join("packs")).into_iter().flatten().flatten();
+        let packs = fs::read_dir(to.join("data")).into_iter().flatten().flatten();
         let packs = packs.filter_map(|entry| entry.metadata().ok());
-        packs.filter(|pack| pack.len() > 0).filter_map(|pack| pack.modified().ok()).max()
+        packs.filter(|pack| pack.len() >= 1 << 20).filter_map(|pack| pack.modified().ok()).max()
     };
     let before = written_at();
     let mut command = Command::new(binary("scaidrived"));
@@ -171,11 +177,13 @@ fn a_backup_that_is_ended_hard_is_made_whole_by_the_next_though_its_node_is_too(
     let server = start.ready();
     let ann = Client::new(&server, "ann@example.com");
     ann.json(&["share", "create", "Team"]);
-    let content = crate::random_bytes(12 << 20);
+    let content = crate::random_bytes(18 << 20);
     fs::write(ann.path("a.bin"), &content).expect("writable");
     ann.json(&["put", "a.bin", "Team:/a.bin"]);
 
     let mut child = begin_backup(&server, &backups);
+    let rival = server.try_command(&["backup", "--to", &backups.display().to_string()]);
+    assert_eq!(rival.code, Some(6), "{rival:?}");
     child.kill().expect("it runs");
     child.wait().expect("it is ours");
     let none = restore(&node(home.path(), 7), &backups);
@@ -192,4 +200,57 @@ fn a_backup_that_is_ended_hard_is_made_whole_by_the_next_though_its_node_is_too(
     let ann = Client::new(&restored, "ann@example.com");
     ann.json(&["get", "Team:/a.bin", "back.bin"]);
     assert!(fs::read(ann.path("back.bin")).expect("readable") == content);
+}
+
+#[test]
+fn verification_covers_every_backup_and_the_stored_key_survives_one_loss() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let (parent, offline) = (home.path().join("mount"), node(home.path(), 6));
+    let backups = parent.join("site/daily");
+    let from = backups.display().to_string();
+    let server = Start::at(&home.path().join("node")).ready();
+    let ann = Client::new(&server, "ann@example.com");
+    ann.json(&["share", "create", "Team"]);
+    fs::write(ann.path("a.bin"), crate::random_bytes(300_000)).expect("writable");
+    ann.json(&["put", "a.bin", "Team:/a.bin"]);
+    back_up(&server, &backups);
+    let (key, pack) = (backups.join("backup.key"), largest_pack(&backups));
+    let first = crate::check::files(&backups.join("manifests")).remove(0);
+    fs::write(&key, "corrupt").expect("writable");
+    assert_eq!(back_up(&server, &backups)["copied_chunks"], 0);
+    fs::remove_file(backups.join("keys/backup.key")).expect("a second copy");
+
+    let verify = |code, flags: &[&str]| -> serde_json::Value {
+        let ran = offline.form(&[&["restore", "--verify", "--from", &from], flags].concat());
+        assert_eq!(ran.code, Some(code), "{ran:?}");
+        serde_json::from_str(&ran.output).expect("JSON")
+    };
+    assert_eq!(verify(0, &[])["backups"][0]["backup"], 1);
+    let above = restore(&offline, &parent);
+    assert!(above.code == Some(4) && above.errors.contains(&from), "{above:?}");
+    let intact = fs::read(&pack).expect("readable");
+    fs::remove_file(&pack).expect("a pack");
+    let report = verify(8, &[]);
+    for at in 0..2 {
+        assert!(report["backups"][at]["damaged_files"].to_string().contains("a.bin"), "{report}");
+    }
+    fs::write(&pack, intact).expect("writable");
+    fs::remove_file(first).expect("a manifest");
+    let report = verify(1, &[]);
+    assert!(report["backups"][0]["error"].is_string() && report["backup"] == 2, "{report}");
+    verify(0, &["--backup", "2"]);
+
+    let recovery = home.path().join("recovery.key").display().to_string();
+    let schedule = server.try_command(&[
+        "backup",
+        "schedule",
+        "--to",
+        &from,
+        "--recovery-key-file",
+        &recovery,
+    ]);
+    assert!(schedule.errors.contains("holds unencrypted backups"), "{schedule:?}");
+    fs::remove_file(key).expect("it was written again");
+    let refused = server.try_command(&["backup", "--to", &from]);
+    assert!(refused.code == Some(5) && refused.errors.contains("backup.key"), "{refused:?}");
 }

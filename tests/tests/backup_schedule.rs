@@ -152,13 +152,15 @@ fn a_backup_outlives_its_node_and_restores_as_a_paused_cluster() {
     assert!(fs::read(ann.path("a.bin")).expect("readable") == content);
     assert_fails(&restored, "run", 2, "resume backups");
     assert_eq!(stored(&restored), [ended["backup"].clone()]);
-    restored.command(&["resume", "backups"]);
+    let resumed = restored.try_command(&["resume", "backups"]);
+    assert!(resumed.code == Some(0) && resumed.errors.contains("will fail"), "{resumed:?}");
     assert_fails(&restored, "run --wait", 1, "another cluster");
 
     // The first backup to a new target is due at once, so the end of the pause starts it.
     fs::create_dir(home.path().join("new")).expect("writable");
     let paused = succeeded(&backup(&restored, "schedule --to HOME/new --rate none"));
     assert_eq!(paused["runs"][0]["state"], "failed");
+    assert_eq!(restored.try_command(&["resume", "all"]).errors, "");
     succeeded(&backup(&restored, "resume"));
     wait("the due backup is made", || status(&restored)["runs"][0]["state"] == "succeeded");
 }

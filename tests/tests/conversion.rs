@@ -205,10 +205,9 @@ fn no_text_or_hash_is_left_in_packs_index_or_backup() {
 
     // The control: without encryption the same search finds both.
     wait("the index is on the drive", || leaks(&index, &hashes).contains("text in lz4"));
-    for (place, text) in [(&packs, "text in zstd"), (&node.back_up("before"), "text")] {
-        let found = leaks(place, &hashes);
-        assert!(found.contains(text) && found.contains("hash"), "{found:?}");
-    }
+    let found = leaks(&packs, &hashes);
+    assert!(found.contains("text in zstd") && found.contains("hash"), "{found:?}");
+    assert!(node.back_up("before").join("backup.key").exists());
 
     node.enable();
     node.wait_until_complete();
@@ -225,6 +224,7 @@ fn no_text_or_hash_is_left_in_packs_index_or_backup() {
     });
     let (backup, data) = (node.back_up("after"), node.server.data_dir().to_owned());
     assert_eq!(node.server.stop(), Some(0));
+    assert!(!backup.join("backup.key").exists());
     for place in [packs, index, backup] {
         assert_eq!(leaks(&place, &hashes), BTreeSet::new(), "{place:?}");
     }

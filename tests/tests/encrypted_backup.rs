@@ -188,6 +188,19 @@ fn a_full_missing_closed_or_unreachable_bucket_gives_a_clear_error_needs_garage(
     wait("the run reports it", || newest_run(&server)["error"].to_string().contains("unreachable"));
 }
 
+/// Checks that a restored node returns the file, and stores neither it nor a new one in the clear.
+fn assert_serves_encrypted(start: &Start, content: &[u8]) -> Server {
+    let server = start.ready();
+    let (ann, added) = (Client::new(&server, ANN), random_bytes(90_000));
+    ann.json(&["get", "Team:/a.bin", "back"]);
+    assert!(fs::read(ann.path("back")).expect("readable") == content);
+    put(&ann, "Team:/b.bin", &added);
+    for bytes in [content, &added] {
+        assert!(!contains(&start.data_dirs[0].join("chunks"), &bytes[5_000..5_032]));
+    }
+    server
+}
+
 #[test]
 fn a_backup_directory_follows_the_cluster_through_encryption_and_rotation() {
     let home = tempfile::tempdir().expect("a temporary folder");
@@ -208,17 +221,22 @@ fn a_backup_directory_follows_the_cluster_through_encryption_and_rotation() {
     server.command(&["encryption", "enable", "--recovery-key-file", text(&first_key)]);
     let second = server.try_command(&backup);
     assert_eq!(succeeded(&second)["backup"], 2);
-    assert!(second.errors.contains("1 unencrypted backup") && contains(&to, marker));
+    assert!(second.errors.contains("1 unencrypted backup") && contains(&to, b"SDKEY"));
     let (plain, new) = (node(home, 2), node_with_key(home, 3, "new.key"));
     let listed = succeeded(&restore(&new, &first_key, &["--list"]))["backups"].clone();
     assert!(listed[0]["key"].is_null() && listed[1]["key"].is_string(), "{listed}");
     assert_fails(&restore(&plain, &first_key, &[]), 2, "needs a key provider");
-    succeeded(&restore(&plain, &first_key, &["--backup", "1"]));
+    assert_fails(&plain.form(&["restore", "--from", text(&to)]), 2, "--recovery-key-file");
+    let keyless = succeeded(&plain.form(&["restore", "--from", text(&to), "--backup", "1"]));
+    assert!(keyless["warnings"].to_string().contains("encryption at rest is off"), "{keyless}");
+    let continued = node_with_key(home, 4, "new.key");
+    assert_eq!(succeeded(&restore(&continued, &first_key, &["--backup=1"]))["is_encrypted"], true);
+    assert_serves_encrypted(&continued, &content);
     assert!(contains(&plain.data_dirs[0].join("chunks"), marker));
 
     server.command(&["encryption", "rotate", "--root", "--recovery-key-file", text(&second_key)]);
     assert_eq!(succeeded(&server.try_command(&backup))["removed"], 1);
-    assert!(!contains(&to, marker) && !contains(&to, ANN.as_bytes()));
+    assert!(!contains(&to, b"SDKEY") && !contains(&to, marker) && !contains(&to, ANN.as_bytes()));
     assert_fails(&new.form(&["restore", "--from", text(&to)]), 2, "--recovery-key-file");
     assert_fails(&restore(&new, &first_key, &[]), 3, "wrong key: backup 3 needs");
 
@@ -235,10 +253,6 @@ fn a_backup_directory_follows_the_cluster_through_encryption_and_rotation() {
     flip_bits();
     // The restore continues, and the newer key opens the older backup.
     succeeded(&restore(&new, &second_key, &["--backup", "2"]));
-    assert!(!contains(&new.data_dirs[0].join("chunks"), marker));
-    let copy = new.ready();
-    let ann = Client::new(&copy, ANN);
-    ann.json(&["get", "Team:/a.bin", "back"]);
-    assert!(fs::read(ann.path("back")).expect("readable") == content);
+    let copy = assert_serves_encrypted(&new, &content);
     assert_fails(&copy.try_command(&backup), 5, "another cluster");
 }

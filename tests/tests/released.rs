@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tests::{Api, Client, PATIENCE, Ran, Recording, Server, Start, sign_in, wait};
 
+use crate::cluster::succeeded;
 use crate::desktop::harness::{APP_FOLDER, Desktop, text};
 
 const RELEASES: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
@@ -126,14 +127,59 @@ fn the_command_that_a_restore_prints_resumes_the_cluster() {
     assert!(resumed.output.contains("Nothing is paused"), "{printed}: {resumed:?}");
 }
 
+#[test]
+fn a_released_backup_directory_is_continued_until_its_backups_expire() {
+    for release in RELEASES {
+        let (home, _) = unpack(release);
+        let (to, offline) = (path(&home, "backups"), crate::cluster::node(home.path(), 9));
+        let server = Start::at(&home.path().join("data")).ready();
+        for (number, removed) in [(2, 0), (3, 1)] {
+            let made =
+                succeeded(&server.try_command(&["backup", "--to", &to, "--keep=2", "--json"]));
+            assert_eq!(
+                json!([made["backup"], made["kept"], made["removed"]]),
+                json!([number, 2, removed])
+            );
+            let verified = succeeded(&offline.form(&["restore", "--verify", "--from", &to]));
+            assert_eq!(verified["backups"][0]["backup"], number - 1);
+        }
+        assert!(crate::check::files(&home.path().join("backups/packs")).is_empty());
+    }
+}
+
+#[test]
+fn damage_to_a_released_backup_is_named() {
+    let (home, _) = unpack("0.1.0");
+    let (from, offline) = (path(&home, "backups"), crate::cluster::node(home.path(), 9));
+    for (name, code) in
+        [("00000001.backup", 1), ("tables/00000001.tables", 1), ("packs/00000001.pack", 8)]
+    {
+        let file = Path::new(&from).join(name);
+        let intact = fs::read(&file).expect("readable");
+        let mut flipped = intact.clone();
+        flipped[intact.len() / 2] ^= 1;
+        for damaged in [&flipped, &intact[..100]] {
+            fs::write(&file, damaged).expect("writable");
+            let verified = offline.form(&["restore", "--verify", "--from", &from]);
+            assert_eq!(verified.code, Some(code), "{verified:?}");
+            assert_eq!(verified.output.contains("share_name"), code == 8, "{verified:?}");
+            let refused = offline.form(&["restore", "--from", &from]);
+            assert!(refused.code == Some(1) && refused.errors.contains(name), "{refused:?}");
+        }
+        fs::write(&file, intact).expect("writable");
+    }
+}
+
 async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
     let restored = start.form(&[&["restore"], flags].concat());
     assert_eq!(restored.code, Some(0), "{}", restored.errors);
+    assert!(restored.errors.contains("access that ended"), "{}", restored.errors);
     let server = start.ready();
     // A restore invalidates all cursors, so that clients merge instead of deleting.
     assert!(recording.compare(&server, |path| !path.starts_with("/sync/changes")).await > 50);
     let status = server.status();
-    let all = json!(["connectors", "webhooks", "forwarding", "mail", "directory", "backups"]);
+    let all =
+        json!(["connectors", "webhooks", "forwarding", "mail", "directory", "backups", "expiry"]);
     assert!(status["paused"] == all && status["last_backup_at"].is_i64(), "{status}");
     assert!(server.command(&["resume", "all"]).contains("Nothing is paused"));
     write_and_check(start, server).await;

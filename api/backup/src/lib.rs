@@ -6,6 +6,7 @@
 //! Never here: HTTP routes, direct access to the chunk store.
 
 mod error;
+mod nested;
 pub mod partial;
 mod repository;
 mod schedule;

@@ -20,9 +20,11 @@ fn path(folder: &str) -> String {
 /// Returns `None` if the copy is missing or corrupt.
 async fn read_copy(target: &Target, folder: &str) -> Result<Option<SecretKey>> {
     let found = target.list(folder).await?.into_iter().find(|object| object.name == NAME);
-    let Some(object) = found else { return Ok(None) };
-    let text = isolate(target.get(&path(folder), 0..object.len.min(FILE_BYTES_MAX)).await)?;
-    Ok(text.ok().and_then(|text| SecretKey::from_text(&text).ok()))
+    let Some(object) = found.filter(|object| object.len <= FILE_BYTES_MAX) else { return Ok(None) };
+    let text = isolate(target.get_all(&path(folder), object.len).await)?;
+    // Without the title it may be a key of the operator's, which must never be deleted.
+    let text = text.ok().filter(|text| text.starts_with(TITLE.as_bytes()));
+    Ok(text.and_then(|text| SecretKey::from_text(&text).ok()))
 }
 
 impl Repository {

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use node_assembly::backup::{self, Source, Writing};
+use node_assembly::backup::{self, BackupError, ClusterIdReader, DirectoryBackup, Report, Source};
 use node_assembly::{Settings, check};
 use node_base::NodeId;
 use node_world::World;
@@ -18,7 +18,7 @@ use crate::cluster::{NEXT, key_file};
 const TOGETHER: usize = 20;
 /// How long a hold lasts that nobody ends.
 const HELD_SECONDS: u32 = 120;
-const FOLDER: &str = "backup";
+const FOLDER: &str = "/manual-backup";
 
 /// `may_lose_bytes`: a backup may lack what is nowhere any more, and is not made then.
 pub(crate) async fn run(actor: Actor, may_lose_bytes: bool) {
@@ -64,40 +64,41 @@ async fn save(actor: &Actor) -> Option<Result<(), String>> {
 
 /// What is there under a hold.
 async fn save_held(actor: &Actor, node: NodeId, hold: u64) -> Option<Result<(), String>> {
-    let world = actor.client.cluster.machine();
-    let inner = world.clone();
-    let begun = move || {
-        let mut writing = Writing::begin(&inner, Path::new(FOLDER))?;
-        writing.check(|_, _| ()).map(|()| writing)
-    };
-    let mut writing = match world.blocking(begun).await {
-        Ok(writing) => writing,
-        Err(error) => return Some(Err(error.to_string())),
-    };
     let tables = order(actor, node, "GET", "/backup/tables", Value::Null).await?;
-    let mut wanted = match writing.tables(&tables).and_then(|()| writing.tables_done()) {
-        Ok(wanted) => wanted,
-        Err(error) => return Some(Err(error.to_string())),
-    };
-    while let Some(first) = wanted.front() {
-        let tenant = first.tenant;
-        let of_tenant = wanted.iter().take_while(|chunk| chunk.tenant == tenant);
-        let group: Vec<Needed> = of_tenant.take(TOGETHER).copied().collect();
-        let hashes: Vec<String> = group.iter().map(|chunk| chunk.hash.to_string()).collect();
-        let asked = json!({"tenant": tenant.to_string(), "hashes": hashes});
-        let answer = order(actor, node, "POST", "/backup/chunks", asked).await?;
-        if let Err(error) = writing.answer(&mut wanted, answer) {
-            // A clock that jumped may have ended the hold; then it is no wonder.
-            let on = json!({"hold": hold, "seconds": HELD_SECONDS});
-            order(actor, node, "POST", "/backup/hold", on).await?;
-            return Some(Err(error.to_string()));
+    match Box::pin(write(actor, node, &tables)).await {
+        // Drives may fail to be read for a while: the next one asks again.
+        Ok(report) => (report?.lost_chunks == 0).then_some(Ok(())),
+        Err(error) => {
+            // A clock that jumped may have ended the hold, which explains a deleted chunk.
+            let renew = json!({"hold": hold, "seconds": HELD_SECONDS});
+            order(actor, node, "POST", "/backup/hold", renew).await?;
+            Some(Err(error.to_string()))
         }
     }
-    match writing.finish(2) {
-        // Drives may fail to be read for a while: the next one asks again.
-        Ok(report) if report.lost_chunks > 0 => None,
-        finished => Some(finished.map(drop).map_err(|error| error.to_string())),
+}
+
+/// Returns `None` if the node stops responding.
+async fn write(actor: &Actor, node: NodeId, tables: &[u8]) -> Result<Option<Report>, BackupError> {
+    let world = actor.client.cluster.machine();
+    let cluster = ClusterIdReader::default().feed(tables)?.ok_or(BackupError::Answer)?;
+    let mut backup =
+        Box::pin(DirectoryBackup::begin(&world, Path::new(FOLDER), cluster, Vec::new())).await?;
+    backup.writer.add_table_bytes(Some(tables)).await?;
+    backup.writer.add_table_bytes(None).await?;
+    while let Some(wanted) = backup.writer.next_chunks().await? {
+        let mut chunks = Vec::new();
+        while let Some(&Needed { tenant, .. }) = wanted.get(chunks.len()) {
+            let group = wanted[chunks.len()..].iter().take_while(|chunk| chunk.tenant == tenant);
+            let hashes: Vec<_> = group.take(TOGETHER).map(|chunk| chunk.hash.to_string()).collect();
+            let request = json!({"tenant": tenant.to_string(), "hashes": hashes});
+            let Some(response) = order(actor, node, "POST", "/backup/chunks", request).await else {
+                return Ok(None);
+            };
+            chunks.extend(backup::parse_chunks(response)?);
+        }
+        backup.add_chunks(&wanted, chunks).await?;
     }
+    Box::pin(backup.finish(2)).await.map(Some)
 }
 
 /// Asks a node on its own machine; nothing where it does not answer, or cannot now.

@@ -16,7 +16,8 @@ use tests_remote::Samba;
 use super::{ALLOW_LOOPBACK, Admin, Connector, SMB, checksum, list, local_tree, put, text};
 use crate::audit::receiver::Receiver;
 
-const KINDS: [&str; 6] = ["connectors", "webhooks", "forwarding", "mail", "directory", "backups"];
+const KINDS: [&str; 7] =
+    ["connectors", "webhooks", "forwarding", "mail", "directory", "backups", "expiry"];
 
 /// A TCP relay on loopback that counts connections.
 struct Relay {
@@ -208,6 +209,7 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
     assert_eq!(restored["paused"], json!(KINDS));
     let status = copy.command(&["status"]);
     assert!(status.contains(&KINDS.join(", ")) && status.contains("resume all"), "{status}");
+    assert!(status.contains("Access that ended"), "{status}");
     assert_eq!(admin.get("/admin/paused-integrations")["paused"], json!(KINDS));
     assert_eq!(admin.metric(&copy, "integration_paused{kind=\"mail\"}"), 1);
 
@@ -220,7 +222,7 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
         resume(&operator, 422, invalid);
     }
     assert_eq!(systems.connections(), [0; 4]);
-    resume(&operator, 200, &["directory", "backups"]);
+    resume(&operator, 200, &KINDS[4..]);
     for at in [3, 2, 1] {
         assert_eq!(resume(&operator, 200, &[KINDS[at]])["paused"], json!(KINDS[..at]));
         wait("the resumed kind connects", || systems.connections()[at] > 0);

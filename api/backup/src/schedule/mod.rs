@@ -79,7 +79,8 @@ impl Backups {
             _ => {}
         }
         let target = self.seal_target(target, old.as_ref().map(|old| &old.target)).await?;
-        if old.is_some_and(|old| old.is_at(&target)) {
+        let is_new = !old.is_some_and(|old| old.is_at(&target));
+        if !is_new {
             if let Some(reason) = self.missing_claim(&target).await? {
                 return Err(invalid("location", reason));
             }
@@ -92,6 +93,10 @@ impl Backups {
             return Err(invalid("location", reason));
         }
         let opened = self.targets.open(&target).await?;
+        if is_new && Repository::stored_key(&opened).await?.is_some() {
+            let reason = "holds unencrypted backups of `backup --to`; choose an empty directory";
+            return Err(invalid("location", reason));
+        }
         Box::pin(Repository::probe(&opened, self.targets.owner(None).await?)).await?;
         if let Some(key) = recovery_key.filter(|_| root.is_none()) {
             // The request's idempotency key belongs to the second command.

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 
 import { api, unwrap } from '../api/client';
 import { Button } from '../components/Button';
+import { toast } from '../components/Toast';
 import { useDialogs } from '../forms/Forms';
 import { clusterText } from '../messages';
 import { useActsAs } from './roles';
@@ -19,19 +20,28 @@ export function PausedBanner() {
   });
   const paused = data?.paused ?? [];
   const label = (kind: string) => text.kinds[kind] ?? kind;
+  const warning = (kind: string) => {
+    if (kind === 'expiry') return text.expiryWarning;
+    return kind === 'all' ? `${text.expiryWarning} ${text.warning}` : text.warning;
+  };
   const resume = (kind: string) =>
     dialogs.confirm({
       title: text.resumeKind(label(kind)),
-      message: text.warning,
+      message: warning(kind),
       submitLabel: text.resume,
       refreshes: [KEY, 'cluster', 'connectors'],
-      onSubmit: () => api.POST('/api/v1/cluster/resume', { body: { integrations: [kind] } }),
+      onSubmit: async () => {
+        const body = { integrations: [kind] };
+        const left = await unwrap(api.POST('/api/v1/cluster/resume', { body }));
+        if (left.backup_warning) toast(text.backupWarning, { isError: true, persistent: true });
+      },
     });
   return (
     <>
       {paused.length > 0 && (
         <section className="banner notice notice-warning row wrap" aria-label={text.title}>
           <p>{text.summary(paused.map(label))}</p>
+          <p>{text.accessIsBack}</p>
           {canResume ? (
             <div className="row wrap">
               {(paused.length > 1 ? ['all', ...paused] : paused).map((kind) => (

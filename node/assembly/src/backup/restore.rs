@@ -8,25 +8,40 @@
 //! on it, and a restore that was cut off goes on where the same is asked for again. The folder of
 //! the agreement is made a node's at the very end.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_ops::keys::KeyError;
 use chunkstore::{ChunkKey, NewChunk, PutError, Store};
-use node_base::{Levels, NodeId, Profile, Sha256, Timestamp};
+use node_base::{Levels, NodeId, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::Restoring;
-use raft_meta::restore::{Founding, Needed, adopt_root, cluster_of, refound, stored};
-use raft_meta::{TableError, Writer};
+use raft_meta::restore::{
+    Founding, Needed, adopt_root, cluster_of, enable_encryption, refound, stored,
+};
+use raft_meta::table::chunk::ContentChecks;
+use raft_meta::table::keys::RootKey;
+use raft_meta::{TableError, Writer, table};
 
-use super::encrypted::restore_keys;
+use super::keys::{RestoredEncryption, choose_encryption, restore_keys};
 use super::source::{BackupReader, Cursor, Source, Summary, chunk_parts};
+use super::verify::DamageReport;
 use super::{BackupError, disk};
-use crate::{Settings, StartError, key_providers, open_store};
+use crate::{Settings, StartError, open_store};
 
 /// The note in a data directory that is being filled.
 pub(crate) const NOTE: &str = "restoring";
+/// Rows are written in key order, so a larger cache or buffer would only cost memory.
+const CACHE_BYTES: usize = 8 << 20;
+const BUFFERED_ROWS_MAX: usize = 20_000;
+
+/// The result of a restore.
+#[derive(Debug)]
+pub struct RestoreReport {
+    pub summary: Summary,
+    pub damage: DamageReport,
+    pub encryption: RestoredEncryption,
+}
 
 /// Why a backup is not restored.
 #[derive(Debug, thiserror::Error)]
@@ -57,8 +72,6 @@ pub enum RestoreError {
     Put { hash: Sha256, source: PutError },
     #[error("the drives cannot be used")]
     Drives(#[source] Box<StartError>),
-    #[error("the drives cannot be listed")]
-    List(#[from] chunkstore::ListError),
 }
 
 /// Restores a backup into the empty data directories of `settings`. They become the node of this
@@ -73,31 +86,31 @@ pub async fn restore(
     source: &Source,
     (node, address): (NodeId, &str),
     levels: Levels,
-    mut progress: impl FnMut(u64, u64),
-) -> Result<Summary, RestoreError> {
+    progress: impl FnMut(u64, u64),
+) -> Result<RestoreReport, RestoreError> {
     let mut backup = Box::pin(BackupReader::open(world, source, levels)).await?;
     if backup.is_tenant_archive {
         return Err(RestoreError::TenantArchive);
     }
-    let (mut identity, mut root) = (backup.identity.clone(), None);
-    if backup.is_cluster_encrypted {
-        let key = source.recovery_key.as_ref().ok_or(RestoreError::NoKey)?;
-        identity += &key.fingerprint().to_string();
-        root = Some((key.clone(), Box::pin(key_providers(world, settings).wrap(key)).await?));
-    }
+    let (encryption, root) = Box::pin(choose_encryption(world, settings, source, &backup)).await?;
+    let mut identity = backup.identity.clone();
+    identity.extend(root.as_ref().map(|(key, _)| key.fingerprint().to_string()));
     let home = settings.data_dirs.first().ok_or(RestoreError::NoFolder)?;
     let cluster = take_folders(world, settings, identity).await?;
-    let restoring = match Restoring::begin(world, home.join("raft"), &settings.raft).await {
+    let raft = raft::Settings { tables_cache_bytes: CACHE_BYTES, ..settings.raft.clone() };
+    let restoring = match Restoring::begin(world, home.join("raft"), &raft).await {
         // It was cut off at its very end: all is there.
         Err(raft::RestoreError::Taken { .. }) => {
             remove_note(world, home).await?;
-            return Ok(Summary { missing_chunks: backup.absent_chunks, ..backup.summary });
+            let summary = Summary { missing_chunks: backup.absent_chunks, ..backup.summary };
+            return Ok(RestoreReport { summary, damage: DamageReport::default(), encryption });
         }
         restoring => restoring?,
     };
-    let mut cursor = Cursor::default();
-    while let Some(rows) = backup.next_rows(&mut cursor).await? {
-        restoring.put(rows).await?;
+    Box::pin(copy_rows(&backup, &restoring)).await?;
+    if let (RestoredEncryption::Continued, Some((key, wrapped))) = (encryption, root.clone()) {
+        let row = RootKey { fingerprint: key.fingerprint(), wrapped, created_at: world.wall() };
+        restoring.change(move |tables| enable_encryption(tables, &row)).await?;
     }
     if let Some(key) = &source.recovery_key {
         let fingerprint = key.fingerprint();
@@ -114,23 +127,20 @@ pub async fn restore(
     if let Some(keys) = &keys {
         store.set_keys(Arc::downgrade(keys));
     }
-    let there = held(&store).await?;
-    let (mut cursor, mut done) = (backup.first_chunk(), 0);
-    while let Some(rows) = backup.next_rows(&mut cursor).await? {
-        for part in chunk_parts(&rows).map_err(BackupError::from)? {
-            Box::pin(fill(&mut backup, &restoring, &store, &part, &there)).await?;
-            done += part.len() as u64;
-            progress(done, backup.chunk_rows);
-        }
-    }
+    Box::pin(copy_chunks(&mut backup, &restoring, &store, progress)).await?;
     store.close().await;
     drop(store);
+    let damage = Box::pin(backup.find_damaged_files()).await?;
     let backup_at = Timestamp::from_millis(backup.summary.at_ms);
     let founding = Founding { cluster, at: world.wall(), backup_at };
     restoring.change(move |tables| refound(tables, founding)).await?;
+    if backup.summary.missing_chunks > 0 {
+        // The cluster must not report itself healthy before it has recorded these losses.
+        restoring.change(|tables| table::put::<ContentChecks>(tables, &(), &0)).await?;
+    }
     restoring.finish(node, address, backup.commands).await?;
     remove_note(world, home).await?;
-    Ok(backup.summary)
+    Ok(RestoreReport { summary: backup.summary, damage, encryption })
 }
 
 /// From here on the data directory is a node's.
@@ -199,27 +209,39 @@ fn read_note(world: &World, path: &Path) -> Result<Option<(String, u128)>, Backu
     Ok(cluster.filter(|_| text.ends_with('\n')).map(|cluster| (from.to_owned(), cluster)))
 }
 
-type There = BTreeMap<ChunkKey, (Profile, u32)>;
-
-/// The chunks of which all shards are on the drives: of a restore that was cut off.
-async fn held(store: &Store) -> Result<There, RestoreError> {
-    let mut shards: BTreeMap<ChunkKey, (BTreeSet<u8>, usize, Profile, u32)> = BTreeMap::new();
-    let mut cursor = None;
-    loop {
-        let page = store.list(cursor, 1_000).await?;
-        for item in page.items {
-            let size = item.shape.shards() * item.shape.shard_len();
-            let size = u32::try_from(size).unwrap_or(u32::MAX);
-            let fresh = (BTreeSet::new(), item.shape.shards(), item.shape.profile, size);
-            shards.entry(item.key).or_insert(fresh).0.insert(item.index);
-        }
-        cursor = page.next;
-        if cursor.is_none() {
-            break;
+async fn copy_rows(backup: &BackupReader, restoring: &Restoring) -> Result<(), RestoreError> {
+    let (mut cursor, mut buffered) = (Cursor::default(), 0);
+    while let Some(rows) = backup.next_rows(&mut cursor).await? {
+        buffered += rows.len();
+        restoring.put(rows).await?;
+        if buffered >= BUFFERED_ROWS_MAX {
+            restoring.flush().await?;
+            buffered = 0;
         }
     }
-    let whole = shards.into_iter().filter(|(_, (indexes, all, ..))| indexes.len() == *all);
-    Ok(whole.map(|(key, (_, _, profile, size))| (key, (profile, size))).collect())
+    Ok(())
+}
+
+async fn copy_chunks(
+    backup: &mut BackupReader,
+    restoring: &Restoring,
+    store: &Store,
+    mut progress: impl FnMut(u64, u64),
+) -> Result<(), RestoreError> {
+    let (mut cursor, mut done, mut buffered) = (backup.first_chunk(), 0, 0);
+    while let Some(rows) = backup.next_rows(&mut cursor).await? {
+        for part in chunk_parts(&rows).map_err(BackupError::from)? {
+            Box::pin(fill(backup, restoring, store, &part)).await?;
+            done += part.len() as u64;
+            buffered += part.len();
+            progress(done, backup.chunk_rows);
+        }
+        if buffered >= BUFFERED_ROWS_MAX {
+            restoring.flush().await?;
+            buffered = 0;
+        }
+    }
+    Ok(())
 }
 
 /// Stores the chunks that are not there yet, and records how each is stored.
@@ -228,13 +250,17 @@ async fn fill(
     restoring: &Restoring,
     store: &Store,
     part: &[Needed],
-    there: &There,
 ) -> Result<(), RestoreError> {
     let (mut rows, mut absent) = (Vec::new(), Vec::new());
-    for chunk in part {
-        let Needed { tenant, hash, generation, .. } = *chunk;
-        match there.get(&ChunkKey { tenant, hash, generation }) {
-            Some((profile, size)) => rows.push((*chunk, *profile, *size)),
+    let key =
+        |it: &Needed| ChunkKey { tenant: it.tenant, hash: it.hash, generation: it.generation };
+    let shapes = store.complete_shapes(part.iter().map(key).collect()).await;
+    for (chunk, shape) in part.iter().zip(shapes) {
+        match shape {
+            Some(shape) => {
+                let size = u32::try_from(shape.shards() * shape.shard_len()).unwrap_or(u32::MAX);
+                rows.push((*chunk, shape.profile, size));
+            }
             None => absent.push(*chunk),
         }
     }

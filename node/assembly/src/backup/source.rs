@@ -9,16 +9,19 @@ use node_base::Levels;
 use node_base::crypto::{KeyFingerprint, SecretKey};
 use node_world::{OpenMode, World};
 use raft::CopyReader;
+use raft_meta::query::lost::ChunkSet;
 use raft_meta::restore::{Needed, check_level, needed};
 use raft_meta::table::keys::Encryptions;
 use raft_meta::{TableError, table};
 
-use super::manifest::{Manifest, hex};
-use super::{BackupError, Folder, damaged, disk};
+use super::legacy::{Folder, Manifest, hex};
+use super::{BackupError, damaged, disk};
 
 /// Bytes of the tables, and of chunks, that are read together.
 const TABLES_PART: u64 = 4 << 20;
 const CHUNKS_PART: u64 = 16 << 20;
+/// The missing chunks whose files are looked up.
+const MISSING_MAX: usize = 100_000;
 
 /// Which backup to read.
 #[derive(Debug, Clone, Default)]
@@ -69,12 +72,36 @@ pub struct BackupEntry {
 }
 
 impl Source {
-    async fn repository(&self, world: &World) -> Result<Repository, RepositoryError> {
-        let target = match &self.bucket {
-            Some(bucket) => Target::unrestricted(world, bucket)?,
-            None => Target::directory(world, &self.folder),
-        };
-        Repository::open(target, self.recovery_key.iter().map(RepositoryKey::new).collect()).await
+    fn target(&self, world: &World) -> Result<Target, RepositoryError> {
+        match &self.bucket {
+            Some(bucket) => Target::unrestricted(world, bucket),
+            None => Ok(Target::directory(world, &self.folder)),
+        }
+    }
+
+    /// Opens the repository with the recovery key, or with the key that is stored in it.
+    ///
+    /// # Errors
+    /// If the directory or bucket cannot be read.
+    pub async fn repository(&self, world: &World) -> Result<Repository, RepositoryError> {
+        let keys = self.recovery_key.iter().map(RepositoryKey::new).collect();
+        Box::pin(Repository::open_any(self.target(world)?, keys)).await
+    }
+
+    /// The operator did not choose the stored key, so it is not reported as a wrong one.
+    fn explain(&self, error: RepositoryError) -> BackupError {
+        match error {
+            RepositoryError::WrongKey { .. } if self.recovery_key.is_none() => {
+                RepositoryError::NoKey { target: self.folder.display().to_string() }.into()
+            }
+            error => error.into(),
+        }
+    }
+
+    /// Returns the locations below this one that hold backups.
+    pub async fn nested_locations(&self, world: &World) -> Vec<String> {
+        let Ok(target) = self.target(world) else { return Vec::new() };
+        Repository::find_below(&target).await
     }
 
     /// Returns the backups, oldest first.
@@ -83,9 +110,12 @@ impl Source {
     /// If the directory or bucket cannot be read.
     pub async fn list(&self, world: &World) -> Result<Vec<BackupEntry>, BackupError> {
         let mut entries = Vec::new();
+        let stored =
+            Repository::stored_key(&self.target(world)?).await?.map(|key| key.fingerprint());
         for entry in self.repository(world).await?.list().await? {
-            let summary = entry.info.map(Summary::from).map_err(BackupError::from);
-            entries.push(BackupEntry { number: entry.number, key: Some(entry.key), summary });
+            let summary = entry.info.map(Summary::from).map_err(|error| self.explain(error));
+            let key = Some(entry.key).filter(|key| Some(*key) != stored);
+            entries.push(BackupEntry { number: entry.number, key, summary });
         }
         let (inner, path) = (world.clone(), self.folder.clone());
         if self.bucket.is_none()
@@ -100,59 +130,37 @@ impl Source {
         entries.sort_by_key(|entry| entry.number);
         Ok(entries)
     }
-
-    /// Reads everything that a restore would, and logs each chunk that is missing or corrupt.
-    /// `progress` receives the chunks done and their total.
-    ///
-    /// # Errors
-    /// If the backup cannot be opened or its metadata is corrupt.
-    pub async fn verify(
-        &self,
-        world: &World,
-        levels: Levels,
-        mut progress: impl FnMut(u64, u64),
-    ) -> Result<Summary, BackupError> {
-        let source = Self { accept_loss: true, ..self.clone() };
-        let mut backup = Box::pin(BackupReader::open(world, &source, levels)).await?;
-        let (mut cursor, mut done) = (backup.first_chunk(), 0);
-        while let Some(rows) = backup.next_rows(&mut cursor).await? {
-            for part in chunk_parts(&rows)? {
-                done += part.len() as u64;
-                backup.read_chunks(part).await?;
-                progress(done, backup.chunk_rows);
-            }
-        }
-        Ok(backup.summary)
-    }
 }
 
-enum Format {
-    Unencrypted(Arc<Folder>, Box<Manifest>),
-    Encrypted(Box<Snapshot>),
+pub(super) enum Format {
+    Legacy(Arc<Folder>, Box<Manifest>),
+    Repository(Arc<Snapshot>),
 }
 
 /// A position in the rows of a backup. The default is their start.
 #[derive(Default)]
 pub(super) struct Cursor {
     is_done: bool,
-    /// In an encrypted backup.
+    /// In a repository.
     from: Vec<u8>,
     to: Option<Vec<u8>>,
-    /// In an unencrypted backup.
+    /// In the old format.
     offset: u64,
     reader: CopyReader,
 }
 
 /// A backup whose metadata has been verified.
 pub(super) struct BackupReader {
-    world: World,
-    format: Format,
+    pub(super) world: World,
+    pub(super) format: Format,
     accept_loss: bool,
     /// The keys of the first and the last chunk row.
     chunk_keys: Option<(Vec<u8>, Vec<u8>)>,
     pub(super) chunk_rows: u64,
     /// `missing_chunks` counts what [`Self::read_chunks`] has skipped.
     pub(super) summary: Summary,
+    /// The first [`MISSING_MAX`] of them.
+    pub(super) missing: ChunkSet,
     /// Chunks that are known to be missing without reading any.
     pub(super) absent_chunks: u64,
     pub(super) commands: u64,
@@ -178,17 +186,21 @@ impl BackupReader {
                         (Err(BackupError::None { .. }), error) if number.is_some() => Err(error)?,
                         (folder, _) => folder?,
                     };
+                    folder.lock()?;
                     let backup = folder.backup(number)?;
+                    folder.load_packs()?;
                     check_tables(&folder, &backup)?;
-                    Ok::<_, BackupError>(Format::Unencrypted(Arc::new(folder), Box::new(backup)))
+                    Ok::<_, BackupError>(Format::Legacy(Arc::new(folder), Box::new(backup)))
                 };
                 world.blocking(open).await?
             }
-            snapshot => Format::Encrypted(Box::new(snapshot?)),
+            snapshot => {
+                Format::Repository(Arc::new(snapshot.map_err(|error| source.explain(error))?))
+            }
         };
         let (summary, commands, text, info) = match &format {
-            Format::Unencrypted(_, it) => (Summary::from(&**it), it.commands, it.text(), None),
-            Format::Encrypted(it) => {
+            Format::Legacy(_, it) => (Summary::from(&**it), it.commands, it.text(), None),
+            Format::Repository(it) => {
                 let info = *it.info();
                 (info.into(), info.commands, it.unique_name(), Some(info))
             }
@@ -199,6 +211,7 @@ impl BackupReader {
             accept_loss: source.accept_loss,
             chunk_keys: None,
             chunk_rows: 0,
+            missing: ChunkSet::new(),
             summary: Summary { missing_chunks: 0, ..summary },
             absent_chunks: info.map_or(0, |info| info.lost_chunks),
             commands,
@@ -226,7 +239,7 @@ impl BackupReader {
                 let first = self.chunk_keys.take().map_or_else(|| key.clone(), |(first, _)| first);
                 self.chunk_keys = Some((first, key));
                 // Any pack will do: a later one may have a chunk that was corrupt.
-                if let Format::Unencrypted(folder, backup) = &self.format
+                if let Format::Legacy(folder, backup) = &self.format
                     && !folder.chunks.contains_key(&chunk.hash)
                 {
                     self.absent_chunks += 1;
@@ -242,6 +255,14 @@ impl BackupReader {
         Ok(())
     }
 
+    /// Returns `None` for the old format.
+    pub(super) fn snapshot(&self) -> Option<&Arc<Snapshot>> {
+        match &self.format {
+            Format::Repository(snapshot) => Some(snapshot),
+            Format::Legacy(..) => None,
+        }
+    }
+
     /// Returns a cursor that reaches all chunk rows, and skips others if the format allows it.
     pub(super) fn first_chunk(&self) -> Cursor {
         let (from, mut to) = self.chunk_keys.clone().unwrap_or_default();
@@ -252,13 +273,13 @@ impl BackupReader {
     pub(super) async fn next_rows(&self, at: &mut Cursor) -> Result<Option<Vec<Row>>, BackupError> {
         match &self.format {
             _ if at.is_done => Ok(None),
-            Format::Encrypted(snapshot) => {
+            Format::Repository(snapshot) => {
                 let page = snapshot.rows(&at.from, at.to.as_deref()).await?;
                 at.is_done = page.next.is_none();
                 at.from = page.next.unwrap_or_default();
                 Ok(Some(page.rows))
             }
-            Format::Unencrypted(folder, backup) => {
+            Format::Legacy(folder, backup) => {
                 let (inner, offset) = (Arc::clone(folder), at.offset);
                 let (number, len) = (backup.number, backup.tables_bytes);
                 let bytes =
@@ -284,10 +305,10 @@ impl BackupReader {
     ) -> Result<Vec<(Needed, Bytes)>, BackupError> {
         let keys: Vec<_> = wanted.iter().map(|chunk| (chunk.tenant, chunk.hash)).collect();
         let results: Vec<Result<Bytes, BackupError>> = match &self.format {
-            Format::Encrypted(it) => {
+            Format::Repository(it) => {
                 it.chunks(&keys).await?.into_iter().map(|it| Ok(it?)).collect()
             }
-            Format::Unencrypted(folder, _) => {
+            Format::Legacy(folder, _) => {
                 let folder = Arc::clone(folder);
                 let read = move |(_, hash)| {
                     let at = folder.chunks.get(&hash).ok_or(RepositoryError::ChunkAbsent(hash))?;
@@ -308,6 +329,9 @@ impl BackupReader {
                 {
                     tracing::warn!(hash = %chunk.hash, %error, "skipped an unreadable chunk");
                     self.summary.missing_chunks += 1;
+                    if self.missing.len() < MISSING_MAX {
+                        self.missing.insert((chunk.tenant, chunk.hash));
+                    }
                 }
                 Err(error) => return Err(error),
             }
@@ -334,7 +358,7 @@ pub(super) fn chunk_parts(rows: &[Row]) -> Result<Vec<Vec<Needed>>, RepositoryEr
     Ok(parts)
 }
 
-/// Compares the tables of an unencrypted backup with the hash in its manifest.
+/// Compares the tables of a backup of the old format with the hash in its manifest.
 fn check_tables(folder: &Folder, backup: &Manifest) -> Result<(), BackupError> {
     let mut hasher = blake3::Hasher::new();
     while hasher.count() < backup.tables_bytes {

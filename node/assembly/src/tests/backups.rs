@@ -13,7 +13,7 @@ use simulator_world::Sim;
 use tower::ServiceExt;
 
 use super::{Cluster, NEXT, long, on, run, settings, start, text};
-use crate::backup::{BackupError, Folder, Report, RestoreError, Source, Summary, Writing, restore};
+use crate::backup::{BackupError, DirectoryBackup, Report, RestoreError, Source, Summary, restore};
 
 /// Asks a node for the first chunks, as the command does.
 async fn ask_for(router: Router, wanted: &[Needed]) -> (StatusCode, Bytes) {
@@ -34,23 +34,15 @@ async fn ask_for(router: Router, wanted: &[Needed]) -> (StatusCode, Bytes) {
 async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Report {
     let (world, node) = cluster.node(number);
     let (inner, ops, to) = (world.clone(), node.ops().clone(), PathBuf::from(to));
-    let router = node.socket_router();
     let back_up = async move {
         let hold = ops.backup().hold(None, 60).await.expect("a leader");
-        let mut writing = Writing::begin(&inner, &to).expect("an empty folder");
-        writing.check(|_, _| {}).expect("a drive");
-        let mut moment = ops.backup().copy_tables().await.expect("tables");
-        while let Some(part) = moment.next().await.expect("tables") {
-            writing.tables(&part).expect("a copy");
-        }
-        let mut wanted = writing.tables_done().expect("a whole copy");
-        while !wanted.is_empty() {
-            let (status, answer) = ask_for(router.clone(), wanted.make_contiguous()).await;
-            assert_eq!(status, StatusCode::OK, "{answer:?}");
-            writing.answer(&mut wanted, answer).expect("they are held");
-        }
+        let id = ops.read_local(raft_meta::restore::cluster_of).await.expect("tables").id;
+        let begin = Box::pin(DirectoryBackup::begin(&inner, &to, id, Vec::new()));
+        let mut backup = begin.await.expect("an empty folder");
+        backup.writer.copy_tables(&ops).await.expect("tables");
+        while backup.writer.copy_chunks(&ops).await.expect("they are held") {}
         ops.backup().hold(Some(hold), 0).await.expect("a leader");
-        writing.finish(keep).expect("a drive")
+        Box::pin(backup.finish(keep)).await.expect("a drive")
     };
     on(world, back_up).await
 }
@@ -74,7 +66,8 @@ async fn restore_some(
         let settings = settings(None);
         let from = Source { folder: PathBuf::from("/backup"), accept_loss, ..Source::default() };
         let as_whom = (NodeId(node), address.as_str());
-        restore(&inner, &settings, &from, as_whom, LEVELS, |_, _| {}).await
+        let restored = Box::pin(restore(&inner, &settings, &from, as_whom, LEVELS, |_, _| {}));
+        restored.await.map(|report| report.summary)
     };
     on(world, restoring).await
 }
@@ -103,13 +96,13 @@ async fn two_files(sim: &Sim) -> (Cluster, [Known; 2]) {
     (cluster, [(one, first), (two, second)])
 }
 
-/// Where in a file of a world some text is.
-fn find(world: &World, path: &str, text: &str) -> u64 {
-    let file = world.disk().open(Path::new(path), OpenMode::Read).expect("there");
-    let mut bytes = vec![0; file.len().expect("a drive") as usize];
-    file.read_at(&mut bytes, 0).expect("it is that long");
-    let at = bytes.windows(text.len()).position(|part| part == text.as_bytes());
-    at.expect("it is there as it is") as u64
+/// Returns the files of a folder of the backups, sorted by name.
+fn objects(world: &World, folder: &str) -> Vec<String> {
+    let entries = world.disk().list(&Path::new("/backup").join(folder)).expect("there");
+    let mut paths: Vec<_> =
+        entries.iter().map(|it| format!("/backup/{folder}/{}", it.name)).collect();
+    paths.sort();
+    paths
 }
 
 /// Copies all files of one world's folder to another world.
@@ -205,48 +198,6 @@ fn a_backup_of_three_nodes_is_restored_into_one_and_a_second_joins() {
     });
 }
 
-#[test]
-fn a_damaged_backup_is_refused_and_says_what_is_damaged() {
-    run(9, async |sim| {
-        let cluster = Cluster::of(sim.clone(), 1).await;
-        let share = cluster.share(1).await;
-        cluster.upload(1, &share, "one", &long(300_000, 1)).await;
-        back_up(&cluster, 1, "/backup", 1).await;
-        let from = cluster.node(1).0.clone();
-        let files = [
-            "/backup/00000001.backup",
-            "/backup/tables/00000001.tables",
-            "/backup/packs/00000001.pack",
-        ];
-        let mut node = 20;
-        for file in files {
-            for part in [0, 300, 500, 800, 999] {
-                node += 1;
-                let world = elsewhere(&sim, &from, node);
-                let damage = world.disk().open(Path::new(file), OpenMode::Write).expect("there");
-                let at = damage.len().expect("a drive") * part / 1_000;
-                let mut byte = [0];
-                damage.read_at(&mut byte, at).expect("within");
-                damage.write_at(&[byte[0] ^ 0x40], at).expect("a drive");
-                let refused = restore_in(&sim, node, &world).await.expect_err("it is damaged");
-                let name = Path::new(file).file_name().expect("a file").to_string_lossy();
-                assert!(refused.to_string().contains(&*name), "{file} at {at}: {refused}");
-                assert!(matches!(
-                    refused,
-                    RestoreError::Backup(BackupError::Damaged { .. } | BackupError::Newer { .. })
-                ));
-            }
-        }
-        // What is missing altogether.
-        for file in files {
-            node += 1;
-            let world = elsewhere(&sim, &from, node);
-            world.disk().remove(Path::new(file)).expect("there");
-            restore_in(&sim, node, &world).await.expect_err("it is not whole");
-        }
-    });
-}
-
 /// Changes a byte in the middle of a file.
 fn damage(world: &World, path: &str) {
     let file = world.disk().open(Path::new(path), OpenMode::Write).expect("there");
@@ -264,20 +215,21 @@ fn a_damaged_manifest_costs_its_own_backup_and_no_other() {
             back_up(&cluster, 1, "/backup", 2).await;
         }
         let from = cluster.node(1).0.clone();
-        damage(&from, "/backup/00000001.backup");
+        let first = &objects(&from, "manifests")[0];
+        damage(&from, first);
         let world = elsewhere(&sim, &from, 21);
         restore_in(&sim, 21, &world).await.expect("the newest is whole");
         check_restored(&sim, 21, &cluster, &one).await;
 
         let third = back_up(&cluster, 1, "/backup", 2).await;
         assert_eq!((third.number, third.kept), (3, 2));
-        let first = from.disk().open(Path::new("/backup/00000001.backup"), OpenMode::Read);
+        let first = from.disk().open(Path::new(first), OpenMode::Read);
         assert!(first.is_err(), "its time has come");
 
-        damage(&from, "/backup/00000003.backup");
+        damage(&from, &objects(&from, "manifests")[1]);
         let world = elsewhere(&sim, &from, 22);
         let refused = restore_in(&sim, 22, &world).await.expect_err("the newest is damaged");
-        assert!(refused.to_string().contains("00000003.backup"), "{refused}");
+        assert!(refused.to_string().contains("manifests/00000003"), "{refused}");
         assert_eq!(back_up(&cluster, 1, "/backup", 2).await.number, 4);
     });
 }
@@ -290,10 +242,7 @@ fn a_restore_that_was_cut_off_at_its_very_end_is_ended() {
         let world = elsewhere(&sim, &cluster.node(1).0.clone(), 21);
         restore_in(&sim, 21, &world).await.expect("it is whole");
         // The last thing that it did was not durable.
-        let manifest = Path::new("/backup/00000001.backup");
-        let file = world.disk().open(manifest, OpenMode::Read).expect("there");
-        let mut text = vec![0; usize::try_from(file.len().expect("a drive")).expect("short")];
-        file.read_at(&mut text, 0).expect("a drive");
+        let text = objects(&world, "snapshots")[0].replace("/backup/snapshots/", "").into_bytes();
         let note = settings(None).data_dirs[0].join(crate::backup::NOTE);
         let file = world.disk().open(&note, OpenMode::CreateNew).expect("it is gone");
         let text = format!("{}\n{:032x}\n", blake3::hash(&text).to_hex(), 7);
@@ -307,11 +256,15 @@ fn a_restore_that_was_cut_off_at_its_very_end_is_ended() {
 #[test]
 fn a_damaged_chunk_costs_its_file_alone_until_a_later_backup_has_copied_it_anew() {
     run(15, async |sim| {
-        let (cluster, [one, two]) = two_files(&sim).await;
-        let first = back_up(&cluster, 1, "/backup", 2).await;
-        let pack = "/backup/packs/00000001.pack";
-        let from = cluster.node(1).0.clone();
-        assert!(sim.rot(NodeId(1), Path::new(pack), find(&from, pack, &one.1) + 100, 3));
+        let cluster = Cluster::of(sim.clone(), 1).await;
+        let (share, from) = (cluster.share(1).await, cluster.node(1).0.clone());
+        let one = (cluster.upload(1, &share, "one", &long(3_000, 1)).await, long(3_000, 1));
+        back_up(&cluster, 1, "/backup", 1).await;
+        let two = (cluster.upload(1, &share, "two", &long(5_000, 2)).await, long(5_000, 2));
+        let first = back_up(&cluster, 1, "/backup", 1).await;
+        // Of the first backup, only the pack with the first file is left.
+        let pack = &objects(&from, "data")[0];
+        assert!(sim.rot(NodeId(1), Path::new(pack), 20, 3));
 
         // What stopped goes on where it is accepted.
         let world = elsewhere(&sim, &from, 21);
@@ -323,7 +276,7 @@ fn a_damaged_chunk_costs_its_file_alone_until_a_later_backup_has_copied_it_anew(
         world.disk().remove(Path::new(pack)).expect("there");
         restore_in(&sim, 22, &world).await.expect_err("a pack is missing");
         let restored = restore_some(&sim, 22, &world, true).await.expect("it is accepted");
-        assert_eq!(restored.missing_chunks, first.chunks);
+        assert_eq!(restored.missing_chunks, 1);
 
         let mut found = Report::default();
         for _ in 0..14 {
@@ -385,25 +338,6 @@ fn a_chunk_is_not_lost_while_a_node_is_silent() {
         let router = node.socket_router();
         let asked = async move { ask_for(router, &wanted).await };
         assert_eq!(on(world, asked).await.0, StatusCode::SERVICE_UNAVAILABLE);
-    });
-}
-
-#[test]
-fn a_folder_of_many_packs_takes_no_open_file_for_each() {
-    run(14, async |sim| {
-        let cluster = Cluster::of(sim.clone(), 1).await;
-        let share = cluster.share(1).await;
-        for salt in 0..5 {
-            cluster.upload(1, &share, &format!("file {salt}"), &long(100_000, salt)).await;
-            back_up(&cluster, 1, "/backup", 9).await;
-        }
-        let world = elsewhere(&sim, &cluster.node(1).0.clone(), 9);
-        let packs = world.disk().list(Path::new("/backup/packs")).expect("there").len();
-        assert!(packs >= 5, "{packs} packs");
-        let before = sim.open_files(NodeId(9));
-        let folder = Folder::open(&world, Path::new("/backup")).expect("it is whole");
-        assert_eq!(sim.open_files(NodeId(9)), before);
-        drop(folder);
     });
 }
 

@@ -14,11 +14,17 @@ export const clusterText = {
       mail: 'E-Mail',
       directory: 'Verzeichnisabgleich',
       backups: 'Sicherungen',
+      expiry: 'Löschfristen',
     },
     summary: (kinds: string[]) =>
       'Dieser Cluster wurde aus einem Backup wiederhergestellt. Pausiert: ' +
       `${kinds.join(', ')}.`,
     askSuperAdmin: 'Bitten Sie einen Superadministrator, den Betrieb fortzusetzen.',
+    accessIsBack:
+      'Zugriffe, die nach dem Backup endeten, gelten wieder. Wiederholen Sie alle Austritte, ' +
+      'Widerrufe und Passwortänderungen seit diesem Zeitpunkt.',
+    expiryWarning: 'Abgelaufene Papierkorbinhalte, Versionen und Audit-Ereignisse werden gelöscht.',
+    backupWarning: 'Geplante Sicherungen werden fehlschlagen. Wählen Sie ein neues Ziel.',
     resume: 'Fortsetzen',
     resumeKind: (kind: string) => `${kind} fortsetzen`,
     warning:

@@ -13,10 +13,16 @@ export const clusterText = {
       mail: 'mail',
       directory: 'directory sync',
       backups: 'backups',
+      expiry: 'expiry',
     } as Record<string, string>,
     summary: (kinds: string[]) =>
       `This cluster was restored from a backup. Paused: ${kinds.join(', ')}.`,
     askSuperAdmin: 'Ask a super administrator to resume.',
+    accessIsBack:
+      'Access that ended after the backup is back. Repeat the off-boardings, revocations and ' +
+      'password resets made since then.',
+    expiryWarning: 'Trash, versions and audit events past their retention will be deleted.',
+    backupWarning: 'Scheduled backups will fail. Choose a new location under Backups.',
     resume: 'Resume',
     resumeKind: (kind: string) => `Resume ${kind}`,
     warning:

@@ -14,10 +14,16 @@ export const clusterText = {
       mail: 'correo',
       directory: 'sincronización del directorio',
       backups: 'copias de seguridad',
+      expiry: 'caducidad',
     },
     summary: (kinds: string[]) =>
       `Este clúster se restauró desde una copia de seguridad. En pausa: ${kinds.join(', ')}.`,
     askSuperAdmin: 'Pide a un superadministrador que lo reanude.',
+    accessIsBack:
+      'Los accesos retirados después de la copia vuelven a ser válidos. Repite las bajas, ' +
+      'revocaciones y cambios de contraseña posteriores.',
+    expiryWarning: 'Se eliminará lo caducado de la papelera, las versiones y la auditoría.',
+    backupWarning: 'Las copias programadas fallarán. Elige un destino nuevo.',
     resume: 'Reanudar',
     resumeKind: (kind: string) => `Reanudar ${kind}`,
     warning:

@@ -14,10 +14,17 @@ export const clusterText = {
       mail: 'e-mails',
       directory: 'synchro de l’annuaire',
       backups: 'sauvegardes',
+      expiry: 'expiration',
     },
     summary: (kinds: string[]) =>
       `Ce cluster a été restauré depuis une sauvegarde. En pause\u00a0: ${kinds.join(', ')}.`,
     askSuperAdmin: 'Demandez la reprise à un super-administrateur.',
+    accessIsBack:
+      'Les accès retirés après la sauvegarde sont rétablis. Refaites les départs, révocations ' +
+      'et changements de mot de passe effectués depuis.',
+    expiryWarning:
+      'Les éléments expirés de la corbeille, des versions et de l’audit seront supprimés.',
+    backupWarning: 'Les sauvegardes planifiées échoueront. Choisissez un autre emplacement.',
     resume: 'Reprendre',
     resumeKind: (kind: string) => `Reprendre\u00a0: ${kind}`,
     warning:

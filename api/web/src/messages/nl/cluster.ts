@@ -14,10 +14,17 @@ export const clusterText = {
       mail: 'E-mail',
       directory: 'Directorysync',
       backups: 'back-ups',
+      expiry: 'Bewaartermijnen',
     },
     summary: (kinds: string[]) =>
       `Dit cluster is hersteld uit een back-up. Gepauzeerd: ${kinds.join(', ')}.`,
     askSuperAdmin: 'Vraag een superbeheerder om te hervatten.',
+    accessIsBack:
+      'Toegang die na de back-up is beëindigd, geldt weer. Herhaal de uitdiensttredingen, ' +
+      'intrekkingen en wachtwoordwijzigingen van daarna.',
+    expiryWarning:
+      'Verlopen items in de prullenbak, versies en auditgebeurtenissen worden verwijderd.',
+    backupWarning: 'Geplande back-ups zullen mislukken. Kies een nieuwe locatie.',
     resume: 'Hervatten',
     resumeKind: (kind: string) => `${kind} hervatten`,
     warning:

@@ -1,5 +1,6 @@
 //! What takes days or exact timing: expiry, jobs that meet a new hold, and random restores.
 
+mod paused;
 mod restores;
 
 use std::collections::BTreeMap;

@@ -259,6 +259,9 @@ fn a_deletion_needs_the_role_and_the_name_and_can_be_cancelled_until_the_purge()
     assert_eq!(standing(fixture), Some(Standing::Suspended), "a restore restarts the grace");
     fixture.pass(DAY * 31);
     advance(fixture, 9);
+    assert_eq!(standing(fixture), Some(Standing::Suspended), "expiry is paused");
+    table::delete::<table::restore::PausedIntegrations>(&mut fixture.tables, &()).unwrap();
+    advance(fixture, 9);
     let cancel = Cancel { tenant }.into_command();
     assert_eq!(fixture.run_node(cancel), refused(DeletionRefusal::Purging));
     assert_eq!(query::directory::first_tenant(&fixture.tables).unwrap(), Some(operator.tenant));

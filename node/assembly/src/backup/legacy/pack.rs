@@ -11,11 +11,10 @@
 //! the manifests, and each body is proved by its own.
 
 use std::path::Path;
-use std::sync::Arc;
 
-use bytes::{Buf, BufMut};
+use bytes::Buf;
 use node_base::{Sha256, limits};
-use node_world::{File, OpenMode, World};
+use node_world::{OpenMode, World};
 
 use super::{BackupError, damaged, disk};
 
@@ -25,13 +24,11 @@ const VERSION: u32 = 1;
 const HEAD: u64 = 16;
 const ENTRY: u64 = 44;
 const TAIL: u64 = 44;
-/// A pack is closed at about this size, and far below these many chunks.
-const PACK_BYTES: u64 = 64 << 20;
 const CHUNKS_MAX: u64 = 1 << 20;
 
 /// Where a chunk is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct At {
+pub(crate) struct At {
     pub(super) pack: u32,
     pub(super) offset: u64,
     pub(super) len: u32,
@@ -43,8 +40,6 @@ pub(super) struct Pack {
     pub(super) bytes: u64,
     /// Of the list.
     pub(super) hash: [u8; 32],
-    /// Of the chunks.
-    pub(super) body_bytes: u64,
 }
 
 type Entry = (Sha256, u64, u32);
@@ -84,7 +79,6 @@ impl Pack {
             return Err(damaged(path, "its index fails its checksum"));
         }
         let mut entries = Vec::with_capacity(count as usize);
-        let mut body_bytes = 0;
         for mut entry in list.chunks_exact(ENTRY as usize) {
             let mut hash = [0; 32];
             entry.copy_to_slice(&mut hash);
@@ -93,63 +87,8 @@ impl Pack {
             if !fits || len as usize > limits::CHUNK_MAX {
                 return Err(damaged(path, "its index points outside the file"));
             }
-            body_bytes += u64::from(len);
             entries.push((Sha256(hash), offset, len));
         }
-        Ok((Self { bytes, hash: *hash, body_bytes }, entries))
-    }
-}
-
-/// A pack being written.
-pub(super) struct PackWriter {
-    pub(super) file: Arc<dyn File>,
-    end: u64,
-    list: Vec<u8>,
-    entries: Vec<Entry>,
-}
-
-impl PackWriter {
-    /// Begins in an empty file.
-    pub(super) fn begin(file: Arc<dyn File>, path: &Path) -> Result<Self, BackupError> {
-        let mut head = MAGIC.to_vec();
-        head.put_u32_le(VERSION);
-        head.put_u32_le(0);
-        file.write_at(&head, 0).map_err(disk("write", path))?;
-        Ok(Self { file, end: HEAD, list: Vec::new(), entries: Vec::new() })
-    }
-
-    pub(super) fn put(
-        &mut self,
-        path: &Path,
-        hash: Sha256,
-        chunk: &[u8],
-    ) -> Result<(), BackupError> {
-        self.file.write_uncached_at(&[chunk], self.end).map_err(disk("write", path))?;
-        // At most CHUNK_MAX.
-        let len = chunk.len() as u32;
-        self.list.extend_from_slice(&hash.0);
-        self.list.put_u64_le(self.end);
-        self.list.put_u32_le(len);
-        self.entries.push((hash, self.end, len));
-        self.end += u64::from(len);
-        Ok(())
-    }
-
-    pub(super) fn is_full(&self) -> bool {
-        self.end >= PACK_BYTES || self.entries.len() as u64 >= CHUNKS_MAX / 2
-    }
-
-    /// Writes the list; what is left is to make the file durable.
-    pub(super) fn end(self, path: &Path) -> Result<(Pack, Vec<Entry>), BackupError> {
-        let Self { file, end, mut list, entries } = self;
-        let hash = *blake3::hash(&list).as_bytes();
-        list.extend_from_slice(&hash);
-        // Far below 2³².
-        list.put_u32_le(entries.len() as u32);
-        list.extend_from_slice(TAIL_MAGIC);
-        file.write_at(&list, end).map_err(disk("write", path))?;
-        let bytes = end + list.len() as u64;
-        let body_bytes = end - HEAD;
-        Ok((Pack { bytes, hash, body_bytes }, entries))
+        Ok((Self { bytes, hash: *hash }, entries))
     }
 }

@@ -26,29 +26,29 @@ const VERSION: u32 = 1;
 
 /// A pack that a backup needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Listed {
-    pub(super) number: u32,
-    pub(super) bytes: u64,
-    pub(super) hash: [u8; 32],
+pub(crate) struct Listed {
+    pub(crate) number: u32,
+    pub(crate) bytes: u64,
+    pub(crate) hash: [u8; 32],
 }
 
 /// What a backup is made of.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Manifest {
-    pub(super) number: u32,
-    pub(super) cluster: u128,
-    pub(super) at_ms: i64,
-    pub(super) commands: u64,
-    pub(super) tables_bytes: u64,
-    pub(super) tables_hash: [u8; 32],
-    pub(super) chunks: u64,
-    pub(super) chunk_bytes: u64,
+pub(crate) struct Manifest {
+    pub(crate) number: u32,
+    pub(crate) cluster: u128,
+    pub(crate) at_ms: i64,
+    pub(crate) commands: u64,
+    pub(crate) tables_bytes: u64,
+    pub(crate) tables_hash: [u8; 32],
+    pub(crate) chunks: u64,
+    pub(crate) chunk_bytes: u64,
     /// Of these, the chunks that no pack has.
-    pub(super) lost: BTreeSet<Sha256>,
-    pub(super) packs: Vec<Listed>,
+    pub(crate) lost: BTreeSet<Sha256>,
+    pub(crate) packs: Vec<Listed>,
 }
 
-pub(super) fn hex(bytes: &[u8; 32]) -> String {
+pub(crate) fn hex(bytes: &[u8; 32]) -> String {
     blake3::Hash::from_bytes(*bytes).to_hex().to_string()
 }
 
@@ -57,7 +57,7 @@ fn unhex(text: &str) -> Option<[u8; 32]> {
 }
 
 impl Manifest {
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let mut text = format!(
             "{FIRST}{VERSION}\ncluster {:032x}\nat {}\ncommands {}\ntables {} {}\nchunks {} {}\n",
             self.cluster,
@@ -79,7 +79,7 @@ impl Manifest {
         text
     }
 
-    pub(super) fn parse(path: &Path, number: u32, bytes: &[u8]) -> Result<Self, BackupError> {
+    pub(crate) fn parse(path: &Path, number: u32, bytes: &[u8]) -> Result<Self, BackupError> {
         let wrong = || damaged(path, "the manifest fails its checksum");
         let text = std::str::from_utf8(bytes).map_err(|_| wrong())?;
         let version = text.strip_prefix(FIRST).and_then(|rest| rest.split('\n').next());

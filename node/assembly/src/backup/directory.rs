@@ -1,0 +1,252 @@
+//! Writes a backup to a directory, from what a running node sends.
+//!
+//! One directory can hold backups of the old format, then those with a stored key, then encrypted
+//! ones. They share one numbering and one count to keep.
+
+use std::path::Path;
+
+use api::socket::{GONE, LOST};
+use api_backup::{
+    Owner, Repository, RepositoryKey, Retention, SnapshotWriter, Target, Verification,
+};
+use api_ops::Copied;
+use bytes::{Buf, Bytes};
+use node_base::crypto::SecretKey;
+use node_world::{OpenMode, World};
+use raft::CopyReader;
+use raft_meta::restore::Needed;
+use raft_meta::table;
+use raft_meta::table::cluster::Clusters;
+
+use super::legacy::Folder;
+use super::{BackupError, LOCK, disk, lock};
+
+/// The result of a backup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Report {
+    /// Its number in the folder.
+    pub number: u32,
+    pub tables_bytes: u64,
+    /// All that it needs, and what of it was copied this time.
+    pub chunks: u64,
+    pub chunk_bytes: u64,
+    pub copied_chunks: u64,
+    pub copied_bytes: u64,
+    /// Chunks of earlier backups that were found damaged.
+    pub damaged_chunks: u64,
+    /// Chunks that the cluster has lost and no earlier backup has.
+    pub lost_chunks: u64,
+    /// Backups in the folder now, and those that were removed.
+    pub kept: u64,
+    pub removed: u64,
+    /// The part of `kept` that is not encrypted, although this backup is.
+    pub unencrypted_kept: u64,
+}
+
+/// Splits a node's response to a request for chunks.
+///
+/// # Errors
+/// If it is empty or truncated.
+pub fn parse_chunks(mut response: Bytes) -> Result<Vec<Copied>, BackupError> {
+    let mut chunks = Vec::new();
+    while chunks.is_empty() || !response.is_empty() {
+        chunks.push(match response.try_get_u32_le().map_err(|_| BackupError::Answer)? {
+            GONE => Copied::Gone,
+            LOST => Copied::Lost,
+            len if len as usize > response.len() => return Err(BackupError::Answer),
+            len => Copied::Whole(response.split_to(len as usize)),
+        });
+    }
+    Ok(chunks)
+}
+
+/// Finds the cluster's id in a copy of the tables. Nodes of every release can send that.
+#[derive(Default)]
+pub struct ClusterIdReader(CopyReader);
+
+impl ClusterIdReader {
+    /// Takes the next bytes, and returns the id if they hold it.
+    ///
+    /// # Errors
+    /// If they are no copy of the tables.
+    pub fn feed(&mut self, bytes: &[u8]) -> Result<Option<u128>, BackupError> {
+        let invalid = |error: &dyn ToString| BackupError::Tables(error.to_string());
+        for (key, value) in self.0.feed(bytes).map_err(|error| invalid(&error))? {
+            let row = table::decode::<Clusters>(&key, &value).map_err(|error| invalid(&error))?;
+            if let Some(((), cluster)) = row {
+                return Ok(Some(cluster.id));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// A backup in progress. Its calls block.
+pub struct DirectoryBackup {
+    pub writer: SnapshotWriter,
+    repository: Repository,
+    target: Target,
+    is_encrypted: bool,
+    legacy: Option<Folder>,
+    _lock: Option<Box<dyn Send + Sync>>,
+}
+
+/// Refuses a directory with more than an interrupted first backup, or its file system, has left.
+fn check_unused(world: &World, path: &Path) -> Result<(), BackupError> {
+    let names = |path: &Path| {
+        crate::entries(world.disk(), path).unwrap_or_default().into_iter().map(|entry| entry.name)
+    };
+    let is_incidental = |name: &str| name.starts_with(['.', '@', '#']) || name.ends_with(".tmp");
+    let is_expected = |name: String| match name.as_str() {
+        LOCK | "tables" | "packs" | "new" => true,
+        "owner" | "keys" | "data" | "manifests" | "snapshots" => {
+            names(&path.join(&name)).all(|name| is_incidental(&name))
+        }
+        name => is_incidental(name),
+    };
+    if names(path).all(is_expected) {
+        Ok(())
+    } else {
+        Err(BackupError::NotOurs { path: path.to_owned() })
+    }
+}
+
+/// Opens the backups of the old format, which this cluster's new ones may replace.
+fn open_legacy(world: &World, path: &Path, cluster: u128) -> Result<Option<Folder>, BackupError> {
+    let Some(folder) = Folder::open_if_present(world, path)? else { return Ok(None) };
+    if folder.backups.iter().any(|backup| backup.cluster != cluster) {
+        return Err(BackupError::OtherCluster { path: path.to_owned() });
+    }
+    if folder.unread.values().any(|why| matches!(why, BackupError::Newer { .. })) {
+        return Err(BackupError::Newer { path: path.to_owned() });
+    }
+    Ok(Some(folder))
+}
+
+/// Creates or repairs the stored key. It precedes the claim, so a claim without it is not ours.
+async fn prepare_stored_key(
+    world: &World,
+    target: &Target,
+    owner: Owner,
+) -> Result<(), BackupError> {
+    let used = Repository::fingerprints(target).await?;
+    let is_claimed = Repository::is_claimed(target, owner).await?;
+    let key = match Repository::stored_key(target).await? {
+        Some(key) if used.iter().all(|used| *used == key.fingerprint()) => key,
+        None if !is_claimed => {
+            let mut bytes = [0; 32];
+            world.fill_random(&mut bytes);
+            SecretKey::from_bytes(bytes)
+        }
+        _ => return Err(BackupError::NoStoredKey { path: target.location().into() }),
+    };
+    Ok(Repository::write_stored_key(target, &key).await?)
+}
+
+impl DirectoryBackup {
+    /// Begins a backup with the first of the cluster's keys. An unencrypted cluster has none, and
+    /// uses a key that is stored in the directory.
+    ///
+    /// # Errors
+    /// If the directory is in use, holds anything but this cluster's backups, or cannot be written.
+    pub async fn begin(
+        world: &World,
+        path: &Path,
+        cluster: u128,
+        keys: Vec<RepositoryKey>,
+    ) -> Result<Self, BackupError> {
+        let (target, owner) = (Target::directory(world, path), Owner { cluster, tenant: None });
+        let is_encrypted = !keys.is_empty();
+        let legacy = open_legacy(world, path, cluster)?;
+        if !Repository::is_claimed(&target, owner).await?
+            && legacy.as_ref().and_then(Folder::newest).is_none()
+            && Repository::stored_key(&target).await?.is_none()
+        {
+            check_unused(world, path)?;
+        }
+        if is_encrypted {
+            Repository::adopt(&target, owner).await?;
+        } else {
+            world.disk().create_folder(path).map_err(disk("make", path))?;
+            world
+                .disk()
+                .open(&path.join(LOCK), OpenMode::Create)
+                .map_err(disk("write to", path))?;
+        }
+        let held = lock(world, path)?;
+        if !is_encrypted {
+            prepare_stored_key(world, &target, owner).await?;
+            Repository::adopt(&target, owner).await?;
+        }
+        let repository = Repository::open_any(target.clone(), keys).await?;
+        let writer = repository.begin(owner, Verification::Rolling).await?;
+        Ok(Self { writer, repository, target, is_encrypted, legacy, _lock: held })
+    }
+
+    /// Adds the node's copies of the chunks that the writer asked for. Those that the cluster has
+    /// lost are taken from backups of the old format if possible.
+    ///
+    /// # Errors
+    /// If they are other chunks, or the directory fails.
+    pub async fn add_chunks(
+        &mut self,
+        wanted: &[Needed],
+        mut chunks: Vec<Copied>,
+    ) -> Result<(), BackupError> {
+        for (chunk, copy) in wanted.iter().zip(&mut chunks) {
+            if let (Copied::Lost, Some(folder)) = (&*copy, &mut self.legacy) {
+                folder.load_packs()?;
+                if let Some(at) = folder.chunks.get(&chunk.hash)
+                    && let Ok(plain) = folder.read_checked(chunk.hash, *at)
+                {
+                    *copy = Copied::Whole(plain.into());
+                }
+            }
+        }
+        Ok(self.writer.add_chunks(chunks).await?)
+    }
+
+    /// Commits the backup, and removes all but the newest `keep` of both formats.
+    ///
+    /// # Errors
+    /// If the directory cannot be written.
+    pub async fn finish(self, keep: u32) -> Result<Report, BackupError> {
+        let last_number = self.legacy.as_ref().and_then(Folder::newest).unwrap_or(0);
+        let info = self.writer.finish_after(last_number).await?;
+        let retention = Retention { last: keep, ..Retention::default() };
+        let pruned = self.repository.prune(info.owner, retention).await?;
+        let mut report = Report {
+            number: info.number,
+            tables_bytes: info.tables_bytes,
+            chunks: info.chunks,
+            chunk_bytes: info.chunk_bytes,
+            copied_chunks: info.copied_chunks,
+            copied_bytes: info.copied_bytes,
+            damaged_chunks: info.damaged_chunks,
+            lost_chunks: info.lost_chunks,
+            kept: (pruned.kept.len() + pruned.unreadable.len()) as u64,
+            removed: pruned.removed.len() as u64,
+            unencrypted_kept: 0,
+        };
+        if let Some(mut folder) = self.legacy {
+            // They may hold the only copy of a lost chunk.
+            if info.lost_chunks == 0 {
+                report.removed +=
+                    folder.prune((keep as usize).saturating_sub(pruned.kept.len()))?;
+            }
+            let kept = (folder.backups.len() + folder.unread.len()) as u64;
+            report.kept += kept;
+            report.unencrypted_kept = if self.is_encrypted { kept } else { 0 };
+        }
+        if self.is_encrypted
+            && let Some(stored) = Repository::stored_key(&self.target).await?
+        {
+            let entries = self.repository.list().await?;
+            match entries.iter().filter(|entry| entry.key == stored.fingerprint()).count() {
+                0 => Repository::delete_stored_key(&self.target).await?,
+                kept => report.unencrypted_kept += kept as u64,
+            }
+        }
+        Ok(report)
+    }
+}

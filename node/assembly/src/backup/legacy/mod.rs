@@ -1,0 +1,233 @@
+//! Reads and prunes the unencrypted backups of releases up to 0.3.0.
+//!
+//! ```text
+//! DIR/00000003.backup            the manifest of the third backup: what it is made of, with hashes
+//! DIR/tables/00000003.tables     its tables, as `raft` copies them
+//! DIR/packs/00000007.pack        chunks, each once, whichever backups need them
+//! ```
+
+mod manifest;
+mod pack;
+mod rows;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use node_base::{Sha256, sha256};
+use node_world::{OpenMode, World};
+
+use super::{BackupError, damaged, disk};
+pub(super) use manifest::{Manifest, hex};
+use pack::{At, Pack};
+pub(super) use rows::TablesFile;
+
+fn wrong_chunk(pack: &Path, hash: Sha256) -> BackupError {
+    damaged(pack, format!("chunk {hash} fails its checksum"))
+}
+
+const TABLES: &str = "tables";
+const PACKS: &str = "packs";
+/// A manifest has a line for each pack.
+const MANIFEST_MAX: u64 = 256 << 20;
+
+/// A folder of backups. Its calls block.
+pub(super) struct Folder {
+    pub(super) world: World,
+    pub(super) path: PathBuf,
+    /// The oldest first.
+    pub(super) backups: Vec<Manifest>,
+    /// Manifests that cannot be read, and why.
+    pub(super) unread: BTreeMap<u32, BackupError>,
+    packs: BTreeMap<u32, Pack>,
+    /// Empty until [`Self::load_packs`].
+    pub(super) chunks: BTreeMap<Sha256, At>,
+    _lock: Option<Box<dyn Send + Sync>>,
+}
+
+fn name(number: u32, ending: &str) -> String {
+    format!("{number:08}.{ending}")
+}
+
+fn numbered(name: &str, ending: &str) -> Option<u32> {
+    name.strip_suffix(ending)?.strip_suffix('.')?.parse().ok()
+}
+
+impl Folder {
+    /// Reads the manifests.
+    pub(super) fn open(world: &World, path: &Path) -> Result<Self, BackupError> {
+        let entries = crate::entries(world.disk(), path).map_err(disk("list", path))?;
+        if !entries.iter().any(|entry| entry.name == PACKS) {
+            return Err(BackupError::None { path: path.to_owned() });
+        }
+        let mut folder = Self {
+            world: world.clone(),
+            path: path.to_owned(),
+            backups: Vec::new(),
+            unread: BTreeMap::new(),
+            packs: BTreeMap::new(),
+            chunks: BTreeMap::new(),
+            _lock: None,
+        };
+        folder.load()?;
+        Ok(folder)
+    }
+
+    /// Opens the folder if it has held backups of this format.
+    pub(super) fn open_if_present(world: &World, path: &Path) -> Result<Option<Self>, BackupError> {
+        match Self::open(world, path) {
+            Err(BackupError::None { .. }) => Ok(None),
+            Err(BackupError::Disk { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
+                Ok(None)
+            }
+            folder => folder.map(Some),
+        }
+    }
+
+    fn list(&self, folder: &Path, ending: &str) -> Result<Vec<u32>, BackupError> {
+        let entries = self.world.disk().list(folder).map_err(disk("list", folder))?;
+        let mut numbers: Vec<u32> =
+            entries.iter().filter_map(|entry| numbered(&entry.name, ending)).collect();
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
+
+    fn load(&mut self) -> Result<(), BackupError> {
+        for number in self.list(&self.path, "backup")? {
+            let path = self.path.join(name(number, "backup"));
+            let text = self.read_all(&path, MANIFEST_MAX);
+            match text.and_then(|text| Manifest::parse(&path, number, &text)) {
+                Ok(manifest) => self.backups.push(manifest),
+                // Whoever wants this one is told; the others are as good as before.
+                Err(error) => {
+                    tracing::warn!("{error}");
+                    self.unread.insert(number, error);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Keeps a backup from pruning the folder while it is read.
+    pub(super) fn lock(&mut self) -> Result<(), BackupError> {
+        self._lock = super::lock(&self.world, &self.path)?;
+        Ok(())
+    }
+
+    /// Loads the location of every chunk, once. This format has no sorted index to page through.
+    pub(super) fn load_packs(&mut self) -> Result<(), BackupError> {
+        if !self.packs.is_empty() {
+            return Ok(());
+        }
+        for number in self.list(&self.path.join(PACKS), "pack")? {
+            let path = self.pack_path(number);
+            match Pack::open(&self.world, &path) {
+                Ok((pack, entries)) => {
+                    for (hash, offset, len) in entries {
+                        self.chunks.insert(hash, At { pack: number, offset, len });
+                    }
+                    self.packs.insert(number, pack);
+                }
+                // Only the backups that need this pack fail.
+                Err(error @ BackupError::Damaged { .. }) => tracing::warn!("{error}"),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    fn read_all(&self, path: &Path, max: u64) -> Result<Vec<u8>, BackupError> {
+        let file = self.world.disk().open(path, OpenMode::Read).map_err(disk("open", path))?;
+        let len = file.len().map_err(disk("read", path))?;
+        if len > max {
+            return Err(damaged(path, "the file is too large"));
+        }
+        let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
+        file.read_at(&mut bytes, 0).map_err(disk("read", path))?;
+        Ok(bytes)
+    }
+
+    fn pack_path(&self, number: u32) -> PathBuf {
+        self.path.join(PACKS).join(name(number, "pack"))
+    }
+
+    pub(super) fn tables_path(&self, number: u32) -> PathBuf {
+        self.path.join(TABLES).join(name(number, "tables"))
+    }
+
+    /// The number of the newest backup, whether it can be read or not.
+    pub(super) fn newest(&self) -> Option<u32> {
+        let unread = self.unread.keys().next_back().copied();
+        self.backups.last().map(|backup| backup.number).max(unread)
+    }
+
+    /// A backup, or the newest.
+    pub(super) fn backup(&mut self, number: Option<u32>) -> Result<Manifest, BackupError> {
+        let path = self.path.clone();
+        let Some(number) = number.or(self.newest()) else { return Err(BackupError::None { path }) };
+        if let Some(why) = self.unread.remove(&number) {
+            return Err(why);
+        }
+        let found = self.backups.iter().find(|backup| backup.number == number);
+        found.cloned().ok_or(BackupError::Unknown { path, number })
+    }
+
+    /// Whether the packs that a backup lists are there, as it lists them.
+    pub(super) fn check_packs(&self, backup: &Manifest) -> Result<(), BackupError> {
+        for listed in &backup.packs {
+            let path = self.pack_path(listed.number);
+            match self.packs.get(&listed.number) {
+                Some(pack) if (pack.bytes, pack.hash) == (listed.bytes, listed.hash) => {}
+                Some(_) => return Err(damaged(&path, "the pack file does not match the manifest")),
+                None => return Err(damaged(&path, "the pack file is missing or invalid")),
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads a chunk and checks its hash. A read error in a file that opens counts as damage.
+    pub(super) fn read_checked(&self, hash: Sha256, at: At) -> Result<Vec<u8>, BackupError> {
+        let path = self.pack_path(at.pack);
+        let file = self.world.disk().open(&path, OpenMode::Read).map_err(disk("open", &path))?;
+        let mut bytes = vec![0; at.len as usize];
+        let read = file.read_uncached_at(&mut bytes, at.offset);
+        read.map_err(|error| damaged(&path, format!("chunk {hash} cannot be read: {error}")))?;
+        if sha256(&bytes) == hash { Ok(bytes) } else { Err(wrong_chunk(&path, hash)) }
+    }
+
+    /// Removes the oldest backups, manifests first, and then what no manifest lists. What one needs
+    /// that cannot be read is not known: until its time has come, too, no pack is removed.
+    pub(super) fn prune(&mut self, keep: usize) -> Result<u64, BackupError> {
+        let removed = self.backups.len().saturating_sub(keep);
+        let on = self.world.clone();
+        for backup in self.backups.drain(..removed) {
+            let path = self.path.join(name(backup.number, "backup"));
+            on.disk().remove(&path).map_err(disk("remove", &path))?;
+        }
+        let oldest =
+            self.backups.first().map_or(if keep == 0 { u32::MAX } else { 0 }, |it| it.number);
+        while let Some(unread) = self.unread.first_entry().filter(|it| *it.key() < oldest) {
+            let path = self.path.join(name(*unread.key(), "backup"));
+            on.disk().remove(&path).map_err(disk("remove", &path))?;
+            unread.remove();
+        }
+        on.disk().sync_folder(&self.path).map_err(disk("sync", &self.path))?;
+        let mut tables: BTreeSet<u32> = self.backups.iter().map(|backup| backup.number).collect();
+        tables.extend(self.unread.keys());
+        let listed = self.backups.iter().flat_map(|backup| &backup.packs);
+        let packs: BTreeSet<u32> = listed.map(|pack| pack.number).collect();
+        for number in self.list(&self.path.join(TABLES), "tables")? {
+            if !tables.contains(&number) {
+                let path = self.tables_path(number);
+                on.disk().remove(&path).map_err(disk("remove", &path))?;
+            }
+        }
+        for number in self.list(&self.path.join(PACKS), "pack")? {
+            if self.unread.is_empty() && !packs.contains(&number) {
+                let path = self.pack_path(number);
+                on.disk().remove(&path).map_err(disk("remove", &path))?;
+            }
+        }
+        Ok(removed as u64)
+    }
+}
