@@ -9,6 +9,7 @@
 
 mod audit;
 mod backup;
+mod backup_buckets;
 mod backup_schedule;
 mod chaos;
 mod check;

@@ -21,6 +21,7 @@ mod failure;
 mod package;
 mod project;
 mod python;
+mod s3;
 mod sign_in;
 mod soak;
 mod stress;
@@ -58,6 +59,7 @@ usage: cargo xtask TASK
   corpus DIR [CHECK]...     check search on public data in DIR: documents, failing, weaviate, xquad
   active-directory [--binaries DIR]
                             check the directory sync against a Samba domain; needs root
+  s3 [--binaries DIR]       check backups against Garage and MinIO, with outages
   coverage [--seeds N] [--from SEED]
                             report which lines of Raft and storage the simulator reaches
   cluster [up [N] | status | down | chaos [SECONDS] | ...]
@@ -97,6 +99,7 @@ fn main() -> ExitCode {
         Some("active-directory") => {
             Project::find().and_then(|project| active_directory::check(&project, rest))
         }
+        Some("s3") => Project::find().and_then(|project| s3::check(&project, rest)),
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
         Some("sync-soak") => Project::find().and_then(|project| soak::sync(&project, rest)),

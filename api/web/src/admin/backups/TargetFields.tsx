@@ -21,6 +21,7 @@ export function formTarget(form: FormData): Target {
     region: formOptional(form, 'region'),
     access_key_id: formOptional(form, 'access_key_id'),
     secret_access_key: formOptional(form, 'secret_access_key'),
+    session_token: formOptional(form, 'session_token'),
     ca_certificate: formOptional(form, 'ca_certificate'),
     virtual_hosted: form.has('virtual_hosted'),
   };
@@ -56,6 +57,12 @@ function BucketFields({ target }: { target?: Target | null }) {
             name="ca_certificate"
             label={text.certificate}
             defaultValue={target?.ca_certificate ?? ''}
+          />
+          <TextField
+            type="password"
+            name="session_token"
+            autoComplete="new-password"
+            label={text.sessionToken}
           />
           <Checkbox
             name="virtual_hosted"

@@ -96,6 +96,7 @@ export const backupsText = {
     secretKept: 'Leer lassen, um den gespeicherten zu behalten.',
     connection: 'Verbindungsoptionen',
     certificate: 'CA-Zertifikate (PEM)',
+    sessionToken: 'Sitzungstoken (für temporäre Zugangsdaten)',
     virtualHosted: 'Bucket-Namen im Hostnamen angeben',
   },
 };

@@ -90,6 +90,7 @@ export const backupsText = {
     secretKept: 'Leave it empty to keep the saved one.',
     connection: 'Connection options',
     certificate: 'CA certificates (PEM)',
+    sessionToken: 'Session token (for temporary credentials)',
     virtualHosted: 'Put the bucket name in the host name',
   },
 };

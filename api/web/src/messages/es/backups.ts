@@ -94,6 +94,7 @@ export const backupsText = {
     secretKept: 'Déjela vacía para conservar la guardada.',
     connection: 'Opciones de conexión',
     certificate: 'Certificados de CA (PEM)',
+    sessionToken: 'Token de sesión (para credenciales temporales)',
     virtualHosted: 'Incluir el bucket en el nombre de host',
   },
 };

@@ -94,6 +94,7 @@ export const backupsText = {
     secretKept: 'Laissez vide pour conserver la clé enregistrée.',
     connection: 'Options de connexion',
     certificate: 'Certificats d’autorité (PEM)',
+    sessionToken: 'Jeton de session (pour les identifiants temporaires)',
     virtualHosted: 'Mettre le nom du bucket dans le nom d’hôte',
   },
 };

@@ -92,6 +92,7 @@ export const backupsText = {
     secretKept: 'Laat leeg om de opgeslagen sleutel te behouden.',
     connection: 'Verbindingsopties',
     certificate: 'CA-certificaten (PEM)',
+    sessionToken: 'Sessietoken (voor tijdelijke inloggegevens)',
     virtualHosted: 'Bucketnaam in de hostnaam zetten',
   },
 };
