@@ -11,6 +11,7 @@
 mod account_links;
 mod backup;
 mod backup_repair;
+mod clock;
 mod cluster;
 mod deletion;
 pub mod endpoints;
@@ -62,6 +63,7 @@ pub use api_types::v1::transfers::{
 pub use api_types::v1::users::AdminRole;
 pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
 pub use backup_repair::LostBatch;
+pub use clock::{ClockChange, ResetClock};
 pub use cluster::{JoinToken, RepairOrder, SeatOrder, TokenWish};
 pub use deletion::DeletionChange;
 pub use keys::{KeyCheck, KeyRequest};
@@ -140,6 +142,8 @@ fn cluster_routes() -> Routes {
     Routes(Router::new())
         .serve(endpoints::STATUS, |State(state), ()| async move { status::status(&state).await })
         .serve(endpoints::CREATE_JOIN_TOKEN, cluster::join_token)
+        .serve(endpoints::CONFIRM_CLOCK, clock::confirm)
+        .serve(endpoints::RESET_CLOCK, clock::reset)
         .serve(endpoints::SET_SEAT, cluster::set_seat)
         .serve(endpoints::SET_REPAIR_RATE, cluster::set_repair_rate)
         .serve(endpoints::RESUME, |State(state), JsonBody(body)| async move {

@@ -171,6 +171,9 @@ Examples:
   scaidrived resume all
   scaidrived resume mail webhooks")]
     Resume(crate::resume::ResumeArgs),
+    /// Confirm or undo a jump of the cluster's time
+    #[command(subcommand)]
+    Clock(crate::clock::ClockCommand),
     /// Rebuild the cluster from a stopped node after a permanent loss of quorum
     #[command(after_help = recover::EXAMPLE)]
     Recover(WithNode<recover::How>),
@@ -351,6 +354,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Demote(args) => cluster::demote(&args),
         Command::Encryption(command) => crate::encryption::run(command),
         Command::Resume(args) => crate::resume::run(&args),
+        Command::Clock(command) => crate::clock::run(command),
         Command::RepairRate(args) => cluster::repair_rate(&args),
         Command::Drain(args) => cluster::drain(&args),
         Command::Remove(args) => cluster::remove(&args),

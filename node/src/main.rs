@@ -13,6 +13,7 @@ mod backup_schedule;
 mod backup_target;
 mod check;
 mod cli;
+mod clock;
 mod cluster;
 mod directory;
 mod encryption;

@@ -11,6 +11,7 @@ use chunkstore::{ChunkKey, ListCursor, Told as NodeDrives};
 use node_base::{Duration, Epoch, Timestamp, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, Departing, Standing};
+use raft_meta::query::clock;
 use raft_meta::query::conversion;
 use raft_meta::query::upkeep::is_membership_due;
 use raft_meta::table::cluster::{Maps, Nodes, RepairRates};
@@ -175,13 +176,19 @@ impl Upkeeper {
             self.expired_at = Some(self.ops.world.now());
             self.ops.links().sweep_links(limit).await?;
         }
-        let pending = self
+        let (pending, is_correcting) = self
             .ops
             .read_local(|tables| {
                 let now = raft_meta::query::log_time(tables)?;
-                raft_meta::query::upkeep::work_pending(tables, now)
+                Ok((
+                    raft_meta::query::upkeep::work_pending(tables, now)?,
+                    clock::is_correcting(tables)?,
+                ))
             })
             .await?;
+        if is_correcting {
+            self.repeat(command::clock::CorrectRows { limit }).await?;
+        }
         if pending.release {
             self.repeat(command::upkeep::Release { limit }).await?;
         }
@@ -256,14 +263,22 @@ impl Upkeeper {
     /// Removes for good what has been in the drives' trash long enough. The tables are asked once
     /// more: what they know after all comes out of the trash again.
     async fn empty_trash(&self) -> Result<(), OpError> {
-        let now = self.ops.read_local(raft_meta::query::log_time).await?;
+        let read = |tables: &dyn Reader| {
+            Ok((raft_meta::query::log_time(tables)?, clock::last_reset(tables)?))
+        };
+        let (now, reset) = self.ops.read_local(read).await?;
         let has_room =
             NodeDrives::from(self.ops.store.stats()).has_free(self.settings.free_percent);
         let most = if has_room { u64::MAX } else { SHORT_TRASH_SECONDS };
         let held = i64::try_from(self.settings.trash_seconds.min(most)).unwrap_or(i64::MAX);
         let by = now.millis().saturating_sub(held.saturating_mul(1_000));
         let by = Timestamp::from_millis(by);
-        let trashed = self.ops.store.trashed_by(by, TOGETHER).await;
+        let mut trashed = self.ops.store.trashed_by(by, TOGETHER).await;
+        // A date in the future is from before the clock was reset, and counts as of the reset.
+        if trashed.is_empty() && reset.is_some_and(|reset| reset.to <= by) {
+            let future = now.after(limits::CLOCKS_DIFFER_MAX)..=Timestamp::MAX;
+            trashed = self.ops.store.trashed_within(future, TOGETHER).await;
+        }
         let (orphaned, known): (Vec<_>, Vec<_>) = lost::standings(&self.ops, trashed)
             .await?
             .into_iter()

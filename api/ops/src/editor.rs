@@ -3,7 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{CredentialId, FileId, Name, TenantId, Timestamp, UserId};
+use node_base::{CredentialId, Duration, FileId, Name, TenantId, Timestamp, UserId};
 use raft_meta::query::editor::{self, EditorFile};
 use raft_meta::table;
 use raft_meta::table::cluster::Clusters;
@@ -16,6 +16,8 @@ use crate::error::OpError;
 use crate::files::{Files, Operation};
 
 const TAG_BYTES: usize = 32;
+/// A token with more time left was issued by a clock that was ahead.
+const LIFETIME_MAX: Duration = Duration::from_secs(11 * 3_600);
 
 /// Lets an editor act as a user on one file. Permissions are still checked on every request.
 ///
@@ -88,7 +90,9 @@ impl EditorOps<'_> {
         let signed = bytes.split_last_chunk::<TAG_BYTES>();
         let signed = signed.filter(|&(claims, tag)| hmac::verify(&key, claims, tag).is_ok());
         let grant = signed.and_then(|(claims, _)| EditorGrant::decode(claims));
-        Ok(grant.filter(|grant| self.ops.world.wall() < grant.expires_at))
+        let now = self.ops.world.wall();
+        Ok(grant
+            .filter(|grant| now < grant.expires_at && grant.expires_at <= now.after(LIFETIME_MAX)))
     }
 
     async fn editor_key(self) -> Result<hmac::Key, OpError> {

@@ -13,6 +13,7 @@ mod authority;
 mod background;
 mod backup;
 mod call;
+mod clock;
 mod cluster;
 pub mod compliance;
 pub mod connector;
@@ -58,6 +59,7 @@ pub use call::{Call, CallState, Ops, OpsParts};
 pub use chunkstore::{
     Payload as ChunkPayload, Scrubbed, Stats as StorageStats, Told as NodeDrives, VerifiedChunk,
 };
+pub use clock::ClockOps;
 pub use cluster::{ClusterOps, ClusterStatus, ClusterSummary, NodeStatus};
 pub use content::{OpenContent, Which};
 pub use derived::{Derived, NewPart, ResultState};

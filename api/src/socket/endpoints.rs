@@ -13,6 +13,7 @@ use bytes::Bytes;
 use http::{Method, Request};
 use serde::Serialize;
 
+use super::clock::{ClockChange, ResetClock};
 use super::{
     AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupMatchList,
     BackupMatchesQuery, BackupRestore, BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus,
@@ -64,6 +65,8 @@ endpoints! {
 
     STATUS: GET "/status", () => Json<Status>;
     CREATE_JOIN_TOKEN: POST "/cluster/join-token", JsonBody<TokenWish> => Json<JoinToken>;
+    CONFIRM_CLOCK: POST "/cluster/clock/confirm", () => Json<ClockChange>;
+    RESET_CLOCK: POST "/cluster/clock/reset", JsonBody<ResetClock> => Json<ClockChange>;
     SET_SEAT: POST "/cluster/seat", JsonBody<SeatOrder> => Json<SeatOrder>;
     SET_REPAIR_RATE: POST "/cluster/repair-rate", JsonBody<RepairOrder> => Json<RepairOrder>;
     RESUME: POST "/cluster/resume", JsonBody<ResumeIntegrations> => Json<PausedIntegrations>;

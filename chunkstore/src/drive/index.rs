@@ -4,6 +4,7 @@
 mod slots;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use chunkstore_core::decide::PackUse;
 use node_base::Timestamp;
@@ -240,9 +241,13 @@ impl Index {
         self.trashed.get(&print).copied()
     }
 
-    /// Up to `count` shards that were in the trash by then.
-    pub(crate) fn trashed_by(&self, by: Timestamp, count: usize) -> Vec<(Print, Slot)> {
-        let due = self.trash.range(..=(by, Print(u128::MAX)));
+    /// Up to `count` shards that entered the trash at these times.
+    pub(crate) fn trashed_within(
+        &self,
+        times: &RangeInclusive<Timestamp>,
+        count: usize,
+    ) -> Vec<(Print, Slot)> {
+        let due = self.trash.range((*times.start(), Print(0))..=(*times.end(), Print(u128::MAX)));
         due.filter_map(|(_, print)| Some((*print, self.get(*print)?))).take(count).collect()
     }
 

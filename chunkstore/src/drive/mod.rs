@@ -27,6 +27,7 @@ pub(crate) mod wipe;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -346,9 +347,13 @@ impl Drive {
         index.rotten(count).into_iter().filter_map(marked).collect()
     }
 
-    /// Up to `count` shards that were in the trash by then.
-    pub(crate) fn trashed_by(&self, by: Timestamp, count: usize) -> Vec<Print> {
-        held(&self.index).trashed_by(by, count).into_iter().map(|(print, _)| print).collect()
+    /// Up to `count` shards that entered the trash at these times.
+    pub(crate) fn trashed_within(
+        &self,
+        times: &RangeInclusive<Timestamp>,
+        count: usize,
+    ) -> Vec<Print> {
+        held(&self.index).trashed_within(times, count).into_iter().map(|(print, _)| print).collect()
     }
 
     /// Whether the shard is in the trash.

@@ -3,6 +3,7 @@
 //! agreed, and every node knows it.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use chunkstore_core::shard::ChunkKey;
@@ -75,8 +76,17 @@ impl Store {
     /// unless the agreed tables, asked once more, know them after all. Those are to be restored,
     /// the others purged. Those that cannot be read now are left for later.
     pub async fn trashed_by(&self, by: Timestamp, limit: usize) -> Vec<ChunkKey> {
+        self.trashed_within(Timestamp::from_millis(i64::MIN)..=by, limit).await
+    }
+
+    /// As [`Self::trashed_by`], for a range of times that is not empty.
+    pub async fn trashed_within(
+        &self,
+        times: RangeInclusive<Timestamp>,
+        limit: usize,
+    ) -> Vec<ChunkKey> {
         let inner = Arc::clone(&self.0);
-        self.0.world.blocking(move || inner.trashed_keys(by, limit)).await
+        self.0.world.blocking(move || inner.trashed_keys(&times, limit)).await
     }
 
     /// Ends chunks for good: they are not found any more, and compaction gives their bytes back.
@@ -207,11 +217,11 @@ impl Inner {
         written
     }
 
-    fn trashed_keys(&self, by: Timestamp, limit: usize) -> Vec<ChunkKey> {
+    fn trashed_keys(&self, times: &RangeInclusive<Timestamp>, limit: usize) -> Vec<ChunkKey> {
         let mut keys = BTreeSet::new();
         for drive in &self.drives {
             // So many of each: what stays on one that takes no notes must not hide the others'.
-            for print in drive.trashed_by(by, limit) {
+            for print in drive.trashed_within(times, limit) {
                 match drive.read(print, |_| None) {
                     Ok(header) => drop(keys.insert(header.key)),
                     // Another time it may be read, unless the scrub has tried too.

@@ -10,6 +10,7 @@ pub mod access;
 pub mod audit;
 pub mod backup;
 pub mod budget;
+pub mod clock;
 pub mod cluster;
 pub mod compliance;
 pub mod connector;
@@ -119,6 +120,7 @@ pub enum Command {
     Backup(backup::BackupCommand),
     PartialRestore(partial_restore::PartialRestoreCommand),
     Transfer(transfer::TransferCommand),
+    Clock(clock::ClockCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -165,6 +167,7 @@ impl Command {
             Self::Webhook(command) => command.spec(),
             Self::ContentRule(command) => command.spec(),
             Self::Upkeep(command) => command.spec(),
+            Self::Clock(command) => command.spec(),
             Self::Cluster(command) => command.spec(),
             Self::Compliance(command) => command.spec(),
             Self::FeedConsumers(retired) => match *retired {},

@@ -11,11 +11,12 @@ use node_base::{
 use crate::access::Viewer;
 use crate::actor::{Actor, LinkVisitor};
 use crate::apply::apply;
+use crate::apply::clock::STEP_MAX;
 use crate::caller::{Caller, Proposal, Scopes, UserCaller};
 use crate::command::{Command, NewUser, People, ShareCommand, ShareSettingsChange, Upkeep};
 use crate::outcome::{Answer, Outcome};
 use crate::table::acl::Target;
-use crate::table::cluster::AgreedLevels;
+use crate::table::cluster::{AgreedLevels, Clusters};
 use crate::table::item::ItemId;
 use crate::table::people::{AdminRole, Principal, ProvisioningSource, Tenants, Users};
 use crate::table::share::ShareKind;
@@ -192,9 +193,16 @@ impl Fixture {
         outcome
     }
 
-    /// Lets time pass before the next command.
+    /// Lets time pass before the next command, as in a running cluster: it is not a jump.
     pub(crate) fn pass(&mut self, span: Duration) {
         self.now = self.now.after(span);
+        let cluster = table::get::<Clusters>(&self.tables, &()).expect("memory never fails");
+        if let Some(mut cluster) = cluster
+            && let Some(excess) = self.now.since(cluster.log_time).checked_sub(STEP_MAX)
+        {
+            cluster.log_time = cluster.log_time.after(excess);
+            table::put::<Clusters>(&mut self.tables, &(), &cluster).expect("memory never fails");
+        }
     }
 
     /// What the user may do with the item, or with the root of Ann's share.

@@ -251,7 +251,9 @@ impl Authenticator {
 
     fn remembered(&self, key: Sha256, now: Timestamp) -> Option<Believed> {
         let believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
-        believed.get(&key).filter(|believed| now < believed.until).cloned()
+        // An entry that lasts much longer than it was given is from before the clock was set back.
+        let latest = now.after(BELIEVED * 2);
+        believed.get(&key).filter(|it| now < it.until && it.until <= latest).cloned()
     }
 
     fn remember(&self, key: Sha256, mut told: Believed, now: Timestamp) {

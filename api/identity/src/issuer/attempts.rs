@@ -46,7 +46,8 @@ impl Attempts {
 }
 
 fn is_kept((_, failed_at): (u32, Timestamp), now: Timestamp) -> bool {
-    now.since(failed_at) < FORGOTTEN_AFTER
+    // The attempt is in the future if the clock was set back.
+    now.since(failed_at).max(failed_at.since(now)) < FORGOTTEN_AFTER
 }
 
 #[cfg(test)]

@@ -19,7 +19,8 @@ impl Pending {
     /// Whether there is room for another code, which is counted then.
     pub fn admit(&self, now: Timestamp) -> bool {
         let mut given = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        while given.front().is_some_and(|at| at.after(DEVICE_LIFETIME) <= now) {
+        // A code is from the future if the clock was set back.
+        while given.front().is_some_and(|at| now.since(*at).max(at.since(now)) >= DEVICE_LIFETIME) {
             given.pop_front();
         }
         let has_room = given.len() < PENDING_MAX;

@@ -223,6 +223,8 @@ impl AuditOps<'_> {
         let tenant = self.open_audit_log(call).await?;
         let (from, to, after) = (filter.from, filter.to, filter.after);
         let range = self.ops.query(call, move |tables, _| {
+            let (from, to) =
+                if audit_log::is_in_time_order(tables)? { (from, to) } else { (None, None) };
             let before = |time| audit_log::last_before(tables, tenant, time);
             let first = from.map_or(Ok(audit_log::start(tables, tenant)?.count), before)?;
             let last = to.map_or(Ok(audit_log::head(tables, tenant)?.count), before)?;

@@ -39,7 +39,10 @@ impl Session {
         let bytes = URL_SAFE_NO_PAD.decode(token).ok()?;
         let (claims, tag) = bytes.split_last_chunk::<TAG_BYTES>()?;
         hmac::verify(&key(secrets, "session"), claims, tag).ok()?;
-        postcard::from_bytes(claims).ok().filter(|session: &Self| now < session.id.expires_at)
+        let session: Self = postcard::from_bytes(claims).ok()?;
+        // A session with more time left was issued by a clock that was ahead.
+        let latest = now.after(SESSION_LIFETIME + node_base::limits::CLOCKS_DIFFER_MAX);
+        (now < session.id.expires_at && session.id.expires_at <= latest).then_some(session)
     }
 }
 
@@ -67,6 +70,7 @@ mod tests {
         let token = session.sign(&secrets(1));
         assert_eq!(Session::verify(&token, &secrets(1), now), Some(session));
         assert_eq!(Session::verify(&token, &secrets(1), expires_at), None);
+        assert_eq!(Session::verify(&token, &secrets(1), Timestamp::MIN), None);
         assert_eq!(Session::verify(&token, &secrets(2), now), None);
         for at in 0..token.len() {
             let mut changed = token.clone();

@@ -23,7 +23,7 @@ use crate::table::{self};
 use crate::tables::TableError;
 
 /// How long a refresh token is good for if it is not used.
-const REFRESH_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
+pub(super) const REFRESH_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Bytes of a key's name, of a key, and of the texts of a grant.
 const KID_MAX: usize = 64;
 const KEY_MAX: usize = 4_096;

@@ -9,6 +9,7 @@ pub(crate) mod audit;
 mod audit_trail;
 pub(crate) mod backup;
 pub(crate) mod budget;
+pub(crate) mod clock;
 pub(crate) mod cluster;
 pub(crate) mod compliance;
 mod connector;
@@ -266,6 +267,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::SignIn(command) => sign_in::run(step, command),
         Command::Upkeep(command) => upkeep::run(step, command),
         Command::Compliance(command) => compliance::run(step, command),
+        Command::Clock(command) => clock::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
         Command::FeedConsumers(retired) => match *retired {},
         Command::Backup(command) => backup::run(step, command),
@@ -280,10 +282,11 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
     }
 }
 
-/// Log time is the largest time that any proposal brought, and only grows.
+/// Log time is the largest time that any proposal brought. Only an operator sets it back.
 fn advance_log_time(tables: &mut dyn Writer, at: Timestamp) -> Result<Timestamp, TableError> {
     match table::get::<Clusters>(tables, &())? {
         Some(mut cluster) if cluster.log_time < at => {
+            clock::note_step(tables, cluster.log_time, at)?;
             cluster.log_time = at;
             table::put::<Clusters>(tables, &(), &cluster)?;
             Ok(at)

@@ -58,9 +58,9 @@ pub fn events(
         return newest(tables, tenant, offset, limit);
     }
     let mut pager = Pager::new(offset, limit);
+    let oldest = if is_in_time_order(tables)? { filter.from } else { None };
     table::scan_back::<Events>(tables, &(tenant,), &mut |(_, number), event| {
-        // Log time only grows: what is older than asked for ends the search.
-        if number <= filter.after || filter.from.is_some_and(|from| event.at < from) {
+        if number <= filter.after || oldest.is_some_and(|from| event.at < from) {
             return ControlFlow::Break(());
         }
         if filter.takes(&event) {
@@ -102,7 +102,12 @@ pub fn policy(tables: &dyn Reader, tenant: TenantId) -> Result<AuditPolicy, Tabl
     Ok(table::get::<AuditPolicies>(tables, &(tenant,))?.unwrap_or_default())
 }
 
-/// Returns the number of the last event before a time, by bisection.
+/// Whether later events have later times. A reset of log time cannot correct chained events.
+pub fn is_in_time_order(tables: &dyn Reader) -> Result<bool, TableError> {
+    Ok(super::clock::last_reset(tables)?.is_none())
+}
+
+/// Returns the number of the last event before a time, by bisection. Needs [`is_in_time_order`].
 pub fn last_before(
     tables: &dyn Reader,
     tenant: TenantId,

@@ -35,6 +35,7 @@ pub fn is_ready(
     Ok(match row.phase {
         DeletionPhase::Scheduled(_) | DeletionPhase::Checking(_) => {
             row.purge_at <= now
+                && !super::clock::is_unconfirmed(tables)?
                 && !super::restore::is_deletion_paused(tables, row.requested_at)?
                 && !super::transfer::is_exporting(tables, tenant)?
         }

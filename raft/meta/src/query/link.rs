@@ -436,7 +436,7 @@ pub fn sweep_batch(
         let oldest_grant = table::some::<LinkGrants>(tables, &key, 1)?;
         let is_due = oldest_grant.first().is_some_and(|grant| grant.2 <= now)
             || match link.revoked_at {
-                Some(at) => now.since(at) >= REVOKED_KEPT,
+                Some(at) => super::clock::confirmed_time(tables, now)?.since(at) >= REVOKED_KEPT,
                 None => LinkState::read(tables, now, key)?
                     .is_some_and(|state| state.blocked == Some(LinkRefusal::Deleted)),
             };

@@ -11,6 +11,7 @@ pub mod catalog;
 pub mod children;
 pub mod chunk;
 mod cipher;
+pub mod clock;
 pub mod compliance;
 pub mod connector;
 pub mod content_rule;

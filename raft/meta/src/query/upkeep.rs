@@ -57,7 +57,8 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
 
 /// Returns whether a membership has expired by `now` and is not yet in the change feed.
 pub fn is_membership_due(tables: &dyn Reader, now: Timestamp) -> Result<bool, TableError> {
-    Ok(first_key::<MemberExpiries>(tables)?.is_some_and(|(end, ..)| end <= now))
+    Ok(first_key::<MemberExpiries>(tables)?.is_some_and(|(end, ..)| end <= now)
+        && !super::clock::is_unconfirmed(tables)?)
 }
 
 /// A version whose checksum is still to be computed or compared.

@@ -15,6 +15,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::budget::TABLES,
     change::TABLES,
     chunk::TABLES,
+    super::clock::TABLES,
     cluster::TABLES,
     super::compliance::TABLES,
     conflict::TABLES,

@@ -27,7 +27,7 @@ tables! {
 pub struct Cluster {
     pub id: u128,
     pub created_at: Timestamp,
-    /// The largest time any command brought. It only grows; what expires, expires by it.
+    /// The largest time any command brought since the last reset. Stored state expires by it.
     pub log_time: Timestamp,
     /// The tenant made at the first start.
     pub first_tenant: Option<TenantId>,

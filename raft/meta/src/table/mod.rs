@@ -18,6 +18,7 @@ pub mod budget;
 pub mod change;
 mod check;
 pub mod chunk;
+pub mod clock;
 pub mod cluster;
 pub mod compliance;
 pub mod conflict;

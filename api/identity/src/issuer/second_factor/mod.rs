@@ -166,7 +166,10 @@ impl SecondFactors<'_> {
         purpose: Purpose,
     ) -> Result<(Ticket, KnownPassword), CodeError> {
         let ticket = Ticket::open(&self.issuer.secrets, purpose, text).await?;
-        let ticket = ticket.filter(|ticket| self.ops.world.wall() < ticket.expires_at);
+        let now = self.ops.world.wall();
+        // A ticket with more time left was issued by a clock that was ahead.
+        let latest = now.after(ticket::LIFETIME + node_base::limits::CLOCKS_DIFFER_MAX);
+        let ticket = ticket.filter(|ticket| now < ticket.expires_at && ticket.expires_at <= latest);
         let ticket = ticket.ok_or(CodeError::Expired)?;
         let user = ticket.user;
         let row = self

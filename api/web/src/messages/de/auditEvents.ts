@@ -20,6 +20,8 @@ export const auditEventsText = {
   'budget.removed': 'Budget entfernt',
   'budget.set': 'Budget festgelegt',
   'budget.threshold_reached': 'Budgetschwelle erreicht',
+  'cluster.clock_confirmed': 'Clusterzeit bestätigt',
+  'cluster.clock_reset': 'Clusterzeit zurückgestellt',
   'cluster.join_token_added': 'Beitrittstoken erstellt',
   'cluster.node_removed': 'Clusterknoten entfernt',
   'cluster.repair_rate_set': 'Reparaturrate festgelegt',

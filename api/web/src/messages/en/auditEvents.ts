@@ -20,6 +20,8 @@ export const auditEventsText = {
   'budget.removed': 'Budget removed',
   'budget.set': 'Budget set',
   'budget.threshold_reached': 'Budget threshold reached',
+  'cluster.clock_confirmed': 'Cluster time confirmed',
+  'cluster.clock_reset': 'Cluster time set back',
   'cluster.join_token_added': 'Cluster join token added',
   'cluster.node_removed': 'Cluster node removed',
   'cluster.repair_rate_set': 'Cluster repair rate set',

@@ -20,6 +20,8 @@ export const auditEventsText = {
   'budget.removed': 'Presupuesto eliminado',
   'budget.set': 'Presupuesto definido',
   'budget.threshold_reached': 'Umbral de presupuesto alcanzado',
+  'cluster.clock_confirmed': 'Hora del clúster confirmada',
+  'cluster.clock_reset': 'Hora del clúster retrasada',
   'cluster.join_token_added': 'Token de unión al clúster añadido',
   'cluster.node_removed': 'Nodo retirado del clúster',
   'cluster.repair_rate_set': 'Velocidad de reparación definida',

@@ -20,6 +20,8 @@ export const auditEventsText = {
   'budget.removed': 'Budget supprimé',
   'budget.set': 'Budget défini',
   'budget.threshold_reached': 'Seuil de budget atteint',
+  'cluster.clock_confirmed': 'Heure du cluster confirmée',
+  'cluster.clock_reset': 'Heure du cluster reculée',
   'cluster.join_token_added': 'Jeton d’ajout au cluster créé',
   'cluster.node_removed': 'Nœud retiré du cluster',
   'cluster.repair_rate_set': 'Débit de réparation défini',

@@ -20,6 +20,8 @@ export const auditEventsText = {
   'budget.removed': 'Budget verwijderd',
   'budget.set': 'Budget ingesteld',
   'budget.threshold_reached': 'Budgetdrempel bereikt',
+  'cluster.clock_confirmed': 'Clustertijd bevestigd',
+  'cluster.clock_reset': 'Clustertijd teruggezet',
   'cluster.join_token_added': 'Koppeltoken voor cluster gemaakt',
   'cluster.node_removed': 'Clusternode verwijderd',
   'cluster.repair_rate_set': 'Reparatiesnelheid ingesteld',

@@ -14,6 +14,7 @@ use crate::apply::people::field;
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
+use crate::query::clock::confirmed_time;
 use crate::query::compliance::coverage::{self, Coverage};
 use crate::table::compliance::{ComplianceRefusal, ExpiryCursor, ExpiryCursors, RuleId};
 use crate::table::conflict::{Conflicts, ItemConflicts};
@@ -69,7 +70,8 @@ pub(crate) fn file_protection(
         ..3 => item.modified_at,
         _ => last_written(step.reader(), (coverage.tenant, file), item)?,
     };
-    let found = coverage.protection(step.reader(), (file, item), written_at, step.now)?;
+    let now = confirmed_time(step.reader(), step.now)?;
+    let found = coverage.protection(step.reader(), (file, item), written_at, now)?;
     Ok(found.map(Refusal::Compliance))
 }
 
@@ -151,7 +153,10 @@ pub(crate) fn version_protection(
 ) -> Result<Option<ComplianceRefusal>, TableError> {
     let coverage = Coverage::of(step.reader(), tenant)?;
     match coverage.filter(|_| !plant::on(Bug::PruneHeldVersion)) {
-        Some(mut rules) => rules.protection(step.reader(), file, version.created_at, step.now),
+        Some(mut rules) => {
+            let now = confirmed_time(step.reader(), step.now)?;
+            rules.protection(step.reader(), file, version.created_at, now)
+        }
         None => Ok(None),
     }
 }

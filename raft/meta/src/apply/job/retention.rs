@@ -9,6 +9,7 @@ use crate::apply::item::trash;
 use crate::apply::{Step, Stop, feed, permission};
 use crate::chain::Chain;
 use crate::command::compliance::RETENTION_JOB;
+use crate::query::clock::confirmed_time;
 use crate::query::compliance::coverage::Coverage;
 use crate::query::compliance::files_after;
 use crate::query::compliance::retention::{Disposition, assess, denied_by, rules_of_live};
@@ -79,7 +80,7 @@ pub(super) fn advance(
         let rules = rules_of_live(&mut coverage, step.reader(), (*file, item))?;
         let mut due: Option<(RetentionAction, RuleId)> = None;
         for rule in rules.keys().copied() {
-            let (tables, now) = (step.reader(), step.now);
+            let (tables, now) = (step.reader(), confirmed_time(step.reader(), step.now)?);
             if let Disposition::Due(action) =
                 assess(&mut coverage, tables, (*file, item), (rule, &rules), now)?
             {

@@ -28,7 +28,7 @@ use crate::{access, table};
 /// above that for passwords, because a code has only six digits.
 const FAILURES_BEFORE_WAIT: u32 = 5;
 const WAIT_MIN: Duration = Duration::from_secs(60);
-const WAIT_MAX: Duration = Duration::from_secs(24 * 3_600);
+pub(super) const WAIT_MAX: Duration = Duration::from_secs(24 * 3_600);
 
 pub(crate) fn run(step: &mut Step<'_>, command: &SecondFactorCommand) -> Result<Answer, Stop> {
     match command {

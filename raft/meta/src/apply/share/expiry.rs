@@ -74,6 +74,15 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     Ok(if is_indexed { announced } else { limit })
 }
 
+/// Announces that a membership is valid after all, because it expired by a wrong clock.
+pub(crate) fn retract(step: &mut Step<'_>, key: MemberKey, member: &Member) -> Result<(), Stop> {
+    let (tenant, share, principal) = key;
+    let Some(chain) = Chain::root(step.reader(), tenant, share)? else { return Ok(()) };
+    index(step, key, member)?;
+    member::tell(step, tenant, &chain, principal, None)?;
+    Ok(())
+}
+
 /// Indexes up to `limit` memberships that were written at level 1. Returns whether all are indexed.
 fn backfill(step: &mut Step<'_>, limit: usize) -> Result<bool, TableError> {
     let mut rows = Vec::new();

@@ -22,7 +22,7 @@ use crate::table::audit::Category;
 use crate::table::change::ChangeKind;
 use crate::table::people::Principal;
 
-pub(crate) use expiry::expire as expire_memberships;
+pub(crate) use expiry::{expire as expire_memberships, retract as retract_expiry};
 pub(crate) use invitation::expire as expire_invitations;
 pub(crate) use life::make_personal;
 pub(crate) use member::{drop_member, drop_member_row, expel, put_member};

@@ -30,6 +30,10 @@ pub(crate) fn run(step: &mut Step<'_>, command: &Upkeep) -> Result<Answer, Stop>
         }
         Upkeep::Recode { tenant, chunks } => return recode::recode(step, *tenant, chunks),
         Upkeep::Hold { hold, seconds } => return hold::hold(step, *hold, *seconds),
+        // Lapsed holds go in any case, because they count against the limit for new ones.
+        Upkeep::Expire { .. } if crate::query::clock::is_unconfirmed(step.reader())? => {
+            hold::expire(step)?
+        }
         Upkeep::Expire { limit } => expire::run(step, *limit)?,
         Upkeep::Release { limit } => release::run(step, *limit)?,
         Upkeep::Reap { before, limit } => reap::reap(step, *before, *limit)?,

@@ -1,0 +1,18 @@
+//! Commands that settle a jump of log time.
+
+use node_base::Timestamp;
+
+use super::commands;
+
+commands! {
+    pub enum ClockCommand in Command::Clock {
+        /// Accepts the recorded jump, so that expiry continues.
+        Confirm {} -> (), level 4, by Node, delegates Nothing, tenant Unaffected;
+        /// Sets log time back, if it is further ahead of `to` than clocks may differ. Without
+        /// `force`, it only takes back an unconfirmed jump.
+        Reset { to: Timestamp, force: bool } -> (), level 4, by Node,
+            delegates Nothing, tenant Loaded;
+        /// Corrects the times in up to `limit` rows after a reset. Returns the rows examined.
+        CorrectRows { limit: u32 } -> u32, level 4, by Node, delegates Nothing, tenant Loaded;
+    }
+}

@@ -1,0 +1,66 @@
+//! Whether log time can be trusted.
+
+use node_base::Timestamp;
+use node_base::limits::CLOCKS_DIFFER_MAX;
+
+use super::log_time;
+use crate::table;
+use crate::table::clock::{ClockJump, ClockJumps, ClockReset, ClockResets};
+use crate::tables::{Reader, TableError};
+
+/// A doubt about the time that an operator should settle.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ClockProblem {
+    #[error(
+        "The cluster's time jumped from {from} to {to}, so nothing is deleted by age until \
+         {until}. If the clock is right, run `scaidrived clock confirm`. Otherwise correct it, \
+         and run `scaidrived clock reset`."
+    )]
+    Jumped { from: Timestamp, to: Timestamp, until: Timestamp },
+    #[error(
+        "The cluster's time, {log_time}, is ahead of this node's clock, {wall}, so schedules \
+         stand still. If the clock is wrong, correct it. Otherwise run `scaidrived clock reset{}`.",
+        if *needs_force { " --today YYYY-MM-DD" } else { "" }
+    )]
+    LogAhead {
+        log_time: Timestamp,
+        wall: Timestamp,
+        /// Whether no recorded jump explains the difference.
+        needs_force: bool,
+    },
+}
+
+/// Returns the problem that a node with this wall clock has, if any.
+pub fn problem(tables: &dyn Reader, wall: Timestamp) -> Result<Option<ClockProblem>, TableError> {
+    let (log_time, jump) = (log_time(tables)?, unconfirmed_jump(tables)?);
+    if log_time.since(wall) > CLOCKS_DIFFER_MAX {
+        let needs_force =
+            jump.is_none_or(|jump| jump.from.since(wall) > CLOCKS_DIFFER_MAX || jump.to <= wall);
+        return Ok(Some(ClockProblem::LogAhead { log_time, wall, needs_force }));
+    }
+    Ok(jump.map(|ClockJump { from, to, until }| ClockProblem::Jumped { from, to, until }))
+}
+
+pub(crate) fn unconfirmed_jump(tables: &dyn Reader) -> Result<Option<ClockJump>, TableError> {
+    let Some(jump) = table::get::<ClockJumps>(tables, &())? else { return Ok(None) };
+    Ok((log_time(tables)? < jump.until).then_some(jump))
+}
+
+/// Whether log time may be wrong, so that nothing must be deleted because of its age.
+pub fn is_unconfirmed(tables: &dyn Reader) -> Result<bool, TableError> {
+    Ok(unconfirmed_jump(tables)?.is_some())
+}
+
+/// Returns the time by which a retention period ends: `now`, or the time before a doubtful jump.
+pub(crate) fn confirmed_time(tables: &dyn Reader, now: Timestamp) -> Result<Timestamp, TableError> {
+    Ok(unconfirmed_jump(tables)?.map_or(now, |jump| jump.from))
+}
+
+pub fn last_reset(tables: &dyn Reader) -> Result<Option<ClockReset>, TableError> {
+    table::get::<ClockResets>(tables, &())
+}
+
+/// Whether rows may still have times from before the last reset.
+pub fn is_correcting(tables: &dyn Reader) -> Result<bool, TableError> {
+    Ok(last_reset(tables)?.is_some_and(|reset| reset.next.is_some()))
+}
