@@ -109,6 +109,15 @@ const ADDRESS_MAX: u64 = 1_024;
 pub(crate) async fn check_known(world: &World, settings: &Settings) -> Result<(), Failure> {
     let address = advertised_by(settings, settings.cluster_listen)?;
     let mut known = told(world, settings).filter(|known| has_host_and_port(known));
+    if let Some(known) = known.as_ref().filter(|it| has_host_and_port(&address) && **it != address)
+        && seen(world, settings).await.is_some_and(|survey| survey.agreement.own().is_none())
+    {
+        // It knows no member to which it could announce the change.
+        tracing::warn!(
+            "this node advertises {address}, but joined as {known} and has not caught up; start it \
+             once at that address, or remove it and join again with an empty directory"
+        );
+    }
     if !is_loopback(&address) || known.as_deref().is_some_and(is_loopback) {
         return Ok(());
     }

@@ -8,6 +8,7 @@ use node_world::{BoxFuture, Instant, Peer, World};
 use raft_meta::TableError;
 use tokio::sync::{Semaphore, mpsc, watch};
 
+use crate::address::AddressBook;
 use crate::folder::{Folder, FolderError, Identity};
 use crate::forward::Forwarded;
 use crate::log::LogStore;
@@ -28,6 +29,7 @@ pub(crate) struct Group {
     pub(crate) raft: openraft::Raft<Types>,
     pub(crate) machine: Machine,
     pub(crate) log: LogStore,
+    pub(crate) addresses: Arc<AddressBook>,
     /// The cluster's number, which stands in every message.
     pub(crate) cluster: watch::Sender<Option<u128>>,
     /// A feature level that the cluster has reached. It saves most proposals a read.
@@ -88,7 +90,9 @@ impl Group {
             return Leader::This;
         }
         match metrics.membership_config.membership().get_node(&leader) {
-            Some(address) => Leader::Other(Peer { node: NodeId(leader), address: address.clone() }),
+            Some(address) => {
+                Leader::Other(self.addresses.resolve(&self.world, NodeId(leader), address))
+            }
             None => Leader::Unknown,
         }
     }

@@ -124,7 +124,7 @@ pub struct Mark {
 
 /// One node's part in the agreement.
 pub struct Raft {
-    group: Arc<Group>,
+    pub(crate) group: Arc<Group>,
     tasks: Vec<Task<()>>,
     /// Ends when the tables are closed.
     closed: oneshot::Receiver<()>,
@@ -565,7 +565,9 @@ async fn start(
         higher,
         acknowledged: Acknowledged::default(),
         follower_reads: follower_reads.clone(),
+        addresses: Arc::default(),
     };
+    let addresses = Arc::clone(&network.addresses);
     let raft = openraft::Raft::<Types>::new(node.0, config, network, log.clone(), machine.clone())
         .await
         // It applies what is agreed on already.
@@ -583,6 +585,7 @@ async fn start(
         raft,
         machine,
         log,
+        addresses,
         cluster,
         check: rules.check,
         known_level: node_base::FIRST_LEVEL.into(),

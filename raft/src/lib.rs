@@ -12,6 +12,7 @@
 //!
 //! Never here: chunks, HTTP, or any rule about files; those of the tables are `raft-meta`'s.
 
+mod address;
 mod alone;
 mod batch;
 mod check;
@@ -47,6 +48,7 @@ mod voters;
 mod watch;
 mod wire;
 
+pub use address::DuplicateNode;
 pub use check::{CheckError, Checked, TablesFound, check};
 pub use copy::{CopyError, CopyReader, Moment, RestoreError, Restoring};
 pub use folder::{FolderError, Half, Identity};

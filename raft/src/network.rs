@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::future::Future;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use node_base::{Duration, NodeId};
@@ -17,6 +18,7 @@ use openraft::{AnyError, EntryPayload, OptionalSend, StorageIOError};
 use raft_meta::TableError;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::address::AddressBook;
 use crate::deposed::HigherVote;
 use crate::log::LogStore;
 use crate::machine::Durable;
@@ -62,6 +64,7 @@ pub(crate) struct Network {
     pub(crate) higher: mpsc::UnboundedSender<HigherVote>,
     pub(crate) acknowledged: Acknowledged,
     pub(crate) follower_reads: FollowerReads,
+    pub(crate) addresses: Arc<AddressBook>,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -135,6 +138,10 @@ impl From<CallError> for RpcError {
 }
 
 impl Way {
+    fn destination(&self) -> Peer {
+        self.network.addresses.resolve(&self.network.world, self.peer.node, &self.peer.address)
+    }
+
     async fn ask(
         &self,
         message: &Consensus<'_>,
@@ -150,7 +157,7 @@ impl Way {
         limit: Duration,
     ) -> impl Future<Output = Result<ConsensusReply, CallError>> + Send + use<> {
         let call =
-            self.network.world.net().call(self.peer.clone(), Class::Consensus, request, limit);
+            self.network.world.net().call(self.destination(), Class::Consensus, request, limit);
         let (broken, behind) = (self.network.broken.clone(), self.network.behind.clone());
         let node = self.peer.node.0;
         async move {
@@ -200,7 +207,7 @@ impl Way {
         if !self.notices.may_defer(request, world.now()) {
             return false;
         }
-        let (peer, message, sender) = (self.peer.clone(), self.append(request), world.clone());
+        let (peer, message, sender) = (self.destination(), self.append(request), world.clone());
         self.notices.defer(&world, async move {
             // The next message gets the same reply, and acts on it.
             let _ = sender.net().call(peer, Class::Consensus, message, limit).await;
@@ -491,6 +498,7 @@ mod tests {
             higher: mpsc::unbounded_channel().0,
             acknowledged: Acknowledged::default(),
             follower_reads: FollowerReads::default(),
+            addresses: std::sync::Arc::default(),
         };
         let way = network.new_client(2, &"node-2".to_owned()).await;
         (log, way)

@@ -221,6 +221,10 @@ impl Group {
                 }
                 ControlReply::GossipReceived
             }
+            Control::AnnounceAddress(address) => {
+                ControlReply::AddressVerdict(Box::pin(self.check_announcement(from, address)).await)
+            }
+            Control::GetAddress => ControlReply::Address(self.addresses.own()),
             Control::Watch => self.watched(from).await,
             Control::Probe => ControlReply::Applied(self.machine.progress().borrow().entry),
             Control::Report => match self.report_handler.get() {

@@ -13,6 +13,7 @@ use raft_meta::table::keys::WrappedRoot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::address::AddressVerdict;
 use crate::types::{LogIdShape, VoteShape};
 
 const VERSION: u8 = 1;
@@ -145,6 +146,10 @@ pub(crate) enum Control<'a> {
     Report,
     /// Asks for the wrapped root key before joining. Older versions refuse it.
     JoinKey { token: &'a str },
+    /// The sender is now at this address: see [`address`](crate::address).
+    AnnounceAddress(&'a str),
+    /// Asks for the address that the receiver advertises.
+    GetAddress,
 }
 
 /// What came of a proposal.
@@ -188,6 +193,8 @@ pub(crate) enum ControlReply {
     Report(Vec<u8>),
     /// `None` if encryption is off, or if the token is not valid.
     JoinKey(Option<WrappedRoot>),
+    AddressVerdict(AddressVerdict),
+    Address(Option<String>),
 }
 
 /// A whole message.

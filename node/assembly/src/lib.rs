@@ -92,6 +92,8 @@ pub enum StartError {
     #[error(transparent)]
     Dead(#[from] Dead),
     #[error(transparent)]
+    Duplicate(#[from] raft::DuplicateNode),
+    #[error(transparent)]
     Drives(#[from] chunkstore::OpenError),
     #[error(transparent)]
     Op(#[from] OpError),
@@ -203,10 +205,12 @@ impl Node {
         let raft = Raft::open(&world, identity.node, folder, &settings.raft, levels).await?;
         let raft = Arc::new(raft);
         let dead = raft.dead();
+        let duplicate = Box::pin(raft.advertise(addresses.cluster.clone())).await?;
         // Its steps wait for the agreement, which may end here for good: then they wait for ever.
         tokio::select! {
             biased;
             dead = dead => Err(dead.into()),
+            duplicate = duplicate => Err(duplicate.into()),
             node = Self::assemble(world, settings, addresses, release, identity, raft) => node,
         }
     }
