@@ -11,6 +11,8 @@ pub struct SearchSettings {
     pub enabled: bool,
     /// Whether previews use LibreOffice if it is installed.
     pub libreoffice: bool,
+    /// Where LibreOffice works on plain copies of documents.
+    pub libreoffice_dir: Option<PathBuf>,
     /// A folder with the local embedding model, in place of a download.
     pub model_dir: Option<PathBuf>,
     pub ocr: OcrSettings,
@@ -22,6 +24,7 @@ impl Default for SearchSettings {
         Self {
             enabled: true,
             libreoffice: true,
+            libreoffice_dir: None,
             model_dir: None,
             ocr: OcrSettings::default(),
             weaviate: WeaviateSettings::default(),

@@ -206,6 +206,11 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Converts office documents to pages for previews, if soffice is in PATH.",
     ),
     optional(
+        "search.libreoffice_dir",
+        "\"/run/scaidrive-previews\"",
+        "Where LibreOffice keeps plain documents. If unset, /dev/shm with encryption, else TMPDIR.",
+    ),
+    optional(
         "search.model_dir",
         "\"/var/lib/scaidrive-models\"",
         "Folder of local embedding models. If unset, the default model is downloaded from \

@@ -61,7 +61,7 @@ fn text(key: &str, written: &str) -> Result<Value, String> {
             input::path(written)?.to_string_lossy().into_owned()
         }
         "advertise" | "public_url" | "join.via" | "join.token" | "log" => written.trim().to_owned(),
-        "mail.password_file" | "mail.ca_file" => {
+        "mail.password_file" | "mail.ca_file" | "search.libreoffice_dir" => {
             input::path(written)?.to_string_lossy().into_owned()
         }
         _ if key.starts_with("encryption.") && key.ends_with("_file") => {

@@ -1,13 +1,16 @@
 //! The queue of documents that LibreOffice converts to PDF. A conversion outlasts its request.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use api_ops::ResultState;
 use api_ops::meta::command::derived::DerivedTarget;
 use api_ops::meta::table::derived::{DerivedResult, DerivedStatus};
 use api_search::SearchError;
-use api_search_extract::{LibreOffice, PREVIEW_VERSION};
+use api_search_extract::{
+    LibreOffice, PREVIEW_VERSION, is_mounted_noexec, remove_abandoned_conversions,
+};
 use node_base::{Duration, TenantId, VersionId};
 use tokio::sync::{Semaphore, watch};
 
@@ -24,16 +27,24 @@ const MEMORY_DIRECTORY: &str = "/dev/shm";
 pub(crate) struct Conversions {
     contents: Contents,
     office: Option<LibreOffice>,
+    /// The configured directory for plain copies of documents.
+    directory: Option<PathBuf>,
     running: Arc<Semaphore>,
     /// A channel closes when its conversion ends.
     queued: Mutex<BTreeMap<(TenantId, VersionId), watch::Receiver<()>>>,
 }
 
 impl Conversions {
-    pub(crate) fn new(contents: Contents, is_enabled: bool) -> Self {
+    pub(crate) fn new(contents: Contents, is_enabled: bool, directory: Option<PathBuf>) -> Self {
+        // The settings and the encryption may have changed since a conversion was interrupted.
+        let mut used = vec![std::env::temp_dir(), MEMORY_DIRECTORY.into()];
+        used.extend(directory.clone());
+        let clean = move || used.iter().for_each(|parent| remove_abandoned_conversions(parent));
+        let world = contents.ops.world.clone();
+        contents.ops.world.spawn(async move { world.blocking(clean).await });
         let office = is_enabled.then(LibreOffice::find).flatten();
         let running = Arc::new(Semaphore::new(RUNNING_MAX));
-        Self { contents, office, running, queued: Mutex::default() }
+        Self { contents, office, directory, running, queued: Mutex::default() }
     }
 
     /// Returns the stored PDF of a document, after waiting at most `wait` for its conversion.
@@ -79,14 +90,24 @@ impl Conversions {
         let (sender, end) = watch::channel(());
         queued.insert(key, end.clone());
         let (contents, content, target) = (self.contents.clone(), content.clone(), target.clone());
-        let running = Arc::clone(&self.running);
+        let (running, directory) = (Arc::clone(&self.running), self.directory.clone());
         let convert = Box::pin(async move {
             let _permit = running.acquire().await;
             let bytes = contents.read(&content).await?.map_err(SearchError::NoThumbnail)?;
-            if contents.ops.keys().is_encrypting().await? {
+            if let Some(directory) = directory {
+                office.scratch = std::path::absolute(&directory).unwrap_or(directory);
+            } else if contents.ops.keys().is_encrypting().await? {
                 office.scratch = MEMORY_DIRECTORY.into();
             }
-            let pdf = outcome(office.convert(&contents.extractor, extension, bytes).await)?;
+            let pdf = outcome(office.convert(&contents.extractor, extension, bytes).await);
+            if pdf.is_err() && is_mounted_noexec(&office.scratch) {
+                tracing::warn!(
+                    directory = %office.scratch.display(),
+                    "LibreOffice's directory is mounted noexec; set search.libreoffice_dir to \
+                     one that is not, on a tmpfs if the cluster is encrypted"
+                );
+            }
+            let pdf = pdf?;
             contents.store(content.tenant, &target, &pdf).await;
             Ok::<_, SearchError>(())
         });

@@ -77,7 +77,8 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
             }
         });
     }
-    let conversions = Conversions::new(contents.clone(), settings.libreoffice);
+    let conversions =
+        Conversions::new(contents.clone(), settings.libreoffice, settings.libreoffice_dir);
     Arc::new(Service { shared, conversions, thumbnails: Thumbnails::new(contents), engine })
 }
 

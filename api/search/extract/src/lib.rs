@@ -17,6 +17,7 @@ mod preview;
 mod protocol;
 mod rlimits;
 mod sandbox;
+mod scratch;
 mod thumbnail;
 mod tiff_pages;
 mod tiff_variants;
@@ -33,6 +34,7 @@ pub use ocr::{OcrOptions, Tesseract};
 pub use parse::{extract_inline, extract_unconfined};
 pub use pool::{Extractor, Limits, WORKER_COMMAND};
 pub use preview::PREVIEW_VERSION;
+pub use scratch::{is_mounted_noexec, remove_abandoned_conversions};
 pub use thumbnail::{THUMBNAIL_SIZES, Thumbnail};
 pub use worker::run_worker;
 

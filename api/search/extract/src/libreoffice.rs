@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::{self, Read};
-use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
@@ -10,12 +9,12 @@ use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use rustix::process::{Pid, Signal, kill_process_group};
-use tempfile::TempDir;
 
 use crate::error::ExtractError;
 use crate::parse::COMPOUND_FILE;
 use crate::pool::Extractor;
 use crate::sandbox::{COMMAND_VARIABLE, INSTALLATION_VARIABLE};
+use crate::scratch::ScratchDirectory;
 
 /// The largest PDF that is kept.
 const PDF_BYTES_MAX: u64 = 64 << 20;
@@ -137,11 +136,8 @@ impl Drop for ProcessGroup {
 }
 
 #[expect(clippy::disallowed_methods, reason = "conversions exist only outside the simulator")]
-fn prepare(scratch: &Path, extension: &str, content: &[u8]) -> io::Result<TempDir> {
-    let directory = tempfile::Builder::new()
-        .prefix("scaidrive-preview-")
-        .permissions(fs::Permissions::from_mode(0o700))
-        .tempdir_in(scratch)?;
+fn prepare(scratch: &Path, extension: &str, content: &[u8]) -> io::Result<ScratchDirectory> {
+    let directory = ScratchDirectory::create(scratch)?;
     let profile = directory.path().join("profile/user");
     fs::create_dir_all(&profile)?;
     fs::write(profile.join("registrymodifications.xcu"), include_str!("libreoffice.xcu"))?;
