@@ -177,6 +177,8 @@ impl Client {
                 self.take(now, tokens);
                 Ok(Renewal::Issued)
             }
+            // The refresh token stays valid, also in the cluster that the tenant moves to.
+            Err(error) if error.is_suspended() => Err(error),
             Err(CallError::Refused(refusal)) if has_ended(&refusal) => {
                 debug!(?refusal, "the token was not renewed");
                 Ok(Renewal::Ended)

@@ -129,6 +129,12 @@ impl CallError {
         refusal.status == 404 && refusal.body.as_ref().is_none_or(is_about_route)
     }
 
+    /// Whether the user or the tenant is suspended, as during a move to another cluster. Unlike
+    /// other responses with status 403, this says nothing about the requested item.
+    pub fn is_suspended(&self) -> bool {
+        self.code() == Some(ErrorCode::AuthzUserSuspended)
+    }
+
     /// Whether trying again later may help: nobody was there, or the server asks for it.
     pub fn is_transient(&self) -> bool {
         match self {

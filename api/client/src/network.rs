@@ -89,6 +89,7 @@ impl Network {
 pub(crate) struct Connections {
     /// With the generation that it was built for.
     pool: Mutex<(u64, reqwest::Client)>,
+    is_stale: AtomicBool,
     setup: PoolSetup,
 }
 
@@ -120,12 +121,23 @@ impl Connections {
             extra_roots_pem: settings.extra_roots_pem.clone(),
             user_agent: settings.user_agent.clone(),
         };
-        Ok(Self { pool: Mutex::new(setup.build(network)?), setup })
+        Ok(Self {
+            pool: Mutex::new(setup.build(network)?),
+            is_stale: AtomicBool::new(false),
+            setup,
+        })
+    }
+
+    /// Makes the next request resolve the host name and connect again.
+    pub(crate) fn expire(&self) {
+        self.is_stale.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn current(&self, network: Option<&Network>) -> reqwest::Client {
         let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
-        if network.is_some_and(|network| network.generation() != pool.0) {
+        if self.is_stale.swap(false, Ordering::Relaxed)
+            || network.is_some_and(|network| network.generation() != pool.0)
+        {
             match self.setup.build(network) {
                 Ok(new) => *pool = new,
                 Err(error) => tracing::warn!(%error, "cannot apply the new network settings"),

@@ -250,7 +250,14 @@ impl Client {
         if answer.status().is_success() {
             return Ok(answer);
         }
-        Err(CallError::Refused(Box::new(self.refusal(answer).await)))
+        let error = CallError::Refused(Box::new(self.refusal(answer).await));
+        // After a tenant's move, a connection that is kept alive would still lead to the source.
+        if let Route::Sockets(connections) = &self.0.route
+            && error.is_suspended()
+        {
+            connections.expire();
+        }
+        Err(error)
     }
 
     fn dispatch(

@@ -151,6 +151,11 @@ impl Failure {
         self.kind == FailureKind::DiskFull
     }
 
+    /// Whether the user or the tenant is suspended. A continuous sync waits for that to end.
+    pub fn is_suspended(&self) -> bool {
+        matches!(&*self.cause, Cause::Call(error) if error.is_suspended())
+    }
+
     pub fn is_in_use(&self) -> bool {
         self.kind == FailureKind::InUse
     }
@@ -192,12 +197,23 @@ impl From<CallError> for Failure {
         }
         // Without a code it is what a proxy says while the server is away.
         failure.needs_a_person = error.code().is_some()
+            && !error.is_suspended()
             && matches!(exit, Exit::NotAllowed | Exit::NotFound | Exit::Usage);
         if let Some(cause) = root_cause(&error) {
             failure = failure.caused_by(cause);
         }
         Self { hint: hint_for(&error, exit), ..failure }.with_cause(Cause::Call(error))
     }
+}
+
+/// Whether the server serves none of this user's requests at the moment.
+pub(crate) fn is_outage(error: &CallError) -> bool {
+    error.is_transient() || error.is_suspended()
+}
+
+/// Returns the status of a response, unless it reports a suspension and so concerns no item.
+pub(crate) fn item_status(error: &CallError) -> Option<u16> {
+    error.status().filter(|_| !error.is_suspended())
 }
 
 pub fn is_disk_full(error: &io::Error) -> bool {
@@ -279,6 +295,9 @@ fn hint_for(error: &CallError, exit: Exit) -> Option<String> {
         (Some(ErrorCode::AuthTokenInvalid), _) => {
             "sign in again with scaidrive login URL, or replace the token in --token or \
              SCAIDRIVE_TOKEN"
+        }
+        (Some(ErrorCode::AuthzUserSuspended), _) => {
+            "a running sync keeps your changes, and continues when the suspension ends"
         }
         (Some(ErrorCode::ScopeMissing), _) => {
             "use a token with that scope; only administrators get administrative scopes"

@@ -27,6 +27,7 @@ fn folder_state(failure: &Failure) -> Option<SyncState> {
     Some(match failure.exit {
         _ if failure.kind == FailureKind::SignInNeeded => SyncState::SignInNeeded,
         _ if failure.is_folder_missing() => SyncState::Missing,
+        _ if failure.is_suspended() => SyncState::Offline,
         _ if failure.is_in_use() => SyncState::InUse,
         _ if failure.is_disk_full() => SyncState::NeedsAttention,
         Exit::Unavailable if failure.status != Some(423) => SyncState::Offline,

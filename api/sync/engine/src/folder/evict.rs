@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use api_sync_core::{Remote, RemoteFile};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, is_outage};
 use crate::folder::actions;
 use crate::local::disk::Kind;
 use crate::local::scan;
@@ -106,7 +106,7 @@ async fn remove_if_equal(
     };
     let pieces = match engine.pieces(&file.id, None, file.size, file.checksum).await {
         Ok(pieces) => pieces,
-        Err(error) if error.is_transient() => return Err(error.into()),
+        Err(error) if is_outage(&error) => return Err(error.into()),
         Err(_) => return Ok(()),
     };
     // After any other error, the caller reports that the folder is not empty.

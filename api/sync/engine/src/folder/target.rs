@@ -8,7 +8,7 @@ use api_types::v1::shares::NamePolicyName;
 use node_base::NamePolicy;
 use node_world::World;
 
-use crate::failure::{Cause, Failure};
+use crate::failure::{Cause, Failure, item_status};
 use crate::folder::registry::{Record, Registry, first_id, push_latest};
 use crate::host::Host;
 use crate::reconcile::pair::FilterChange;
@@ -132,7 +132,7 @@ async fn share_of(client: &Client, items: &[(String, bool)]) -> Result<Option<St
             client.file(id).await.map(|file| file.share_id)
         };
         match share_id {
-            Err(error) if matches!(error.status(), Some(403 | 404 | 410)) => {}
+            Err(error) if matches!(item_status(&error), Some(403 | 404 | 410)) => {}
             other => return Ok(Some(other?)),
         }
     }

@@ -9,7 +9,7 @@ use api_types::v1::predecessors::{
     DeclarePredecessors, PREDECESSORS_MAX, PredecessorDeclaration, PredecessorStatus,
 };
 
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, item_status};
 use crate::reconcile::execute::Executor;
 use crate::reconcile::protection::{Origin, Origins};
 use crate::remote::restrictions::is_unsupported;
@@ -54,7 +54,7 @@ pub(super) async fn send(
                 break;
             }
             // A read-only token must not stop the downloads.
-            Err(error) if error.status() == Some(403) => Vec::new().into_iter(),
+            Err(error) if item_status(&error) == Some(403) => Vec::new().into_iter(),
             Err(error) => return Err(error.into()),
         };
         for (path, mut origin) in batch {

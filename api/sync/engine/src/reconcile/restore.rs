@@ -11,7 +11,7 @@ use api_types::v1::folders::FolderQuery;
 use api_types::v1::sync::{ChangeType, ChangesQuery};
 use api_types::v1::{Item, ItemType};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, is_outage};
 use crate::state::intents::{FolderRestore, Intent};
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
@@ -43,7 +43,7 @@ pub(super) async fn needed_folders(
         }
         match engine.client.folder(id, &FolderQuery::default()).await {
             Err(error) if error.code() == Some(ErrorCode::Trashed) => {}
-            Err(error) if error.is_transient() => return Err(error.into()),
+            Err(error) if is_outage(&error) => return Err(error.into()),
             // A colleague may have just restored it.
             found => {
                 has_restored |= found.is_ok();
@@ -76,7 +76,7 @@ pub(super) async fn complete(client: &Client, restore: &FolderRestore) -> Result
         }
     };
     match Box::pin(run).await {
-        Err(error) if !error.is_transient() && error.status() != Some(401) => {
+        Err(error) if !is_outage(&error) && error.status() != Some(401) => {
             tracing::debug!(%error, id = restore.id, "cannot restore the folder");
             Ok(false)
         }
@@ -139,7 +139,7 @@ async fn delete_unneeded(
                 continue;
             }
             match client.delete_item(kind, child.id(), false).await {
-                Err(error) if error.is_transient() => return Err(error),
+                Err(error) if is_outage(&error) => return Err(error),
                 Err(error) => tracing::debug!(%error, id = child.id(), "an item stays restored"),
                 Ok(()) => {}
             }
@@ -180,7 +180,7 @@ pub(super) async fn file(client: &Client, id: &str) -> Result<bool, CallError> {
         other => other.map(|_| false),
     };
     match restored {
-        Err(error) if !error.is_transient() => {
+        Err(error) if !is_outage(&error) => {
             tracing::debug!(%error, id, "the edit is uploaded as a new file");
             Ok(false)
         }

@@ -8,6 +8,7 @@ use node_base::Duration;
 use node_base::limits::CHANGES_PAGE_MAX;
 use node_world::World;
 
+use crate::failure::is_outage;
 use crate::local::watcher::quiet::change_here;
 pub use crate::local::watcher::quiet::for_quiet;
 use crate::reconcile::pair::Pair;
@@ -74,7 +75,7 @@ async fn change_there(
             Ok(changes) => {
                 return Some(FetchedPage { from, changes, received: engine.world.now() });
             }
-            Err(error) if error.is_transient() => {
+            Err(error) if is_outage(&error) => {
                 tracing::debug!(%error, "cannot poll the change feed");
                 query.wait = None;
                 on_outage(error);

@@ -10,6 +10,7 @@ use api_sync_core::{RemoteFile, split};
 use api_types::v1::ResourceType;
 use api_types::v1::sync::{Change, ChangeType};
 
+use crate::failure::item_status;
 use crate::local::index::CONFLICT_MARK;
 use crate::state::intents::{Intent, IntentBatch, PlannedUpload, RemoteEffect, UploadTarget};
 use crate::state::{Chunk, Edit, Node, State, StateError};
@@ -167,7 +168,7 @@ pub(crate) async fn version_chunks(
         Ok(Some(chunks.map(|chunk| Chunk { hash: chunk.sha256.0, size: chunk.size }).collect()))
     };
     match Box::pin(fetch).await {
-        Err(error) if matches!(CallError::status(&error), Some(403 | 404 | 410)) => Ok(None),
+        Err(error) if matches!(item_status(&error), Some(403 | 404 | 410)) => Ok(None),
         other => other,
     }
 }

@@ -8,6 +8,7 @@ use api_types::v1::permissions::AceType;
 use api_types::v1::restrictions::{ITEM_IDS_MAX, RestrictionsQuery};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
+use crate::failure::item_status;
 use crate::remote::feed::{Pull, PullError};
 use crate::state::records::{Mark, Marks};
 use crate::state::{Edit, State, StateError};
@@ -152,7 +153,7 @@ impl Restrictions {
                     let denies = own.any(|entry| entry.ace_type == AceType::Deny);
                     Ok((id, (denies || !acl.inherit_from_parent).then_some(Mark::Assumed)))
                 }
-                Err(error) if matches!(error.status(), Some(403 | 404 | 410)) => {
+                Err(error) if matches!(item_status(&error), Some(403 | 404 | 410)) => {
                     Ok((id, Some(Mark::Unreadable)))
                 }
                 Err(error) => Err(error),

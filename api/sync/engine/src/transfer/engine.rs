@@ -341,8 +341,8 @@ impl TransferError {
     /// Whether the server would say the same again.
     pub fn is_refusal(&self) -> bool {
         match self {
-            // A lock ends by itself.
-            Self::Call(error) if error.status() == Some(423) => false,
+            // Locks and suspensions end.
+            Self::Call(error) if error.status() == Some(423) || error.is_suspended() => false,
             // Without a code it is a proxy's word.
             Self::Call(error) => {
                 error.code().is_some() && error.status().is_some_and(|status| status < 500)
@@ -363,7 +363,7 @@ impl TransferError {
     /// Whether every other file would meet the same.
     pub fn ends_the_run(&self) -> bool {
         match self {
-            Self::Call(error) => error.is_transient() || error.status() == Some(401),
+            Self::Call(error) => failure::is_outage(error) || error.status() == Some(401),
             Self::State(_) => true,
             Self::File { .. }
             | Self::Rejected { .. }
@@ -388,8 +388,10 @@ impl TransferError {
             ErrorCode::VersionConflict | ErrorCode::NotFound | ErrorCode::Trashed => {
                 Self::ChangedThere(path)
             }
-            // A job or another user's lock holds the item for a while.
-            ErrorCode::AlreadyRunning => Self::Rejected { path, detail, exit: Exit::Unavailable },
+            // A job or another user's lock holds the item for a while, or a suspension began.
+            ErrorCode::AlreadyRunning | ErrorCode::AuthzUserSuspended => {
+                Self::Rejected { path, detail, exit: Exit::Unavailable }
+            }
             _ => Self::Rejected { path, detail, exit: failure::exit_of_item(code) },
         }
     }

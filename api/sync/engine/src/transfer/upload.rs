@@ -25,7 +25,7 @@ use futures_util::stream::{self, Stream, StreamExt};
 use tokio::sync::mpsc;
 
 pub use self::batch::{Small, send_small};
-use crate::failure::Exit;
+use crate::failure::{Exit, item_status};
 use crate::host::Host;
 use crate::local::disk::{self, Reader};
 use crate::remote::feed::remote_file;
@@ -515,7 +515,7 @@ async fn declare_more(
     if segments.iter().any(|segment| segment.base_count > 0) {
         match engine.client.declare_delta(session, &DeclareDelta { segments }).await {
             // The node is older, or the base version is no longer readable.
-            Err(error) if matches!(error.status(), Some(403 | 404 | 405 | 410)) => {}
+            Err(error) if matches!(item_status(&error), Some(403 | 404 | 405 | 410)) => {}
             result => return result.map(|session| session.missing),
         }
     }

@@ -6,7 +6,7 @@ use node_base::backoff;
 use crate::cli::commands::{Desk, sync};
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::sync_report::{Reporter, step_printer};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, FailureKind};
 use crate::folder::rounds::{self, Frontend, RETRY_FIRST, RETRY_LAST};
 use crate::folder::{SyncedFolder, signals};
 use crate::native::host;
@@ -24,8 +24,8 @@ pub(super) async fn stay(
     let (mut reporter, mut pause) = (Reporter::default(), RETRY_FIRST);
     let folder = loop {
         match sync::open(desk, client, arguments).await {
-            // It may be started before the network is there.
-            Err(failure) if failure.exit == Exit::Unavailable => {
+            // It may be started before the network is there, or while the tenant is being moved.
+            Err(failure) if failure.exit == Exit::Unavailable || failure.is_suspended() => {
                 reporter.fail(desk.output, &failure)
             }
             other => break other?,
@@ -34,8 +34,16 @@ pub(super) async fn stay(
         pause = backoff::next(pause, RETRY_LAST);
     };
     let (id, held) = (folder.id().to_owned(), HeldDeletions::default());
-    let mut terminal =
-        Terminal { desk, client, id, reporter, is_new: true, is_settled: true, held };
+    let mut terminal = Terminal {
+        desk,
+        client,
+        id,
+        reporter,
+        is_new: true,
+        is_settled: true,
+        was_suspended: false,
+        held,
+    };
     let (_controls, inbox) = signals::channel();
     let filters = folder.pair.filters.clone();
     rounds::run(&desk.world, &mut terminal, inbox, Some(folder), filters).await
@@ -49,6 +57,8 @@ struct Terminal<'a> {
     /// No round has ended yet.
     is_new: bool,
     is_settled: bool,
+    /// No round has ended since the server reported a suspension.
+    was_suspended: bool,
     /// The held deletions that were last printed.
     held: HeldDeletions,
 }
@@ -74,15 +84,28 @@ impl Frontend for Terminal<'_> {
     }
 
     fn failed(&mut self, failure: Failure) -> Result<(), Failure> {
-        if failure.needs_a_person {
+        self.was_suspended |= failure.is_suspended();
+        // The host name may lead to a moving tenant's new cluster before the import has ended.
+        let may_be_moving = self.was_suspended
+            && failure.kind == FailureKind::SignInNeeded
+            && self.desk.global.token.is_none();
+        if failure.needs_a_person && !may_be_moving {
             return Err(failure);
         }
         // Other hints would say to run the command again.
         let is_local = failure.is_folder_missing() || failure.is_disk_full();
-        let hint = failure.hint.clone().filter(|_| is_local);
+        let hint =
+            failure.hint.clone().filter(|_| is_local || may_be_moving || failure.is_suspended());
         self.reporter.fail(self.desk.output, &Failure { hint, ..failure });
         self.is_settled = false;
         Ok(())
+    }
+
+    fn disconnected(&mut self, failure: Failure) {
+        if failure.is_suspended() {
+            (self.was_suspended, self.is_settled) = (true, false);
+            self.reporter.fail(self.desk.output, &failure);
+        }
     }
 
     fn finished(
@@ -92,6 +115,7 @@ impl Frontend for Terminal<'_> {
         outcome: &Outcome,
     ) -> Result<(), Failure> {
         let output = self.desk.output;
+        self.was_suspended = false;
         self.reporter.report(output, outcome, None);
         if let Some(failure) = outcome.held.failure().filter(|_| outcome.held != self.held) {
             output.failure(&failure);

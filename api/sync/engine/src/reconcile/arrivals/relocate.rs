@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::trace::Trace;
 use super::{IN_FLIGHT, lock_share};
-use crate::failure::Failure;
+use crate::failure::{Failure, item_status};
 use crate::state::StateError;
 use crate::state::ledger::Ledger;
 use crate::transfer::engine::Engine;
@@ -114,7 +114,7 @@ impl Move<'_> {
 /// Separates a refusal, which is final, from a failure after which the request is repeated.
 pub(super) fn verdict<T>(result: Result<T, CallError>) -> Result<Result<T, CallError>, CallError> {
     let is_final = |error: &CallError| {
-        matches!(error.status(), Some(400 | 403..=405 | 409..=423 | 507))
+        matches!(item_status(error), Some(400 | 403..=405 | 409..=423 | 507))
             && error.code() != Some(ErrorCode::AlreadyRunning)
     };
     match result {
