@@ -73,6 +73,9 @@ pub(crate) struct ExportArgs {
     /// File with the export key; it is created if it does not exist
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
     key_file: PathBuf,
+    /// Export although some files are lost; the import then needs this option too
+    #[arg(long)]
+    accept_loss: bool,
     /// Return once the job has started
     #[arg(long)]
     no_wait: bool,
@@ -89,9 +92,12 @@ pub(crate) struct ImportArgs {
     /// A directory that all nodes share, or s3://BUCKET/PREFIX
     #[arg(long, value_name = "LOCATION")]
     from: String,
-    /// File with the export key, or with the recovery key of a backup
+    /// File with the export key, or with the recovery key of an encrypted backup
     #[arg(long, value_name = "FILE", value_parser = path_parser())]
-    key_file: PathBuf,
+    key_file: Option<PathBuf>,
+    /// Import files with damaged content as lost files and list them, instead of failing
+    #[arg(long)]
+    accept_loss: bool,
     /// The snapshot or backup to import [default: the newest]
     #[arg(long, value_name = "NUMBER", conflicts_with = "follow")]
     snapshot: Option<u32>,
@@ -138,20 +144,23 @@ fn set_status(TenantArgs { tenant, at }: &TenantArgs, is_active: bool) -> Result
 }
 
 fn export(
-    ExportArgs { tenant, to, key_file, no_wait, s3, at }: &ExportArgs,
+    ExportArgs { tenant, to, key_file, accept_loss, no_wait, s3, at }: &ExportArgs,
 ) -> Result<(), Failure> {
     let target = s3.target(to)?;
     let key = key_file::create(key_file, &at.data_dirs()?, "ScaiDrive export key")?.to_text();
-    let request = StartTenantExport { tenant_id: tenant.clone(), target, key };
+    let request =
+        StartTenantExport { tenant_id: tenant.clone(), target, key, accept_loss: *accept_loss };
     let started = at.ask(endpoints::EXPORT_TENANT, &request)?;
     note(&format!("Keep {}: the archive cannot be read without it.", key_file.display()));
     if *no_wait { report(at, &started) } else { wait(at, &started.job_id) }
 }
 
 fn import(args: &ImportArgs) -> Result<(), Failure> {
+    let key = args.key_file.as_deref().map(key_file::read).transpose()?;
     let request = StartTenantImport {
         target: args.s3.target(&args.from)?,
-        key: key_file::read(&args.key_file)?.to_text(),
+        key: key.map(|key| key.to_text()).unwrap_or_default(),
+        accept_loss: args.accept_loss,
         tenant: args.tenant.clone(),
         snapshot: args.snapshot,
         partner_id: args.partner.clone(),
@@ -160,6 +169,7 @@ fn import(args: &ImportArgs) -> Result<(), Failure> {
         follow: args.follow,
     };
     let started = args.at.ask(endpoints::IMPORT_TENANT, &request)?;
+    started.notes.iter().for_each(|warning| note(warning));
     if args.no_wait { report(&args.at, &started) } else { wait(&args.at, &started.job_id) }
 }
 

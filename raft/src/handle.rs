@@ -268,6 +268,17 @@ impl Raft {
         self.group.machine.moment().await
     }
 
+    /// Creates empty temporary tables on the drive of the metadata store.
+    ///
+    /// # Errors
+    /// If the drive fails, or the node is stopping.
+    pub async fn scratch_tables(&self) -> Result<crate::ScratchTables, TableError> {
+        let path = self.group.folder.lock().await.as_ref().map(|folder| folder.path.clone());
+        let path = path.ok_or_else(|| TableError::Engine("the node is stopping".into()))?;
+        let world = self.world();
+        self.group.world.blocking(move || crate::ScratchTables::create(&world, &path)).await
+    }
+
     pub(crate) fn world(&self) -> World {
         self.group.world.clone()
     }

@@ -61,5 +61,6 @@ pub use propose::ProposeError;
 pub use read::{Consistency, ReadError};
 pub use recover::{FollowError, Place, RecoverError, Recovered, Survey, follow, recover, survey};
 pub use settings::{EngineKind, Settings};
+pub use tables::redb::ScratchTables;
 pub use voters::Voters;
 pub use watch::Watch;

@@ -127,6 +127,39 @@ impl BackupOps<'_> {
         self.ops.propose_as_node(command::transfer::ImportChunks { lease, chunks }).await.map(drop)
     }
 
+    /// Records chunks of a tenant that is being imported as lost, by hash and size. Their files
+    /// keep their ids, and a repair or an upload can supply the content.
+    ///
+    /// # Errors
+    /// If the lease is lost or the cluster is unavailable.
+    pub async fn import_lost_chunks(
+        self,
+        lease: command::JobLease,
+        tenant: TenantId,
+        lost: Vec<(Sha256, u32)>,
+    ) -> Result<(), OpError> {
+        let profile =
+            self.ops.read_local(chunk::coding).await?.ok_or(OpError::unavailable())?.wanted;
+        let (ticket, mut chunks, mut copies) = (self.ops.lease().ticket(), Vec::new(), Vec::new());
+        for (hash, size) in lost {
+            let generation = ticket.next().ok_or(OpError::unavailable())?;
+            let written = Some(command::Written { generation, stored_size: 0, profile });
+            chunks.push(command::NewChunk { hash, size, written });
+            copies.push((hash, generation));
+        }
+        self.ops.propose_as_node(command::transfer::ImportChunks { lease, chunks }).await?;
+        let record = command::upkeep::StateLost { tenant, chunks: copies, are_lost: true };
+        self.ops.propose_as_node(record).await.map(drop)
+    }
+
+    /// Creates temporary tables on this node's drive.
+    ///
+    /// # Errors
+    /// If the drive fails.
+    pub async fn scratch_tables(self) -> Result<raft::ScratchTables, raft_meta::TableError> {
+        self.ops.raft.scratch_tables().await
+    }
+
     /// The plain bytes of a tenant's chunk.
     ///
     /// # Errors

@@ -55,7 +55,8 @@ pub(crate) async fn export_as(
     body: StartTenantExport,
 ) -> TransferResponse {
     let key = parse_key(&body.key)?;
-    let started = Transfers(&state.backups).export(authority, tenant, &body.target, &key);
+    let started =
+        Transfers(&state.backups).export(authority, tenant, &body.target, &key, body.accept_loss);
     Ok(Json(present(Box::pin(started).await?)))
 }
 
@@ -66,8 +67,19 @@ pub(crate) async fn import_as(
     body: StartTenantImport,
 ) -> TransferResponse {
     let StartTenantImport { target, tenant, snapshot, name, .. } = body;
-    let (key, follows, activates) = (parse_key(&body.key)?, body.follow, body.activate);
-    let request =
-        ImportRequest { target, key, tenant, snapshot, follows, partner, name, activates };
-    Ok(Json(present(Box::pin(Transfers(&state.backups).import(authority, request)).await?)))
+    let key = (!body.key.trim().is_empty()).then(|| parse_key(&body.key)).transpose()?;
+    let (follows, activates, accepts_loss) = (body.follow, body.activate, body.accept_loss);
+    let request = ImportRequest {
+        target,
+        key,
+        tenant,
+        snapshot,
+        follows,
+        partner,
+        name,
+        activates,
+        accepts_loss,
+    };
+    let (view, notes) = Box::pin(Transfers(&state.backups).import(authority, request)).await?;
+    Ok(Json(TenantTransfer { notes, ..present(view) }))
 }

@@ -44,8 +44,8 @@ const RUN_MIN: usize = 8;
 /// A file of the world as redb wants it.
 struct Backend {
     file: Arc<dyn File>,
-    /// Bytes written since the last sync.
-    unsynced: AtomicUsize,
+    /// Bytes written since the last sync. `None` for a temporary file, which is never synced.
+    unsynced: Option<AtomicUsize>,
 }
 
 impl Debug for Backend {
@@ -68,13 +68,16 @@ impl StorageBackend for Backend {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.unsynced.store(0, Ordering::Relaxed);
+        let Some(unsynced) = &self.unsynced else { return Ok(()) };
+        unsynced.store(0, Ordering::Relaxed);
         self.file.sync_data()
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
         self.file.write_at(data, offset)?;
-        if self.unsynced.fetch_add(data.len(), Ordering::Relaxed) >= BYTES_PER_SYNC {
+        if let Some(unsynced) = &self.unsynced
+            && unsynced.fetch_add(data.len(), Ordering::Relaxed) >= BYTES_PER_SYNC
+        {
             self.sync_data()?;
         }
         Ok(())
@@ -141,7 +144,7 @@ impl Place {
         disk.sync_folder(&self.folder).map_err(engine)?;
         let database = Database::builder()
             .set_cache_size(self.cache_bytes)
-            .create_with_backend(Backend { file, unsynced: AtomicUsize::new(0) })
+            .create_with_backend(Backend { file, unsynced: Some(AtomicUsize::new(0)) })
             .map_err(engine)?;
         let redb = Redb { database, place: self, unsynced: 0 };
         // Readers expect the tables to be there.
@@ -181,6 +184,40 @@ impl Redb {
         transaction.set_quick_repair(durable);
         work(&transaction)?;
         transaction.commit().map_err(engine)
+    }
+}
+
+/// Temporary tables in a file without a name, for work on more rows than fit in memory. Clones
+/// share the rows. All calls block.
+#[derive(Clone)]
+pub struct ScratchTables(Arc<Database>);
+
+impl ScratchTables {
+    const FILE: &str = "scratch.redb";
+    const CACHE_BYTES: usize = 16 << 20;
+
+    pub(crate) fn create(world: &World, folder: &Path) -> Result<Self, TableError> {
+        let (disk, path) = (world.disk(), folder.join(Self::FILE));
+        // A crash may have left the name. If it cannot be removed, creating the file fails.
+        let _ = disk.remove(&path);
+        let file = disk.open(&path, OpenMode::CreateNew).map_err(engine)?;
+        disk.remove(&path).map_err(engine)?;
+        let database = Database::builder()
+            .set_cache_size(Self::CACHE_BYTES)
+            .create_with_backend(Backend { file, unsynced: None })
+            .map_err(engine)?;
+        Ok(Self(Arc::new(database)))
+    }
+
+    /// Runs `work` in one transaction. Changes that exceed the cache go to the file.
+    ///
+    /// # Errors
+    /// If the drive fails or is full.
+    pub fn with<T>(&self, work: impl FnOnce(&mut dyn Writer) -> T) -> Result<T, TableError> {
+        let transaction = self.0.begin_write().map_err(engine)?;
+        let result = work(&mut RedbWriter(transaction.open_table(ROWS).map_err(engine)?));
+        transaction.commit().map_err(engine)?;
+        Ok(result)
     }
 }
 

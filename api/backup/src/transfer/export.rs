@@ -5,10 +5,12 @@ use node_base::crypto::SecretKey;
 use node_base::{Duration, TenantId};
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::command::LeaseStatus;
-use raft_meta::command::transfer::{FinishExport, StartExport};
+use raft_meta::command::transfer::{FinishExport, StartExport, StartLossyExport};
 use raft_meta::outcome::Noun;
 use raft_meta::query::directory;
 use raft_meta::query::transfer::TransferView;
+use raft_meta::table::identity::Grants;
+use raft_meta::table::keys::Encryptions;
 use raft_meta::table::people::{Partners, Standing, Tenants};
 use raft_meta::table::transfer::TransferSummary;
 use raft_meta::{MemoryTables, Reader, Refusal, archive, table};
@@ -35,6 +37,7 @@ impl Transfers<'_> {
         tenant: TenantId,
         target: &BackupTarget,
         key: &SecretKey,
+        accepts_loss: bool,
     ) -> Result<TransferView, OpError> {
         let (ops, targets) = (&self.0.ops, &self.0.targets);
         self.0.authorize(authority).await?;
@@ -44,6 +47,7 @@ impl Transfers<'_> {
             let rule = "is a recovery key of this cluster; an export needs a key of its own";
             return Err(refusal("key", rule).into());
         }
+        ops.keys().refuse_node_key("key", key).await?;
         let access = self.seal(target, key).await?;
         let target = targets.open(&access.target).await?;
         Repository::probe(&target, targets.owner(Some(tenant)).await?).await?;
@@ -51,7 +55,11 @@ impl Transfers<'_> {
             let rule = "is not the key of this archive; use that key, or an empty location";
             return Err(refusal("key", rule).into());
         }
-        self.view(self.0.ops.propose_as(authority, StartExport { tenant, access }).await?).await
+        let job = match accepts_loss {
+            true => ops.propose_as(authority, StartLossyExport { tenant, access }).await?,
+            false => ops.propose_as(authority, StartExport { tenant, access }).await?,
+        };
+        self.view(job).await
     }
 }
 
@@ -59,7 +67,7 @@ impl Attempt<'_> {
     pub(super) async fn export(
         &mut self,
         target: &StoredTarget,
-        memory: &Semaphore,
+        turn: &Semaphore,
     ) -> Result<LeaseStatus> {
         let (ops, targets) = (&self.backups.ops, &self.backups.targets);
         let owner = targets.owner(Some(self.view.transfer.tenant)).await?;
@@ -67,7 +75,8 @@ impl Attempt<'_> {
             let rule = "the archive's location must be the same storage on every node";
             return Err(refusal("target", rule));
         }
-        let mut writer = Box::pin(self.repository.begin(owner, Verification::None)).await?;
+        // Any export may be the last, after which the source can no longer replace a corrupt chunk.
+        let mut writer = Box::pin(self.repository.begin(owner, Verification::Full)).await?;
         let hold = ops.backup().hold(None, HOLD_SECONDS).await?;
         let renew = async {
             loop {
@@ -95,8 +104,8 @@ impl Attempt<'_> {
         };
         let info = Box::pin(writer.finish()).await?;
         // The operator may delete the tenant next, so the snapshot must pass the import's checks.
-        let permit = memory.acquire().await;
-        Box::pin(self.prepare(&self.repository.snapshot(Some(info.number)).await?)).await?;
+        let permit = turn.acquire().await;
+        Box::pin(self.stage(&self.repository.snapshot(Some(info.number)).await?)).await?;
         drop(permit);
         let retention = Retention { last: SNAPSHOTS_KEPT, ..Retention::default() };
         if let Err(error) = Box::pin(self.repository.prune(owner, retention)).await {
@@ -115,16 +124,30 @@ impl Attempt<'_> {
 
     /// Returns the number of rows, and notes for the operator.
     async fn copy(&mut self, writer: &mut SnapshotWriter) -> Result<(u64, Vec<String>)> {
-        let copied = self.copy_rows(writer).await?;
+        let (rows, mut notes) = self.copy_rows(writer).await?;
         while Box::pin(writer.copy_chunks(&self.job.ops)).await? {
             let info = *writer.info();
             self.report(info.done_bytes, info.chunk_bytes, Vec::new()).await?;
         }
-        let advice = "upload the damaged files again or delete them permanently";
-        match writer.info().lost_chunks {
-            0 => Ok(copied),
-            lost => Err(refusal("tenant", format!("the tenant has {lost} lost chunks; {advice}"))),
+        let (damaged, lost) = (writer.info().damaged_chunks, writer.info().lost_chunks);
+        let list = "`scaidrived lost-files` lists their files";
+        if lost > 0 && !self.view.transfer.accepts_loss {
+            let advice =
+                "Repair them with `scaidrived backup repair`, or export with --accept-loss";
+            return Err(refusal(
+                "tenant",
+                format!("the tenant has {lost} lost chunks; {list}. {advice}"),
+            ));
         }
+        if damaged > 0 {
+            notes.push(format!(
+                "Corrupt chunks found in the archive: {damaged}. Check its storage."
+            ));
+        }
+        if lost > 0 {
+            notes.push(format!("Lost chunks left out: {lost}; {list}. Import with --accept-loss."));
+        }
+        Ok((rows, notes))
     }
 
     async fn copy_rows(&self, writer: &mut SnapshotWriter) -> Result<(u64, Vec<String>)> {
@@ -136,7 +159,14 @@ impl Attempt<'_> {
         let mut changed = MemoryTables::default();
         table::put::<Tenants>(&mut changed, &(tenant,), &row)?;
         let (mut count, mut bytes, mut unreadable) = (0, 0, 0);
-        for mut range in archive::ranges(tenant) {
+        let (mut ranges, grants) = (archive::ranges(tenant), archive::range_of::<Grants>(&()));
+        // This row holds no key. It tells the import that the content was encrypted.
+        ranges.push(archive::range_of::<Encryptions>(&()));
+        // An active tenant's refresh tokens are replaced after the snapshot, and must not revive.
+        ranges.extend((row.standing == Standing::Suspended).then(|| grants.clone()));
+        ranges.sort();
+        for mut range in ranges {
+            let are_grants = range == grants;
             loop {
                 let mut rows;
                 (rows, range) =
@@ -145,6 +175,7 @@ impl Attempt<'_> {
                 if let Some(new) = changed.get(key)? {
                     *value = new;
                 }
+                rows.retain(|(key, value)| !are_grants || archive::is_sign_in(tenant, key, value));
                 count += rows.len() as u64;
                 bytes += rows.iter().map(|row| (row.0.len() + row.1.len()) as u64).sum::<u64>();
                 if bytes > archive::METADATA_MAX {

@@ -3,42 +3,34 @@
 //!
 //! The checkpoint is empty until the rows begin. It then names the snapshot and the next key.
 
-use api_ops::{Authority, OpError};
+use api_ops::{Authority, OpError, Ops};
 use node_base::crypto::SecretKey;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, PartnerId, TenantId};
-use raft_meta::archive::{
-    self, ArchiveError, Destination, KeyRange, PreparedTenant, RawRow, TenantRows,
-};
+use raft_meta::archive::{self, PreparedTenant};
 use raft_meta::command::LeaseStatus;
-use raft_meta::command::transfer::{FinishImport, ImportRows, StartImport};
+use raft_meta::command::transfer::{FinishImport, ImportRows, StartImport, StartLossyImport};
 use raft_meta::query::transfer::TransferView;
-use raft_meta::table::chunk::Chunks;
-use raft_meta::table::cluster::Clusters;
-use raft_meta::table::job::StagingLayers;
-use raft_meta::table::people::{Partners, Standing, Tenant, Tenants};
+use raft_meta::table;
+use raft_meta::table::keys::Encryptions;
+use raft_meta::table::people::{Standing, Tenant, Tenants};
 use raft_meta::table::sign_in::TenantSignIns;
 use raft_meta::table::transfer::{ImportOptions, TransferSummary};
-use raft_meta::table::{self, Table};
-use raft_meta::{hidden, query};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
-use super::{Attempt, Transfers, inherit_suspension, note_unreadable, refusal, secrets_key};
+use super::staging::{StagedTenant, read_table};
+use super::{Attempt, Transfers, refusal};
 use crate::error::Result;
-use crate::{BackupTarget, RepositoryError, Snapshot};
+use crate::{BackupTarget, Repository, RepositoryError, Snapshot};
 
 /// How often a following import looks for a new snapshot.
 const FOLLOW_PAUSE: Duration = Duration::from_secs(2);
-/// Of the chunks in one command.
-const BATCH_CHUNKS_MAX: usize = 500;
-const BATCH_BYTES_MAX: u64 = 16 << 20;
-/// Of a table that is read at once, such as a backup's tenants.
-const SMALL_TABLE_BYTES_MAX: usize = 32 << 20;
 
 pub struct ImportRequest {
     pub target: BackupTarget,
-    pub key: SecretKey,
+    /// `None` for a backup that stores its own key.
+    pub key: Option<SecretKey>,
     /// An id or a name. Needed if the snapshot has several tenants.
     pub tenant: Option<String>,
     /// `None` for the newest.
@@ -47,6 +39,7 @@ pub struct ImportRequest {
     pub partner: PartnerId,
     pub name: Option<String>,
     pub activates: bool,
+    pub accepts_loss: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -55,26 +48,6 @@ struct Checkpoint {
     /// Detects an archive that was replaced.
     unique_name: String,
     next_key: Vec<u8>,
-}
-
-async fn read_small(snapshot: &Snapshot, (from, to): KeyRange) -> Result<Vec<RawRow>> {
-    let (mut rows, mut bytes, mut next) = (Vec::new(), 0, Some(from));
-    while let Some(from) = next {
-        let page = snapshot.rows(&from, Some(&to)).await?;
-        bytes += page.rows.iter().map(|row| row.0.len() + row.1.len()).sum::<usize>();
-        if bytes > SMALL_TABLE_BYTES_MAX {
-            return Err(ArchiveError::Invalid("a table is too large".to_owned()).into());
-        }
-        rows.extend(page.rows);
-        next = page.next;
-    }
-    Ok(rows)
-}
-
-async fn read_table<T: Table>(snapshot: &Snapshot) -> Result<table::Rows<T>> {
-    let rows = read_small(snapshot, archive::range_of::<T>(&())).await?;
-    let rows = rows.iter().filter_map(|(key, value)| table::decode::<T>(key, value).transpose());
-    Ok(rows.collect::<Result<_, _>>().map_err(ArchiveError::from)?)
 }
 
 async fn select_tenant(snapshot: &Snapshot, wanted: Option<&str>) -> Result<(TenantId, Tenant)> {
@@ -90,8 +63,21 @@ async fn select_tenant(snapshot: &Snapshot, wanted: Option<&str>) -> Result<(Ten
     Ok((*id, row.clone()))
 }
 
+async fn encryption_warning(ops: &Ops, snapshot: &Snapshot) -> Result<Option<String>> {
+    let was_encrypted = !read_table::<Encryptions>(snapshot).await?.is_empty();
+    let warning = "The source encrypted this tenant's files, but this cluster stores them \
+                   unencrypted. To encrypt them, run `scaidrived encryption enable`.";
+    Ok((was_encrypted && !ops.keys().is_encrypting().await?).then(|| warning.to_owned()))
+}
+
 impl Transfers<'_> {
-    /// Starts an import.
+    async fn stored_key(self, target: &BackupTarget) -> Result<SecretKey> {
+        let target = self.0.targets.open(&self.0.seal_target(target, None).await?).await?;
+        let rule = "is required: give the export key or the backup's recovery key (--key-file)";
+        Repository::stored_key(&target).await?.ok_or_else(|| refusal("key", rule))
+    }
+
+    /// Starts an import, and returns it with warnings for the operator.
     ///
     /// # Errors
     /// If the archive cannot be read, or the tenant's id, name or domain is in use.
@@ -99,22 +85,33 @@ impl Transfers<'_> {
         self,
         authority: Authority<'_>,
         request: ImportRequest,
-    ) -> Result<TransferView, OpError> {
+    ) -> Result<(TransferView, Vec<String>), OpError> {
         self.0.authorize(authority).await?;
         let ImportRequest { partner, activates, follows, .. } = request;
         if follows && request.snapshot.is_some() {
             return Err(refusal("snapshot", "cannot be combined with follow").into());
         }
-        let access = self.seal(&request.target, &request.key).await?;
+        let key = match request.key {
+            Some(key) => key,
+            None => Box::pin(self.stored_key(&request.target)).await?,
+        };
+        let access = self.seal(&request.target, &key).await?;
         let snapshot = self.open(&access).await?.0.snapshot(request.snapshot).await?;
         let (tenant, row) = select_tenant(&snapshot, request.tenant.as_deref()).await?;
+        let warnings = Vec::from_iter(encryption_warning(&self.0.ops, &snapshot).await?);
         let sign_ins = read_table::<TenantSignIns>(&snapshot).await?.into_iter();
         let domains = sign_ins.filter(|(key, _)| key.0 == tenant).flat_map(|(_, row)| row.domains);
         let snapshot = (!follows).then_some(snapshot.info().number);
         let options = ImportOptions { partner, snapshot, activates };
         let (name, domains) = (request.name.unwrap_or(row.name), domains.collect());
-        let start = StartImport { tenant, name, domains, options, access };
-        self.view(self.0.ops.propose_as(authority, start).await?).await
+        let job = if request.accepts_loss {
+            let start = StartLossyImport { tenant, name, domains, options, access };
+            self.0.ops.propose_as(authority, start).await?
+        } else {
+            let start = StartImport { tenant, name, domains, options, access };
+            self.0.ops.propose_as(authority, start).await?
+        };
+        Ok((self.view(job).await?, warnings))
     }
 }
 
@@ -122,7 +119,7 @@ impl Attempt<'_> {
     pub(super) async fn import(
         &mut self,
         wanted: Option<u32>,
-        memory: &Semaphore,
+        turn: &Semaphore,
     ) -> Result<LeaseStatus> {
         let resumed: Option<Checkpoint> = postcard::from_bytes(&self.view.job.checkpoint).ok();
         let wanted = resumed.as_ref().map(|resumed| resumed.snapshot).or(wanted);
@@ -137,97 +134,32 @@ impl Attempt<'_> {
                 self.backups.targets.world.sleep(FOLLOW_PAUSE).await;
                 continue;
             }
-            let _permit = memory.acquire().await;
-            let (prepared, summary) = match Box::pin(self.copy_content(&snapshot)).await {
+            let _permit = turn.acquire().await;
+            let staged = Box::pin(self.stage(&snapshot)).await?;
+            let is_final = wanted.is_some() || staged.prepared.row.standing == Standing::Suspended;
+            let mut summary = match Box::pin(self.copy_content(&snapshot, &staged, is_final)).await
+            {
                 // Later exports have removed this snapshot.
                 Err(RepositoryError::Unknown { .. }) if wanted.is_none() => continue,
                 result => result?,
             };
-            if wanted.is_some() || prepared.row.standing == Standing::Suspended {
-                let first =
-                    Checkpoint { snapshot: summary.snapshot, unique_name, next_key: Vec::new() };
-                return Box::pin(self.store_rows(prepared, summary, resumed.unwrap_or(first)))
-                    .await;
+            if !is_final {
+                continue;
             }
-        }
-    }
-
-    /// Reads and checks the tenant's rows, and seals their secrets for this cluster.
-    pub(super) async fn prepare(&self, snapshot: &Snapshot) -> Result<PreparedTenant> {
-        let (tenant, targets) = (self.view.transfer.tenant, &self.backups.targets);
-        let cluster = read_table::<Clusters>(snapshot).await?.pop();
-        let key = cluster.map_or_else(|| secrets_key(&self.key), |((), row)| row.cursor_key);
-        let layers = read_small(snapshot, archive::range_of::<StagingLayers>(&())).await?;
-        let (mut rows, mut unreadable) = (TenantRows::new(tenant), 0);
-        for (from, to) in [archive::ranges(tenant), TenantRows::layer_ranges(&layers)?].concat() {
-            let mut next = Some(from);
-            while let Some(from) = next {
-                let mut page = snapshot.rows(&from, Some(&to)).await?;
-                unreadable +=
-                    targets.secrets.reseal(tenant, &mut page.rows, Some(key), None).await?;
-                page.rows.into_iter().try_for_each(|row| rows.add(row))?;
-                next = page.next;
+            if let Some(warning) = encryption_warning(&self.backups.ops, &snapshot).await? {
+                tracing::warn!(tenant = %staged.prepared.tenant, "imported content is no longer encrypted");
+                summary.notes.insert(0, warning);
             }
-        }
-        let level = targets.ops.read_local(query::level::agreed).await?;
-        let to =
-            Destination { level, index: self.view.transfer.index, at: self.view.job.created_at };
-        let mut prepared = targets.world.blocking(move || rows.prepare(to)).await?;
-        inherit_suspension(&mut prepared.row, &read_table::<Partners>(snapshot).await?);
-        prepared.notes.extend(note_unreadable(unreadable));
-        Ok(prepared)
-    }
-
-    async fn copy_content(
-        &mut self,
-        snapshot: &Snapshot,
-    ) -> Result<(PreparedTenant, TransferSummary)> {
-        let (ops, mut prepared) = (&self.backups.ops, self.prepare(snapshot).await?);
-        let mut summary =
-            TransferSummary { snapshot: snapshot.info().number, ..Default::default() };
-        let mut tables = ops.backup().copy_tables().await?;
-        let compared = tables.read(move |cluster| {
-            let mut missing = Vec::new();
-            for (key, chunk) in table::all::<Chunks>(&prepared.tables, &())? {
-                summary.chunks += 1;
-                summary.bytes += u64::from(chunk.size);
-                if query::chunk::sound(cluster, key.0, key.1)?.is_none() {
-                    summary.copied_bytes += u64::from(chunk.size);
-                    missing.push((key, u64::from(chunk.size)));
-                }
-            }
-            summary.rows = prepared.tables.rows().count() as u64;
-            prepared.release_unused_chunks(cluster)?;
-            let checked = prepared.check_collisions(hidden::unfiltered(cluster))?;
-            Ok(checked.map(|()| (prepared, summary, missing)))
-        });
-        let (prepared, summary, missing) = compared.await?.map_err(OpError::from)?;
-        drop(tables);
-        // The first command creates the hidden tenant, which must exist to get a data key.
-        ops.propose_as_node(ImportRows { lease: self.job.lease, rows: Vec::new() }).await?;
-        let (mut missing, mut done) = (missing.into_iter(), summary.bytes - summary.copied_bytes);
-        loop {
-            self.report(done, summary.bytes, self.view.job.checkpoint.clone()).await?;
-            let (mut batch, end) = (Vec::new(), done + BATCH_BYTES_MAX);
-            while batch.len() < BATCH_CHUNKS_MAX
-                && done < end
-                && let Some((key, size)) = missing.next()
-            {
-                batch.push(key);
-                done += size;
-            }
-            if batch.is_empty() {
-                return Ok((prepared, summary));
-            }
-            let contents = snapshot.chunks(&batch).await?.into_iter().collect::<Result<_>>()?;
-            ops.backup().import_chunks(self.job.lease, prepared.tenant, contents).await?;
+            let first =
+                Checkpoint { snapshot: summary.snapshot, unique_name, next_key: Vec::new() };
+            return Box::pin(self.store_rows(staged, summary, resumed.unwrap_or(first))).await;
         }
     }
 
     async fn store_rows(
         &mut self,
-        prepared: PreparedTenant,
-        summary: TransferSummary,
+        staged: StagedTenant,
+        mut summary: TransferSummary,
         mut checkpoint: Checkpoint,
     ) -> Result<LeaseStatus> {
         let (ops, lease) = (&self.backups.ops, self.job.lease);
@@ -235,7 +167,7 @@ impl Attempt<'_> {
             let encoded = postcard::to_extend(&checkpoint, Vec::new()).expect("a vector grows");
             self.report(summary.bytes, summary.bytes, encoded).await?;
             let mut range = (checkpoint.next_key, vec![u8::MAX]);
-            let mut rows = archive::page(&prepared.tables, &mut range)?;
+            let mut rows = staged.tables.page(&mut range).await?;
             if rows.is_empty() {
                 break;
             }
@@ -246,11 +178,17 @@ impl Attempt<'_> {
             ops.propose_as_node(ImportRows { lease, rows }).await?;
             checkpoint.next_key = range.0;
         }
-        let PreparedTenant { row, mut notes, .. } = prepared;
+        let PreparedTenant { row, mut notes, .. } = *staged.prepared;
+        if row.standing == Standing::Active {
+            let merge = "The tenant was active in this snapshot, so sync clients merge: they delete \
+                         nothing, and upload the files that it lacks.";
+            notes.push(merge.to_owned());
+        }
         let activates = self.view.transfer.import.is_some_and(|options| options.activates);
         if row.standing == Standing::Suspended && !activates {
             notes.push("The tenant is suspended. Activate it to let its users sign in.".to_owned());
         }
+        notes.append(&mut summary.notes);
         let (row, summary) = (Box::new(row), TransferSummary { notes, ..summary });
         Ok(ops.propose_as_node(FinishImport { lease, row, summary }).await?)
     }

@@ -2,8 +2,10 @@
 //!
 //! `raft_meta::archive` decides what an archive holds and checks it.
 
+mod content;
 mod export;
 mod import;
+mod staging;
 
 use std::sync::Arc;
 
@@ -39,7 +41,12 @@ fn refusal(field: &str, message: impl ToString) -> RepositoryError {
 
 impl From<ArchiveError> for RepositoryError {
     fn from(error: ArchiveError) -> Self {
-        refusal("target", error)
+        match error {
+            ArchiveError::Storage(reason) => {
+                Self::Io { target: "a temporary file in the data directory".to_owned(), reason }
+            }
+            error => refusal("target", error),
+        }
     }
 }
 
@@ -165,8 +172,8 @@ impl Attempt<'_> {
 struct TransferWorker {
     backups: Backups,
     kind: &'static str,
-    /// One job at a time holds its rows in memory.
-    memory: Arc<Semaphore>,
+    /// One job at a time has temporary tables.
+    turn: Arc<Semaphore>,
 }
 
 impl TransferWorker {
@@ -178,8 +185,8 @@ impl TransferWorker {
         let stored = access.target.clone();
         let mut attempt = Attempt { backups, job, view, repository, key };
         match attempt.view.transfer.import {
-            Some(options) => Box::pin(attempt.import(options.snapshot, &self.memory)).await,
-            None => Box::pin(attempt.export(&stored, &self.memory)).await,
+            Some(options) => Box::pin(attempt.import(options.snapshot, &self.turn)).await,
+            None => Box::pin(attempt.export(&stored, &self.turn)).await,
         }
     }
 }
@@ -209,9 +216,8 @@ impl Worker for TransferWorker {
 }
 
 pub(crate) fn workers(backups: &Backups) -> [Arc<dyn Worker>; 2] {
-    let memory = Arc::new(Semaphore::new(1));
+    let turn = Arc::new(Semaphore::new(1));
     [EXPORT_JOB, IMPORT_JOB].map(|kind| {
-        Arc::new(TransferWorker { backups: backups.clone(), kind, memory: Arc::clone(&memory) })
-            as _
+        Arc::new(TransferWorker { backups: backups.clone(), kind, turn: Arc::clone(&turn) }) as _
     })
 }

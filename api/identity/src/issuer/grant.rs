@@ -249,6 +249,10 @@ async fn by_refresh(
         take(ops, client_of(request), old, replacement).await?;
     }
     let user = grant.user.ok_or(INVALID)?;
+    // The last export of a moving tenant has this token, so the client must keep it.
+    if ops.read_local(move |tables| query::transfer::is_suspended(tables, user.0)).await? {
+        return Err(ExchangeError::Failed(Refusal::Suspended.into()));
+    }
     let asked = Asked { less: request.scope.as_deref(), ..Asked::of(&grant) };
     // What can fail comes before the old token is used up: whoever is told to try again has no
     // other.

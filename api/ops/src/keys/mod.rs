@@ -1,6 +1,7 @@
 //! The keys of encryption at rest: using, adding, rotating and rewrapping them.
 
 mod cache;
+mod node_keys;
 mod provider;
 
 use node_base::crypto::{KeyFingerprint, Salt, SecretKey};
@@ -115,6 +116,7 @@ impl<'a> KeyOps<'a> {
         authority: Authority<'_>,
         root: SecretKey,
     ) -> Result<(), OpError> {
+        self.refuse_node_key("recovery_key", &root).await?;
         let wrapped = self.wrap_as_secret(&root).await?;
         self.commit(authority, SetRoot { fingerprint: root.fingerprint(), wrapped, previous: None })
             .await
@@ -142,9 +144,7 @@ impl<'a> KeyOps<'a> {
             (false, true) => return Err(invalid("encryption", "it is not enabled")),
             _ => Box::pin(self.providers()?.wrap(root)).await?,
         };
-        if matches!(wrapped, WrappedRoot::KeyFile { key, .. } if key == fingerprint) {
-            return Err(invalid("recovery_key", "it must differ from encryption.key_file"));
-        }
+        self.refuse_node_key("recovery_key", root).await?;
         // The command is refused if another root key has been added meanwhile.
         let previous = match current {
             Some(current) => self.required_roots().await?.find(current).cloned(),

@@ -21,6 +21,9 @@ pub struct StartTenantExport {
     pub target: BackupTarget,
     /// The export key. Every export to one location needs the same key.
     pub key: String,
+    /// Whether to export although the cluster has lost some of the content.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
 }
 
 /// The archive or backup from which to import a tenant.
@@ -28,7 +31,9 @@ pub struct StartTenantExport {
 #[serde(deny_unknown_fields)]
 pub struct StartTenantImport {
     pub target: BackupTarget,
-    /// The export key of an archive, or the recovery key of a cluster's backup.
+    /// The export key of an archive, or the recovery key of a cluster's backup. Omit it for a
+    /// backup that stores its own key.
+    #[serde(default)]
     pub key: String,
     /// The id or name of the tenant. Required if a backup holds several.
     pub tenant: Option<String>,
@@ -45,6 +50,9 @@ pub struct StartTenantImport {
     /// tenant is suspended.
     #[serde(default)]
     pub follow: bool,
+    /// Whether to import files with damaged content as lost files, instead of failing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_loss: bool,
 }
 
 /// Whether a tenant is written to an archive or read from one.
@@ -79,7 +87,8 @@ pub struct TenantTransfer {
     pub bytes: u64,
     /// The part of `bytes` that earlier snapshots and attempts had not copied.
     pub copied_bytes: u64,
-    /// What the operator should know or do next, in English.
+    /// What the operator should know or do next, in English. The response that starts an import
+    /// already has the warnings that are known then.
     pub notes: Vec<String>,
     pub created_at: Time,
 }

@@ -15,10 +15,13 @@ use crate::command::{JobLease, NewChunk};
 use crate::outcome::{Answer, Noun, Refusal};
 use crate::table::audit::Category;
 use crate::table::chunk::{Chunk, Chunks};
+use crate::table::identity::{Grants, GrantsByAge};
 use crate::table::job::{Job, JobState};
 use crate::table::people::{Partners, Standing, Tenant, Tenants};
 use crate::table::quota::{QuotaTarget, Usage, Usages};
-use crate::table::transfer::{ArchiveAccess, ImportOptions, Transfer, Transfers};
+use crate::table::transfer::{
+    ArchiveAccess, CONTINUITY_LEVEL, ExportCounts, ImportOptions, Transfer, Transfers,
+};
 use crate::tables::TableError;
 use crate::{hidden, query, table};
 
@@ -26,18 +29,25 @@ use crate::{hidden, query, table};
 const ACTIVE_MAX: usize = 4;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &TransferCommand) -> Result<Answer, Stop> {
+    let accepts_loss = matches!(
+        command,
+        TransferCommand::StartLossyExport { .. } | TransferCommand::StartLossyImport { .. }
+    );
     match command {
-        TransferCommand::StartExport { tenant, access } => {
+        TransferCommand::StartExport { tenant, access }
+        | TransferCommand::StartLossyExport { tenant, access } => {
             backup::require_operator(step)?;
             let row = table::get::<Tenants>(step.reader(), &(*tenant,))?;
-            start(step, (*tenant, &row.ok_or(Refusal::NotFound(Noun::Tenant))?.name), None, access)
+            let name = row.ok_or(Refusal::NotFound(Noun::Tenant))?.name;
+            start(step, (*tenant, &name), None, access, accepts_loss)
         }
-        TransferCommand::StartImport { tenant, name, domains, options, access } => {
+        TransferCommand::StartImport { tenant, name, domains, options, access }
+        | TransferCommand::StartLossyImport { tenant, name, domains, options, access } => {
             backup::require_operator(step)?;
             require_free_id(step, *tenant)?;
             require_place(step, name, options.partner)?;
             sign_in::free_domains(step, *tenant, domains)?;
-            start(step, (*tenant, name), Some(*options), access)
+            start(step, (*tenant, name), Some(*options), access, accepts_loss)
         }
         TransferCommand::Cancel { job } => cancel(step, *job).map(|()| Answer::Done),
         TransferCommand::ImportChunks { lease, chunks } => {
@@ -103,6 +113,7 @@ fn start(
     (tenant, name): (TenantId, &str),
     import: Option<ImportOptions>,
     access: &ArchiveAccess,
+    accepts_loss: bool,
 ) -> Result<Answer, Stop> {
     let mut active = 0;
     for (id, _) in query::job::active(step.reader())? {
@@ -117,6 +128,10 @@ fn start(
         Some(_) => (IMPORT_JOB, "tenant.import_started"),
         None => (EXPORT_JOB, "tenant.export_started"),
     };
+    if import.is_none() && step.level()? >= CONTINUITY_LEVEL {
+        let count = table::get::<ExportCounts>(step.reader(), &(tenant,))?.unwrap_or_default();
+        table::put::<ExportCounts>(step.tables, &(tenant,), &count.saturating_add(1))?;
+    }
     let id = job::create(step, kind, None, None, Vec::new())?;
     let transfer = Transfer {
         tenant,
@@ -127,9 +142,11 @@ fn start(
         index: step.index,
         has_written: false,
         summary: None,
+        accepts_loss,
     };
     table::put::<Transfers>(step.tables, &(id,), &transfer)?;
-    let payload = vec![("name", transfer.name), ("location", transfer.location)];
+    let mut payload = vec![("name", transfer.name), ("location", transfer.location)];
+    payload.extend(accepts_loss.then(|| ("accept_loss", "true".to_owned())));
     backup::record_event(step, Draft::warning(Category::Admin, action, tenant, payload))?;
     Ok(Answer::Job(id))
 }
@@ -184,6 +201,12 @@ fn add_chunks(step: &mut Step<'_>, tenant: TenantId, chunks: &[NewChunk]) -> Res
 
 fn add_row(step: &mut Step<'_>, tenant: TenantId, (key, value): &RawRow) -> Result<(), Stop> {
     archive::check_importable(step.reader(), tenant, key, value)??;
+    if archive::needs_continuity(key) && step.level()? < CONTINUITY_LEVEL {
+        return Err(field::rule("archive", "a row does not belong to the tenant").into());
+    }
+    if let Some(((digest,), grant)) = table::decode::<Grants>(key, value)? {
+        table::put::<GrantsByAge>(step.tables, &(grant.expires_at, digest), &())?;
+    }
     if let Some((key, row)) = table::decode::<Chunks>(key, value)? {
         return set_references(step, key, &row);
     }

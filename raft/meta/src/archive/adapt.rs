@@ -1,6 +1,5 @@
 //! Replaces what was only true in the source cluster, and checks values that apply relies on.
 
-use std::collections::BTreeMap;
 use std::mem::{replace, take};
 use std::ops::ControlFlow;
 
@@ -16,11 +15,12 @@ use crate::table::link::{LinkKeys, Links};
 use crate::table::lock::{Locks, LocksDue};
 use crate::table::offboarding::{Offboardings, Phase};
 use crate::table::people::{AdminRole, Groups, Tenant, Users};
+use crate::table::range::RowCursor;
 use crate::table::save::{Departures, NameHistories, NameHistoriesDue};
 use crate::table::share::{Invitations, MemberExpiries, Members, Shares};
 use crate::table::sign_in::TenantSignIns;
 use crate::table::{self, Table, account_link, compliance, directory_sync, provisioning};
-use crate::tables::{MemoryTables, TableError};
+use crate::tables::{Reader, TableError, Writer};
 
 /// Leaves room to count on.
 const COUNTER_MAX: u64 = 1 << 60;
@@ -28,7 +28,7 @@ const COUNTER_MAX: u64 = 1 << 60;
 const ARGON2_MAX: [(&str, u64); 3] = [("m=", 256 << 10), ("t=", 16), ("p=", 16)];
 
 fn require<T: Table>(
-    tables: &MemoryTables,
+    tables: &dyn Reader,
     is_valid: &dyn Fn(T::Key, T::Row) -> bool,
 ) -> Result<(), ArchiveError> {
     let mut are_valid = true;
@@ -52,11 +52,15 @@ fn is_affordable(phc: &str) -> bool {
     })
 }
 
-pub(super) fn check_values(tables: &MemoryTables, row: &Tenant) -> Result<(), ArchiveError> {
+pub(super) fn check_values(
+    tables: &dyn Reader,
+    row: &Tenant,
+    rows: u64,
+) -> Result<(), ArchiveError> {
     field::display_name("display_name", &row.display_name)?;
     tenant::check_settings(&row.settings)?;
     // Maintenance trims a feed entry by entry, whether or not the entries exist.
-    let longest = tables.rows().count() as u64 + 100 * limits::CHANGES_KEPT_MIN;
+    let longest = rows + 100 * limits::CHANGES_KEPT_MIN;
     let is_feed = |feed: Feed| {
         feed.last.max(feed.incarnation) < COUNTER_MAX
             && feed.last.checked_sub(feed.forgotten).is_some_and(|length| length <= longest)
@@ -95,19 +99,21 @@ pub(super) fn check_values(tables: &MemoryTables, row: &Tenant) -> Result<(), Ar
     })
 }
 
-fn edit<T: Table>(
-    tables: &mut MemoryTables,
+pub(super) fn edit<T: Table>(
+    tables: &mut dyn Writer,
     change: &mut dyn FnMut(&mut T::Row),
 ) -> Result<(), TableError> {
-    table::all::<T>(tables, &())?.into_iter().try_for_each(|(key, mut row)| {
+    let mut rows = RowCursor::<T>::new(&());
+    while let Some((key, mut row)) = rows.next(tables)? {
         change(&mut row);
-        table::put::<T>(tables, &key, &row)
-    })
+        table::put::<T>(tables, &key, &row)?;
+    }
+    Ok(())
 }
 
 /// Returns notes for the operator.
 pub(super) fn to_destination(
-    tables: &mut MemoryTables,
+    tables: &mut dyn Writer,
     to: Destination,
 ) -> Result<Vec<String>, ArchiveError> {
     replace_log_indexes(tables, to.index)?;
@@ -156,7 +162,7 @@ pub(super) fn to_destination(
 }
 
 /// The destination's log may be shorter than the source's, and must not reach these numbers again.
-fn replace_log_indexes(tables: &mut MemoryTables, index: u64) -> Result<(), TableError> {
+fn replace_log_indexes(tables: &mut dyn Writer, index: u64) -> Result<(), TableError> {
     edit::<table::item::Items>(tables, &mut |row| row.revision = index)?;
     edit::<Shares>(tables, &mut |row| row.revision = index)?;
     edit::<Users>(tables, &mut |row| row.revision = index)?;
@@ -166,20 +172,39 @@ fn replace_log_indexes(tables: &mut MemoryTables, index: u64) -> Result<(), Tabl
     edit::<compliance::RuleRevisions>(tables, &mut |row| *row = index)?;
     edit::<NameHistories>(tables, &mut |row| row.vacancy = None)?;
     edit::<Departures>(tables, &mut |row| row.record.revision = 0)?;
-    // Of a connector's records with one path, the newest must stay the newest.
-    let (mut records, mut ranks) = (table::all::<SyncRecords>(tables, &())?, BTreeMap::new());
-    records.sort_by_key(|(_, row)| std::cmp::Reverse(row.revision));
-    for (key, mut row) in records {
-        let rank = ranks.entry((key.1, key.2, row.parent, row.name.clone())).or_insert(index);
-        row.revision = replace(rank, 0);
-        table::put::<SyncRecords>(tables, &key, &row)?;
+    rank_sync_records(tables, index)
+}
+
+/// Of a connector's records with one path, the newest must stay the newest.
+fn rank_sync_records(tables: &mut dyn Writer, index: u64) -> Result<(), TableError> {
+    // A temporary row holds the highest revision of each path. No table's keys start with 255.
+    let path_key = |(key, row): &table::KeyedRow<SyncRecords>| {
+        let path = (key.1, key.2, row.parent, &row.name);
+        postcard::to_extend(&path, vec![u8::MAX]).expect("a vector grows")
+    };
+    let mut records = RowCursor::<SyncRecords>::new(&());
+    while let Some(record) = records.next(tables)? {
+        let (path, revision) = (path_key(&record), record.1.revision.to_be_bytes().to_vec());
+        if tables.get(&path)?.is_none_or(|highest| highest < revision) {
+            tables.put(&path, &revision)?;
+        }
+    }
+    let mut records = RowCursor::<SyncRecords>::new(&());
+    while let Some(mut record) = records.next(tables)? {
+        let (path, revision) = (path_key(&record), take(&mut record.1.revision));
+        if tables.get(&path)?.is_some_and(|highest| highest == revision.to_be_bytes()) {
+            tables.delete(&path)?;
+            record.1.revision = index;
+        }
+        table::put::<SyncRecords>(tables, &record.0, &record.1)?;
     }
     Ok(())
 }
 
 /// Adds the tenant to the lookups and queues that all tenants share.
-fn rebuild_global_rows(tables: &mut MemoryTables, to: Destination) -> Result<(), TableError> {
-    for (key, link) in table::all::<Links>(tables, &())? {
+fn rebuild_global_rows(tables: &mut dyn Writer, to: Destination) -> Result<(), TableError> {
+    let mut links = RowCursor::<Links>::new(&());
+    while let Some((key, link)) = links.next(tables)? {
         for digest in link.secrets.digests() {
             table::put::<LinkKeys>(tables, &(digest,), &key)?;
         }
@@ -187,7 +212,8 @@ fn rebuild_global_rows(tables: &mut MemoryTables, to: Destination) -> Result<(),
     for (key, row) in table::all::<Credentials>(tables, &())? {
         table::put::<CredentialsByDigest>(tables, &(row.digest,), &key)?;
     }
-    for ((tenant, share, target, id), lock) in table::all::<Locks>(tables, &())? {
+    let mut locks = RowCursor::<Locks>::new(&());
+    while let Some(((tenant, share, target, id), lock)) = locks.next(tables)? {
         table::put::<LocksDue>(tables, &(lock.expires_at, tenant, share, target, id), &())?;
     }
     for ((tenant, share, principal), row) in table::all::<Members>(tables, &())? {
@@ -195,7 +221,8 @@ fn rebuild_global_rows(tables: &mut MemoryTables, to: Destination) -> Result<(),
             table::put::<MemberExpiries>(tables, &(end, tenant, share, principal), &row.role)?;
         }
     }
-    for ((tenant, folder, name), row) in table::all::<NameHistories>(tables, &())? {
+    let mut histories = RowCursor::<NameHistories>::new(&());
+    while let Some(((tenant, folder, name), row)) = histories.next(tables)? {
         if let Some(due) = row.due {
             table::put::<NameHistoriesDue>(tables, &(due, tenant, folder, name), &())?;
         }

@@ -1,11 +1,12 @@
 //! The rows of a tenant archive: which ones an export copies, and how an import prepares them.
 //!
 //! An archive is untrusted, and apply stops the node on inconsistent rows. So an import loads all
-//! of a tenant's rows into memory, rebuilds what can be derived, and checks the rest before it
-//! proposes any of them.
+//! of a tenant's rows into temporary tables, rebuilds what can be derived, and checks the rest
+//! before it proposes any of them. Nothing here keeps a list of files or chunks in memory.
 
 mod adapt;
 mod content;
+mod continuity;
 mod rows;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -15,6 +16,8 @@ use std::ops::ControlFlow;
 
 use node_base::{TenantId, Timestamp};
 
+pub use continuity::is_sign_in;
+pub(crate) use continuity::needs_continuity;
 pub(crate) use rows::check_importable;
 pub use rows::{KeyRange, RawRow, page, range_of, ranges, replace_secret};
 
@@ -25,9 +28,11 @@ use crate::table::cluster::AgreedLevels;
 use crate::table::item::Items;
 use crate::table::job::{LayerState, StagedRows, StagingLayers};
 use crate::table::listing::ListingBackfill;
-use crate::table::people::{Tenant, Tenants, Users};
+use crate::table::people::{Standing, Tenant, Tenants, Users};
 use crate::table::quota::Usages;
+use crate::table::range::RowCursor;
 use crate::table::share::Shares;
+use crate::table::transfer::CONTINUITY_LEVEL;
 use crate::table::{self, Table};
 use crate::tables::{MemoryTables, Reader, TableError, Writer};
 
@@ -42,12 +47,16 @@ pub enum ArchiveError {
     TooLarge,
     #[error("the archive needs feature level {0}; upgrade this cluster first")]
     Newer(u32),
+    #[error("{0}")]
+    Storage(String),
 }
 
-/// Tables in memory fail only on their content.
 impl From<TableError> for ArchiveError {
     fn from(error: TableError) -> Self {
-        Self::Invalid(error.to_string())
+        match error {
+            TableError::Engine(cause) => Self::Storage(cause.to_string()),
+            error => Self::Invalid(error.to_string()),
+        }
     }
 }
 
@@ -67,18 +76,21 @@ pub struct Destination {
     pub level: u32,
     pub index: u64,
     pub at: Timestamp,
+    /// Random bytes that the archive's author cannot know. They do not affect the rows.
+    pub secret: [u8; 32],
 }
 
-/// Collects a tenant's rows from an archive or from a backup of a cluster.
+/// Collects a tenant's rows from an archive or from a backup of a cluster. All calls take the same
+/// tables, which are empty at first.
 pub struct TenantRows {
     tenant: TenantId,
-    tables: MemoryTables,
+    count: u64,
     bytes: u64,
 }
 
 impl TenantRows {
     pub fn new(tenant: TenantId) -> Self {
-        Self { tenant, tables: MemoryTables::default(), bytes: 0 }
+        Self { tenant, count: 0, bytes: 0 }
     }
 
     /// Returns the ranges of a backup's committed staging layers, given all rows of
@@ -97,50 +109,92 @@ impl TenantRows {
     }
 
     /// Adds a row, or ignores it if it is not one that an archive of this tenant carries.
-    pub fn add(&mut self, (key, value): RawRow) -> Result<(), ArchiveError> {
+    pub fn add(
+        &mut self,
+        tables: &mut dyn Writer,
+        (key, value): RawRow,
+    ) -> Result<(), ArchiveError> {
         let (key, value) = match table::decode::<StagedRows>(&key, &value)? {
             Some(((_, key), value)) => (key.0, value),
             None => (key, Some(value)),
         };
-        if !rows::is_carried(self.tenant, &key) {
+        if !rows::is_carried(self.tenant, &key)
+            && !value.as_ref().is_some_and(|value| is_sign_in(self.tenant, &key, value))
+        {
             return Ok(());
         }
-        let Some(value) = value else { return Ok(self.tables.delete(&key)?) };
+        let Some(value) = value else { return Ok(tables.delete(&key)?) };
+        self.count += 1;
         self.bytes += (key.len() + value.len()) as u64;
         if self.bytes > METADATA_MAX {
             return Err(ArchiveError::TooLarge);
         }
-        Ok(self.tables.put(&key, &value)?)
+        Ok(tables.put(&key, &value)?)
     }
 
-    /// Returns the rows to import. The result depends only on the arguments, so a job can resume.
-    pub fn prepare(self, destination: Destination) -> Result<PreparedTenant, ArchiveError> {
-        let Self { tenant, mut tables, .. } = self;
-        let level = crate::query::level::agreed(&tables)?;
+    /// Leaves the rows to import in `tables`. They depend only on the arguments, so a job can
+    /// resume.
+    pub fn prepare(
+        self,
+        tables: &mut dyn Writer,
+        destination: Destination,
+    ) -> Result<PreparedTenant, ArchiveError> {
+        let tenant = self.tenant;
+        let level = crate::query::level::agreed(tables)?;
         if level > destination.level {
             return Err(ArchiveError::Newer(level));
         }
-        let row = table::get::<Tenants>(&tables, &(tenant,))?;
+        let row = table::get::<Tenants>(tables, &(tenant,))?;
         let row = row.ok_or_else(|| ArchiveError::Invalid("the tenant is missing".to_owned()))?;
-        adapt::check_values(&tables, &row)?;
-        let notes = adapt::to_destination(&mut tables, destination)?;
-        table::delete::<Tenants>(&mut tables, &(tenant,))?;
-        tree::rebuild(&mut tables)?;
-        content::rebuild(&mut tables, tenant)?;
-        recount(&mut tables, tenant)?;
-        table::delete::<AgreedLevels>(&mut tables, &())?;
-        table::delete::<ListingBackfill>(&mut tables, &())?;
-        let empty = MemoryTables::default();
-        for (key, value) in tables.rows() {
-            check_importable(&empty, tenant, key, value)??;
+        adapt::check_values(tables, &row, self.count)?;
+        continuity::drop_ended_sign_ins(tables)?;
+        if row.standing == Standing::Suspended && destination.level >= CONTINUITY_LEVEL {
+            continuity::record_origins(tables, tenant)?;
         }
-        Ok(PreparedTenant { tenant, row, tables, notes })
+        let notes = adapt::to_destination(tables, destination)?;
+        table::delete::<Tenants>(tables, &(tenant,))?;
+        tree::rebuild(tables)?;
+        content::rebuild(tables, tenant)?;
+        recount(tables, tenant, destination.secret)?;
+        table::delete::<AgreedLevels>(tables, &())?;
+        table::delete::<ListingBackfill>(tables, &())?;
+        let (empty, mut rows) = (MemoryTables::default(), 0);
+        check_rows(tables, &mut |key, value| {
+            rows += 1;
+            check_importable(&empty, tenant, key, value)
+        })??;
+        let mut prepared = PreparedTenant { tenant, row, rows, chunks: 0, bytes: 0, notes };
+        table::scan::<Chunks>(tables, &(), &mut |_, chunk| {
+            prepared.chunks += 1;
+            prepared.bytes += u64::from(chunk.size);
+            ControlFlow::Continue(())
+        })?;
+        Ok(prepared)
     }
 }
 
+type CheckResult = Result<Result<(), Refusal>, TableError>;
+
+/// Returns the first failure of `check`.
+fn check_rows(
+    tables: &dyn Reader,
+    check: &mut dyn FnMut(&[u8], &[u8]) -> CheckResult,
+) -> CheckResult {
+    let mut result = Ok(Ok(()));
+    tables.scan(&[], &[u8::MAX], &mut |key, value| {
+        result = check(key, value);
+        if let Ok(Ok(())) = result { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    result
+}
+
 /// Writes the usage that a recount finds, and refuses every other difference.
-fn recount(tables: &mut MemoryTables, tenant: TenantId) -> Result<(), ArchiveError> {
-    for drift in audit::recount(tables, tenant)? {
+fn recount(
+    tables: &mut dyn Writer,
+    tenant: TenantId,
+    secret: [u8; 32],
+) -> Result<(), ArchiveError> {
+    for drift in audit::recount_bounded(tables, tenant, secret)? {
         match drift.subject {
             // Counted as the chunks are stored.
             Subject::Coded(_) | Subject::Usage(_, Counter::PhysicalBytes) => {}
@@ -167,43 +221,46 @@ fn recount(tables: &mut MemoryTables, tenant: TenantId) -> Result<(), ArchiveErr
     Ok(())
 }
 
-/// A tenant's consistent rows.
+/// A tenant whose other rows are consistent, and are in the tables that prepared it.
+#[derive(Clone)]
 pub struct PreparedTenant {
     pub tenant: TenantId,
     pub row: Tenant,
-    /// All its other rows.
-    pub tables: MemoryTables,
+    pub rows: u64,
+    pub chunks: u64,
+    /// The size of the chunks.
+    pub bytes: u64,
     /// What the import changes, for the operator.
     pub notes: Vec<String>,
 }
 
 impl PreparedTenant {
     /// Refuses link tokens, credentials and ids that another tenant of the cluster has.
-    pub fn check_collisions(
-        &self,
-        cluster: &dyn Reader,
-    ) -> Result<Result<(), Refusal>, TableError> {
-        for (key, value) in self.tables.rows().filter(|(key, _)| rows::is_lookup(key)) {
-            if let Err(refusal) = check_importable(cluster, self.tenant, key, value)? {
-                return Ok(Err(refusal));
-            }
+    pub fn check_collisions(&self, tables: &dyn Reader, cluster: &dyn Reader) -> CheckResult {
+        let checked = check_rows(tables, &mut |key, value| match rows::is_lookup(key) {
+            true => check_importable(cluster, self.tenant, key, value),
+            false => Ok(Ok(())),
+        })?;
+        if checked.is_err() {
+            return Ok(checked);
         }
         // The admin socket and the search index find these by their id alone.
-        let is_shared = self.shares_id::<Users, _>(cluster)?
-            || self.shares_id::<Shares, _>(cluster)?
-            || self.shares_id::<Items, _>(cluster)?;
+        let is_shared = self.shares_id::<Users, _>(tables, cluster)?
+            || self.shares_id::<Shares, _>(tables, cluster)?
+            || self.shares_id::<Items, _>(tables, cluster)?;
         let problem = "another tenant has a user, share or file with the same id";
         Ok(if is_shared { Err(rows::refusal(problem)) } else { Ok(()) })
     }
 
     fn shares_id<T: Table<Key = (TenantId, I)>, I>(
         &self,
+        tables: &dyn Reader,
         cluster: &dyn Reader,
     ) -> Result<bool, TableError> {
         let mut found = Ok(false);
         table::scan::<T>(cluster, &(), &mut |(owner, id), _| {
             if owner != self.tenant {
-                found = table::has::<T>(&self.tables, &(self.tenant, id));
+                found = table::has::<T>(tables, &(self.tenant, id));
             }
             if let Ok(false) = found { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
@@ -211,10 +268,15 @@ impl PreparedTenant {
     }
 
     /// Adds rows that release the chunks which the cluster has stored for an earlier snapshot.
-    pub fn release_unused_chunks(&mut self, cluster: &dyn Reader) -> Result<(), TableError> {
-        for (key, row) in table::all::<Chunks>(cluster, &(self.tenant,))? {
-            if !table::has::<Chunks>(&self.tables, &key)? {
-                table::put::<Chunks>(&mut self.tables, &key, &Chunk { references: 0, ..row })?;
+    pub fn release_unused_chunks(
+        &self,
+        tables: &mut dyn Writer,
+        cluster: &dyn Reader,
+    ) -> Result<(), TableError> {
+        let mut stored = RowCursor::<Chunks>::new(&(self.tenant,));
+        while let Some((key, row)) = stored.next(cluster)? {
+            if !table::has::<Chunks>(tables, &key)? {
+                table::put::<Chunks>(tables, &key, &Chunk { references: 0, ..row })?;
             }
         }
         Ok(())

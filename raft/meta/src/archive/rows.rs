@@ -34,6 +34,7 @@ fn rule_of(key: &[u8]) -> ArchiveRule {
 /// Returns whether another tenant could have a row with this key.
 pub(super) fn is_lookup(key: &[u8]) -> bool {
     rule_of(key) == ArchiveRule::Lookup
+        || table::kind_of(key) == Some(table::identity::Grants::KIND)
 }
 
 /// Returns the range of a table's keys that start with `prefix`.
@@ -92,7 +93,7 @@ pub(crate) fn check_importable(
     } else if table::check(key, value).is_err() {
         "a row cannot be decoded"
     } else if table::kind_of(key) == Some(Tenants::KIND)
-        || rule_of(key) == ArchiveRule::Stays
+        || (rule_of(key) == ArchiveRule::Stays && !super::is_sign_in(tenant, key, value))
         || owner_of(cluster, key, value)? != Some(tenant)
     {
         "a row does not belong to the tenant"

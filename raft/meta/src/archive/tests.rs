@@ -17,6 +17,7 @@ use crate::query::feed::tests::Tree;
 use crate::table::acl::Target;
 use crate::table::chunk::Chunks;
 use crate::table::cluster::AgreedLevels;
+use crate::table::identity::{Grant, GrantKind, Grants, GrantsByAge};
 use crate::table::item::{Body, Children, Item, ItemId, Items, Versions};
 use crate::table::job::StagingLayers;
 use crate::table::link::{LinkKeys, LinkKind, LinkSecrets};
@@ -33,18 +34,21 @@ fn rows_in(tables: &MemoryTables, mut range: super::KeyRange) -> Vec<RawRow> {
     pages.take_while(|rows| !rows.is_empty()).flatten().collect()
 }
 
+pub(crate) struct Import {
+    tenant: PreparedTenant,
+    tables: MemoryTables,
+}
+
 /// Prepares a tenant as an import from a backup of these tables does.
-pub(crate) fn prepare(
-    tables: &MemoryTables,
-    tenant: TenantId,
-) -> Result<PreparedTenant, ArchiveError> {
+pub(crate) fn prepare(tables: &MemoryTables, tenant: TenantId) -> Result<Import, ArchiveError> {
     let layers = TenantRows::layer_ranges(&rows_in(tables, range_of::<StagingLayers>(&())))?;
-    let mut rows = TenantRows::new(tenant);
-    for range in super::ranges(tenant).into_iter().chain(layers) {
-        rows_in(tables, range).into_iter().try_for_each(|row| rows.add(row))?;
+    let (mut rows, mut copy) = (TenantRows::new(tenant), MemoryTables::default());
+    for range in super::ranges(tenant).into_iter().chain([range_of::<Grants>(&())]).chain(layers) {
+        rows_in(tables, range).into_iter().try_for_each(|row| rows.add(&mut copy, row))?;
     }
     let at = Timestamp::from_millis(1_800_000_000_000);
-    rows.prepare(Destination { level: LEVELS.newest, index: 2, at })
+    let to = Destination { level: LEVELS.newest, index: 2, at, secret: [7; 32] };
+    Ok(Import { tenant: rows.prepare(&mut copy, to)?, tables: copy })
 }
 
 fn source() -> (Tree, FolderId) {
@@ -102,7 +106,7 @@ impl Cluster {
         self.run(ImportChunks { lease, chunks: vec![NewChunk { hash, size, written }] }).unwrap();
     }
 
-    fn store(&mut self, lease: JobLease, prepared: &PreparedTenant) -> Result<(), Refusal> {
+    fn store(&mut self, lease: JobLease, prepared: &Import) -> Result<(), Refusal> {
         for ((_, hash), row) in table::all::<Chunks>(&prepared.tables, &()).unwrap() {
             self.add_chunk(lease, hash, row.size);
         }
@@ -110,8 +114,8 @@ impl Cluster {
         self.run(ImportRows { lease, rows }).map(drop)
     }
 
-    fn finish(&mut self, lease: JobLease, prepared: &PreparedTenant) -> Result<(), Refusal> {
-        let row = Box::new(prepared.row.clone());
+    fn finish(&mut self, lease: JobLease, prepared: &Import) -> Result<(), Refusal> {
+        let row = Box::new(prepared.tenant.row.clone());
         self.run(FinishImport { lease, row, summary: Default::default() }).map(drop)
     }
 
@@ -142,7 +146,7 @@ fn a_tenant_appears_at_once_with_correct_counters() {
     let lease = cluster.start(tenant, "moved").unwrap();
     // Only an earlier snapshot needed this one.
     cluster.add_chunk(lease, Sha256([9; 32]), 5);
-    prepared.release_unused_chunks(&cluster.0.tables).unwrap();
+    prepared.tenant.release_unused_chunks(&mut prepared.tables, &cluster.0.tables).unwrap();
     // A takeover repeats commands.
     for _ in 0..2 {
         cluster.store(lease, &prepared).unwrap();
@@ -191,10 +195,16 @@ fn collisions_and_foreign_rows_are_refused() {
     assert_refused(cluster.run(ImportRows { lease, rows }), "cannot be decoded");
     assert!(!hidden::exists(&cluster.0.tables, tenant).unwrap());
 
-    assert_eq!(prepared.check_collisions(&cluster.0.tables).unwrap(), Ok(()));
+    assert_eq!(
+        prepared.tenant.check_collisions(&prepared.tables, &cluster.0.tables).unwrap(),
+        Ok(())
+    );
     let ((_, id), user) = table::all::<Users>(&prepared.tables, &()).unwrap().remove(0);
     table::put::<Users>(&mut cluster.0.tables, &(other, id), &user).unwrap();
-    assert_refused(prepared.check_collisions(&cluster.0.tables).unwrap(), "the same id");
+    assert_refused(
+        prepared.tenant.check_collisions(&prepared.tables, &cluster.0.tables).unwrap(),
+        "the same id",
+    );
     let token = (node_base::sha256(b"t"),);
     table::put::<LinkKeys>(&mut cluster.0.tables, &token, &(other, 1.into())).unwrap();
     assert_refused(cluster.store(lease, &prepared), "the same secret");
@@ -245,6 +255,44 @@ fn an_inconsistent_archive_is_refused() {
     check("passwords", &|tables| {
         table::put::<table::identity::Passwords>(tables, &(*tenant, item.owner), &row).unwrap();
     });
+}
+
+#[test]
+fn only_the_tenants_own_live_sign_ins_are_imported() {
+    let (mut tree, mut cluster) = (source().0, Cluster::new());
+    let Fixture { tenant, ann, now, .. } = tree.fixture;
+    let refresh = |family| GrantKind::Refresh { family: Sha256([family; 32]), used: false };
+    for (digest, kind, owner) in [
+        (1, GrantKind::Family, tenant),
+        (2, refresh(1), tenant),
+        (3, GrantKind::Family, cluster.0.tenant),
+        (4, refresh(3), tenant),
+        (5, GrantKind::Session, tenant),
+    ] {
+        let (client_id, scope, user) = (String::new(), String::new(), Some((owner, ann)));
+        let grant = Grant { kind, client_id, scope, expires_at: now, user };
+        table::put::<Grants>(&mut tree.fixture.tables, &(Sha256([digest; 32]),), &grant).unwrap();
+    }
+    let prepared = prepare(&tree.fixture.tables, tenant).unwrap();
+    let lease = cluster.start(tenant, "moved").unwrap();
+    cluster.store(lease, &prepared).unwrap();
+    cluster.finish(lease, &prepared).unwrap();
+    let digests = cluster.visible::<Grants>().into_iter().map(|((digest,), _)| digest.0[0]);
+    assert_eq!(Vec::from_iter(digests), [1, 2]);
+    assert_eq!(cluster.visible::<GrantsByAge>().len(), 2);
+}
+
+#[test]
+fn tables_of_several_pages_are_rebuilt() {
+    let (mut tree, folder) = source();
+    for number in 0..300 {
+        tree.file(Some(folder), &format!("file {number}"), 1);
+    }
+    let Fixture { tables, tenant, .. } = &tree.fixture;
+    let prepared = prepare(tables, *tenant).unwrap();
+    for range in [range_of::<Chunks>(&()), range_of::<table::chunk::ShareChunks>(&())] {
+        assert_eq!(rows_in(&prepared.tables, range.clone()), rows_in(tables, range));
+    }
 }
 
 proptest! {

@@ -1,8 +1,6 @@
 //! Checks the folder tree of an archive, and rebuilds its indexes.
 
-use std::collections::BTreeMap;
-
-use node_base::{FolderId, Name, NamePolicy, limits};
+use node_base::{Name, NamePolicy, TenantId, limits};
 
 use super::{ArchiveError, ensure};
 use crate::apply::item::index;
@@ -11,8 +9,9 @@ use crate::table::item::{
     Body, Item, ItemId, ItemState, Items, Purges, Trash, TrashByAge, TrashedChildren, Versions,
     VersionsByAge,
 };
+use crate::table::range::RowCursor;
 use crate::table::share::{PurgedShares, Shares};
-use crate::tables::MemoryTables;
+use crate::tables::{Reader, Writer};
 
 /// Leaves room to count further versions.
 const VERSION_NUMBER_MAX: u32 = 1 << 31;
@@ -21,21 +20,16 @@ pub(super) fn is_name(name: &Name) -> bool {
     Name::new(name.as_str(), NamePolicy::Any).is_ok()
 }
 
-pub(super) fn rebuild(tables: &mut MemoryTables) -> Result<(), ArchiveError> {
+pub(super) fn rebuild(tables: &mut dyn Writer) -> Result<(), ArchiveError> {
     for (key, _) in table::all::<Shares>(tables, &())?.into_iter().filter(|(_, row)| row.purging) {
         table::put::<PurgedShares>(tables, &key, &())?;
     }
-    let items = table::all::<Items>(tables, &())?;
-    let folders = items.iter().filter_map(|((_, id), item)| match id {
-        ItemId::Folder(folder) => Some((*folder, item)),
-        ItemId::File(_) => None,
-    });
-    let folders: BTreeMap<_, _> = folders.collect();
-    for &((tenant, id), ref item) in &items {
+    let mut items = RowCursor::<Items>::new(&());
+    while let Some(((tenant, id), item)) = items.next(tables)? {
         let share = item.share;
         ensure(is_name(&item.name), "an item has an invalid name")?;
         ensure(table::has::<Shares>(tables, &(tenant, share))?, "an item's share is missing")?;
-        let is_purged = is_being_purged(&folders, item)?;
+        let is_purged = is_being_purged(tables, tenant, item.clone())?;
         match (id, &item.body) {
             (ItemId::Folder(folder), Body::Folder) if folder != 0.into() => {}
             (ItemId::File(id), Body::File(file)) if file.version < VERSION_NUMBER_MAX => {
@@ -67,17 +61,18 @@ pub(super) fn rebuild(tables: &mut MemoryTables) -> Result<(), ArchiveError> {
 }
 
 /// Follows an item's folders up to its share's root, or to one that is being purged.
-fn is_being_purged<'a>(
-    folders: &BTreeMap<FolderId, &'a Item>,
-    mut item: &'a Item,
+fn is_being_purged(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    mut item: Item,
 ) -> Result<bool, ArchiveError> {
     let mut is_purged = false;
     for _ in 0..limits::PATH_MAX {
         is_purged |= item.state == ItemState::Purging;
         let Some(parent) = item.parent else { return Ok(is_purged) };
-        let parent = folders.get(&parent);
+        let parent = table::get::<Items>(tables, &(tenant, ItemId::Folder(parent)))?;
         // The folder of a purged item may have been purged or moved first.
-        let is_in_share = parent.is_some_and(|parent| parent.share == item.share);
+        let is_in_share = parent.as_ref().is_some_and(|parent| parent.share == item.share);
         ensure(is_in_share || item.state == ItemState::Purging, "an item's folder is missing")?;
         let Some(parent) = parent else { return Ok(true) };
         item = parent;

@@ -36,5 +36,16 @@ commands! {
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Lifecycle;
         FinishExport { lease: JobLease, summary: TransferSummary }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
+        /// Like `StartExport`, but leaves out the content that the cluster has lost.
+        StartLossyExport { tenant: TenantId, access: Box<ArchiveAccess> }
+            -> JobId, level 4, by User | Node, delegates Administrator, tenant Loaded;
+        /// Like `StartImport`, but records the content that the archive lacks as lost.
+        StartLossyImport {
+            tenant: TenantId,
+            name: String,
+            domains: Vec<String>,
+            options: ImportOptions,
+            access: Box<ArchiveAccess>,
+        } -> JobId, level 4, by User | Node, delegates Administrator, tenant Lifecycle;
     }
 }

@@ -4,6 +4,7 @@ use node_base::{JobId, TenantId};
 
 use crate::table;
 use crate::table::job::Job;
+use crate::table::people::{Partners, Standing, Tenants};
 use crate::table::transfer::{Transfer, Transfers};
 use crate::tables::{Reader, TableError};
 
@@ -36,4 +37,11 @@ pub fn is_exporting(tables: &dyn Reader, tenant: TenantId) -> Result<bool, Table
         }
     }
     Ok(false)
+}
+
+/// Returns whether the tenant or its partner is suspended.
+pub fn is_suspended(tables: &dyn Reader, tenant: TenantId) -> Result<bool, TableError> {
+    let Some(row) = table::get::<Tenants>(tables, &(tenant,))? else { return Ok(false) };
+    let partner = table::get::<Partners>(tables, &(row.partner,))?.map(|it| it.standing);
+    Ok(row.standing == Standing::Suspended || partner == Some(Standing::Suspended))
 }

@@ -169,14 +169,24 @@ pub(crate) fn orphans(
     for table in definitions().filter(|table| !table.parents.is_empty()) {
         // Adjacent rows often have the same parent.
         let mut last_found = vec![Vec::new(); table.parents.len()];
-        for key in keys(tables, table, encode_key(table.kind, &(tenant,)))? {
-            for (relation, last) in table.parents.iter().zip(&mut last_found) {
-                let Some(parent) = (relation.parent_key)(&key) else { continue };
-                if parent != *last && !exists(tables, &parent)? {
-                    orphans.push((table.name, key));
-                    break;
+        let prefix = encode_key(table.kind, &(tenant,));
+        let mut range = (prefix.clone(), raw::successor(&prefix));
+        loop {
+            let rows = crate::archive::page(tables, &mut range)?;
+            if rows.is_empty() {
+                break;
+            }
+            for (key, _) in rows {
+                (table.check_key)(&key)
+                    .map_err(|source| TableError::Row { table: table.name, source })?;
+                for (relation, last) in table.parents.iter().zip(&mut last_found) {
+                    let Some(parent) = (relation.parent_key)(&key) else { continue };
+                    if parent != *last && !exists(tables, &parent)? {
+                        orphans.push((table.name, key));
+                        break;
+                    }
+                    *last = parent;
                 }
-                *last = parent;
             }
         }
     }

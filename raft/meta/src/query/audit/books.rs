@@ -6,6 +6,7 @@ use node_base::{
     ConflictId, DeviceId, FileId, Generation, Profile, Sha256, ShareId, UploadId, UserId,
 };
 
+use super::checksums::Checksums;
 use crate::table::acl::{Target, Trustee};
 use crate::table::item::{ItemId, Parent};
 use crate::table::listing::{Position, Section, Sort};
@@ -97,15 +98,27 @@ pub struct Drift {
 }
 
 #[derive(Default)]
-pub(super) struct Books(BTreeMap<Subject, (u64, u64)>);
+pub(super) struct Books {
+    columns: BTreeMap<Subject, (u64, u64)>,
+    /// If present, it takes the numerous subjects.
+    pub(super) checksums: Option<Checksums>,
+}
 
 impl Books {
+    pub(super) fn with_checksums(checksums: Checksums) -> Self {
+        Self { columns: BTreeMap::new(), checksums: Some(checksums) }
+    }
+
     pub(super) fn stored(&mut self, subject: Subject, number: u64) {
-        self.0.entry(subject).or_default().0 += number;
+        if !self.checksums.as_mut().is_some_and(|sums| sums.add(&subject, number, 0)) {
+            self.columns.entry(subject).or_default().0 += number;
+        }
     }
 
     pub(super) fn counted(&mut self, subject: Subject, number: u64) {
-        self.0.entry(subject).or_default().1 += number;
+        if !self.checksums.as_mut().is_some_and(|sums| sums.add(&subject, 0, number)) {
+            self.columns.entry(subject).or_default().1 += number;
+        }
     }
 
     /// Enters each of a row's numbers into one of the columns.
@@ -127,13 +140,13 @@ impl Books {
         }
     }
 
-    /// What was counted so far.
+    /// What was counted so far, unless the checksums have taken the subject.
     pub(super) fn count_of(&self, subject: &Subject) -> u64 {
-        self.0.get(subject).map_or(0, |(_, counted)| *counted)
+        self.columns.get(subject).map_or(0, |(_, counted)| *counted)
     }
 
     pub(super) fn close(self) -> Vec<Drift> {
-        let differing = self.0.into_iter().filter(|(_, (stored, counted))| stored != counted);
+        let differing = self.columns.into_iter().filter(|(_, (stored, counted))| stored != counted);
         differing.map(|(subject, (stored, counted))| Drift { subject, stored, counted }).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Chunks, manifests and sessions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{Profile, Sha256, TenantId, UploadId};
@@ -12,6 +12,7 @@ use crate::table::derived::DerivedResults;
 use crate::table::item::{Manifest, ManifestPage, ManifestPages, Manifests};
 use crate::table::people::Tenants;
 use crate::table::quota::{QuotaTarget, Usages};
+use crate::table::range::RowCursor;
 use crate::table::upload::{
     Cutting, Dropped, Upload, UploadState, Uploads, Wants, Writer, Writers,
 };
@@ -32,23 +33,25 @@ pub(super) fn manifests(
         ControlFlow::Continue(())
     })?;
     let mut wants = wants(tables, tenant, &open, books)?;
-    let mut rows = BTreeMap::new();
     table::scan::<Manifests>(tables, &(tenant,), &mut |(_, id), manifest| {
-        rows.insert(id, manifest);
+        manifest_row(books, id, &manifest, open.contains_key(&id));
         ControlFlow::Continue(())
     })?;
-    for (id, manifest) in &rows {
-        manifest_row(books, *id, manifest, open.contains_key(id));
-    }
     table::scan::<Dropped>(tables, &(tenant,), &mut |(_, id), ()| {
         books.stored(Subject::Dropped(id), 1);
         ControlFlow::Continue(())
     })?;
-    table::scan::<ManifestPages>(tables, &(tenant,), &mut |(_, id, number), row| {
-        let context = Context { id, manifest: rows.get(&id), upload: open.get(&id) };
+    let (mut pages, mut previous, mut offset) =
+        (RowCursor::<ManifestPages>::new(&(tenant,)), None, 0);
+    while let Some(((_, id, number), row)) = pages.next(tables)? {
+        if previous.replace(id) != Some(id) {
+            offset = 0;
+        }
+        let manifest = table::get::<Manifests>(tables, &(tenant, id))?;
+        let context = Context { id, manifest: manifest.as_ref(), upload: open.get(&id), offset };
         page(books, &context, &mut wants, number, &row);
-        ControlFlow::Continue(())
-    })?;
+        offset += row.chunks.iter().flatten().map(|chunk| u64::from(chunk.size)).sum::<u64>();
+    }
     for (id, upload) in &open {
         session(books, *id, upload, &wants);
     }
@@ -93,6 +96,8 @@ struct Context<'a> {
     manifest: Option<&'a Manifest>,
     /// The session, while it is open.
     upload: Option<&'a Upload>,
+    /// The bytes of the pages before this one.
+    offset: u64,
 }
 
 fn page(
@@ -134,7 +139,7 @@ fn page(
         Some(Cutting::Fixed(size)) => {
             u64::from(number) * node_base::limits::MANIFEST_PAGE as u64 * u64::from(size)
         }
-        _ => books.count_of(&sum),
+        _ => context.offset,
     };
     books.stored(Subject::PageOffset(id, number), row.offset);
     books.counted(Subject::PageOffset(id, number), begins);
@@ -201,32 +206,33 @@ pub(super) fn chunks(
         part.chunks.iter().for_each(|chunk| books.counted(Subject::References(chunk.hash), 1));
         ControlFlow::Continue(())
     })?;
-    let mut generations = Vec::new();
-    table::scan::<Chunks>(tables, &(tenant,), &mut |(_, hash), chunk| {
-        let needed = books.count_of(&Subject::References(hash)) > 0;
+    let mut chunks = RowCursor::<Chunks>::new(&(tenant,));
+    while let Some(((_, hash), chunk)) = chunks.next(tables)? {
+        let needed = match books.checksums {
+            // If the stored count is wrong, that is reported by itself.
+            Some(_) => chunk.references > 0,
+            None => books.count_of(&Subject::References(hash)) > 0,
+        };
         books.stored(Subject::References(hash), chunk.references);
         books.stored(Subject::Unneeded(hash), u64::from(chunk.condemned_at.is_some()));
         books.counted(Subject::Unneeded(hash), u64::from(!needed));
         books.stored(Subject::Condemned(hash), chunk.condemned_at.unwrap_or_default());
         books.counted(physical.clone(), u64::from(chunk.stored_size));
         books.counted(Subject::Coded(chunk.profile), 1);
-        generations.push(chunk.generation);
-        ControlFlow::Continue(())
-    })?;
+        if table::has::<Spent>(tables, &(chunk.generation,))? {
+            books.stored(Subject::Spent(chunk.generation), 1);
+        }
+    }
     table::scan::<Coded>(tables, &(tenant,), &mut |(_, data, parity), count| {
         books.stored(Subject::Coded(Profile { data, parity }), count);
         ControlFlow::Continue(())
     })?;
-    for generation in &generations {
-        if table::has::<Spent>(tables, &(*generation,))? {
-            books.stored(Subject::Spent(*generation), 1);
+    let mut lost = RowCursor::<Lost>::new(&(tenant,));
+    while let Some((key, generation)) = lost.next(tables)? {
+        if table::get::<Chunks>(tables, &key)?.is_none_or(|chunk| chunk.generation != generation) {
+            books.stored(Subject::Lost(generation), 1);
         }
     }
-    let recorded: BTreeSet<_> = generations.into_iter().collect();
-    table::scan::<Lost>(tables, &(tenant,), &mut |_, generation| {
-        books.stored(Subject::Lost(generation), u64::from(!recorded.contains(&generation)));
-        ControlFlow::Continue(())
-    })?;
     table::scan::<Condemned>(tables, &(), &mut |(at, of, hash), ()| {
         if of == tenant {
             books.counted(Subject::Condemned(hash), at);

@@ -11,6 +11,7 @@ use crate::table::item::Items;
 use crate::table::listing::{
     ChildGroups, IndexEntry, ItemGroups, ListingBackfill, OwnAcl, OwnedChildren, SortedChildren,
 };
+use crate::table::range::RowCursor;
 use crate::tables::{Reader, TableError};
 
 pub(super) fn index(
@@ -20,7 +21,8 @@ pub(super) fn index(
 ) -> Result<(), TableError> {
     let progress = table::get::<ListingBackfill>(tables, &())?;
     let mut acls = BTreeMap::new();
-    for ((_, id), item) in table::all::<Items>(tables, &(tenant,))? {
+    let mut items = RowCursor::<Items>::new(&(tenant,));
+    while let Some(((_, id), item)) = items.next(tables)? {
         if !progress.is_some_and(|progress| progress.covers_item(tenant, id)) {
             break;
         }

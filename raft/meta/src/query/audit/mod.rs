@@ -7,6 +7,7 @@
 
 mod books;
 mod bytes;
+mod checksums;
 mod listing;
 mod names;
 mod people;
@@ -16,6 +17,7 @@ use node_base::TenantId;
 
 use books::Books;
 pub use books::{Counter, Drift, Subject};
+use checksums::Checksums;
 
 use super::audit_log::{self, Verified};
 use crate::tables::{Reader, TableError};
@@ -25,11 +27,26 @@ pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, Tabl
     if crate::hidden::is_hidden(tables, tenant)? {
         return Ok(Vec::new());
     }
-    crate::staging::read(tables, |tables| compare(tables, tenant))
+    crate::staging::read(tables, |tables| compare(tables, tenant, Books::default()))
+        .map(Books::close)
 }
 
-fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
-    let mut books = Books::default();
+/// Like [`recount`], in memory that does not grow with the number of files. It returns all
+/// differences in usage, and at least one of the others if there are any. `secret` must be random.
+pub(crate) fn recount_bounded(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    secret: [u8; 32],
+) -> Result<Vec<Drift>, TableError> {
+    let run = |exact| compare(tables, tenant, Books::with_checksums(Checksums::new(secret, exact)));
+    let books = run(None)?;
+    match books.checksums.as_ref().and_then(Checksums::differing_bucket) {
+        None => Ok(books.close()),
+        bucket => run(bucket).map(Books::close),
+    }
+}
+
+fn compare(tables: &dyn Reader, tenant: TenantId, mut books: Books) -> Result<Books, TableError> {
     bytes::manifests(tables, tenant, &mut books)?;
     trees::contents(tables, tenant, &mut books)?;
     trees::job_references(tables, tenant, &mut books)?;
@@ -45,7 +62,7 @@ fn compare(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableErr
         let key = key.iter().map(|byte| format!("{byte:02x}")).collect();
         books.stored(Subject::Orphan { table, key }, 1);
     }
-    Ok(books.close())
+    Ok(books)
 }
 
 /// Reports the first audit event that was removed or altered.

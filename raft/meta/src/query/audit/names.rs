@@ -3,7 +3,7 @@
 use node_base::TenantId;
 
 use super::books::{Books, Subject};
-use crate::table;
+use crate::table::range::RowCursor;
 use crate::table::save::{NameHistories, NameHistoriesDue};
 use crate::tables::{Reader, TableError};
 
@@ -12,10 +12,12 @@ pub(super) fn rows(
     tenant: TenantId,
     books: &mut Books,
 ) -> Result<(), TableError> {
-    for ((_, folder, name), row) in table::all::<NameHistories>(tables, &(tenant,))? {
+    let mut histories = RowCursor::<NameHistories>::new(&(tenant,));
+    while let Some(((_, folder, name), row)) = histories.next(tables)? {
         books.counted(Subject::NameHistoryDue(Box::new((row.due, folder, name))), 1);
     }
-    for ((at, owner, folder, name), ()) in table::all::<NameHistoriesDue>(tables, &())? {
+    let mut queue = RowCursor::<NameHistoriesDue>::new(&());
+    while let Some(((at, owner, folder, name), ())) = queue.next(tables)? {
         if owner == tenant {
             books.stored(Subject::NameHistoryDue(Box::new((Some(at), folder, name))), 1);
         }

@@ -21,7 +21,13 @@ pub(super) fn named(
 ) -> Result<(), TableError> {
     let mut named = BTreeSet::new();
     table::scan::<Lists>(tables, &(tenant,), &mut |(_, target), entries| {
-        named.extend(entries.into_iter().map(|entry| (entry.trustee, target)));
+        for trustee in BTreeSet::from_iter(entries.into_iter().map(|entry| entry.trustee)) {
+            if matches!(target, Target::Share(_)) {
+                named.insert((trustee, target));
+            } else {
+                books.counted(Subject::Named(trustee, target), 1);
+            }
+        }
         ControlFlow::Continue(())
     })?;
     table::scan::<Shares>(tables, &(tenant,), &mut |(_, id), share| {

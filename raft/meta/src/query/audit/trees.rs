@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use node_base::{FileId, NamePolicy, ShareId, TenantId, UserId};
+use node_base::{NamePolicy, ShareId, TenantId, UserId};
 
 use super::books::{Books, Subject};
 use crate::query::children;
@@ -15,6 +15,7 @@ use crate::table::job::{StagedReferences, SubtreeJobs};
 use crate::table::partial_restore::PartialRestores;
 use crate::table::people::Principal;
 use crate::table::quota::{QuotaTarget, Usage, Usages};
+use crate::table::range::RowCursor;
 use crate::table::share::{Members, PrincipalShares, Shares};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
@@ -42,13 +43,6 @@ impl Account {
     }
 }
 
-/// A file as far as its versions need it.
-struct Owned {
-    share: ShareId,
-    owner: UserId,
-    current: u32,
-}
-
 /// What items, versions and conflicts hold and take.
 pub(super) fn contents(
     tables: &dyn Reader,
@@ -58,31 +52,25 @@ pub(super) fn contents(
     let shares = table::all::<Shares>(tables, &(tenant,))?;
     let owners = shares.into_iter().map(|((_, id), share)| (id, share.owner)).collect();
     let account = Account { tenant, owners };
-    let mut files: BTreeMap<FileId, Owned> = BTreeMap::new();
     table::scan::<Items>(tables, &(tenant,), &mut |(_, id), item| {
         let mut usage = Usage::default();
         match (&item.body, id) {
-            (Body::File(file), ItemId::File(id)) => {
-                usage.file_count = 1;
-                let current = file.version;
-                files.insert(id, Owned { share: item.share, owner: item.owner, current });
-            }
+            (Body::File(_), ItemId::File(_)) => usage.file_count = 1,
             _ => usage.folder_count = 1,
         }
         account.count(books, item.share, item.owner, &usage);
         ControlFlow::Continue(())
     })?;
-    table::scan::<Versions>(tables, &(tenant,), &mut |(_, id, number), version| {
-        match files.get(&id) {
-            Some(file) => {
-                let is_old = number != file.current;
-                content(books, file.share, &version.content);
-                account.count(books, file.share, file.owner, &bytes(&version, is_old));
+    let mut versions = RowCursor::<Versions>::new(&(tenant,));
+    while let Some(((_, id, number), version)) = versions.next(tables)? {
+        match table::get::<Items>(tables, &(tenant, ItemId::File(id)))? {
+            Some(Item { body: Body::File(file), share, owner, .. }) => {
+                content(books, share, &version.content);
+                account.count(books, share, owner, &bytes(&version, number != file.version));
             }
-            None => books.stored(Subject::Version(id, number), 1),
+            _ => books.stored(Subject::Version(id, number), 1),
         }
-        ControlFlow::Continue(())
-    })?;
+    }
     table::scan::<Conflicts>(tables, &(tenant,), &mut |(_, id), conflict| {
         books.counted(Subject::ShareConflict(conflict.share, id), 1);
         books.counted(Subject::ItemConflict(conflict.item, id), 1);
@@ -147,12 +135,9 @@ pub(super) fn indexes(
         }
         ControlFlow::Continue(())
     })?;
-    let mut listed = Vec::new();
-    table::scan::<Children>(tables, &(tenant,), &mut |(_, share, parent, name), child| {
-        listed.push((share, parent, name, child.item));
-        ControlFlow::Continue(())
-    })?;
-    for (share, parent, name, id) in listed {
+    let mut listed = RowCursor::<Children>::new(&(tenant,));
+    while let Some(((_, share, parent, name), child)) = listed.next(tables)? {
+        let id = child.item;
         let item = table::get::<Items>(tables, &(tenant, id))?;
         // A row under another name than the item's counts twice: it can never be right.
         let is_its_name = item.is_none_or(|item| keys(&item).contains(&name));

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! version (1) │ stream (1) │ tenant (16) │ share, or zeros (16)
-//!             │ incarnation (8) │ position (8) │ seal (16)
+//!             │ incarnation (8) │ position (8) │ exports (8, absent if 0) │ seal (16)
 //! ```
 //!
 //! in hex. The seal is a keyed BLAKE3 of what is before it, with a key that only the cluster has: a
@@ -14,10 +14,12 @@ use super::Stream;
 use crate::outcome::{Expired, Invalid, Refusal};
 use crate::table;
 use crate::table::cluster::Clusters;
+use crate::table::transfer::{ExportCounts, ShareFeedOrigins, TenantFeedOrigins};
 use crate::tables::{Reader, TableError};
 
 const VERSION: u8 = 1;
 const FIELDS: usize = 50;
+const EXPORTS: usize = 8;
 const SEAL: usize = 16;
 /// An incarnation is a log index until a restore or an import replaces it with a time.
 const RENEWED_MIN: u64 = 1 << 40;
@@ -59,6 +61,9 @@ pub(super) fn write(
     position: Position,
 ) -> Result<String, TableError> {
     let mut bytes = fields(tenant, stream, position);
+    if let Some(exports) = table::get::<ExportCounts>(tables, &(tenant,))? {
+        bytes.extend(exports.to_be_bytes());
+    }
     let seal = seal(tables, &bytes)?;
     bytes.extend(seal);
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
@@ -75,14 +80,22 @@ pub(super) fn read(
     let Some(bytes) = unhex(text) else {
         return wrong("is not a valid cursor; use one returned by this server");
     };
-    let (given, sealed) = bytes.split_at(FIELDS);
-    let number = |at: usize| given[at..at + 8].iter().fold(0, |n, byte| n << 8 | u64::from(*byte));
+    let (given, sealed) = bytes.split_at(bytes.len() - SEAL);
+    let number =
+        |at: usize| given[at..].iter().take(8).fold(0, |n, byte| n << 8 | u64::from(*byte));
     let position = Position { incarnation: number(34), last: number(42) };
-    // An imported tenant's clients have cursors that another cluster sealed.
-    if incarnation >= RENEWED_MIN
-        && position.incarnation < incarnation
-        && given == fields(tenant, stream, position)
-    {
+    let is_of_stream = given.starts_with(&fields(tenant, stream, position));
+    // An imported tenant's clients have cursors that another cluster sealed. A forged one reveals
+    // nothing, because a reader may start at the beginning anyway.
+    if incarnation >= RENEWED_MIN && position.incarnation < incarnation && is_of_stream {
+        let old = position.incarnation;
+        let origin = match stream {
+            Stream::Share(share) => table::get::<ShareFeedOrigins>(tables, &(tenant, share, old))?,
+            Stream::All => table::get::<TenantFeedOrigins>(tables, &(tenant, old))?,
+        };
+        if origin.is_some_and(|origin| origin.covers(position.last, number(FIELDS))) {
+            return Ok(Ok(Position { incarnation, ..position }));
+        }
         return Ok(Err(Refusal::Expired(Expired::Cursor { history_replaced: true })));
     }
     if blake3::Hash::from_bytes(padded(sealed))
@@ -90,7 +103,7 @@ pub(super) fn read(
     {
         return wrong("is not a valid cursor; use one returned by this server");
     }
-    if given != fields(tenant, stream, position) {
+    if !is_of_stream {
         return wrong(
             "belongs to another feed; send it with the share_id that it was returned for",
         );
@@ -110,7 +123,7 @@ pub(super) fn refusal(why: &str) -> Refusal {
 }
 
 fn unhex(text: &str) -> Option<Vec<u8>> {
-    if text.len() != 2 * (FIELDS + SEAL) {
+    if ![2 * (FIELDS + SEAL), 2 * (FIELDS + EXPORTS + SEAL)].contains(&text.len()) {
         return None;
     }
     let digit = |byte: u8| match byte {
