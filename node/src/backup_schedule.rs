@@ -13,7 +13,7 @@ use node_os::RealWorld;
 use crate::backup_restore::{self, LocationArgs};
 use crate::backup_target::S3Args;
 use crate::cluster::{Rate, runtime};
-use crate::outcome::{Exit, Failure};
+use crate::outcome::{Exit, Failure, warn};
 use crate::output::{
     count, json_name, note, print_json, print_line, print_lines, print_rows, size, table, time,
 };
@@ -103,16 +103,30 @@ Example:
     /// Start a backup to the target of the schedule now
     #[command(after_help = "Example:\n  scaidrived backup run --wait")]
     Run(WaitArgs),
-    /// Read a stored backup completely and check it
+    /// Read the stored backups completely with the recovery key, and record any damage
     #[command(after_help = "Example:\n  scaidrived backup verify --wait")]
     Verify {
-        /// Number of the backup [default: the newest]
+        /// Number of the backup [default: all]
         #[arg(long, value_name = "NUMBER")]
         backup: Option<u32>,
         #[command(flatten)]
         args: WaitArgs,
     },
-    /// Cancel the running backup or verification
+    /// Delete expired backups and the uploads of failed ones now; works on a full target
+    #[command(after_help = "Example:\n  scaidrived backup prune")]
+    Prune(At),
+    /// Permanently delete one backup other than the newest; works on a full target
+    #[command(after_help = "Example:\n  scaidrived backup delete 12 --yes")]
+    Delete {
+        /// Number of the backup, as `backup list` shows it
+        number: u32,
+        /// Confirm that files which only this backup holds are lost
+        #[arg(long)]
+        yes: bool,
+        #[command(flatten)]
+        at: At,
+    },
+    /// Cancel the running backup, verification or deletion
     #[command(after_help = "Example:\n  scaidrived backup cancel")]
     Cancel(At),
     /// Start no scheduled backups until `backup resume`
@@ -164,10 +178,13 @@ pub(crate) struct ScheduleArgs {
     /// Bandwidth limit per second, such as 50MiB, or `none` [default: none]
     #[arg(long, value_name = "SIZE", value_parser = rate)]
     rate: Option<Rate>,
-    /// How much stored content each backup reads back and checks [default: rolling]
+    /// How much of the retained backups each run reads back and checks [default: rolling]
     #[arg(long, value_name = "MODE")]
     #[arg(value_parser = input::variant_parser::<BackupVerification>(&["none", "rolling", "full"]))]
     verify: Option<BackupVerification>,
+    /// Days in which rolling verification reads everything [default: 14, or 90 for a bucket]
+    #[arg(long, value_name = "DAYS")]
+    verify_days: Option<u32>,
     #[command(flatten)]
     s3: S3Args,
     #[command(flatten)]
@@ -207,6 +224,14 @@ fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
         }
         ScheduleCommand::Verify { backup, args } => {
             start(args, &StartBackupRun { kind: BackupRunKind::Verify, backup: *backup })
+        }
+        ScheduleCommand::Prune(at) => prune(at, BackupRunKind::Prune, None),
+        ScheduleCommand::Delete { number, yes: false, .. } => {
+            let message = format!("deleting backup {number} cannot be undone");
+            Err(Failure::new(Exit::Usage, message).hint("confirm with --yes"))
+        }
+        ScheduleCommand::Delete { number, at, .. } => {
+            prune(at, BackupRunKind::Delete, Some(*number))
         }
         ScheduleCommand::Cancel(at) => show(at, &at.ask(endpoints::CANCEL_BACKUP_RUN, &())?),
         ScheduleCommand::Pause(at) => pause(at, true),
@@ -254,6 +279,7 @@ fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
         keep_monthly: args.keep_monthly.or_else(|| old?.keep_monthly),
         bytes_per_second_max: args.rate.map_or_else(|| old?.bytes_per_second_max, |rate| rate.0),
         verification: args.verify.or_else(|| old?.verification),
+        verification_days: args.verify_days.or_else(|| old?.verification_days),
         recovery_key: key.map(|key| RecoveryKeyText(key.to_text())),
     })
 }
@@ -274,6 +300,28 @@ fn start(WaitArgs { wait, at }: &WaitArgs, request: &StartBackupRun) -> Result<(
     if *wait { check(&run) } else { Ok(()) }
 }
 
+fn prune(at: &At, kind: BackupRunKind, backup: Option<u32>) -> Result<(), Failure> {
+    let run = follow(at, at.ask(endpoints::START_BACKUP_RUN, &StartBackupRun { kind, backup })?)?;
+    if at.json {
+        print_json(&run)?;
+    } else if let Some(stored) = run.stored_bytes.map(size) {
+        let (removed, freed) = (count(run.removed_backups, "backup"), size(run.freed_bytes));
+        print_line(&format!("Deleted {removed} and freed {freed}. The rest takes {stored}."))?;
+    }
+    check(&run)
+}
+
+/// Explains the space that a run's pruning could not free.
+fn retained(run: &BackupRun) -> Option<String> {
+    (run.retained_bytes > 0).then(|| {
+        format!(
+            "{} could not be freed: the target locks objects or keeps old versions; a versioned \
+             bucket needs a lifecycle rule that expires noncurrent versions",
+            size(run.retained_bytes)
+        )
+    })
+}
+
 /// Shows a run's progress until it ends.
 fn follow(at: &At, mut run: BackupRun) -> Result<BackupRun, Failure> {
     let runtime = runtime()?;
@@ -282,7 +330,9 @@ fn follow(at: &At, mut run: BackupRun) -> Result<BackupRun, Failure> {
         let verb = if run.kind == BackupRunKind::Backup { "backed up" } else { "verified" };
         let (mut progress, mut failures, mut shown) = (Progress::new(&world, verb, 0), 0, None);
         while run.finished_at.is_none() {
-            progress.show_of(run.done_bytes, run.bytes);
+            if run.bytes > 0 {
+                progress.show_of(run.done_bytes, run.bytes);
+            }
             if let Some(error) = run.error.take().filter(|error| shown.as_ref() != Some(error)) {
                 progress.remark(&format!("Retrying: {error}"));
                 shown = Some(error);
@@ -304,12 +354,20 @@ fn follow(at: &At, mut run: BackupRun) -> Result<BackupRun, Failure> {
 }
 
 fn check(run: &BackupRun) -> Result<(), Failure> {
+    if let Some(text) = retained(run) {
+        warn(&text);
+    }
     if run.state == JobStatus::Succeeded {
+        if run.damaged_backups > 0 {
+            let damaged = count(run.damaged_backups, "damaged backup");
+            warn(&format!("the target holds {damaged}; see `scaidrived backup list`"));
+        }
         return Ok(());
     }
-    let is_damaged = run.kind == BackupRunKind::Verify && run.damaged_chunks > 0;
-    let lacks_chunks = run.backup.is_some() && (is_damaged || run.lost_chunks > 0);
-    let exit = if lacks_chunks { Exit::Incomplete } else { Exit::Failed };
+    let is_damaged =
+        run.kind == BackupRunKind::Verify && run.damaged_chunks + run.damaged_backups > 0;
+    let lacks_chunks = run.backup.is_some() && run.lost_chunks > 0;
+    let exit = if is_damaged || lacks_chunks { Exit::Incomplete } else { Exit::Failed };
     Err(Failure::new(exit, run.error.as_deref().unwrap_or("the run was cancelled")))
 }
 
@@ -317,7 +375,7 @@ fn date(at: Timestamp) -> String {
     time(at.millis() / 1_000)
 }
 
-fn describe(schedule: &BackupSchedule) -> Vec<(&'static str, String)> {
+fn describe(schedule: &BackupSchedule, days: Option<u32>) -> Vec<(&'static str, String)> {
     let interval = match u64::from(schedule.interval_minutes.unwrap_or_default()) {
         1_440 => "day at".to_owned(),
         10_080 => "Sunday at".to_owned(),
@@ -330,12 +388,18 @@ fn describe(schedule: &BackupSchedule) -> Vec<(&'static str, String)> {
         [schedule.keep_last, schedule.keep_daily, schedule.keep_weekly, schedule.keep_monthly]
             .map(Option::unwrap_or_default);
     let rate = schedule.bytes_per_second_max.map(|rate| format!("{}/s", size(rate)));
+    let verification = match (schedule.verification, days) {
+        (Some(BackupVerification::Rolling), Some(days)) => {
+            format!("rolling, everything in {}", count(days.into(), "day"))
+        }
+        (mode, _) => json_name(&mode),
+    };
     vec![
         ("Target", schedule.target.location.clone()),
         ("Schedule", format!("every {interval} {time_of_day} UTC")),
         ("Retention", format!("last {last}, {daily} daily, {weekly} weekly, {monthly} monthly")),
         ("Rate limit", rate.unwrap_or_else(|| "none".to_owned())),
-        ("Verification", json_name(&schedule.verification)),
+        ("Verification", verification),
     ]
 }
 
@@ -343,7 +407,8 @@ fn show(at: &At, status: &BackupStatus) -> Result<(), Failure> {
     if at.json {
         return print_json(status);
     }
-    let mut facts = status.schedule.as_ref().map(describe).unwrap_or_default();
+    let days = status.verification_days;
+    let mut facts = status.schedule.as_ref().map(|it| describe(it, days)).unwrap_or_default();
     facts.extend(status.recovery_key_fingerprint.clone().map(|key| ("Recovery key", key)));
     let next = match status.next_run_at {
         Some(at) => date(at.0),
@@ -355,12 +420,31 @@ fn show(at: &At, status: &BackupStatus) -> Result<(), Failure> {
     facts.extend([("Last backup", last), ("Next backup", next)]);
     let error = status.runs.first().and_then(|run| run.error.as_ref()).or(status.error.as_ref());
     facts.extend(error.map(|error| ("Error", error.clone())));
+    facts.extend(problems(status));
     let mut lines: Vec<_> = facts.iter().map(|(label, text)| format!("{label:14}{text}")).collect();
     if !status.runs.is_empty() {
         lines.push(String::new());
         lines.extend(run_table(&status.runs));
     }
     print_lines(&lines)
+}
+
+fn problems(status: &BackupStatus) -> Vec<(&'static str, String)> {
+    let damaged = status.damaged_backups.iter();
+    let mut facts: Vec<_> =
+        damaged.map(|it| ("Damaged", format!("backup {}: {}", it.number, it.reason))).collect();
+    if !facts.is_empty() {
+        let text =
+            "repair with `scaidrived backup run`; `backup delete` removes what stays damaged";
+        facts.push(("Next step", text.to_owned()));
+    }
+    if status.recovery_key_outdated {
+        let text = "the backups need the previous recovery key until `scaidrived backup run`";
+        facts.push(("Warning", text.to_owned()));
+    }
+    let pruned = status.runs.iter().find(|run| run.stored_bytes.is_some());
+    facts.extend(pruned.and_then(retained).map(|text| ("Pruning", text)));
+    facts
 }
 
 fn run_table(runs: &[BackupRun]) -> Vec<String> {
@@ -373,7 +457,10 @@ fn run_table(runs: &[BackupRun]) -> Vec<String> {
             date(run.started_at.0),
             json_name(&run.kind),
             state,
-            run.backup.map_or("-".to_owned(), |number| number.to_string()),
+            match run.kind {
+                BackupRunKind::Verify if run.checked_backups > 1 => "all".to_owned(),
+                _ => run.backup.map_or("-".to_owned(), |number| number.to_string()),
+            },
             size(run.bytes),
             size(run.uploaded_bytes),
             size(run.verified_bytes),
@@ -390,7 +477,8 @@ fn list(at: &At) -> Result<(), Failure> {
         return print_json(&list);
     }
     let rows = list.snapshots.into_iter().map(|snapshot| {
-        let state = snapshot.error.unwrap_or_else(|| match snapshot.lost_chunks {
+        let damage = snapshot.damage.map(|reason| format!("damaged: {reason}"));
+        let state = damage.or(snapshot.error).unwrap_or_else(|| match snapshot.lost_chunks {
             0 => "complete".to_owned(),
             lost => format!("lacks {}", count(lost, "chunk")),
         });
@@ -399,8 +487,10 @@ fn list(at: &At) -> Result<(), Failure> {
             snapshot.created_at.map_or("-".to_owned(), |at| date(at.0)),
             size(snapshot.bytes),
             snapshot.recovery_key_fingerprint,
+            snapshot.verified_at.map_or("-".to_owned(), |at| date(at.0)),
             state,
         ]
     });
-    print_rows(&["BACKUP", "CREATED", "SIZE", "RECOVERY KEY", "STATE"], &rows.collect::<Vec<_>>())
+    let headings = ["BACKUP", "CREATED", "SIZE", "RECOVERY KEY", "VERIFIED", "STATE"];
+    print_rows(&headings, &rows.collect::<Vec<_>>())
 }

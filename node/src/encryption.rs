@@ -126,6 +126,7 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
             if let Some(file) = recovery_key_file {
                 verify(&status(&report.at)?, &file)?;
                 note(&format!("{} holds the current recovery key.", file.display()));
+                check_backups(&report.at)?;
             }
             report.print()
         }
@@ -196,6 +197,25 @@ fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {
     Err(Failure::new(Exit::Failed, message))
 }
 
+/// Fails if the current recovery key does not open every scheduled backup.
+fn check_backups(at: &At) -> Result<(), Failure> {
+    let status = at.ask(endpoints::BACKUP_STATUS, &())?;
+    let Some(schedule) = status.schedule else { return Ok(()) };
+    let mut is_readable = !status.recovery_key_outdated;
+    if is_readable {
+        match at.ask(endpoints::LIST_BACKUPS, &()) {
+            Ok(list) => is_readable = list.snapshots.iter().all(|it| it.error.is_none()),
+            Err(failure) => warn(&format!("the backups were not checked: {}", failure.message())),
+        }
+    }
+    let message = format!(
+        "the recovery key does not open all backups in {}; keep the previous key, run `scaidrived \
+         backup run`, and check `scaidrived backup list`",
+        schedule.target.location
+    );
+    if is_readable { Ok(()) } else { Err(Failure::new(Exit::Incomplete, message)) }
+}
+
 fn set_root(
     at: &At,
     check: &CheckArgs,
@@ -220,7 +240,10 @@ fn set_root(
         file.display()
     ));
     if previous.is_some() {
-        note("Keep the previous recovery key for the backups that were made with it.");
+        note("Keep the previous recovery key for backups outside the target of the schedule.");
+        if let Err(failure) = check_backups(at) {
+            warn(failure.message());
+        }
     }
     if !checked.are_credentials_protected {
         warn(

@@ -1,11 +1,11 @@
 //! Scheduled backups.
 
-use api_backup::RepositoryError;
+use api_backup::{RepositoryError, SnapshotEntry};
 use api_http::error::ApiError;
-use api_ops::meta::command::backup::StartRun;
+use api_ops::meta::command::backup::{StartPruning, StartRun};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::table::backup::RunKind;
-use api_ops::meta::{Refusal, TypedCommand};
+use api_ops::meta::{Refusal, TypedCommand, query};
 use api_ops::{Authority, OpError};
 use api_types::v1::backups::{
     BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, StartBackupRun,
@@ -27,7 +27,8 @@ fn explain(error: OpError) -> ApiError {
             ApiError::new(ErrorCode::NotConfigured, message)
         }
         OpError::Refused(Refusal::AlreadyExists) => {
-            let message = "A backup or verification is running. Wait for it, or cancel it.";
+            let message =
+                "A backup, verification or deletion is running. Wait for it, or cancel it.";
             ApiError::new(ErrorCode::AlreadyRunning, message)
         }
         error => error.into(),
@@ -48,7 +49,8 @@ pub(crate) async fn set(
     let key = schedule.recovery_key.map(|text| SecretKey::from_text(text.0.as_bytes())).transpose();
     let key =
         key.map_err(|error| ApiError::invalid("body", &["recovery_key"], error.to_string()))?;
-    Box::pin(state.backups.set_schedule(authority, &schedule.target, policy, key)).await?;
+    let days = schedule.verification_days;
+    Box::pin(state.backups.set_schedule(authority, &schedule.target, policy, days, key)).await?;
     status(state, authority).await
 }
 
@@ -68,23 +70,36 @@ pub(crate) async fn start(
     request: StartBackupRun,
 ) -> Reply<BackupRun> {
     state.backups.authorize(authority).await?;
-    let kind = match (request.kind, request.backup) {
-        (BackupRunKind::Backup, None) => RunKind::Backup,
-        (BackupRunKind::Backup, Some(_)) => {
-            return Err(ApiError::invalid("body", &["backup"], "applies only to a verification"));
+    let StartBackupRun { kind, backup } = request;
+    let invalid = |reason| Err(ApiError::invalid("body", &["backup"], reason));
+    match (kind, backup) {
+        (BackupRunKind::Backup | BackupRunKind::Prune, Some(_)) => {
+            return invalid("applies only to a verification or a deletion");
         }
-        (BackupRunKind::Verify, None) => RunKind::Verify(None),
+        (BackupRunKind::Delete, None) => return invalid("is required for a deletion"),
+        (_, None) => {}
         // A mistyped number must not raise the alert for a failed verification.
-        (BackupRunKind::Verify, Some(number)) => {
-            let Json(stored) = snapshots(state.clone(), authority).await?;
-            if stored.snapshots.iter().all(|snapshot| snapshot.number != number) {
+        (_, Some(number)) => {
+            let entries = list(&state).await?;
+            let records = state.ops.read_linearizable(query::backup::records).await?;
+            if entries.iter().all(|it| it.number != number) && !records.contains_key(&number) {
                 let message = format!("The target holds no backup {number}.");
                 return Err(ApiError::new(ErrorCode::NotFound, message));
             }
-            RunKind::Verify(Some(number))
+            if kind == BackupRunKind::Delete && entries.last().map(|it| it.number) == backup {
+                return invalid("is the newest, on which the next one builds; run a backup first");
+            }
+        }
+    }
+    let start = |kind| state.ops.propose_as(authority, StartRun { kind });
+    let started = match kind {
+        BackupRunKind::Backup => start(RunKind::Backup).await,
+        BackupRunKind::Verify => start(RunKind::Verify(backup)).await,
+        BackupRunKind::Prune | BackupRunKind::Delete => {
+            state.ops.propose_as(authority, StartPruning { backup }).await
         }
     };
-    let job = state.ops.propose_as(authority, StartRun { kind }).await.map_err(explain)?;
+    let job = started.map_err(explain)?;
     let run = state.backups.status(authority).await?.runs.into_iter().find(|run| run.job == job);
     Ok(Json(present::run(run.ok_or_else(|| ApiError::not_found(Noun::Job))?)))
 }
@@ -94,12 +109,17 @@ pub(crate) async fn snapshots(
     authority: Authority<'_>,
 ) -> Reply<BackupSnapshotList> {
     state.backups.authorize(authority).await?;
-    let list = Box::pin(async { state.backups.repository().await?.list().await });
-    let entries = list.await.map_err(|error| match error {
+    let entries = list(&state).await?;
+    let records = state.ops.read_linearizable(query::backup::records).await?;
+    Ok(Json(BackupSnapshotList { snapshots: present::snapshots(&entries, records) }))
+}
+
+async fn list(state: &ApiState) -> Result<Vec<SnapshotEntry>, ApiError> {
+    let target = state.backups.schedule().await.map_err(explain)?.target;
+    let list =
+        Box::pin(async { state.backups.open_with_recovery_key(&target).await?.list().await });
+    list.await.map_err(|error| match error {
         RepositoryError::Cluster(error) => explain(error),
         error => OpError::from(error).into(),
-    })?;
-    Ok(Json(BackupSnapshotList {
-        snapshots: entries.iter().rev().map(present::snapshot).collect(),
-    }))
+    })
 }

@@ -1,11 +1,14 @@
 //! The backup schedule and its runs, to and from JSON.
 
+use std::collections::BTreeMap;
+
 use api_backup::{ScheduleStatus, SnapshotEntry, Targets};
 use api_http::error::ApiError;
 use api_ops::meta::table::backup::{self as row, BackupPolicy, RunKind, VerificationMode};
 use api_types::Time;
 use api_types::v1::backups::{
     BackupRun, BackupRunKind, BackupSchedule, BackupSnapshot, BackupStatus, BackupVerification,
+    DamagedBackup,
 };
 
 pub(crate) fn policy(schedule: &BackupSchedule) -> Result<BackupPolicy, ApiError> {
@@ -33,7 +36,10 @@ fn minute_of_day(text: &str) -> Option<u32> {
     Some(below(hour, 24)? * 60 + below(minute, 60)?)
 }
 
-fn schedule(row::BackupSchedule { target, policy, .. }: &row::BackupSchedule) -> BackupSchedule {
+fn schedule(
+    row::BackupSchedule { target, policy, .. }: &row::BackupSchedule,
+    verification_days: Option<u32>,
+) -> BackupSchedule {
     BackupSchedule {
         target: Targets::describe(target),
         interval_minutes: Some(policy.interval_minutes),
@@ -48,13 +54,23 @@ fn schedule(row::BackupSchedule { target, policy, .. }: &row::BackupSchedule) ->
             VerificationMode::Rolling => BackupVerification::Rolling,
             VerificationMode::Full => BackupVerification::Full,
         }),
+        verification_days,
         recovery_key: None,
     }
 }
 
 pub(crate) fn status(status: ScheduleStatus) -> BackupStatus {
+    let state = &status.target_state;
+    let damaged = |(number, row::BackupDamage { chunks, reason })| DamagedBackup {
+        number,
+        damaged_chunks: chunks,
+        reason,
+    };
     BackupStatus {
-        schedule: status.schedule.as_ref().map(schedule),
+        schedule: status.schedule.as_ref().map(|it| schedule(it, state.verification_days)),
+        verification_days: status.schedule.as_ref().map(|it| state.verification_days(&it.target)),
+        recovery_key_outdated: status.health.is_key_outdated,
+        damaged_backups: status.health.damaged.into_iter().map(damaged).collect(),
         paused: status.schedule.as_ref().is_some_and(|schedule| schedule.is_paused),
         next_run_at: status.next_run_at.map(Time),
         last_backup_at: status.last_backup_at.map(Time),
@@ -69,6 +85,8 @@ pub(crate) fn run(run: row::BackupRun) -> BackupRun {
     let (kind, wanted) = match run.kind {
         RunKind::Backup => (BackupRunKind::Backup, None),
         RunKind::Verify(number) => (BackupRunKind::Verify, number),
+        RunKind::Prune => (BackupRunKind::Prune, None),
+        RunKind::Delete(number) => (BackupRunKind::Delete, Some(number)),
     };
     BackupRun {
         id: run.job.to_string(),
@@ -90,10 +108,37 @@ pub(crate) fn run(run: row::BackupRun) -> BackupRun {
         lost_chunks: progress.lost_chunks,
         removed_backups: progress.removed_backups,
         stored_bytes: progress.stored_bytes,
+        checked_backups: run.totals.checked_backups,
+        damaged_backups: run.totals.damaged_backups,
+        freed_bytes: run.totals.freed_bytes,
+        retained_bytes: run.totals.retained_bytes,
     }
 }
 
-pub(crate) fn snapshot(entry: &SnapshotEntry) -> BackupSnapshot {
+/// Returns the backups in the target and those that have disappeared from it, newest first.
+pub(crate) fn snapshots(
+    entries: &[SnapshotEntry],
+    mut records: BTreeMap<u32, row::BackupRecord>,
+) -> Vec<BackupSnapshot> {
+    let listed =
+        entries.iter().map(|it| snapshot(it, records.remove(&it.number).unwrap_or_default()));
+    let mut all: Vec<_> = listed.collect();
+    records.retain(|_, record| record.damage.is_some());
+    all.extend(records.into_iter().map(|(number, record)| BackupSnapshot {
+        number,
+        recovery_key_fingerprint: String::new(),
+        created_at: None,
+        bytes: 0,
+        lost_chunks: 0,
+        error: Some("it is missing from the target".to_owned()),
+        verified_at: None,
+        damage: record.damage.map(|damage| damage.reason),
+    }));
+    all.sort_by_key(|snapshot| std::cmp::Reverse(snapshot.number));
+    all
+}
+
+fn snapshot(entry: &SnapshotEntry, record: row::BackupRecord) -> BackupSnapshot {
     let info = entry.info.as_ref();
     BackupSnapshot {
         number: entry.number,
@@ -102,5 +147,7 @@ pub(crate) fn snapshot(entry: &SnapshotEntry) -> BackupSnapshot {
         bytes: info.map_or(0, |info| info.chunk_bytes),
         lost_chunks: info.map_or(0, |info| info.lost_chunks),
         error: info.err().map(ToString::to_string),
+        verified_at: record.verified_at.filter(|_| info.is_ok()).map(Time),
+        damage: record.damage.map(|damage| damage.reason),
     }
 }

@@ -67,7 +67,9 @@ pub(super) async fn enable(
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<()> {
     let root = parse(&request.recovery_key.unwrap_or_default())?;
-    state.ops.keys().enable(&root).await.map(Json).map_err(with_reason)
+    state.ops.keys().enable(&root).await.map_err(with_reason)?;
+    state.backups.store_keys().await;
+    Ok(Json(()))
 }
 
 pub(super) async fn rotate(
@@ -86,7 +88,9 @@ pub(super) async fn rotate_root(
     JsonBody(request): JsonBody<KeyRequest>,
 ) -> Reply<()> {
     let root = parse(&request.recovery_key.unwrap_or_default())?;
-    state.ops.keys().rotate_root(&root).await.map(Json).map_err(with_reason)
+    state.ops.keys().rotate_root(&root).await.map_err(with_reason)?;
+    state.backups.store_keys().await;
+    Ok(Json(()))
 }
 
 pub(super) async fn rewrap(

@@ -59,8 +59,9 @@ async fn generate_recovery_key(
 
 /// Set the backup schedule
 ///
-/// The node tests the target first, by writing, reading and deleting an object. A directory must
-/// exist. A new location cancels the current run, and gets its first backup at once.
+/// The node tests the target first, by writing, reading, listing and deleting an object. A
+/// directory must exist. A new location cancels the current run, and gets its first backup at
+/// once.
 #[utoipa::path(put, path = "/cluster/backups/schedule", tag = "cluster",
     request_body = BackupSchedule,
     responses((status = 200, description = "The schedule and its runs.", body = BackupStatus)))]
@@ -96,7 +97,10 @@ async fn delete_backup_schedule(
     change(state, Authority::User(&call), RemoveSchedule {}).await.map(|_| Done)
 }
 
-/// Start a backup or a verification
+/// Start a backup, a verification or a deletion
+///
+/// `prune` applies the retention, and deletes the uploads of failed backups. `delete` removes one
+/// backup other than the newest. Both work on a full target.
 ///
 /// Fails with `ALREADY_RUNNING` while another run is unfinished.
 #[utoipa::path(post, path = "/cluster/backups/runs", tag = "cluster", request_body = StartBackupRun,
@@ -108,7 +112,7 @@ async fn start_backup_run(
     Ok((StatusCode::ACCEPTED, start(state, Authority::User(&call), request).await?))
 }
 
-/// Cancel the current backup or verification
+/// Cancel the current run
 ///
 /// Does nothing if none is running.
 #[utoipa::path(post, path = "/cluster/backups/cancel", tag = "cluster",

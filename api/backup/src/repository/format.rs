@@ -100,6 +100,21 @@ impl Name {
         Some(Self { number, key, id }).filter(|name| name.to_string() == text)
     }
 
+    /// Returns a hash of 12 bits, so that a set of them is small however many objects are damaged.
+    /// A collision only causes an additional read.
+    pub(super) fn tag(self) -> u16 {
+        (self.id >> 32) as u16 & 0xfff
+    }
+
+    /// Returns the upload epoch of a pack's writer, which is the top of its id.
+    pub(super) fn upload_epoch(self) -> u32 {
+        (self.id >> 96) as u32
+    }
+
+    pub(super) fn random_pack_id(world: &World, upload_epoch: u32) -> u128 {
+        (u128::from(upload_epoch) << 96) | (world.random() >> 32)
+    }
+
     pub(super) fn path(self, folder: &str) -> String {
         format!("{folder}/{self}")
     }

@@ -2,15 +2,17 @@
 //! pruning need no lock.
 
 mod format;
+mod listing;
 mod pack;
 mod prune;
 mod reuse;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod verifier;
 mod writer;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -21,9 +23,13 @@ use crate::error::{RepositoryError, Result, isolate};
 use crate::target::{READ_BYTES_MAX, Target};
 use format::{FOLDERS, KEYS, MANIFESTS, Manifest, Name, OWNER, SNAPSHOTS, VERSION, encode};
 pub use format::{Owner, RepositoryKey, Row, SnapshotInfo};
+use listing::{Listing, PROBE_DELAY_MAX, list_including, list_names, wait_until_listed};
+pub(crate) use prune::PrunePlan;
 pub use prune::{PruneReport, Retention};
+pub(crate) use reuse::ReusePolicy;
 pub use reuse::Verification;
 pub use snapshot::{RowPage, Snapshot, VerifyProgress};
+pub(crate) use verifier::{Coverage, Cursor, Scope, Verdict, Verifier};
 pub use writer::SnapshotWriter;
 
 /// Concurrent reads from a target.
@@ -32,8 +38,8 @@ const ALTERED: &str = "it was altered or truncated";
 const MALFORMED: &str = "its content is malformed";
 const OWNER_TEXT: &[u8] = b"Encrypted ScaiDrive backups. Read them with `scaidrived restore`.\n";
 
-/// The objects of one folder, with their lengths.
-type Listing = BTreeMap<Name, u64>;
+/// The tags of packs and snapshots that failed verification.
+type Suspects = BTreeSet<u16>;
 
 /// A snapshot in a listing.
 #[derive(Debug)]
@@ -49,15 +55,6 @@ pub struct SnapshotEntry {
 pub struct Repository {
     target: Target,
     keys: Arc<Vec<RepositoryKey>>,
-}
-
-async fn list_names(target: &Target, folder: &str) -> Result<Listing> {
-    let objects = target.list(folder).await?.into_iter();
-    Ok(objects.filter_map(|object| Some((Name::parse(&object.name)?, object.len))).collect())
-}
-
-fn newest_number(listing: &Listing) -> u32 {
-    listing.keys().next_back().map_or(0, |name| name.number)
 }
 
 /// Returns the names of the owner objects, which also carry the format version.
@@ -121,6 +118,7 @@ impl Repository {
         target.create_folders(&FOLDERS).await?;
         let path = format!("{OWNER}/{}", owner.object_name());
         target.put(&path, OWNER_TEXT.to_vec()).await?;
+        wait_until_listed(target, OWNER, [owner.object_name()].into(), PROBE_DELAY_MAX).await?;
         let result = Self::is_claimed(target, owner).await;
         if matches!(result, Err(RepositoryError::OtherOwner { .. })) {
             target.delete(&path).await?;
@@ -150,16 +148,19 @@ impl Repository {
         Ok(!owners.is_empty())
     }
 
-    /// Claims a target, and tests that objects can be written, read and deleted.
+    /// Claims a target, and tests that objects can be written, read, listed and deleted.
     ///
     /// # Errors
     /// If they cannot, or the target holds anything else.
     pub async fn probe(target: &Target, owner: Owner) -> Result<()> {
         claim(target, owner).await?;
-        let path = format!("{OWNER}/probe-{:032x}", target.world.random());
+        let name = format!("probe-{:032x}", target.world.random());
+        let path = format!("{OWNER}/{name}");
         target.put(&path, OWNER_TEXT.to_vec()).await?;
-        let read = target.get(&path, 0..OWNER_TEXT.len() as u64).await;
+        let read = target.get_all(&path, OWNER_TEXT.len() as u64).await;
+        let listed = wait_until_listed(target, OWNER, [name].into(), PROBE_DELAY_MAX).await;
         target.delete(&path).await?;
+        listed?;
         if read? == OWNER_TEXT { Ok(()) } else { Err(target.damaged(&path, ALTERED)) }
     }
 
@@ -202,13 +203,23 @@ impl Repository {
     /// # Errors
     /// If the target cannot be written or has another owner, or there is no key.
     pub async fn begin(&self, owner: Owner, verification: Verification) -> Result<SnapshotWriter> {
+        let policy = ReusePolicy { verification, suspects: Suspects::new(), upload_epoch: 0 };
+        self.begin_with(owner, policy).await
+    }
+
+    pub(crate) async fn begin_with(
+        &self,
+        owner: Owner,
+        policy: ReusePolicy,
+    ) -> Result<SnapshotWriter> {
         self.newest_key()?;
         claim(&self.target, owner).await?;
         self.store_keys().await?;
-        Box::pin(SnapshotWriter::begin(self.clone(), owner, verification)).await
+        Box::pin(SnapshotWriter::begin(self.clone(), owner, policy)).await
     }
 
-    /// Makes the first key open the snapshots of all the others. The target must be claimed.
+    /// Makes the first key open the snapshots of all the others, and rewrites key objects that are
+    /// corrupt. The target must be claimed.
     ///
     /// # Errors
     /// If the target cannot be written, or there is no key.
@@ -219,14 +230,19 @@ impl Repository {
         for other in self.keys.iter() {
             let id = u64::from_be_bytes(other.fingerprint.0).into();
             let name = Name { number: 0, key: key.fingerprint, id };
-            if !stored.contains_key(&name) {
-                self.write(KEYS, name, encode(&(other.fingerprint, other.secret.expose()))).await?;
+            if let Some(len) = stored.get(&name) {
+                match isolate(self.read::<(KeyFingerprint, [u8; 32])>(KEYS, name, *len).await)? {
+                    Ok(_) => continue,
+                    Err(error) => tracing::warn!(%error, "rewriting a key object of the backups"),
+                }
             }
+            self.write(KEYS, name, encode(&(other.fingerprint, other.secret.expose()))).await?;
+            list_including(&self.target, KEYS, vec![name]).await?;
         }
         Ok(())
     }
 
-    fn newest_key(&self) -> Result<&RepositoryKey> {
+    pub(crate) fn newest_key(&self) -> Result<&RepositoryKey> {
         self.keys.first().ok_or_else(|| RepositoryError::NoKey { target: self.target.location() })
     }
 
@@ -248,7 +264,7 @@ impl Repository {
     /// Reads an object that is a single blob.
     async fn read<T: DeserializeOwned>(&self, folder: &str, name: Name, len: u64) -> Result<T> {
         let (key, path) = (self.key(name)?, name.path(folder));
-        let (sealed, context) = (self.target.get(&path, 0..len).await?, path.clone());
+        let (sealed, context) = (self.target.get_all(&path, len).await?, path.clone());
         let open = move || key.open(&context, 0, &sealed, READ_BYTES_MAX);
         let plain = self.target.world.blocking(open).await;
         let plain = plain.ok_or_else(|| self.target.damaged(&path, ALTERED))?;

@@ -4,12 +4,13 @@
 //! blob │ blob │ … │ index blob │ length of the index blob u32
 //! ```
 //!
-//! The index lists the pack's chunks. Only a writer that continues an interrupted backup reads it.
+//! The index lists the pack's chunks, for verification and for continuing an interrupted backup.
 
 use std::mem::take;
 
 use bytes::{Buf, BufMut, Bytes};
 use futures_util::{StreamExt, stream};
+use node_base::sha256;
 
 use super::format::{
     Block, DATA, Location, Name, RepositoryKey, Row, encode, parse_rows, push_row,
@@ -38,11 +39,12 @@ pub(super) struct PackWriter {
 }
 
 impl PackWriter {
-    pub(super) fn new(target: &Target, key: &RepositoryKey, base: u32) -> Self {
+    pub(super) fn new(target: &Target, key: &RepositoryKey, base: u32, epoch: u32) -> Self {
+        let id = Name::random_pack_id(&target.world, epoch);
         Self {
             target: target.clone(),
             key: key.clone(),
-            name: Name { number: base, key: key.fingerprint, id: target.world.random() },
+            name: Name { number: base, key: key.fingerprint, id },
             bytes: Vec::new(),
             index: Vec::new(),
             limit: PACK_BYTES_MIN,
@@ -80,7 +82,7 @@ impl PackWriter {
         let index = self.append(index.into()).await;
         self.bytes.put_u32_le(index.len);
         // Before the upload, so that a failed one cannot lead to two contents under one name.
-        self.name.id = self.target.world.random();
+        self.name.id = Name::random_pack_id(&self.target.world, self.name.upload_epoch());
         self.limit = PACK_BYTES_MAX.min(2 * self.limit);
         self.uploaded.push(index.pack);
         self.uploaded_bytes += self.bytes.len() as u64;
@@ -88,7 +90,31 @@ impl PackWriter {
     }
 }
 
+/// Returns the size of a pack's chunks if all are intact.
+fn check_chunks(key: &RepositoryKey, path: &str, pack: &[u8]) -> Option<u64> {
+    let (blobs, len) = pack.split_last_chunk()?;
+    let open = |offset: u32, len: u32| {
+        key.open(path, offset, blobs.get(offset as usize..)?.get(..len as usize)?, PACK_BYTES_MAX)
+    };
+    let len = u32::from_le_bytes(*len);
+    let index = open(u32::try_from(blobs.len()).ok()?.checked_sub(len)?, len)?;
+    let sizes = parse_rows(&index)?.into_iter().map(|(chunk_key, location)| {
+        let Location { offset, len, .. } = postcard::from_bytes(&location).ok()?;
+        let plain = open(offset, len)?;
+        chunk_key.ends_with(&sha256(&plain).0).then_some(plain.len() as u64)
+    });
+    sizes.sum()
+}
+
 impl Repository {
+    /// Checks every chunk of a pack against its hash, and returns their size.
+    pub(super) async fn verify_pack(&self, pack: Name, len: u64) -> Result<u64> {
+        let (key, path) = (self.key(pack)?, pack.path(DATA));
+        let bytes = self.target.get_all(&path, len).await?;
+        let size = self.target.world.blocking(move || check_chunks(&key, &path, &bytes)).await;
+        size.ok_or_else(|| self.target.damaged(&pack.path(DATA), ALTERED))
+    }
+
     /// Returns the index of a pack, unless it holds no chunks.
     pub(super) async fn read_pack_index(&self, pack: Name, len: u64) -> Result<Option<Block>> {
         let (path, end) = (pack.path(DATA), len.saturating_sub(4));

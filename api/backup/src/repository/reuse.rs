@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt, stream};
 
-use super::format::{Block, DATA, Location, MANIFESTS, Manifest, Name, SNAPSHOTS};
-use super::{Listing, READS_MAX, Repository, list_names, newest_number};
+use super::format::{Block, DATA, Location, MANIFESTS, Manifest, Name};
+use super::listing::{Listing, list_committed, list_names, newest_number};
+use super::{READS_MAX, Repository, Suspects};
 use crate::error::{Result, isolate};
 
 /// This many consecutive backups with [`Verification::Rolling`] read every pack once.
@@ -23,11 +24,20 @@ pub enum Verification {
     Full,
 }
 
+/// Which stored chunks a writer trusts.
+pub(crate) struct ReusePolicy {
+    pub(crate) verification: Verification,
+    /// Chunks in these packs are always read back.
+    pub(crate) suspects: Suspects,
+    /// Unless it is 0, uncommitted packs of other epochs are ignored: pruning may be deleting them.
+    pub(crate) upload_epoch: u32,
+}
+
 /// The chunks of the newest snapshot, and of the interrupted attempts since.
 pub(super) struct StoredChunks {
     /// The number of the newest snapshot, or 0.
     pub(super) base: u32,
-    verification: Verification,
+    policy: ReusePolicy,
     packs: Listing,
     /// Mostly unused packs. Their chunks are copied again so that the packs can expire.
     sparse: BTreeSet<Name>,
@@ -37,9 +47,9 @@ pub(super) struct StoredChunks {
 }
 
 impl StoredChunks {
-    pub(super) async fn load(repository: &Repository, verification: Verification) -> Result<Self> {
+    pub(super) async fn load(repository: &Repository, policy: ReusePolicy) -> Result<Self> {
         let (target, key) = (&repository.target, repository.newest_key()?.fingerprint);
-        let snapshots = list_names(target, SNAPSHOTS).await?;
+        let snapshots = list_committed(target).await?;
         let (base, packs) = (newest_number(&snapshots), list_names(target, DATA).await?);
         let mut manifest = Manifest::default();
         if let Some(name) = snapshots.keys().next_back().copied().filter(|name| name.key == key) {
@@ -54,6 +64,7 @@ impl StoredChunks {
         let (sparse, mut ahead) = (manifest.packs.into_keys().collect(), manifest.chunk_index);
         let mut interrupted = packs.clone();
         interrupted.retain(|name, _| name.number == base && name.key == key);
+        interrupted.retain(|name, _| [0, name.upload_epoch()].contains(&policy.upload_epoch));
         let reads =
             stream::iter(interrupted).map(|(name, len)| repository.read_pack_index(name, len));
         let mut reads = reads.buffered(READS_MAX).boxed();
@@ -61,7 +72,7 @@ impl StoredChunks {
             ahead.extend(isolate(index)?.unwrap_or_default());
         }
         ahead.sort_by(|a, b| b.first_key.cmp(&a.first_key));
-        Ok(Self { base, verification, packs, sparse, ahead, window: BTreeMap::new() })
+        Ok(Self { base, policy, packs, sparse, ahead, window: BTreeMap::new() })
     }
 
     /// Returns the newest copy of a chunk. Keys must ascend from call to call.
@@ -93,7 +104,8 @@ impl StoredChunks {
     }
 
     pub(super) fn is_due(&self, location: Location) -> bool {
-        match self.verification {
+        match self.policy.verification {
+            _ if self.policy.suspects.contains(&location.pack.tag()) => true,
             Verification::None => false,
             Verification::Rolling => {
                 location.pack.id as u32 % ROLLING_PERIOD == self.base % ROLLING_PERIOD

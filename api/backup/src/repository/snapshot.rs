@@ -16,7 +16,7 @@ use crate::error::{RepositoryError, Result, isolate};
 
 const CACHED_BLOCKS_MAX: usize = 32;
 /// The content that one step of a verification reads.
-const VERIFY_BYTES: u64 = 16 << 20;
+pub(super) const VERIFY_BYTES: u64 = 16 << 20;
 
 /// Rows in key order.
 #[derive(Debug, Default)]
@@ -141,7 +141,10 @@ impl Snapshot {
         Ok(chunks)
     }
 
-    async fn locate(&self, (tenant, hash): (TenantId, Sha256)) -> Result<Option<Location>> {
+    pub(super) async fn locate(
+        &self,
+        (tenant, hash): (TenantId, Sha256),
+    ) -> Result<Option<Location>> {
         let key = chunk_key(tenant, hash);
         let block = self.chunk_index.get(position(&self.chunk_index, &key));
         let Some(block) = block else { return Ok(None) };

@@ -9,13 +9,14 @@ use node_base::sha256;
 use raft::CopyReader;
 use raft_meta::restore::{Needed, needed};
 
+use super::Repository;
 use super::format::{
     Block, DATA, Location, MANIFESTS, Manifest, Name, Owner, Row, SNAPSHOTS, SnapshotInfo,
     chunk_key, encode, push_row,
 };
+use super::listing::{list_committed, list_including, list_names, newest_number};
 use super::pack::{PACK_BYTES_MAX, PackWriter};
-use super::reuse::{StoredChunks, Verification};
-use super::{Repository, list_names, newest_number};
+use super::reuse::{ReusePolicy, StoredChunks};
 use crate::error::{RepositoryError, Result, isolate};
 use crate::target::READ_BYTES_MAX;
 
@@ -97,14 +98,15 @@ impl SnapshotWriter {
     pub(super) async fn begin(
         repository: Repository,
         owner: Owner,
-        verification: Verification,
+        policy: ReusePolicy,
     ) -> Result<Self> {
-        let stored = StoredChunks::load(&repository, verification).await?;
+        let epoch = policy.upload_epoch;
+        let stored = StoredChunks::load(&repository, policy).await?;
         let (target, key) = (&repository.target, repository.newest_key()?);
         Ok(Self {
             info: SnapshotInfo { owner, at: target.world.wall(), ..SnapshotInfo::default() },
-            metadata: Box::new(PackWriter::new(target, key, stored.base)),
-            content: Box::new(PackWriter::new(target, key, stored.base)),
+            metadata: Box::new(PackWriter::new(target, key, stored.base, epoch)),
+            content: Box::new(PackWriter::new(target, key, stored.base, epoch)),
             repository,
             stored,
             copy: CopyReader::default(),
@@ -318,6 +320,7 @@ impl SnapshotWriter {
             Ok(name) => {
                 self.info.number = name.number;
                 self.repository.write(SNAPSHOTS, name, encode(&self.info)).await?;
+                list_including(&self.repository.target, SNAPSHOTS, vec![name]).await?;
                 Ok(self.info)
             }
             Err(error) => {
@@ -355,10 +358,11 @@ impl SnapshotWriter {
         let name = Name { number: last.saturating_add(1), key, id: target.world.random() };
         self.repository.write(MANIFESTS, name, encoded).await?;
 
-        let manifests = list_names(target, MANIFESTS).await?;
+        let manifests = list_including(target, MANIFESTS, vec![name]).await?;
         let has_rival = manifests.keys().any(|other| *other != name && other.number >= name.number);
-        let packs = list_names(target, DATA).await?;
-        if has_rival || newest_number(&list_names(target, SNAPSHOTS).await?) != base {
+        let used = manifest.packs.keys().copied().collect();
+        let packs = list_including(target, DATA, used).await?;
+        if has_rival || newest_number(&list_committed(target).await?) != base {
             target.delete(&name.path(MANIFESTS)).await?;
             return Err(RepositoryError::Superseded { target: target.location() });
         }

@@ -3,6 +3,10 @@
 //! Only saving a new location claims it. A run refuses a location without that claim, so it never
 //! starts a second series on another node's local disk or below an empty mount point.
 
+mod attempt;
+mod pruning;
+mod recovery_key;
+mod verification;
 mod worker;
 
 use api_ops::{Authority, Call, OpError};
@@ -10,9 +14,11 @@ use api_types::v1::backup_target::BackupTarget;
 use node_base::Timestamp;
 use node_base::crypto::{KeyFingerprint, SecretKey};
 use raft_meta::backup_target::StoredTarget;
-use raft_meta::command::backup::SetSchedule;
+use raft_meta::command::backup::{SetSchedule, SetScheduleWithPeriod};
 use raft_meta::query::{self, backup, restore};
-use raft_meta::table::backup::{BackupPolicy, BackupRun, BackupSchedule};
+use raft_meta::table::backup::{
+    BackupPolicy, BackupRun, BackupSchedule, FINDINGS_LEVEL, TargetState,
+};
 use raft_meta::{Reader, Refusal, TableError};
 
 use crate::error::RepositoryError;
@@ -27,6 +33,8 @@ pub struct ScheduleStatus {
     pub next_run_at: Option<Timestamp>,
     pub last_backup_at: Option<Timestamp>,
     pub recovery_key: Option<KeyFingerprint>,
+    pub target_state: TargetState,
+    pub health: backup::BackupHealth,
     /// Newest first.
     pub runs: Vec<BackupRun>,
 }
@@ -37,6 +45,8 @@ fn read_status(tables: &dyn Reader) -> Result<ScheduleStatus, TableError> {
         next_run_at: backup::next_run_at(tables)?,
         last_backup_at: restore::last_backup(tables)?,
         recovery_key: query::keys::root(tables)?.map(|(_, root)| root.fingerprint),
+        target_state: backup::target_state(tables)?,
+        health: backup::health(tables)?,
         runs: backup::runs(tables)?,
     })
 }
@@ -58,14 +68,17 @@ impl Backups {
         authority: Authority<'_>,
         target: &BackupTarget,
         policy: BackupPolicy,
+        verification_days: Option<u32>,
         recovery_key: Option<SecretKey>,
     ) -> Result<(), OpError> {
         let ScheduleStatus { schedule: old, recovery_key: root, .. } =
             self.status(authority).await?;
         policy.check()?;
+        BackupPolicy::check_period(verification_days)?;
         let agreed = self.ops.read_local(query::level::agreed).await?;
-        if agreed < 3 {
-            return Err(Refusal::LevelTooLow { needed: 3, agreed }.into());
+        let needed = if verification_days.is_some() { FINDINGS_LEVEL } else { 3 };
+        if agreed < needed {
+            return Err(Refusal::LevelTooLow { needed, agreed }.into());
         }
         match (root, &recovery_key) {
             (None, None) => {
@@ -97,7 +110,11 @@ impl Backups {
             let reason = "holds unencrypted backups of `backup --to`; choose an empty directory";
             return Err(invalid("location", reason));
         }
-        Box::pin(Repository::probe(&opened, self.targets.owner(None).await?)).await?;
+        match Box::pin(Repository::probe(&opened, self.targets.owner(None).await?)).await {
+            // A shorter retention is the remedy for a full target.
+            Err(RepositoryError::Full { .. }) if !is_new => {}
+            result => result?,
+        }
         if let Some(key) = recovery_key.filter(|_| root.is_none()) {
             // The request's idempotency key belongs to the second command.
             let plain;
@@ -110,7 +127,11 @@ impl Backups {
             };
             Box::pin(self.ops.keys().create_backup_root(unkeyed, key)).await?;
         }
-        self.ops.propose_as(authority, SetSchedule { target, policy }).await
+        if agreed < FINDINGS_LEVEL {
+            return self.ops.propose_as(authority, SetSchedule { target, policy }).await;
+        }
+        let command = SetScheduleWithPeriod { target, policy, days: verification_days };
+        self.ops.propose_as(authority, command).await
     }
 
     /// Returns an explanation if this node does not find the cluster's claim in the target.

@@ -1,33 +1,25 @@
-//! The job that makes or verifies a backup.
+//! The job that makes, verifies or deletes backups.
 //!
-//! One step is one attempt, and needs no checkpoint: the next attempt finds what is in the target
-//! and reuses it. Progress reports carry the lease, so a replaced holder stops at its next report.
+//! One step is one attempt. The next attempt reuses what is in the target, and continues a
+//! verification from its checkpoint. Progress reports carry the lease, so a replaced holder stops
+//! at its next report.
 
 use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
 use futures_util::future::BoxFuture;
-use node_base::Duration;
-use node_world::Instant;
-use raft_meta::command::backup::{BACKUP_JOB, ReportProgress};
+use raft_meta::command::backup::{BACKUP_JOB, Finding};
 use raft_meta::command::{JobReport, LeaseStatus};
 use raft_meta::query::backup;
-use raft_meta::table::backup::{
-    BackupPolicy, BackupSchedule, RunKind, RunProgress, VerificationMode,
-};
+use raft_meta::table::backup::{BackupRecord, RunKind, RunProgress};
 use raft_meta::{Reader, Refusal, TableError};
 
-use crate::error::RepositoryError;
-use crate::repository::{
-    Repository, Retention, SnapshotInfo, SnapshotWriter, Verification, VerifyProgress,
-};
+use super::attempt::{Attempt, RETRY_PAUSE, give_up};
+use crate::error::{RepositoryError, Result};
+use crate::repository::{Coverage, ReusePolicy, SnapshotInfo, SnapshotWriter, Verification};
 use crate::service::Backups;
 
-const REPORT_EVERY: Duration = Duration::from_secs(2);
-/// The longest sleep before the rate limit is read again.
-const THROTTLE_SLICE: Duration = Duration::from_millis(250);
-/// How often, and after what pause, a failed read from the cluster is repeated within an attempt.
+/// How often a failed read from the cluster is repeated within an attempt.
 const READ_RETRIES: u32 = 15;
-const READ_PAUSE: Duration = Duration::from_secs(1);
 
 pub(crate) struct BackupWorker(pub(crate) Backups);
 
@@ -42,22 +34,11 @@ impl Worker for BackupWorker {
 
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
         Box::pin(async move {
-            let read = |tables: &dyn Reader| {
-                Ok(backup::current_run(tables)?.zip(backup::schedule(tables)?))
-            };
-            let found = job.ops.read_linearizable(read).await?;
-            let found = found.filter(|((_, run), _)| run.job == job.lease.job);
-            let ((_, run), schedule) = found.ok_or(Refusal::LeaseLost)?;
-            let mut attempt = Attempt {
-                backups: &self.0,
-                job,
-                progress: run.progress,
-                reported_at: None,
-                paced: (job.ops.world.now(), 0),
-            };
-            let result = match run.kind {
-                RunKind::Backup => Box::pin(attempt.back_up(&schedule)).await,
+            let mut attempt = Attempt::load(&self.0, job).await?;
+            let result = match attempt.run.kind {
+                RunKind::Backup => Box::pin(attempt.back_up()).await,
                 RunKind::Verify(number) => Box::pin(attempt.verify(number)).await,
+                RunKind::Prune | RunKind::Delete(_) => Box::pin(attempt.prune_on_request()).await,
             };
             let report = match result {
                 Ok(report) => report,
@@ -66,105 +47,117 @@ impl Worker for BackupWorker {
                     | OpError::Unknown
                     | OpError::Refused(Refusal::LeaseLost)),
                 )) => return Err(error),
-                Err(error) => attempt.failure(run.kind, &error),
+                Err(error) => {
+                    // After an error of the cluster, the cursor can be ahead of the findings.
+                    if attempt.has_advanced && !matches!(error, RepositoryError::Cluster(_)) {
+                        attempt.report().await?;
+                    }
+                    attempt.failure(&error)
+                }
             };
             if let JobReport::Failed { message, is_retryable } = &report {
-                tracing::warn!(job = %run.job, error = message, is_retryable, "backup run failed");
+                let job = job.lease.job;
+                tracing::warn!(%job, error = message, is_retryable, "backup run failed");
             }
             job.report(report).await
         })
     }
 }
 
-struct Attempt<'a> {
-    backups: &'a Backups,
-    job: &'a HeldJob,
-    progress: RunProgress,
-    reported_at: Option<Instant>,
-    /// When the rate limit was last met, and the bytes transferred until then.
-    paced: (Instant, u64),
-}
-
-fn give_up(message: String) -> JobReport {
-    JobReport::Failed { message, is_retryable: false }
-}
-
-fn progress_of(info: &SnapshotInfo) -> RunProgress {
-    RunProgress {
-        chunks: info.chunks,
-        bytes: info.chunk_bytes,
-        done_bytes: info.done_bytes,
-        copied_chunks: info.copied_chunks,
-        copied_bytes: info.copied_bytes,
-        uploaded_bytes: info.uploaded_bytes,
-        verified_bytes: info.verified_bytes,
-        damaged_chunks: info.damaged_chunks,
-        lost_chunks: info.lost_chunks,
-        ..RunProgress::default()
-    }
-}
-
 impl Attempt<'_> {
-    fn failure(&self, kind: RunKind, error: &RepositoryError) -> JobReport {
-        let message = match (kind, self.progress.snapshot) {
-            (RunKind::Backup, Some((number, _))) => {
-                format!("backup {number} is stored, but older ones cannot be removed: {error}")
+    fn failure(&self, error: &RepositoryError) -> JobReport {
+        let message = match (self.run.kind, self.run.progress.snapshot, error) {
+            (RunKind::Backup, Some((number, _)), _) => {
+                format!("backup {number} is stored, but verifying or pruning failed: {error}")
+            }
+            (RunKind::Backup, None, RepositoryError::Full { .. }) => {
+                format!("{error}; `scaidrived backup prune` and `backup delete` free space")
             }
             _ => error.to_string(),
         };
         JobReport::Failed { message, is_retryable: error.is_transient() }
     }
 
-    async fn back_up(&mut self, schedule: &BackupSchedule) -> Result<JobReport, RepositoryError> {
-        if let Some(reason) = self.backups.missing_claim(&schedule.target).await? {
+    async fn back_up(&mut self) -> Result<JobReport> {
+        if let Some(reason) = self.backups.missing_claim(&self.schedule.target).await? {
             return Ok(give_up(reason));
         }
-        let repository = self.backups.targets.repository(&schedule.target).await?;
-        if self.progress.snapshot.is_none() {
-            let verification = match schedule.policy.verification {
-                VerificationMode::None if !schedule.needs_repair => Verification::None,
-                VerificationMode::Rolling if !schedule.needs_repair => Verification::Rolling,
-                _ => Verification::Full,
-            };
-            Box::pin(self.write(&repository, verification)).await?;
+        let coverage = self.scheduled_coverage();
+        if self.run.progress.snapshot.is_none() {
+            let mut stored = Box::pin(self.store(coverage)).await;
+            if matches!(stored, Err(RepositoryError::Full { .. })) && self.keeps_findings {
+                let freed = self.run.totals.freed_bytes;
+                self.prune_if_safe().await?;
+                if self.run.totals.freed_bytes > freed {
+                    stored = Box::pin(self.store(coverage)).await;
+                }
+                if stored.is_err() {
+                    self.report().await?;
+                    self.recheck().await?;
+                }
+            }
+            stored?;
         }
         self.report().await?;
         // The root key may have been replaced during the run.
-        self.backups.targets.repository(&schedule.target).await?.store_keys().await?;
-        if let lost @ 1.. = self.progress.lost_chunks {
+        Box::pin(self.backups.store_keys_in(&self.schedule.target)).await?;
+        Box::pin(self.check(None, coverage)).await?;
+        let (tally, progress) = (&self.checkpoint.tally, self.run.progress);
+        if progress.snapshot.is_some_and(|(number, _)| tally.damaged.contains(&number))
+            && let Some(message) = tally.damage_message()
+        {
+            return Ok(give_up(message));
+        }
+        if let lost @ 1.. = progress.lost_chunks {
             return Ok(give_up(format!(
-                "the backup lacks {lost} chunks that the cluster cannot read, so no older backup \
-                 was removed; bring back missing nodes and drives, or restore or delete the \
-                 affected files"
+                "the backup lacks {lost} chunks that the cluster cannot read, so older backups are \
+                 kept; `scaidrived lost-files` lists the files; bring back missing nodes and \
+                 drives, or run `scaidrived backup repair`"
             )));
         }
-        if !self.job.ops.read_linearizable(backup::is_restoring).await? {
-            Box::pin(self.prune(&repository)).await?;
-        }
-        Ok(JobReport::Succeeded)
+        let report = self.prune_if_safe().await?;
+        self.recheck().await?;
+        Ok(report)
     }
 
-    async fn write(
-        &mut self,
-        repository: &Repository,
-        verification: Verification,
-    ) -> Result<(), RepositoryError> {
+    async fn store(&mut self, coverage: Coverage) -> Result<()> {
+        Box::pin(self.backups.store_keys_in(&self.schedule.target)).await?;
+        // First, so that the new backup replaces what is corrupt.
+        match Box::pin(self.read_packs(None, coverage)).await {
+            Err(error @ (RepositoryError::Io { .. } | RepositoryError::Denied { .. })) => {
+                tracing::warn!(%error, "verification continues after the backup");
+            }
+            result => drop(result?),
+        }
         // This takes the hold, which must precede the copy of the tables.
-        self.progress = RunProgress::default();
-        self.report().await?;
+        self.note_written(&SnapshotInfo::default());
+        self.reported_at = None;
+        self.pace().await?;
+        let repository = self.backups.targets.repository(&self.schedule.target).await?;
         let owner = self.backups.targets.owner(None).await?;
-        let mut writer = Box::pin(repository.begin(owner, verification)).await?;
+        let policy = ReusePolicy {
+            verification: Verification::None,
+            suspects: &self.target.suspects | &self.checkpoint.cursor.suspects,
+            upload_epoch: self.target.upload_epoch,
+        };
+        let mut writer = Box::pin(repository.begin_with(owner, policy)).await?;
         if let Err(error) = Box::pin(self.copy(&mut writer)).await {
             Box::pin(writer.abort()).await;
             return Err(error);
         }
-        let info = Box::pin(writer.finish()).await?;
-        self.progress =
-            RunProgress { snapshot: Some((info.number, info.at)), ..progress_of(&info) };
-        Ok(())
+        // A backup that has disappeared keeps its number.
+        let last = self.records.keys().next_back().copied().unwrap_or(0);
+        let info = Box::pin(writer.finish_after(last)).await?;
+        self.note_written(&info);
+        self.checkpoint.cursor.verified_bytes += info.verified_bytes;
+        self.run.progress.snapshot = Some((info.number, info.at));
+        // The new backup may have repaired older ones.
+        self.checkpoint.rewind_snapshots();
+        let record = BackupRecord { created_at: Some(info.at), ..BackupRecord::default() };
+        Ok(self.record(Finding::Backup(info.number, record)).await?)
     }
 
-    async fn copy(&mut self, writer: &mut SnapshotWriter) -> Result<(), RepositoryError> {
+    async fn copy(&mut self, writer: &mut SnapshotWriter) -> Result<()> {
         let ops = &self.job.ops;
         writer.copy_tables(ops).await?;
         self.reported_at = None;
@@ -173,100 +166,33 @@ impl Attempt<'_> {
             match writer.copy_chunks(ops).await {
                 Err(RepositoryError::Cluster(_)) if retries < READ_RETRIES => {
                     retries += 1;
-                    ops.world.sleep(READ_PAUSE).await;
+                    ops.world.sleep(RETRY_PAUSE).await;
                 }
                 result => (has_more, retries) = (result?, 0),
             }
-            self.progress = progress_of(writer.info());
+            self.note_written(writer.info());
             self.pace().await?;
         }
         // A run that was cancelled must not store its snapshot.
         Ok(self.report().await?)
     }
 
-    async fn prune(&mut self, repository: &Repository) -> Result<(), RepositoryError> {
-        // The retention may have been extended while the backup ran.
-        let BackupPolicy { keep_last, keep_daily, keep_weekly, keep_monthly, .. } =
-            self.backups.schedule().await?.policy;
-        // If the lease still holds, that policy is the one of this location.
-        self.report().await?;
-        let retention = Retention {
-            last: keep_last,
-            daily: keep_daily,
-            weekly: keep_weekly,
-            monthly: keep_monthly,
+    fn note_written(&mut self, info: &SnapshotInfo) {
+        self.run.progress = RunProgress {
+            chunks: info.chunks,
+            bytes: info.chunk_bytes,
+            done_bytes: info.done_bytes,
+            copied_chunks: info.copied_chunks,
+            copied_bytes: info.copied_bytes,
+            uploaded_bytes: info.uploaded_bytes,
+            verified_bytes: self.checkpoint.cursor.verified_bytes + info.verified_bytes,
+            damaged_chunks: info.damaged_chunks,
+            lost_chunks: info.lost_chunks,
+            ..self.run.progress
         };
-        let pruned = repository.prune(self.backups.targets.owner(None).await?, retention).await?;
-        self.progress.removed_backups += pruned.removed.len() as u64;
-        self.progress.stored_bytes = Some(pruned.stored_bytes);
-        Ok(self.report().await?)
-    }
-
-    async fn verify(&mut self, number: Option<u32>) -> Result<JobReport, RepositoryError> {
-        let snapshot = self.backups.repository().await?.snapshot(number).await?;
-        let info = snapshot.info();
-        let (mut verified, mut has_more) = (VerifyProgress::default(), true);
-        while has_more {
-            has_more = snapshot.verify(&mut verified).await?;
-            self.progress = RunProgress {
-                snapshot: Some((info.number, info.at)),
-                chunks: info.chunks,
-                bytes: info.chunk_bytes,
-                done_bytes: verified.bytes,
-                verified_bytes: verified.bytes,
-                damaged_chunks: verified.damaged_chunks,
-                lost_chunks: info.lost_chunks,
-                ..RunProgress::default()
-            };
-            self.pace().await?;
-        }
-        self.report().await?;
-        Ok(match verified.damaged_chunks.max(info.lost_chunks) {
-            0 => JobReport::Succeeded,
-            count => give_up(format!(
-                "{count} of {} chunks of backup {} are damaged or missing; check the storage and \
-                 run a backup, which replaces those that the cluster still has",
-                info.chunks, info.number
-            )),
-        })
-    }
-
-    /// Reports progress when it is due, and waits as long as the rate limit requires.
-    async fn pace(&mut self) -> Result<(), OpError> {
-        let ops = &self.job.ops;
-        let bytes = self.progress.copied_bytes + self.progress.verified_bytes;
-        let (since, sent) = (self.paced.0, bytes.saturating_sub(self.paced.1));
-        loop {
-            if self.reported_at.is_none_or(|at| ops.world.now().since(at) >= REPORT_EVERY) {
-                self.report().await?;
-            }
-            let schedule = ops.read_local(backup::schedule).await?;
-            let rate = schedule.and_then(|schedule| schedule.policy.bytes_per_second_max);
-            let micros = rate.and_then(|rate| sent.saturating_mul(1_000_000).checked_div(rate));
-            let now = ops.world.now();
-            let left = Duration::from_micros(micros.unwrap_or(0)).saturating_sub(now.since(since));
-            if left.is_zero() {
-                self.paced = (now, bytes);
-                return Ok(());
-            }
-            ops.world.sleep(left.min(THROTTLE_SLICE)).await;
-        }
-    }
-
-    /// Commits the progress. It waits for a leader, so an election does not restart the attempt.
-    async fn report(&mut self) -> Result<(), OpError> {
-        let HeldJob { ops, lease } = self.job;
-        loop {
-            let report = ReportProgress { lease: *lease, progress: Box::new(self.progress) };
-            match ops.propose_as_node(report).await {
-                Err(OpError::Unavailable { .. } | OpError::Unknown) => {
-                    ops.world.sleep(READ_PAUSE).await;
-                }
-                result => {
-                    self.reported_at = Some(ops.world.now());
-                    return result.map(drop);
-                }
-            }
+        let part = info.done_bytes.saturating_mul(10_000) / info.chunk_bytes.max(1);
+        if part > self.checkpoint.copied_part {
+            (self.checkpoint.copied_part, self.has_advanced) = (part, true);
         }
     }
 }
