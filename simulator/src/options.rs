@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 13;
+pub(crate) const VERSION: u32 = 14;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -106,6 +106,9 @@ pub(crate) struct Options {
     pub(crate) workload: Workload,
     /// In the end a month passes, so that what clients left behind expires.
     pub(crate) expires: bool,
+    /// After all other checks, nodes restart without their pack files.
+    #[serde(default)]
+    pub(crate) loses_packs: bool,
     /// Present if sync clients run instead of `workload`.
     #[serde(default)]
     pub(crate) sync: Option<SyncOptions>,
@@ -259,6 +262,7 @@ impl Options {
         }
         let (mut options, chance) =
             (Self::draw_at_newest_level(seed), Chance::new(seed.0, "level"));
+        options.loses_packs = Chance::new(seed.0, "lost packs").happens(0.2);
         if chance.happens(OLD_LEVEL_SHARE) {
             options.level = pick(&chance, &Vec::from_iter(LEVELS.oldest..LEVELS.newest));
             options.length_ms = options.length_ms.max(OLD_LEVEL_LENGTH_MS_MIN);
@@ -284,6 +288,7 @@ impl Options {
             damages: pick(&chance, &[Damages::Promised, Damages::Promised, Damages::Beyond]),
             workload: Workload::draw(&chance, &Chance::new(seed, "jobs")),
             expires: chance.happens(0.3),
+            loses_packs: false,
             sync: None,
         }
     }

@@ -68,6 +68,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::WaitForTransfers => ("wait-for-transfers", "a slow transfer blocks all others"),
         Bug::CopyAcrossFolders => ("copy-across-folders", "a dragged item is uploaded again"),
         Bug::SharedDomain => ("shared-domain", "two tenants can have the same mail domain"),
+        Bug::IgnoreLostChunk => ("ignore-lost-chunk", "a lost chunk is not recorded"),
         Bug::IgnoreLock => ("ignore-lock", "a file lock does not stop other users"),
         Bug::ForgetMountNames => {
             ("forget-mount-names", "the WebDAV paths of shares are not stored")
@@ -128,6 +129,10 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::KeepLeaverUsage
         | Bug::KeepFirstLanguage
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
+        Bug::IgnoreLostChunk => {
+            options = Options { loses_packs: true, length_ms: 5_000, ..quiet(options) };
+            options.workload.uploaders = 1;
+        }
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
         Bug::ReadWithoutIndex
         | Bug::ForgetUploadIntent

@@ -127,6 +127,9 @@ impl Run {
         cluster.note(format_args!("phase checks"));
         let judged = check::after(&cluster, &history, &self.options, &self.plan);
         let mut judged = Box::pin(judged).await;
+        if judged.violations.is_empty() {
+            judged.violations.extend(Box::pin(check::check_verdict(&cluster, &self.options)).await);
+        }
         judged.violations.splice(0..0, unexcused(&cluster));
         judged
     }

@@ -12,6 +12,7 @@
 //! | P4 [`counted`] | a recount of the tables finds no drift; no quota is passed |
 //! | P5 [`leftover`] | sessions are ended; each shard is looked up, each record too |
 //! | status [`leftover`] | while all nodes say that all chunks are whole, they are |
+//! | status [`verdict`] | each chunk is readable, or recorded as lost and in the verdict |
 //! | P6 [`whole`] | asked again, keys tell the same; all there is was brought once |
 //! | P7 [`shown`] | what a guest was shown, against when it was let in and out |
 //! | P8 [`order`] | a search for an order, for each share |
@@ -51,6 +52,7 @@ mod set;
 mod shown;
 mod tenants;
 mod told;
+mod verdict;
 mod whole;
 
 use http::Method;
@@ -68,6 +70,7 @@ use crate::workload::PATIENCE;
 use facts::Facts;
 
 pub(crate) use raft::Watch;
+pub(crate) use verdict::check as check_verdict;
 
 /// The trash is emptied after less, and no session lasts as long.
 const MONTH: Duration = Duration::from_secs(40 * 24 * 3_600);
