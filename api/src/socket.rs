@@ -36,7 +36,7 @@ use axum::routing::on;
 use axum::{Extension, Router};
 
 use self::endpoints::{Endpoint, Input};
-use crate::admin::{backup_restores, backup_schedule, resume, status};
+use crate::admin::{backup_restores, backup_schedule, lost_files, resume, status};
 use crate::state::ApiState;
 
 pub use account_links::{LinkAllRequest, LinkRequest};
@@ -53,6 +53,7 @@ pub use api_types::v1::backups::{
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
 pub use api_types::v1::jobs::{Job, JobStatus};
+pub use api_types::v1::lost_files::{LostFile, LostFileList, LostFilesQuery};
 pub use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 pub use api_types::v1::tenant_deletions::{
     DeleteTenant, TenantDeletion, TenantDeletionList, TenantDeletionState,
@@ -150,6 +151,9 @@ fn cluster_routes() -> Routes {
             resume::resume_as(&state, Operator, &body).await
         })
         .serve(endpoints::SCRUB, scrub::scrub)
+        .serve(endpoints::LIST_LOST_FILES, |State(state), JsonBody(query)| async move {
+            lost_files::list(&state, query).await
+        })
         .serve(endpoints::ENCRYPTION_STATUS, keys::status)
         .serve(endpoints::CHECK_KEYS, keys::check)
         .serve(endpoints::ENABLE_ENCRYPTION, keys::enable)

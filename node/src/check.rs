@@ -58,8 +58,8 @@ pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), F
         return if as_json { Ok(()) } else { print_line("No problems found.") };
     }
     Err(Failure::new(Exit::Failed, "the check found problems in the data directory").hint(
-        "with enough redundancy, a running node repairs corrupt shards itself; for other \
-               problems, see the runbooks",
+        "for corrupt or missing shards, start the node and run `scaidrived scrub`, then \
+         `scaidrived lost-files`; for other problems, see the runbooks",
     ))
 }
 
@@ -169,6 +169,7 @@ fn complaints(found: &Found) -> Vec<String> {
         let names = names.collect::<Vec<_>>().join(", ");
         let (missing, known) = (chunks.missing, chunks.known);
         wrong.push(format!("{missing} of {known} chunks are missing from the drives: {names}"));
+        wrong.extend(chunks.files.lines().iter().map(|file| format!("lost file: {file}")));
     }
     wrong
 }

@@ -130,12 +130,20 @@ Examples:
     RepairRate(cluster::RepairRateArgs),
     /// Verify all data on the running node's drives now, and repair corrupt shards
     #[command(after_help = "\
+It then checks that the cluster has enough shards of every referenced chunk.
 Each node also scrubs its drives in the background, once every two weeks.
 Exit code 1 means that chunks are lost.
 
 Example:
   scaidrived scrub --data-dir /srv/a")]
     Scrub(At),
+    /// List the files that cannot be read because content is lost
+    #[command(after_help = "\
+The list includes old versions, trash and unresolved conflicts.
+
+Example:
+  scaidrived lost-files --data-dir /srv/a")]
+    LostFiles(crate::lost_files::LostFilesArgs),
     /// Check the data directories of a stopped node
     #[command(after_help = "\
 Exit codes: 0 no problems, 1 problems found, 4 no node data or a missing
@@ -359,6 +367,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Drain(args) => cluster::drain(&args),
         Command::Remove(args) => cluster::remove(&args),
         Command::Scrub(at) => scrub::run(&at),
+        Command::LostFiles(args) => crate::lost_files::run(&args),
         Command::Check(WithNode { args, node }) => check::run(&node.settings()?, &args, node.json),
         Command::Backup(command) => command.run(),
         Command::Restore(WithNode { args, node }) => {

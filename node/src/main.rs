@@ -24,6 +24,7 @@ mod input;
 mod key_file;
 mod listener;
 mod log_filter;
+mod lost_files;
 mod mail;
 mod manual;
 mod memory;

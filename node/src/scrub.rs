@@ -38,11 +38,18 @@ fn report(at: &At, result: &ScrubStep, seconds: f64) -> Result<(), Failure> {
             "mended_chunks": result.mended_chunks,
             "lost_chunks": result.lost_chunks,
             "postponed_chunks": result.postponed_chunks,
+            "checked_chunks": result.checked_chunks,
+            "is_incomplete": result.is_incomplete,
             "seconds": seconds,
         }))?;
     } else {
         let (read, repaired) = (size(result.read_bytes), count(result.mended_chunks, "chunk"));
         print_line(&format!("Read {read} and repaired {repaired} in {seconds:.1} s."))?;
+        if result.is_incomplete {
+            print_line("Some chunks cannot be checked until all nodes and drives respond.")?;
+        } else if result.checked_chunks > 0 {
+            print_line(&format!("Checked {}.", count(result.checked_chunks, "referenced chunk")))?;
+        }
         if result.unread_shards > 0 {
             let shards = count(result.unread_shards, "shard");
             print_line(&format!("Could not read or identify {shards}."))?;
@@ -57,8 +64,6 @@ fn report(at: &At, result: &ScrubStep, seconds: f64) -> Result<(), Failure> {
     }
     let message =
         format!("too few shards remain to rebuild {}", count(result.lost_chunks, "chunk"));
-    Err(Failure::new(Exit::Failed, message).hint(
-        "the node's log names the chunks or the failing drive; bring back any missing nodes \
-               and drives",
-    ))
+    let hint = format!("list the files with `scaidrived lost-files{}`", at.typed());
+    Err(Failure::new(Exit::Failed, message).hint(hint))
 }

@@ -37,6 +37,7 @@ mod links;
 mod lists;
 mod locks;
 mod losses;
+mod lost_files;
 mod mail;
 mod manual;
 mod mcp;

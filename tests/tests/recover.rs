@@ -154,8 +154,6 @@ fn an_encrypted_cluster_recovers_during_a_rotation_and_replaces_a_node() {
         (KEY_FILE, key.as_str()),
         ("SCAIDRIVE_UPKEEP_ROUND_MS", "100"),
         ("SCAIDRIVE_UPKEEP_FREE_PERCENT", "0"),
-        // Chunks count as lost while the survivor is alone, until this search finds them again.
-        ("SCAIDRIVE_UPKEEP_ORPHAN_SECONDS", "1"),
     ];
     let mut bench = Bench::form_with_settings(home.path(), 3, &settings);
     let wait_until_encrypted = |server: &Server| {

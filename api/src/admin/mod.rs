@@ -8,6 +8,7 @@ pub(crate) mod backup_schedule;
 pub(crate) mod cluster;
 pub(crate) mod deletion;
 pub mod health;
+pub(crate) mod lost_files;
 pub(crate) mod resume;
 pub(crate) mod status;
 pub(crate) mod transfers;

@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
+use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::Path;
@@ -72,6 +73,7 @@ endpoints! {
     RESUME: POST "/cluster/resume", JsonBody<ResumeIntegrations> => Json<PausedIntegrations>;
     /// Runs one step. The client repeats it until nothing is left.
     SCRUB: POST "/scrub", JsonBody<ScrubOrder> => Json<ScrubStep>;
+    LIST_LOST_FILES: POST "/lost-files", JsonBody<LostFilesQuery> => Json<LostFileList>;
     ENCRYPTION_STATUS: GET "/encryption", () => Json<EncryptionStatus>;
     CHECK_KEYS: POST "/encryption/check", JsonBody<KeyRequest> => Json<KeyCheck>;
     ENABLE_ENCRYPTION: POST "/encryption/enable", JsonBody<KeyRequest> => Json<()>;

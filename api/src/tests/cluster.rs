@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::fixture::run;
 
-const LOOKS: [&str; 6] = ["status", "nodes", "layout", "repair", "scrub", "gc"];
+const LOOKS: [&str; 7] = ["status", "nodes", "layout", "repair", "scrub", "gc", "lost-files"];
 
 #[test]
 fn administrators_of_all_look_at_the_cluster_and_nobody_else_does() {
@@ -16,6 +16,9 @@ fn administrators_of_all_look_at_the_cluster_and_nobody_else_does() {
             let path = format!("/cluster/{what}");
             fixture.get(&ann, &path).await.expect(403);
             fixture.get(&root, &path).await.expect(200);
+        }
+        for (query, status) in [("cursor=a.b", 422), ("limit=1001", 422), ("tenant=none", 404)] {
+            fixture.get(&root, &format!("/cluster/lost-files?{query}")).await.expect(status);
         }
         let status = fixture.get(&root, "/cluster/status").await.expect(200).json();
         assert_eq!((&status["nodes"], &status["voters"]), (&json!(1), &json!(1)));

@@ -18,6 +18,7 @@ use api_types::v1::cluster::{
     AdmitNodes, ClusterHealth, ClusterLayout, ClusterStatus, GarbageStatus, JoinTicket, Node,
     NodeList, NodeState, PatchRepair, RemoveNodeQuery, RepairStatus, ScrubStatus,
 };
+use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -27,7 +28,7 @@ use utoipa_axum::routes;
 
 use crate::admin::cluster::{SECONDS, USES, explain_seat_error};
 use crate::admin::health::{HealthReport, assess, blocks_restart};
-use crate::admin::resume;
+use crate::admin::{lost_files, resume};
 use crate::present::cluster as present;
 use crate::state::ApiState;
 
@@ -43,6 +44,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(get_layout))
         .routes(routes!(get_repair, patch_repair))
         .routes(routes!(get_scrub))
+        .routes(Cost::LIST.of_api(routes!(list_lost_files)))
         .routes(routes!(get_garbage))
         .routes(routes!(get_paused))
         .routes(routes!(resume_integrations))
@@ -359,4 +361,20 @@ async fn resume_integrations(
 ) -> Result<Json<PausedIntegrations>, ApiError> {
     require_super_admin(&state, &call).await?;
     resume::resume_as(&state, Authority::User(&call), &request).await
+}
+
+/// List lost files
+///
+/// Returns the file versions of all tenants that contain a lost chunk, including old versions,
+/// trash and unresolved conflicts. Follow `next_cursor` until it is null.
+#[utoipa::path(get, path = "/cluster/lost-files", operation_id = "list_lost_files", tag = "cluster",
+    params(LostFilesQuery),
+    responses((status = 200, description = "A page of lost files.", body = LostFileList)))]
+async fn list_lost_files(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<LostFilesQuery>,
+) -> Result<Json<LostFileList>, ApiError> {
+    require_super_admin(&state, &call).await?;
+    lost_files::list(&state, query).await
 }

@@ -93,9 +93,15 @@ impl Store {
     }
 
     /// Whether this node's drives alone have enough of a chunk to read it, by their indexes.
+    /// Shards that a check has found corrupt do not count.
     pub async fn has_enough(&self, keys: Vec<ChunkKey>) -> Vec<bool> {
         let inner = Arc::clone(&self.0);
-        let look = move || keys.iter().map(|key| inner.is_enough(&inner.sources(key))).collect();
+        let has_enough = move |key: &ChunkKey| {
+            let mut sources = inner.sources(key);
+            sources.retain(|(_, shard)| !shard.is_rotten);
+            inner.is_enough(&sources)
+        };
+        let look = move || keys.iter().map(has_enough).collect();
         self.0.world.blocking(look).await
     }
 }
@@ -161,7 +167,10 @@ impl Inner {
                     }
                 }
                 Ok(_) => {}
-                Err(ReadError::Rotten | ReadError::Io(_)) => page.rotten += 1,
+                Err(ReadError::Rotten | ReadError::Io(_)) => {
+                    drive.mark_rotten(held.print, held.slot);
+                    page.rotten += 1;
+                }
             }
         }
         for (key, is_encrypted) in keys {

@@ -10,6 +10,7 @@ use node_world::World;
 use raft::{CheckError, Checked};
 use raft_meta::query::audit::{self, Drift};
 use raft_meta::query::deletion::stray_rows;
+use raft_meta::query::lost::{self, ChunkSet, Damage, FileSummary};
 use raft_meta::restore::cluster_of;
 use raft_meta::table::chunk::{Chunk, Chunks};
 use raft_meta::table::cluster::Maps;
@@ -21,6 +22,9 @@ use crate::{Settings, StartError, open_store};
 /// Chunks that are looked up together, and those that are named.
 const TOGETHER: usize = 1_000;
 const NAMED_MAX: usize = 10;
+/// Lost files that are named, and missing chunks whose files are looked for.
+const FILES_MAX: usize = 100;
+const TRACED_MAX: usize = 1_000_000;
 
 /// What was found in a node's data directories.
 pub struct Found {
@@ -45,6 +49,8 @@ pub struct ChunksFound {
     /// Of which too little is on the drives, and the first of their names.
     pub missing: u64,
     pub named: Vec<(TenantId, Sha256)>,
+    /// The files that contain them.
+    pub files: FileSummary,
 }
 
 impl Found {
@@ -152,11 +158,11 @@ async fn look_up(
     if agreement.read(move |tables| is_alone(tables, node)).await? != Some(true) {
         return Ok(None);
     }
-    let (mut found, mut after) = (ChunksFound::default(), None);
+    let (mut found, mut missing, mut after) = (ChunksFound::default(), ChunkSet::new(), None);
     loop {
         let page = agreement.read(move |tables| some_chunks(tables, after)).await?;
         let keys = page.unwrap_or_default();
-        let Some(last) = keys.last() else { return Ok(Some(found)) };
+        let Some(last) = keys.last() else { break };
         after = Some((last.tenant, last.hash));
         found.known += keys.len() as u64;
         let there = store.has_enough(keys.clone()).await;
@@ -165,8 +171,15 @@ async fn look_up(
             if found.named.len() < NAMED_MAX {
                 found.named.push((key.tenant, key.hash));
             }
+            if missing.len() < TRACED_MAX {
+                missing.insert((key.tenant, key.hash));
+            }
         }
     }
+    let files = agreement.read(move |it| lost::summary(it, Damage::Chunks(&missing), FILES_MAX));
+    // Damaged tables are reported separately, and must not hide the missing chunks.
+    found.files = files.await.ok().flatten().unwrap_or_default();
+    Ok(Some(found))
 }
 
 /// The next chunks behind `after`.

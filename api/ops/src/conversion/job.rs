@@ -110,8 +110,8 @@ fn outcome(lost: u64) -> JobReport {
         return JobReport::Succeeded;
     }
     let message = format!(
-        "Lost chunks could not be encrypted: {lost}. Bring back missing drives, upload the \
-         affected files again, or delete them permanently."
+        "Lost chunks could not be encrypted: {lost}. `scaidrived lost-files` lists the files. \
+         Bring back missing drives, run `scaidrived backup repair`, or delete them permanently."
     );
     JobReport::Failed { message, is_retryable: false }
 }

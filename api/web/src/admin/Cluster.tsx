@@ -8,6 +8,7 @@ import { formatBytes } from '../format';
 import { Facts, Section, useDialogs } from '../forms/Forms';
 import { UsageMeter } from '../forms/Usage';
 import { clusterText as text, formsText } from '../messages';
+import { LostFiles } from './LostFiles';
 import { addNode, NodeCard } from './Nodes';
 import { AddButton } from './parts';
 import { polled, Repair, Scrub } from './Repair';
@@ -110,6 +111,7 @@ export function Cluster() {
           </div>
         )}
       </section>
+      <LostFiles />
       <Section title={text.nodes}>
         <Loaded query={nodes}>
           {(list) => (

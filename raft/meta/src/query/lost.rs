@@ -407,3 +407,6 @@ pub fn results(tables: &dyn Reader, after: Option<ResultKey>) -> Result<ResultPa
     }
     Ok(page)
 }
+
+#[cfg(test)]
+mod tests;

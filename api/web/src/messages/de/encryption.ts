@@ -20,7 +20,7 @@ export const encryptionText = {
     complete: 'Alle Dateiinhalte sind mit den neuesten Schlüsseln verschlüsselt.',
     incomplete:
       'Verlorene Inhalte lassen sich nicht verschlüsseln. Laden Sie die betroffenen Dateien ' +
-      'erneut hoch oder löschen Sie sie endgültig.',
+      'erneut hoch oder löschen Sie sie endgültig. Die Seite „Cluster“ listet sie auf.',
   },
   waits: {
     key: 'Warten auf den Schlüsselanbieter.',

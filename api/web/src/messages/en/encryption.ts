@@ -17,7 +17,7 @@ export const encryptionText = {
     complete: 'All file content is encrypted with the newest keys.',
     incomplete:
       'Lost content cannot be encrypted. Upload the affected files again, or delete them ' +
-      'permanently.',
+      'permanently. The Cluster page lists them.',
   },
   waits: {
     key: 'Waiting for the key provider.',

@@ -23,6 +23,7 @@ export { formsText } from './forms';
 export { languageText } from './language';
 export { linksText } from './links';
 export { locksText } from './locks';
+export { lostFilesText } from './lostFiles';
 export { offboardingText } from './offboarding';
 export { overviewText } from './overview';
 export { previewText } from './preview';

@@ -20,7 +20,7 @@ export const encryptionText = {
     complete: 'Todo el contenido está cifrado con las claves más recientes.',
     incomplete:
       'El contenido perdido no se puede cifrar. Hay que volver a subir los archivos afectados o' +
-      ' eliminarlos definitivamente.',
+      ' eliminarlos definitivamente. La página Clúster los enumera.',
   },
   waits: {
     key: 'Esperando al proveedor de claves.',

@@ -20,7 +20,7 @@ export const encryptionText = {
     complete: 'Tout le contenu des fichiers est chiffré avec les dernières clés.',
     incomplete:
       'Le contenu perdu ne peut pas être chiffré. Renvoyez les fichiers concernés ou supprimez-' +
-      'les définitivement.',
+      'les définitivement. La page Cluster en donne la liste.',
   },
   waits: {
     key: 'En attente du fournisseur de clés.',

@@ -20,7 +20,7 @@ export const encryptionText = {
     complete: 'Alle bestandsinhoud is met de nieuwste sleutels versleuteld.',
     incomplete:
       'Verloren inhoud kan niet worden versleuteld. Upload de betrokken bestanden opnieuw of ' +
-      'verwijder ze definitief.',
+      'verwijder ze definitief. Ze staan op de pagina Cluster.',
   },
   waits: {
     key: 'Wachten op de sleutelprovider.',

@@ -135,3 +135,21 @@ fn a_failure_stands_for_a_week() {
     case.tree.fixture.pass(Duration::from_secs(8 * 24 * 60 * 60));
     assert!(case.claim(1, 30));
 }
+
+#[test]
+fn a_result_is_dropped_only_if_it_has_lost_a_chunk() {
+    let mut case = Case::new();
+    let hash = case.append(0, "all", PartEnd::Complete)[0];
+    let (tenant, generation) = (case.tree.fixture.tenant, Generation::new(case.lease, 1).unwrap());
+    let results = vec![(tenant, table::derived::source_id(&case.target.source), "text".to_owned())];
+    for are_lost in [false, true] {
+        let (fixture, chunks) = (&mut case.tree.fixture, vec![(hash, generation)]);
+        fixture.run_node(Command::Upkeep(Upkeep::StateLost { tenant, chunks, are_lost })).unwrap();
+        let found = crate::query::lost::results(&fixture.tables, None).unwrap().results;
+        assert_eq!(found == results, are_lost);
+        let command = Command::Upkeep(Upkeep::DropLostResults { results: results.clone() });
+        assert_eq!(fixture.run_node(command), Ok(Answer::Worked(are_lost.into())));
+    }
+    case.purge_file();
+    case.assert_all_is_collected();
+}

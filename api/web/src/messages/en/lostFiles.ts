@@ -1,0 +1,15 @@
+export const lostFilesText = {
+  title: 'Lost files',
+  hint: 'Bring back missing nodes and drives, or repair these files from a backup.',
+  none: 'No file contains the lost chunks. Maintenance removes them.',
+  tenant: 'Tenant',
+  share: 'Share',
+  path: 'Path',
+  version: 'Version',
+  size: 'Size',
+  current: 'Current version',
+  old: 'Old version',
+  trashed: 'In the trash',
+  conflict: 'Unresolved conflict',
+  more: 'Show more',
+};

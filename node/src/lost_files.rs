@@ -1,0 +1,88 @@
+//! `scaidrived lost-files`.
+
+use clap::Args;
+use node_assembly::socket::{LostFile, LostFileList, LostFilesQuery, endpoints};
+
+use crate::cluster::runtime;
+use crate::outcome::Failure;
+use crate::output::{count, note, print_json, print_rows, size};
+use crate::runtime::block_on;
+use crate::socket::At;
+
+const PAGE: u32 = 1_000;
+
+#[derive(Debug, Args)]
+pub(crate) struct LostFilesArgs {
+    /// List only this tenant's files (name or id)
+    #[arg(long)]
+    tenant: Option<String>,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(crate) fn run(LostFilesArgs { tenant, at }: &LostFilesArgs) -> Result<(), Failure> {
+    let list = block_on(&runtime()?, fetch(at, tenant.clone()))?;
+    if at.json {
+        return print_json(&list);
+    }
+    let flags = at.typed();
+    if list.files.is_empty() {
+        note("No file is known to be lost.");
+        if list.lost_chunks > 0 && tenant.is_none() {
+            note(
+                "The lost chunks belong to previews, search data, unfinished uploads or deleted \
+                 files. Maintenance removes them.",
+            );
+        }
+    } else {
+        print_table(&list.files)?;
+        let versions = count(list.files.len() as u64, "file version");
+        note(&format!(
+            "{versions} cannot be read. Bring back missing nodes and drives, or run: scaidrived \
+             backup repair{flags}"
+        ));
+    }
+    if list.is_check_pending {
+        note("A check of all content is still running, and may find more.");
+    }
+    Ok(())
+}
+
+/// Returns all pages as one list, sorted by tenant, share, path and version.
+pub(crate) async fn fetch(at: &At, tenant: Option<String>) -> Result<LostFileList, Failure> {
+    let mut query = LostFilesQuery { tenant, cursor: None, limit: Some(PAGE) };
+    let mut list = at.ask_now(endpoints::LIST_LOST_FILES, &query).await?;
+    while let Some(cursor) = list.next_cursor.take() {
+        query.cursor = Some(cursor);
+        let page = at.ask_now(endpoints::LIST_LOST_FILES, &query).await?;
+        list.files.extend(page.files);
+        list.next_cursor = page.next_cursor;
+    }
+    list.files.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
+    Ok(list)
+}
+
+fn sort_key(file: &LostFile) -> (&str, &str, &str, Option<u32>) {
+    (&file.tenant_name, &file.share_name, &file.path, file.version)
+}
+
+pub(crate) fn print_table(files: &[LostFile]) -> Result<(), Failure> {
+    let row = |file: &LostFile| {
+        let state = match file.version {
+            None => "conflict",
+            Some(_) if file.is_trashed => "trash",
+            Some(_) if file.is_current => "current",
+            Some(_) => "old",
+        };
+        vec![
+            file.tenant_name.clone(),
+            file.share_name.clone(),
+            file.path.clone(),
+            file.version.map_or_else(|| "-".to_owned(), |number| number.to_string()),
+            state.to_owned(),
+            size(file.size),
+        ]
+    };
+    let rows: Vec<Vec<String>> = files.iter().map(row).collect();
+    print_rows(&["TENANT", "SHARE", "PATH", "VERSION", "STATE", "SIZE"], &rows)
+}

@@ -1,0 +1,141 @@
+//! Lost content reaches the verdict and the list of lost files, and leaves both when it is back.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use tests::{Bench, Client, Server, Start, wait};
+
+use crate::cluster::succeeded;
+
+const ANN: &str = "ann@example.com";
+const SHORT_ROUNDS: (&str, &str) = ("SCAIDRIVE_UPKEEP_ROUND_MS", "100");
+
+fn single_node(home: &Path) -> (Start, Server, Client) {
+    let mut start = Start::at(home).without_search();
+    start.environment.push((SHORT_ROUNDS.0.to_owned(), SHORT_ROUNDS.1.to_owned()));
+    let server = start.ready();
+    let ann = upload(&server);
+    (start, server, ann)
+}
+
+fn upload(server: &Server) -> Client {
+    let ann = Client::new(server, ANN);
+    ann.json(&["share", "create", "Team"]);
+    fs::write(ann.path("a.bin"), crate::random_bytes(300 << 10)).expect("writable");
+    ann.run(&["put", "a.bin", "Team:/a.bin"]);
+    ann
+}
+
+fn first_pack(home: &Path) -> PathBuf {
+    home.join("chunks/packs/00000000.pack")
+}
+
+fn lost_paths(server: &Server) -> Vec<Value> {
+    let list: Value =
+        serde_json::from_str(&server.command(&["lost-files", "--json"])).expect("JSON");
+    list["files"].as_array().expect("a list").iter().map(|file| file["path"].clone()).collect()
+}
+
+fn is_healthy(server: &Server) -> bool {
+    server.status()["health"]["verdict"] == "healthy"
+}
+
+fn assert_readable(ann: &Client) {
+    ann.run(&["get", "Team:/a.bin", "back"]);
+    assert!(fs::read(ann.path("back")).ok() == fs::read(ann.path("a.bin")).ok());
+}
+
+fn assert_check_names_the_file(start: &Start) {
+    let checked = start.form(&["check", "--deep"]);
+    assert_eq!(checked.code, Some(1), "{checked:?}");
+    assert!(checked.output.contains("Team/a.bin (version 1)"), "{checked:?}");
+}
+
+#[test]
+fn a_missing_pack_is_noticed_without_a_read_and_can_be_put_back() {
+    let home = tempfile::tempdir().unwrap();
+    let (start, server, mut ann) = single_node(home.path());
+    server.stop();
+    let (pack, content) = (first_pack(home.path()), fs::read(first_pack(home.path())).unwrap());
+    fs::remove_file(&pack).unwrap();
+    let server = start.ready();
+    wait("the file is listed", || lost_paths(&server) == ["/a.bin"]);
+    assert!(!is_healthy(&server));
+    assert!(server.command(&["lost-files"]).contains("Team  /a.bin  1  current"));
+    assert_eq!(server.try_command(&["lost-files", "--tenant", "none"]).code, Some(4));
+    let scrub = server.try_command(&["scrub"]);
+    assert!(scrub.code == Some(1) && scrub.errors.contains("lost-files"), "{scrub:?}");
+    server.stop();
+    assert_check_names_the_file(&start);
+
+    assert!(!pack.exists(), "its number is not used again");
+    fs::write(&pack, content).unwrap();
+    let server = start.ready();
+    wait("the loss is cleared", || is_healthy(&server) && lost_paths(&server).is_empty());
+    ann.follow(&server, ANN);
+    assert_readable(&ann);
+}
+
+#[test]
+fn a_download_records_corruption_and_an_upload_clears_it() {
+    let home = tempfile::tempdir().unwrap();
+    let (start, server, mut ann) = single_node(home.path());
+    server.stop();
+    let mut content = fs::read(first_pack(home.path())).unwrap();
+    content[10_000] ^= 1;
+    fs::write(first_pack(home.path()), content).unwrap();
+    assert_check_names_the_file(&start);
+    let server = start.ready();
+    ann.follow(&server, ANN);
+    assert_ne!(ann.try_run(&["get", "Team:/a.bin", "back"]).code, Some(0));
+    wait("the file is listed", || lost_paths(&server) == ["/a.bin"]);
+    assert!(!is_healthy(&server));
+    ann.run(&["put", "a.bin", "Team:/again.bin"]);
+    assert_readable(&ann);
+    wait("the loss is cleared", || is_healthy(&server) && lost_paths(&server).is_empty());
+}
+
+#[test]
+fn a_scrub_saves_the_content_of_a_pack_that_was_deleted_while_it_is_open() {
+    let home = tempfile::tempdir().unwrap();
+    let (start, server, mut ann) = single_node(home.path());
+    fs::remove_file(first_pack(home.path())).unwrap();
+    server.command(&["scrub"]);
+    assert!(server.log().contains("a pack file has disappeared"));
+    server.stop();
+    let server = start.ready();
+    ann.follow(&server, ANN);
+    assert_readable(&ann);
+}
+
+#[test]
+fn unreachable_nodes_are_no_loss_and_a_recovery_without_them_is_never_healthy() {
+    let home = tempfile::tempdir().unwrap();
+    let mut bench = Bench::form_with_settings(home.path(), 3, &[SHORT_ROUNDS]);
+    let mut ann = upload(bench.server(0));
+    bench.wait_until_whole();
+    // With a quorum, and one of the two shards that a read needs.
+    bench.stop(2);
+    bench.stop(1);
+    fs::remove_file(first_pack(&bench.members[1].start.data_dirs[0])).unwrap();
+    bench.start(1);
+    let scrub = bench.server(0).try_command(&["scrub", "--json"]);
+    assert_eq!(scrub.json()["is_incomplete"], true, "{scrub:?}");
+    assert!(lost_paths(bench.server(0)).is_empty());
+
+    [0, 1].into_iter().for_each(|at| bench.kill(at));
+    succeeded(&bench.members[2].start.form(&["recover", "--survivor", "--accept-loss"]));
+    bench.start(2);
+    let server = bench.server(2);
+    wait("all content is checked", || {
+        assert!(!is_healthy(server));
+        server.status()["cluster"]["is_content_check_pending"] == false
+    });
+    assert_eq!(lost_paths(server), ["/a.bin"]);
+    ann.follow(server, ANN);
+    ann.run(&["rm", "Team:/a.bin"]);
+    assert!(server.command(&["lost-files"]).contains("/a.bin  1  trash"));
+    ann.run(&["trash", "Team", "--purge", "/a.bin"]);
+    wait("the loss is cleared", || is_healthy(server));
+}
