@@ -32,6 +32,8 @@ pub enum Hold {
 
 #[derive(Default)]
 struct Rules {
+    /// The address for new connections.
+    server: String,
     is_offline: bool,
     /// A connection ends when this changes, however short the outage was.
     outages: u64,
@@ -74,12 +76,12 @@ impl Proxy {
     pub fn start(runtime: &Runtime, server_url: &str, marker: Option<&'static str>) -> Self {
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
-        let server = server_url.trim_start_matches("http://").to_owned();
         let state = Arc::new(State { marker, ..State::default() });
         let proxy = Self { url, state: Arc::clone(&state) };
+        proxy.point_at(server_url);
         runtime.spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                let (server, state) = (server.clone(), Arc::clone(&state));
+                let (server, state) = (state.rules.borrow().server.clone(), Arc::clone(&state));
                 let mut rules = state.rules.subscribe();
                 let outages = rules.borrow().outages;
                 tokio::spawn(async move {
@@ -92,6 +94,12 @@ impl Proxy {
             }
         });
         proxy
+    }
+
+    /// Like a change in DNS, this leaves open connections as they are.
+    pub fn point_at(&self, server_url: &str) {
+        let server = server_url.trim_start_matches("http://").to_owned();
+        self.state.rules.send_modify(|rules| rules.server = server);
     }
 
     /// Going offline closes the open connections, and new ones as they arrive. Held traffic is

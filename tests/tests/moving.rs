@@ -1,5 +1,8 @@
 //! Moves a tenant between two real clusters, through an archive and through a backup.
 
+mod clients;
+mod damage;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -77,14 +80,20 @@ impl Cluster {
         Client::new(&self.server, OPERATOR).with_token(self.token(email))
     }
 
-    /// Adds the tenant, whose administrator has a share and a second factor.
-    fn add_blue(&self) -> (Client, String, Value) {
+    /// Adds the tenant, whose administrator has a password.
+    fn add_plain_blue(&self) -> Client {
         self.run("partner add acme");
         self.run("tenant add blue --partner=acme");
         self.run("user add ann@blue.example --tenant=blue --role=tenant_admin");
         let password = self.run("user passwd ann@blue.example --tenant=blue")["password"].clone();
         let change = json!({"current_password": password, "new_password": PASSWORD});
         call(&self.server, &self.token(USERS[0]), "POST /users/me/password", &change, 204);
+        self.client(USERS[0])
+    }
+
+    /// Adds the tenant, whose administrator has a share and a second factor.
+    fn add_blue(&self) -> (Client, String, Value) {
+        self.add_plain_blue();
         let factor = enroll(&self.server, &self.token(USERS[0]), PASSWORD);
         let ann = self.client(USERS[0]);
         let share = text(&ann.json(&["share", "create", "Team"])["id"]);
@@ -335,6 +344,13 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     cluster.run(&format!("tenant transfers --wait {job}"));
     cluster.assert_fails(&EXPORT.replace("blue.key", "other.key"), "not the key of this archive");
     cluster.assert_fails(&EXPORT.replace("blue.key", "recovery.key"), "a key of its own");
+    cluster.assert_fails(
+        &EXPORT.replace("blue.key", "only.key"),
+        "must differ from encryption.key_file",
+    );
+    body["key"] = fs::read_to_string(home.path().join("only.key")).expect("readable").into();
+    let refused = call(server, operator, "POST /admin/tenant-exports", &body, 422);
+    assert!(refused.to_string().contains("encryption.key_file"), "{refused}");
     cluster.assert_fails(IMPORT, "already exists");
     cluster.set_partner_status("suspended");
     cluster.run("backup --to ~/backup");

@@ -88,8 +88,14 @@ fn admin_token(server: &Server) -> String {
     server.token("root@example.com")
 }
 
+/// Signs in with a password as the sync client does, and returns the tokens.
+pub(crate) fn sign_in_for_tokens(server: &Server, email: &str, password: &str) -> Value {
+    let page = pages::Page::open(server, &pages::authorize_path("scaidrive"));
+    page.submit(&[("email", email), ("password", password)]).exchange(server, "scaidrive")
+}
+
 /// A process that is killed when dropped.
-struct Process(Child);
+pub(crate) struct Process(pub(crate) Child);
 
 impl Drop for Process {
     fn drop(&mut self) {

@@ -44,7 +44,7 @@ const ANY: &str = "127.0.0.1:0";
 
 impl Addresses {
     /// Wherever it is free.
-    fn any() -> Self {
+    pub(super) fn any() -> Self {
         Self { people: ANY.to_owned(), nodes: ANY.to_owned() }
     }
 }
@@ -117,9 +117,7 @@ impl Node {
 
     /// Stops it as an operator does, and starts it over the same data.
     pub(crate) fn stop_and_start(&mut self) -> Result<(), Failure> {
-        let pid = self.running.child.id().to_string();
-        output(Command::new("kill").args(["-TERM", &pid]))?;
-        self.running.child.wait().map_err(Failure::io("waiting for scaidrived"))?;
+        self.running.stop()?;
         self.kill_and_start()
     }
 
@@ -168,6 +166,12 @@ impl Running {
 
     pub(crate) fn pid(&self) -> u32 {
         self.child.id()
+    }
+
+    /// Stops it as an operator does.
+    pub(super) fn stop(&mut self) -> Result<(), Failure> {
+        output(Command::new("kill").args(["-TERM", &self.pid().to_string()]))?;
+        self.child.wait().map(drop).map_err(Failure::io("waiting for scaidrived"))
     }
 
     fn end(&mut self) {

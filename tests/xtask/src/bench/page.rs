@@ -20,7 +20,7 @@ A variable in front of a command replaces the size that the section describes.
 ";
 
 /// What each scenario measures at full size.
-const SUBJECTS: [(&str, &str); 31] = [
+const SUBJECTS: [(&str, &str); 32] = [
     ("large", "Uploading 1 GiB to one node, and downloading it to the same disk."),
     ("memory", "A node's peak memory after its start, and during ten uploads of 1 GiB."),
     ("delta", "Bytes transferred for a 500 MB file after 2 MB edits, a copy and a one-byte edit."),
@@ -34,6 +34,7 @@ const SUBJECTS: [(&str, &str); 31] = [
     ("scale", "The client at 1,000,000 empty files, and a node in steps of that many."),
     ("desktop-idle", "The desktop client with five folders and 100,000 files, idle for 600 s."),
     ("bandwidth", "Bytes above or below the desktop client's limits of 10 KB/s to 2 MB/s."),
+    ("backup-memory", "Peak memory of a backup, export and import of 2,000 MiB in 200,000 files."),
     ("commits", "Creating folders on three nodes, over one connection and over 64."),
     ("cluster-large", "Uploading and downloading 1 GiB on three nodes: time, memory and space."),
     ("cluster-small", "10,000 files of 4 KiB on three nodes, by sync and by single requests."),

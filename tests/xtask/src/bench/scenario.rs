@@ -29,7 +29,7 @@ struct Bench {
 /// Takes the folder of the binaries and an empty folder.
 type Scenario = fn(&Path, &Path, Sizes) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 13] = [
+pub(crate) const SCENARIOS: [(&str, Scenario); 14] = [
     ("large", large),
     ("memory", |binaries, scratch, sizes| memory(&mut Bench::start(binaries, scratch, sizes)?)),
     ("delta", |binaries, scratch, sizes| delta(&mut Bench::start(binaries, scratch, sizes)?)),
@@ -43,6 +43,7 @@ pub(crate) const SCENARIOS: [(&str, Scenario); 13] = [
     ("scale", super::scale::rows),
     ("desktop-idle", super::desktop_idle::rows),
     ("bandwidth", super::bandwidth::rows),
+    ("backup-memory", super::backup_memory::rows),
 ];
 
 /// What a node may hold in memory while ten large files go up, and just after its start.

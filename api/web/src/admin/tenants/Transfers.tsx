@@ -7,6 +7,7 @@ import { Checkbox, formText, TextField } from '../../components/Field';
 import { Meter } from '../../components/Meter';
 import { type Column, Table } from '../../components/Table';
 import { Time } from '../../components/Time';
+import { toast } from '../../components/Toast';
 import { formatBytes } from '../../format';
 import {
   actionsColumn,
@@ -32,7 +33,12 @@ function ExportDialog(props: { tenant: Tenant; newKey: string; onClose: () => vo
   const [isUpdate, setUpdate] = useState(false);
   const submit = (form: FormData) => {
     const key = isUpdate ? formText(form, 'key') : newKey;
-    const body = { tenant_id: tenant.id, target: formTarget(form), key };
+    const body = {
+      tenant_id: tenant.id,
+      target: formTarget(form),
+      key,
+      accept_loss: form.has('accept_loss'),
+    };
     return api.POST('/api/v1/admin/tenant-exports', { body });
   };
   return (
@@ -59,6 +65,7 @@ function ExportDialog(props: { tenant: Tenant; newKey: string; onClose: () => vo
           fileName={`${tenant.name}-export.key`}
         />
       )}
+      <Checkbox name="accept_loss" label={text.acceptLoss} />
     </EditDialog>
   );
 }
@@ -70,7 +77,7 @@ export function exportTenant(dialogs: Dialogs, tenant: Tenant): void {
 }
 
 export function importTenant(dialogs: Dialogs, partnerId: string): void {
-  const submit = (form: FormData) => {
+  const submit = async (form: FormData) => {
     const body = {
       target: formTarget(form),
       key: formText(form, 'key'),
@@ -80,8 +87,10 @@ export function importTenant(dialogs: Dialogs, partnerId: string): void {
       snapshot: formNumber(form, 'snapshot'),
       activate: form.has('activate'),
       follow: form.has('follow'),
+      accept_loss: form.has('accept_loss'),
     };
-    return api.POST('/api/v1/admin/tenant-imports', { body });
+    const { notes } = await unwrap(api.POST('/api/v1/admin/tenant-imports', { body }));
+    for (const warning of notes) toast(warning, { persistent: true });
   };
   dialogs.open((onClose) => (
     <EditDialog
@@ -91,7 +100,7 @@ export function importTenant(dialogs: Dialogs, partnerId: string): void {
       {...{ refreshes, onClose }}
     >
       <TargetFields />
-      <TextField type="password" name="key" label={text.key} hint={text.keyHint} required />
+      <TextField type="password" name="key" label={text.key} hint={text.keyHint} />
       <Checkbox name="activate" label={text.activate} />
       <details className="disclosure">
         <summary>{text.options}</summary>
@@ -106,6 +115,7 @@ export function importTenant(dialogs: Dialogs, partnerId: string): void {
             hint={text.snapshotHint}
           />
           <Checkbox name="follow" label={text.follow} />
+          <Checkbox name="accept_loss" label={text.acceptLoss} />
         </div>
       </details>
     </EditDialog>

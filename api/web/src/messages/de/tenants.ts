@@ -40,6 +40,7 @@ export const tenantTransferText = {
   tenantHint: 'Name oder ID, falls die Sicherung mehrere enthält.',
   snapshot: 'Nummer des Exports oder der Sicherung',
   snapshotHint: 'Standardmäßig die neueste.',
+  acceptLoss: 'Ohne den Inhalt beschädigter Dateien fortfahren',
   follow: 'Weiter kopieren, bis der deaktivierte Mandant exportiert wird',
   list: 'Exporte und Importe',
   size: 'Größe',

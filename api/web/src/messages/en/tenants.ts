@@ -38,6 +38,7 @@ export const tenantTransferText = {
   tenantHint: 'Its name or id, if the backup holds several.',
   snapshot: 'Number of the export or backup',
   snapshotHint: 'The newest by default.',
+  acceptLoss: 'Continue without the content of damaged files',
   follow: 'Keep copying until the tenant is exported while suspended',
   list: 'Exports and imports',
   size: 'Size',

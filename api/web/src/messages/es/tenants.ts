@@ -40,6 +40,7 @@ export const tenantTransferText = {
   tenantHint: 'Su nombre o identificador, si la copia contiene varias.',
   snapshot: 'Número de la exportación o copia',
   snapshotHint: 'La más reciente, por defecto.',
+  acceptLoss: 'Continuar sin el contenido de los archivos dañados',
   follow: 'Seguir copiando hasta que se exporte la organización suspendida',
   list: 'Exportaciones e importaciones',
   size: 'Tamaño',

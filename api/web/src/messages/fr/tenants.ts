@@ -40,6 +40,7 @@ export const tenantTransferText = {
   tenantHint: 'Son nom ou son identifiant, si la sauvegarde en contient plusieurs.',
   snapshot: 'Numéro de l’export ou de la sauvegarde',
   snapshotHint: 'Le plus récent par défaut.',
+  acceptLoss: 'Continuer sans le contenu des fichiers endommagés',
   follow: 'Continuer la copie jusqu’à l’export de l’organisation suspendue',
   list: 'Exports et imports',
   size: 'Taille',

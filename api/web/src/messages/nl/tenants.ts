@@ -39,6 +39,7 @@ export const tenantTransferText = {
   tenantHint: 'De naam of id, als de back-up er meerdere bevat.',
   snapshot: 'Nummer van de export of back-up',
   snapshotHint: 'Standaard de nieuwste.',
+  acceptLoss: 'Doorgaan zonder de inhoud van beschadigde bestanden',
   follow: 'Blijven kopiëren tot de geblokkeerde organisatie is geëxporteerd',
   list: 'Exports en imports',
   size: 'Grootte',
