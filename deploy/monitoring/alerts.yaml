@@ -1,6 +1,21 @@
 # Prometheus alerting rules. They expect the nodes to be scraped as job "scaidrive". Each names its
 # runbook by its path in this repository.
 groups:
+  - name: scaidrive-problems
+    rules:
+      - alert: ScaiDriveProblem
+        # Every kind that degrades the verdict, except those with a rule of their own below.
+        expr: >-
+          max by (kind) (scaidrive_problems{severity!="info",
+          kind!~"no_leader|node_down|node_full|drive_failing|chunks_lost|key_unavailable",
+          kind!~"backup_failed|connector_failing"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster is degraded: {{ $labels.kind }}"
+          description: The console and `scaidrived status` show the cause and the next step.
+          runbook: deploy/manual/admin/monitoring.md#problems
+
   - name: scaidrive-nodes
     rules:
       - alert: ScaiDriveNodeDown
@@ -154,12 +169,12 @@ groups:
   - name: scaidrive-redundancy
     rules:
       - alert: ScaiDriveChunksLost
-        expr: max(scaidrive_chunks_lost) > 0
+        expr: max(scaidrive_chunks_lost) > 0 or max(scaidrive_problems{kind="chunks_lost"}) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} chunks are lost"
-          description: Affected files are unreadable until drives return or they are uploaded again.
-          runbook: deploy/runbooks/restore.md
+          description: Some files are unreadable. `scaidrived lost-files` lists them.
+          runbook: deploy/runbooks/lost-files.md
       - alert: ScaiDriveRepairStalls
         expr: >-
           sum(scaidrive_shards_to_repair) > 0
@@ -197,7 +212,7 @@ groups:
           description: The scheduled backup fails or no longer runs.
           runbook: deploy/runbooks/restore.md#backup-is-old
       - alert: ScaiDriveBackupFailed
-        expr: max(scaidrive_backup_failed) > 0
+        expr: max(scaidrive_backup_failed or scaidrive_problems{kind="backup_failed"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -244,7 +259,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} connectors have been failing for an hour"
-          description: Changes on either side are not synchronized. Nothing is deleted.
+          description: Some or all changes are not synchronized. `scaidrived status` has the cause.
           runbook: deploy/runbooks/connector.md#runs-fail
       - alert: ScaiDriveConnectorDeletionsHeld
         expr: max(scaidrive_connectors{state="held"}) > 0

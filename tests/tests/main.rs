@@ -25,6 +25,7 @@ mod downloads;
 mod encrypted_backup;
 mod failover;
 mod garage;
+mod health;
 mod https;
 mod identity;
 mod integration;

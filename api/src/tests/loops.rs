@@ -9,11 +9,14 @@ use node_base::Duration;
 use crate::fixture::{Fixture, answer, run};
 use crate::socket::{LoopLine, Status, router};
 
-async fn line(fixture: &Fixture, name: &str) -> LoopLine {
+async fn status(fixture: &Fixture) -> Status {
     let request = Request::get("/status").body(Body::empty()).unwrap();
     let reply = answer(router(fixture.state.clone()), request).await.expect(200);
-    let status: Status = serde_json::from_value(reply.json()).unwrap();
-    status.loops.into_iter().find(|line| line.name == name).expect(name)
+    serde_json::from_value(reply.json()).unwrap()
+}
+
+async fn line(fixture: &Fixture, name: &str) -> LoopLine {
+    status(fixture).await.loops.into_iter().find(|line| line.name == name).expect(name)
 }
 
 #[test]
@@ -41,5 +44,20 @@ fn the_last_error_is_kept_after_a_loop_recovers() {
         let recovered = line(&fixture, "probe").await;
         assert!(!recovered.is_failing && recovered.last_success_at > recovered.last_error_at);
         assert_eq!(recovered.last_error.as_deref(), Some("no quorum"));
+    });
+}
+
+#[test]
+fn a_loop_is_a_problem_from_a_minute_of_failures_until_it_succeeds() {
+    run(|fixture| async move {
+        let monitor = LoopMonitor::new(&fixture.state.ops, "probe");
+        for (pause, result, is_problem) in
+            [(0, Err("a"), false), (61, Err("b"), true), (0, Ok(()), false)]
+        {
+            fixture.world.sleep(Duration::from_secs(pause)).await;
+            monitor.report(result);
+            let problems = status(&fixture).await.reported_problems;
+            assert_eq!(problems.iter().any(|it| it.kind == "loop_failing"), is_problem);
+        }
     });
 }

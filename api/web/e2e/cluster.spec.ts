@@ -40,6 +40,12 @@ test('nodes are added, watched, drained and removed', async ({ page, startNode, 
   await expect(health).toContainText(/Degraded.*Node 3 is down/, { timeout: 60_000 });
   await expect(card(3)).toContainText('Down');
   await checkScreen(page, 'admin-cluster-degraded');
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await expect(page.getByRole('region', { name: 'Needs attention' })).toContainText(
+    /Node 3 is down.*Start node 3/,
+    { timeout: 60_000 },
+  );
+  await page.goBack();
   await third.run();
 
   const drain = async () => {

@@ -14,16 +14,16 @@ use super::{ALLOW_LOOPBACK, Admin, SMB, list, merged, node, text};
 const DIRECTORY: &str = "/admin/directory";
 const SYNC: &str = "/admin/directory/sync";
 
-struct Slapd {
+pub(crate) struct Slapd {
     child: Child,
     home: TempDir,
     /// With TLS from the start, and with StartTLS.
-    urls: [String; 2],
+    pub(crate) urls: [String; 2],
 }
 
 impl Slapd {
     /// Returns `None` if another process has taken a port.
-    fn try_start() -> Option<Self> {
+    pub(crate) fn try_start() -> Option<Self> {
         let home = tempfile::tempdir().expect("a folder");
         let urls = ["ldaps", "ldap"]
             .map(|scheme| format!("{scheme}://127.0.0.1:{}", free_port("127.0.0.1")));
@@ -40,7 +40,7 @@ impl Slapd {
         log.contains("slapd starting").then_some(slapd)
     }
 
-    fn read(&self, name: &str) -> String {
+    pub(crate) fn read(&self, name: &str) -> String {
         fs::read_to_string(self.home.path().join(name)).expect("a file")
     }
 

@@ -2,7 +2,7 @@
 
 mod bad_input;
 mod conflict_copies;
-mod directory;
+pub(crate) mod directory;
 mod permissions;
 pub(crate) mod previews;
 mod restore;

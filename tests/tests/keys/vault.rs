@@ -171,6 +171,28 @@ fn form(home: &Path, vault: &Vault) -> Bench {
     bench
 }
 
+/// Gives the third node other tokens, and checks what the first node reports about them.
+fn check_token_warnings(home: &Path, vault: &Vault, bench: &Bench) {
+    let create = |options| vault.post("auth/token/create", options)["auth"]["client_token"].clone();
+    let check = |token: &Value, warning: Option<&str>| {
+        fs::write(home.join("next"), token.as_str().expect("a token")).expect("writable");
+        fs::rename(home.join("next"), home.join("token-3")).expect("writable");
+        wait(warning.unwrap_or("no warning"), || {
+            let text = bench.server(0).command(&["status"]);
+            text.contains("node 3: the Vault token") == warning.is_some()
+                && text.contains(warning.unwrap_or_default())
+        });
+    };
+    let unrenewable = create(json!({"policies": ["node"], "no_default_policy": true}));
+    check(&unrenewable, Some("cannot be renewed"));
+    check(&vault.secrets["root_token"], None);
+    // Lowering the maximum has the same effect as a month of renewals.
+    let limited = create(json!({"policies": ["node"]}));
+    vault.post("sys/auth/token/tune", json!({"default_lease_ttl": "48h", "max_lease_ttl": "48h"}));
+    check(&limited, Some("renewals do not extend it"));
+    check(&create(json!({"policies": ["node"], "period": "24h"})), None);
+}
+
 /// P1, across an outage of the key provider.
 #[test]
 fn a_sealed_vault_stops_transfers_but_not_repair_and_loses_nothing_needs_vault() {
@@ -178,6 +200,7 @@ fn a_sealed_vault_stops_transfers_but_not_repair_and_loses_nothing_needs_vault()
     let vault = Vault::start(home.path());
     let bench = form(home.path(), &vault);
     enable(home.path(), &vault, &bench);
+    check_token_warnings(home.path(), &vault, &bench);
 
     let (runtime, apis) = (&vault.runtime, [0, 1, 2].map(|at| api(bench.server(at))));
     let share = runtime.block_on(apis[0].make_share());

@@ -11,7 +11,7 @@ pub(crate) const DIMENSION: usize = 64;
 const PASSAGE_BYTES_MIN: usize = 30;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Mode {
+pub(crate) enum Mode {
     #[default]
     Working,
     Down,
@@ -55,7 +55,7 @@ impl Provider {
         self.shared.0.lock().expect("never poisoned")
     }
 
-    pub(super) fn set(&self, mode: Mode) {
+    pub(crate) fn set(&self, mode: Mode) {
         self.state().mode = mode;
         self.shared.1.notify_all();
     }

@@ -10,7 +10,7 @@ use raft_meta::command::connector::CONNECTOR_JOB;
 use raft_meta::command::conversion::ENCRYPTION_JOB;
 use raft_meta::command::deletion::TENANT_PURGE_JOB;
 use raft_meta::query::connector::ConnectorView;
-use raft_meta::query::{backup, connector, job, mail};
+use raft_meta::query::{backup, clock, connector, job, mail};
 use raft_meta::table::backup::RunKind;
 use raft_meta::table::connector::{ConnectorRuns, RunMode, RunStatus};
 use raft_meta::table::directory_sync::DirectoryStates;
@@ -36,6 +36,9 @@ type Problems = Result<Vec<Problem>, TableError>;
 
 pub(super) fn problems(tables: &dyn Reader, now: Timestamp) -> Problems {
     let mut found = backups(tables, now)?;
+    if let Some(problem) = clock::problem(tables, now)? {
+        found.push(Problem::new(ProblemKind::Clock, "a clock may be wrong").because(problem));
+    }
     for source in [active_jobs, finished_jobs, webhooks, directories, connectors, queued_mail] {
         found.extend(source(tables)?);
     }

@@ -24,9 +24,13 @@ const VERDICTS = {
   unavailable: { Icon: CircleX, tone: 'danger' },
 };
 
+export const describeProblem = ({ message, cause }: Schemas['HealthProblem']) =>
+  message.charAt(0).toUpperCase() + message.slice(1) + (cause ? `: ${cause}` : '');
+
 function Verdict({ health }: { health: Schemas['HealthReport'] }) {
   const { verdict, summary, next_steps, tolerated_drive_failures: drives } = health;
   const { Icon, tone } = VERDICTS[verdict];
+  const details = health.problems.filter((one) => !!one.cause || !summary.includes(one.message));
   return (
     <div className="verdict">
       <span className={`verdict-icon badge-${tone}`}>
@@ -42,6 +46,15 @@ function Verdict({ health }: { health: Schemas['HealthReport'] }) {
               : text.driveTolerance(drives)}
           </p>
         </div>
+        {details.length > 0 && (
+          <ul className="plain-list small wrap-anywhere" aria-label={text.problems}>
+            {details.map((problem, at) => (
+              <li key={at} lang="en">
+                {describeProblem(problem)}
+              </li>
+            ))}
+          </ul>
+        )}
         {next_steps.length > 0 && (
           <ul className="plain-list notice wrap-anywhere" aria-label={text.nextSteps}>
             {next_steps.map((step) => (

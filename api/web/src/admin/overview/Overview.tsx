@@ -21,7 +21,7 @@ const KINDS = {
 function Findings({ findings }: { findings: (Finding & { name: string; title: string })[] }) {
   return (
     <ul className="plain-list findings">
-      {findings.map(({ kind, message, detail, name, title }, at) => {
+      {findings.map(({ kind, message, detail, nextStep, name, title }, at) => {
         const { Icon, tone } = KINDS[kind];
         return (
           <li key={at}>
@@ -34,6 +34,11 @@ function Findings({ findings }: { findings: (Finding & { name: string; title: st
               {detail && (
                 <p className="small muted" lang={message === text.unchecked ? undefined : 'en'}>
                   {detail}
+                </p>
+              )}
+              {nextStep && (
+                <p className="small" lang="en">
+                  {nextStep}
                 </p>
               )}
             </div>

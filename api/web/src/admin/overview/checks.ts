@@ -3,7 +3,7 @@
 import { api, fetchAll, type Schemas, unwrap } from '../../api/client';
 import { formatBytes } from '../../format';
 import { backupsText, overviewText as text } from '../../messages';
-import { fetchClusterHealth } from '../Cluster';
+import { describeProblem, fetchClusterHealth } from '../Cluster';
 import { fetchConnectors } from '../connectors/model';
 import type { PageName } from '../pages';
 
@@ -12,6 +12,7 @@ export interface Finding {
   message: string;
   /** Names, or the server's explanation. */
   detail?: string | null;
+  nextStep?: string;
 }
 type Check = (me: Schemas['Me']) => Promise<(Finding | false)[]>;
 
@@ -35,6 +36,23 @@ function counted(message: (count: number) => string, names: (string | null | und
 /** A limit of zero that nothing uses is a ban, and needs no attention. */
 const isNearLimit = (used: number, limit: number | null | undefined, percent: number) =>
   limit != null && used > 0 && used * 100 >= limit * percent;
+
+function problemTitle(kind: string) {
+  if (['chunks_lost', 'content_unchecked'].includes(kind)) return text.problems.content;
+  if (kind.startsWith('backup_')) return text.problems.backups;
+  if (/^(key|vault)_/.test(kind)) return text.problems.key;
+  if (kind.startsWith('clock_')) return text.problems.clock;
+  if (/^(job|loop|search)_/.test(kind)) return text.problems.background;
+  if (kind.endsWith('_failing') && kind !== 'drive_failing') return text.problems.integration;
+  return text.clusterDegraded;
+}
+
+const problemFinding = (problem: Schemas['HealthProblem']): Finding => ({
+  kind: problem.severity === 'critical' ? 'danger' : 'warning',
+  message: problemTitle(problem.kind),
+  detail: describeProblem(problem),
+  nextStep: problem.next_step,
+});
 
 export const CHECKS: Partial<Record<PageName, Check>> = {
   async users() {
@@ -147,20 +165,18 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
   },
 
   async backups() {
-    const { schedule, next_run_at, error } = await unwrap(api.GET('/api/v1/cluster/backups'));
+    const { schedule, next_run_at } = await unwrap(api.GET('/api/v1/cluster/backups'));
     if (!schedule) return [setup(backupsText.noneHint)];
-    return [
-      !!error && danger(backupsText.failed, error),
-      !next_run_at && warning(backupsText.pausedWarning),
-    ];
+    // Failures are among the cluster's problems.
+    return [!next_run_at && warning(backupsText.pausedWarning)];
   },
 
   async cluster() {
-    const { verdict, summary } = await fetchClusterHealth();
+    const { verdict, summary, problems } = await fetchClusterHealth();
     if (verdict === 'unavailable') return [danger(text.clusterUnavailable, summary)];
     const { nodes, free_bytes, total_bytes } = await unwrap(api.GET('/api/v1/cluster/status'));
     return [
-      verdict === 'degraded' && danger(text.clusterDegraded, summary),
+      ...problems.filter(({ severity }) => severity !== 'info').map(problemFinding),
       free_bytes < total_bytes * FREE_SPACE_MIN && warning(text.lowSpace(formatBytes(free_bytes))),
       nodes < 3 && setup(text.addNodes),
     ];

@@ -34,6 +34,7 @@ export const clusterText = {
   },
   health: 'Zustand',
   verdicts: { healthy: 'Intakt', degraded: 'Beeinträchtigt', unavailable: 'Nicht verfügbar' },
+  problems: 'Probleme',
   outdated: 'Der Cluster antwortet nicht. Die Werte unten sind veraltet.',
   nodeTolerance: (count: number) =>
     count === 0

@@ -19,6 +19,14 @@ export const overviewText = {
   unchecked: 'Die Prüfung war nicht möglich.',
   clusterDegraded: 'Der Cluster ist beeinträchtigt.',
   clusterUnavailable: 'Der Cluster ist nicht verfügbar.',
+  problems: {
+    content: 'Dateien sind möglicherweise nicht lesbar.',
+    backups: 'Die Sicherungen müssen geprüft werden.',
+    key: 'Der Zugriff auf den Schlüssel muss geprüft werden.',
+    clock: 'Eine Uhr geht möglicherweise falsch.',
+    background: 'Hintergrundarbeiten schlagen fehl.',
+    integration: 'Eine Integration schlägt fehl.',
+  },
   lowSpace: (free: string) => `Die Laufwerke sind fast voll: noch ${free} frei.`,
   quotas: (count: number) =>
     `${plural(count, 'Kontingent ist', 'Kontingente sind')} fast oder ganz ausgeschöpft.`,

@@ -31,6 +31,7 @@ export const clusterText = {
   },
   health: 'Health',
   verdicts: { healthy: 'Healthy', degraded: 'Degraded', unavailable: 'Unavailable' },
+  problems: 'Problems',
   outdated: 'The cluster does not respond. The figures below are out of date.',
   nodeTolerance: (count: number) =>
     count === 0

@@ -19,6 +19,14 @@ export const overviewText = {
 
   clusterDegraded: 'The cluster is degraded.',
   clusterUnavailable: 'The cluster is unavailable.',
+  problems: {
+    content: 'Files may be unreadable.',
+    backups: 'The backups need attention.',
+    key: 'Access to the encryption key needs attention.',
+    clock: 'A clock may be wrong.',
+    background: 'Background work is failing.',
+    integration: 'An integration is failing.',
+  },
   lowSpace: (free: string) => `The drives are nearly full: ${free} is free.`,
   quotas: (count: number) => `${plural(count, 'quota is', 'quotas are')} nearly or fully used.`,
   budgets: (count: number) => `${plural(count, 'budget is', 'budgets are')} nearly or fully used.`,

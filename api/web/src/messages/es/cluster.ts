@@ -32,6 +32,7 @@ export const clusterText = {
   },
   health: 'Estado',
   verdicts: { healthy: 'Correcto', degraded: 'Degradado', unavailable: 'No disponible' },
+  problems: 'Problemas',
   outdated: 'El clúster no responde. Las cifras siguientes están desactualizadas.',
   nodeTolerance: (count: number) =>
     count === 0

@@ -20,6 +20,14 @@ export const overviewText = {
 
   clusterDegraded: 'El clúster está degradado.',
   clusterUnavailable: 'El clúster no está disponible.',
+  problems: {
+    content: 'Puede haber archivos ilegibles.',
+    backups: 'Las copias de seguridad requieren atención.',
+    key: 'El acceso a la clave de cifrado requiere atención.',
+    clock: 'Puede que un reloj esté desajustado.',
+    background: 'Fallan tareas en segundo plano.',
+    integration: 'Una integración está fallando.',
+  },
   lowSpace: (free: string) => `Los discos están casi llenos: quedan ${free}.`,
   quotas: (count: number) =>
     `${plural(count, 'cuota agotada', 'cuotas agotadas')} o a punto de agotarse.`,

@@ -33,6 +33,7 @@ export const clusterText = {
   },
   health: 'État',
   verdicts: { healthy: 'Sain', degraded: 'Dégradé', unavailable: 'Indisponible' },
+  problems: 'Problèmes',
   outdated: 'Le cluster ne répond pas. Les chiffres ci-dessous ne sont plus à jour.',
   nodeTolerance: (count: number) =>
     count === 0

@@ -20,6 +20,14 @@ export const overviewText = {
 
   clusterDegraded: 'Le cluster est dégradé.',
   clusterUnavailable: 'Le cluster est indisponible.',
+  problems: {
+    content: 'Des fichiers sont peut-être illisibles.',
+    backups: 'Les sauvegardes demandent votre attention.',
+    key: 'L’accès à la clé de chiffrement demande votre attention.',
+    clock: 'Une horloge est peut-être déréglée.',
+    background: 'Des tâches de fond échouent.',
+    integration: 'Une intégration est en échec.',
+  },
   lowSpace: (free: string) => `Les disques sont presque pleins\u00a0: il reste ${free}.`,
   quotas: (count: number) => `${plural(count, 'quota atteint', 'quotas atteints')} ou presque.`,
   budgets: (count: number) => `${plural(count, 'budget épuisé', 'budgets épuisés')} ou presque.`,

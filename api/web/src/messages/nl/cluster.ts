@@ -33,6 +33,7 @@ export const clusterText = {
   },
   health: 'Status',
   verdicts: { healthy: 'Gezond', degraded: 'Verstoord', unavailable: 'Onbeschikbaar' },
+  problems: 'Problemen',
   outdated: 'Het cluster reageert niet. De cijfers hieronder zijn verouderd.',
   nodeTolerance: (count: number) =>
     count === 0

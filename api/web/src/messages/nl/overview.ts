@@ -19,6 +19,14 @@ export const overviewText = {
   unchecked: 'Dit kon niet worden gecontroleerd.',
   clusterDegraded: 'Het cluster is verstoord.',
   clusterUnavailable: 'Het cluster is niet beschikbaar.',
+  problems: {
+    content: 'Bestanden zijn mogelijk onleesbaar.',
+    backups: 'De back-ups hebben aandacht nodig.',
+    key: 'De toegang tot de sleutel heeft aandacht nodig.',
+    clock: 'Een klok loopt mogelijk verkeerd.',
+    background: 'Achtergrondtaken mislukken.',
+    integration: 'Een integratie heeft een storing.',
+  },
   lowSpace: (free: string) => `De schijven zijn bijna vol: nog ${free} vrij.`,
   quotas: (count: number) =>
     `${plural(count, 'quotum is', 'quota zijn')} bijna of helemaal verbruikt.`,
