@@ -7,6 +7,7 @@
     reason = "black-box tests handle the machine's files, clocks and processes themselves"
 )]
 
+mod addresses;
 mod audit;
 mod backup;
 mod backup_buckets;
@@ -14,6 +15,7 @@ mod backup_schedule;
 mod chaos;
 mod check;
 mod client;
+mod clock;
 mod cluster;
 mod compliance;
 mod connectors;

@@ -2,12 +2,14 @@
 
 use node_base::Timestamp;
 use raft_meta::command::clock::{Confirm, CorrectRows, Reset};
+use raft_meta::command::upkeep::Expire;
 use raft_meta::query::clock::{self, ClockProblem};
 
 use crate::call::Ops;
 use crate::error::OpError;
 
 const ROWS_PER_COMMAND: u32 = 5_000;
+const EXPIRED_AT_ONCE: u32 = 100;
 
 /// Operations on log time. They check no permission.
 #[derive(Clone, Copy)]
@@ -36,7 +38,9 @@ impl ClockOps<'_> {
     /// # Errors
     /// If the cluster is unavailable or below feature level 4.
     pub async fn confirm(self) -> Result<(), OpError> {
-        self.ops.propose_as_node(Confirm {}).await
+        self.ops.propose_as_node(Confirm {}).await?;
+        // Maintenance may have only just run, and continues with the rest.
+        self.ops.propose_as_node(Expire { limit: EXPIRED_AT_ONCE }).await.map(drop)
     }
 
     /// Sets log time back, and waits until all rows are corrected. If this is interrupted, the

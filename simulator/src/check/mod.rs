@@ -24,6 +24,7 @@
 //! | accounts [`accounts`] | uses of a link or a code; access after a sync or an off-boarding |
 //! | tenants [`tenants`] | every purge ends; no row belongs to a tenant that does not exist |
 //! | encryption [`encryption`] | the records in all packs, once the job is complete |
+//! | time [`clock`] | the trash after a jump of all clocks; a recount after its reset |
 //! | Raft [`raft`] | votes, leaders, logs and tables, at each change of the first two and between |
 //! | liveness [`live`] | in bounded time all ends, tables and levels agree, drives are tidy |
 //!
@@ -34,6 +35,7 @@
 mod accounts;
 mod again;
 mod both;
+mod clock;
 mod counted;
 mod encryption;
 #[cfg(test)]
@@ -175,7 +177,7 @@ pub(crate) async fn after(
         cluster.note(format_args!("undecided {what}"));
     }
     if options.expires {
-        cluster.let_pass(MONTH);
+        violations.extend(Box::pin(clock::skip(cluster, admin.tenant, MONTH)).await);
         violations.extend(Box::pin(live::expired(cluster, admin.tenant, history)).await);
     } else {
         be_patient();

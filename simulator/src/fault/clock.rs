@@ -18,8 +18,7 @@ pub(crate) struct Clock {
 }
 
 /// The most that a clock is wrong: two of them differ by less than nodes bear. Who is off by more
-/// is not heard by the others. Where one node alone agrees with itself it is an operator's case:
-/// log time never goes back, so a clock that is a year ahead makes everything expire.
+/// is not heard by the others. A large jump of all clocks needs an operator: see `check::clock`.
 const MOST_MS: u64 = 10 * 60 * 1_000;
 
 impl fmt::Display for Clock {

@@ -133,3 +133,31 @@ async fn the_sandbox_holds_without_the_settings_of_libreoffice() {
     assert_eq!(endless, Err(ExtractError::Timeout));
     assert!(run_confined("exit 1", Duration::from_secs(600)).await.unwrap_err().is_transient());
 }
+
+#[tokio::test]
+async fn only_the_directories_of_dead_processes_are_removed() {
+    let scratch = tempfile::tempdir().unwrap();
+    let folders = ["scaidrive-preview-dead", "other"].map(|name| scratch.path().join(name));
+    for folder in &folders {
+        fs::create_dir(folder).unwrap();
+        fs::write(folder.join("document.docx"), "secret").unwrap();
+    }
+    let office = LibreOffice { scratch: scratch.path().to_owned(), ..LibreOffice::find().unwrap() };
+    let extractor = extractor(Limits::default());
+    let started = async {
+        loop {
+            let mut entries = fs::read_dir(scratch.path()).unwrap().flatten();
+            if let Some(entry) = entries.find(|entry| entry.path().join("document.rtf").exists()) {
+                api_search_extract::remove_abandoned_conversions(scratch.path());
+                return entry.path().join("document.rtf").exists();
+            }
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        is_kept = started => assert!(is_kept),
+        _ = office.convert(&extractor, "rtf", r"{\rtf1 a}".into()) => panic!("it was not seen"),
+    }
+    assert_eq!(folders.map(|folder| folder.exists()), [false, true]);
+}

@@ -1,0 +1,75 @@
+//! A jump of all clocks deletes nothing until it is confirmed, and a reset takes it back.
+
+use node_assembly::{OpError, Ops};
+use node_base::{Duration, TenantId};
+use raft_meta::command::upkeep::Expire;
+use raft_meta::query::clock::ClockProblem;
+use raft_meta::query::{audit, level};
+use raft_meta::table;
+use raft_meta::table::item::TrashByAge;
+
+use super::Violation;
+use crate::cluster::Cluster;
+
+const JUMPS_RECORDED_LEVEL: u32 = 4;
+const TRIES: u32 = 60;
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Sets the clocks ahead by mistake and corrects them, and then lets `span` really pass.
+pub(super) async fn skip(cluster: &Cluster, tenant: TenantId, span: Duration) -> Option<Violation> {
+    let what = Box::pin(jump_twice(cluster, tenant, span)).await.err()?;
+    Some(super::live::violation(format!("after a jump of the clocks, {what}")))
+}
+
+async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Result<(), String> {
+    let level = retry(cluster, |ops| async move { ops.read_linearizable(level::agreed).await });
+    if level.await? < JUMPS_RECORDED_LEVEL {
+        cluster.let_pass(span);
+        return Ok(());
+    }
+    let (_, trashed) = retry(cluster, move |ops| expire(ops, tenant)).await?;
+    cluster.let_pass(span);
+    let (problem, left) = retry(cluster, move |ops| expire(ops, tenant)).await?;
+    if problem.is_none() || left < trashed {
+        return Err(format!("{left} of {trashed} trashed items are left, with {problem:?}"));
+    }
+    cluster.let_pass(Duration::ZERO);
+    let drift = retry(cluster, move |ops| async move {
+        ops.clock().reset(ops.world.wall(), false).await?;
+        // A command with the wrong time may still have been on its way.
+        if ops.clock().problem().await?.is_some() {
+            return Err(OpError::Unknown);
+        }
+        ops.read_linearizable(move |tables| audit::recount(tables, tenant)).await
+    });
+    if let Some(drift) = drift.await?.first() {
+        return Err(format!("the reset leaves {drift:?}"));
+    }
+    cluster.let_pass(span);
+    retry(cluster, |ops| async move { ops.clock().confirm().await }).await
+}
+
+/// Runs expiry, and returns the clock's problem and the number of items in the trash.
+async fn expire(ops: Ops, tenant: TenantId) -> Result<(Option<ClockProblem>, usize), OpError> {
+    ops.propose_as_node(Expire { limit: 1_000 }).await?;
+    let trash = ops.read_linearizable(move |tables| table::all::<TrashByAge>(tables, &(tenant,)));
+    let trashed = trash.await?.len();
+    Ok((ops.clock().problem().await?, trashed))
+}
+
+async fn retry<T: Send + 'static, F>(cluster: &Cluster, run: impl Fn(Ops) -> F) -> Result<T, String>
+where
+    F: Future<Output = Result<T, OpError>> + Send + 'static,
+{
+    let mut error = None;
+    for _ in 0..TRIES {
+        for node in cluster.nodes() {
+            match Box::pin(cluster.inspect(node, &run)).await {
+                Some(Ok(value)) => return Ok(value),
+                other => error = other.and_then(Result::err),
+            }
+        }
+        cluster.sleep(PAUSE).await;
+    }
+    Err(format!("the operator's command keeps failing: {error:?}"))
+}
