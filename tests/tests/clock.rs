@@ -85,7 +85,9 @@ async fn a_start_a_year_ahead_destroys_nothing_and_is_reset_or_confirmed() {
     let server = start_at(&data, "+365d");
     assert!(problem(&server).contains("scaidrived clock confirm"));
     assert_refused(&server, &["clock", "reset"], "Correct it first");
-    let during = create_link(&sign_in(&server, "ann@example.com"), &share, in_days(366)).await;
+    let misdated = server.token("ann@example.com");
+    let during =
+        create_link(&Api::new(&server.url, &misdated, PATIENCE), &share, in_days(366)).await;
     wait_for_backup(&server, 2);
     server.command(&["backup", "verify", "--backup", "1", "--wait"]);
     server.stop();
@@ -107,7 +109,8 @@ async fn a_start_a_year_ahead_destroys_nothing_and_is_reset_or_confirmed() {
     server.stop();
 
     // This time the node was really off.
-    let server = start_at(&data, "+100d");
+    let server = start_at(&data, "+365d");
+    assert_eq!(Api::new(&server.url, &misdated, PATIENCE).get("/users/me").await.status(), 401);
     server.command(&["clock", "confirm"]);
     assert_eq!(problem(&server), "");
     assert!(!has_trash(&sign_in(&server, "ann@example.com"), &share).await);

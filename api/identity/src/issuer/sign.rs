@@ -8,6 +8,7 @@ use api_ops::{OpError, Ops};
 use api_types::v1::error::ErrorCode;
 use jsonwebtoken::jwk::{Jwk, JwkSet, KeyAlgorithm, PublicKeyUse};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use node_base::limits::CLOCKS_DIFFER_MAX;
 use node_base::{Duration, Timestamp, UserId};
 use serde::Serialize;
 
@@ -79,11 +80,11 @@ impl OwnIssuer {
         if token.header.typ.as_deref() != Some(ACCESS_TYPE) {
             return Err(crate::token::refused(TokenError::NotAccess));
         }
-        let mut verified = token.verify(&published(ops).await?);
+        let mut verified = verify_with(token, keys(ops).await?, ops.world.wall());
         if matches!(verified, Err(TokenError::Key)) {
             // It may be a key that this node has not heard of yet.
             let keys = ops.read_linearizable(query::identity::signing_keys).await?;
-            verified = token.verify(&public_halves(keys, ops.world.wall()));
+            verified = verify_with(token, keys, ops.world.wall());
         }
         verified.map_err(crate::token::refused)
     }
@@ -166,6 +167,21 @@ impl OwnIssuer {
         let key = EncodingKey::from_ed_der(&key.private_der);
         jsonwebtoken::encode(&header, claims, &key).map_err(MintError::Sign)
     }
+}
+
+/// Also rejects a token that is dated after its key was retired: its issuer's clock was ahead.
+fn verify_with(
+    token: &Unverified<'_>,
+    keys: Vec<(String, SigningKey)>,
+    now: Timestamp,
+) -> Result<Claims, TokenError> {
+    let key = keys.iter().find(|(kid, _)| token.header.kid.as_ref() == Some(kid));
+    let retired_at = key.and_then(|(_, key)| key.retired_at);
+    let claims = token.verify(&public_halves(keys, now))?;
+    if retired_at.is_some_and(|at| claims.issued_at() > Some(at.after(CLOCKS_DIFFER_MAX))) {
+        return Err(TokenError::Key);
+    }
+    Ok(claims)
 }
 
 /// The key that signs now: the youngest that is not retired; made when there is none.

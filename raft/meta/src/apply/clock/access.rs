@@ -57,7 +57,10 @@ pub(super) const PASSES: &[Pass] = &[
     },
     |scan| {
         scan.edit::<SigningKeys>(|fix, key| {
-            fix.clamp(&mut key.created_at) | fix.clamp_some(&mut key.retired_at)
+            // A token that is dated after its key's retirement never becomes valid.
+            key.retired_at = Some(key.retired_at.map_or(fix.now, |at| at.min(fix.now)));
+            fix.clamp(&mut key.created_at);
+            true
         })
     },
     |scan| {
