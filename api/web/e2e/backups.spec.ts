@@ -1,4 +1,4 @@
-import { mkdir, readFile, rename } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, row, submit } from './support/forms';
@@ -36,6 +36,15 @@ test('backups are set up, and a failure is shown', async ({
   await expect(row(page, 'Complete')).toBeVisible();
   await button(page, 'Verify now').click();
   await expect(row(page, 'Verification')).toContainText('Succeeded');
+
+  for (const name of await readdir(`${target}/manifests`)) await rm(`${target}/manifests/${name}`);
+  await button(page, 'Back up now').click();
+  await expect(page.getByRole('alert').filter({ hasText: 'Damaged backups: 1' })).toBeVisible();
+  await expect(row(page, 'it is missing')).toBeVisible();
+  await choose(page, 'backup 1', 'Delete');
+  await submit(dialog(page, 'Delete backup 1'), 'Delete');
+  await expect(row(page, 'Deletion')).toContainText('Freed');
+  await expect(row(page, 'it is missing')).toBeHidden();
 
   await rename(target, `${target}-unmounted`);
   await button(page, 'Back up now').click();

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import {
   ArchiveRestore,
   DatabaseBackup,
+  Eraser,
   Pause,
   Pencil,
   Play,
@@ -16,7 +17,7 @@ import { EmptyState, Loaded } from '../../components/States';
 import { Table } from '../../components/Table';
 import { Time } from '../../components/Time';
 import { toastError } from '../../components/Toast';
-import { formatBytes, formatDateTime, formatDuration } from '../../format';
+import { formatBytes, formatDateTime, formatDuration, formatNumber } from '../../format';
 import {
   actionsColumn,
   type Dialogs,
@@ -57,6 +58,22 @@ function edit({ status: { schedule, recovery_key_fingerprint }, dialogs }: Props
     unwrap(api.GET(`${PATH}/new-recovery-key`)).then((key) => open(key.recovery_key), toastError);
 }
 
+function Problems({ status }: { status: Status }) {
+  const damaged = status.damaged_backups?.length ?? 0;
+  return (
+    <>
+      {damaged > 0 && (
+        <p className="notice notice-danger" role="alert">
+          <strong>{text.damagedCount(formatNumber(damaged))}</strong>
+          <br />
+          {text.damagedHint}
+        </p>
+      )}
+      {status.recovery_key_outdated && <p className="notice notice-warning">{text.keyOutdated}</p>}
+    </>
+  );
+}
+
 function Schedule({ status, dialogs, schedule }: Props & { schedule: Schemas['BackupSchedule'] }) {
   const { paused, next_run_at, last_backup_at, runs } = status;
   const stored = runs.find((run) => run.stored_bytes != null)?.stored_bytes;
@@ -71,9 +88,18 @@ function Schedule({ status, dialogs, schedule }: Props & { schedule: Schemas['Ba
       refreshes,
       onSubmit: () => api.DELETE(`${PATH}/schedule`),
     });
+  const prune = () =>
+    dialogs.confirm({
+      title: text.prune,
+      message: text.pruneWarning,
+      submitLabel: formsText.delete,
+      refreshes,
+      onSubmit: () => api.POST(`${PATH}/runs`, { body: { kind: 'prune' } }),
+    });
   const items = [
     { label: formsText.edit, icon: Pencil, onSelect: () => edit({ status, dialogs }) },
     { label: paused ? text.resume : text.pause, icon: paused ? Play : Pause, onSelect: toggle },
+    { label: text.prune, icon: Eraser, onSelect: prune },
     { label: text.remove, icon: Trash2, danger: true, onSelect: remove },
   ];
   return (
@@ -89,6 +115,7 @@ function Schedule({ status, dialogs, schedule }: Props & { schedule: Schemas['Ba
           <span lang="en">{status.error}</span>
         </p>
       )}
+      <Problems status={status} />
       <Facts
         facts={[
           [text.last, last_backup_at ? <Time value={last_backup_at} /> : formsText.never],
@@ -110,20 +137,36 @@ function Schedule({ status, dialogs, schedule }: Props & { schedule: Schemas['Ba
   );
 }
 
-function SnapshotState({ snapshot: { error, lost_chunks } }: { snapshot: Snapshot }) {
-  if (error) {
+function SnapshotState({ snapshot: { damage, error, lost_chunks } }: { snapshot: Snapshot }) {
+  const reason = damage ?? error;
+  if (reason) {
     return (
-      <p className="small danger wrap-anywhere" lang="en">
-        {error}
-      </p>
+      <>
+        <span className="badge badge-danger">{text.damaged}</span>
+        <p className="small muted wrap-anywhere" lang="en">
+          {reason}
+        </p>
+      </>
     );
   }
   const [tone, label] = lost_chunks > 0 ? ['warning', text.incomplete] : ['success', text.complete];
   return <span className={`badge badge-${tone}`}>{label}</span>;
 }
 
+function deleteItem(dialogs: Dialogs, backup: number) {
+  const onSelect = () =>
+    dialogs.confirm({
+      title: text.deleteBackup(String(backup)),
+      message: text.deleteWarning,
+      submitLabel: formsText.delete,
+      refreshes,
+      onSubmit: () => api.POST(`${PATH}/runs`, { body: { kind: 'delete', backup } }),
+    });
+  return { label: formsText.delete, icon: Trash2, danger: true, onSelect };
+}
+
 function Snapshots({ status, dialogs }: Props) {
-  const lastRun = status.runs.find((run) => run.finished_at && run.kind === 'backup');
+  const lastRun = status.runs.find((run) => run.finished_at);
   const query = useQuery({
     queryKey: ['backup-snapshots', status.schedule?.target, lastRun?.id],
     queryFn: () => unwrap(api.GET(`${PATH}/snapshots`)),
@@ -142,6 +185,7 @@ function Snapshots({ status, dialogs }: Props) {
           icon: ShieldCheck,
           onSelect: () => start({ kind: 'verify', backup }),
         },
+        ...(backup === query.data?.snapshots[0]?.number ? [] : [deleteItem(dialogs, backup)]),
       ]}
     />
   );
@@ -161,6 +205,11 @@ function Snapshots({ status, dialogs }: Props) {
                 cell: (one) => one.created_at && formatDateTime(one.created_at),
               },
               { header: formsText.status, cell: (one) => <SnapshotState snapshot={one} /> },
+              {
+                header: text.verified,
+                hideOnPhone: true,
+                cell: (one) => one.verified_at && <Time value={one.verified_at} />,
+              },
               { header: text.size, align: 'end', cell: (one) => formatBytes(one.bytes) },
               { ...actionsColumn, cell: menu },
             ]}

@@ -44,12 +44,23 @@ function Result({ run }: { run: Run }) {
           {run.error}
         </p>
       )}
-      {run.state === 'succeeded' && run.damaged_chunks > 0 && (
+      {run.state === 'succeeded' && run.damaged_chunks > 0 && !run.damaged_backups && (
         <p className="small muted">{text.repaired(formatNumber(run.damaged_chunks))}</p>
+      )}
+      {!!run.damaged_backups && (
+        <p className="small danger">{text.damagedCount(formatNumber(run.damaged_backups))}</p>
+      )}
+      {!!run.freed_bytes && (
+        <p className="small muted">{text.freed(formatBytes(run.freed_bytes))}</p>
+      )}
+      {!!run.retained_bytes && (
+        <p className="small muted">{text.retained(formatBytes(run.retained_bytes))}</p>
       )}
     </>
   );
 }
+
+const coversSeveral = (run: Run) => run.kind === 'verify' && (run.checked_backups ?? 0) > 1;
 
 export function History({ runs }: { runs: Run[] }) {
   const [limit, setLimit] = useState(RUNS_SHOWN);
@@ -63,7 +74,11 @@ export function History({ runs }: { runs: Run[] }) {
         columns={[
           { header: text.started, cell: (run) => <Time value={run.started_at} /> },
           { header: text.kind, cell: (run) => text.kinds[run.kind] },
-          { header: text.number, hideOnPhone: true, cell: (run) => run.backup },
+          {
+            header: text.number,
+            hideOnPhone: true,
+            cell: (run) => (coversSeveral(run) ? null : run.backup),
+          },
           { header: formsText.status, cell: (run) => <Result run={run} /> },
           {
             header: text.sent,

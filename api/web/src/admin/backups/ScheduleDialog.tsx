@@ -22,6 +22,7 @@ function save(form: FormData, recoveryKey?: string) {
     time_of_day: formText(form, 'time_of_day'),
     bytes_per_second_max: formBytes(form, 'bytes_per_second_max'),
     verification: formText(form, 'verification') as Schedule['verification'],
+    verification_days: formNumber(form, 'verification_days'),
     recovery_key: recoveryKey,
   };
   for (const name of KEEP_NAMES) body[name] = formNumber(form, name);
@@ -50,6 +51,12 @@ function Limits({ schedule }: { schedule?: Schedule | null }) {
           label={text.verification}
           options={optionsOf(text.verifications)}
           defaultValue={schedule?.verification ?? 'rolling'}
+        />
+        <NumberField
+          name="verification_days"
+          label={text.verificationDays}
+          hint={text.verificationDaysHint}
+          defaultValue={schedule?.verification_days}
         />
         <BytesField
           name="bytes_per_second_max"

@@ -54,6 +54,25 @@ export const backupsText = {
   size: 'Größe',
   complete: 'Vollständig',
   incomplete: 'Unvollständig',
+  prune: 'Jetzt bereinigen',
+  pruneWarning:
+    'Sicherungen außerhalb der Aufbewahrung und die Daten fehlgeschlagener Sicherungen werden ' +
+    'endgültig gelöscht.',
+  deleteBackup: (number: string) => `Sicherung ${number} löschen`,
+  deleteWarning: 'Dateien, die nur diese Sicherung enthält, lassen sich nie mehr wiederherstellen.',
+  damaged: 'Beschädigt',
+  damagedCount: (number: string) => `Beschädigte Sicherungen: ${number}`,
+  damagedHint:
+    'Eine neue Sicherung repariert, was der Cluster noch hat. Löschen Sie Sicherungen, die ' +
+    'beschädigt bleiben.',
+  keyOutdated:
+    'Bis zur nächsten Sicherung benötigen die gespeicherten Sicherungen den vorherigen ' +
+    'Wiederherstellungsschlüssel.',
+  freed: (size: string) => `Frei geworden: ${size}`,
+  retained: (size: string) => `Weiter belegt (gesperrt oder versioniert): ${size}`,
+  verificationDays: 'Tage für die Prüfung aller Teile (optional)',
+  verificationDaysHint:
+    'Standardmäßig 14, bei einem Bucket 90, da Downloads dort Kosten verursachen können.',
   history: 'Verlauf',
   showAll: 'Alle anzeigen',
   started: 'Gestartet',
@@ -61,6 +80,8 @@ export const backupsText = {
   kinds: {
     backup: 'Sicherung',
     verify: 'Prüfung',
+    prune: 'Bereinigung',
+    delete: 'Löschung',
   },
   sent: 'Gesendet',
   verified: 'Geprüft',
@@ -68,6 +89,8 @@ export const backupsText = {
   running: {
     backup: 'Sicherung läuft',
     verify: 'Prüfung läuft',
+    prune: 'Bereinigung läuft',
+    delete: 'Löschung läuft',
   },
   retrying: 'Wartet auf den nächsten Versuch.',
   states: {

@@ -49,6 +49,20 @@ export const backupsText = {
   size: 'Size',
   complete: 'Complete',
   incomplete: 'Incomplete',
+  prune: 'Prune now',
+  pruneWarning:
+    'Backups beyond the retention, and the uploads of failed backups, are deleted permanently.',
+  deleteBackup: (number: string) => `Delete backup ${number}`,
+  deleteWarning: 'Files that only this backup holds can never be restored again.',
+  damaged: 'Damaged',
+  damagedCount: (number: string) => `Damaged backups: ${number}`,
+  damagedHint:
+    'A new backup repairs what the cluster still has. Delete the backups that stay damaged.',
+  keyOutdated: 'The stored backups need the previous recovery key until a new backup has run.',
+  freed: (size: string) => `Freed: ${size}`,
+  retained: (size: string) => `Not freed (locked or versioned): ${size}`,
+  verificationDays: 'Days to verify all parts (optional)',
+  verificationDaysHint: 'By default 14, or 90 for a bucket, where downloads may be billed.',
   history: 'History',
   showAll: 'Show all',
   started: 'Started',
@@ -56,6 +70,8 @@ export const backupsText = {
   kinds: {
     backup: 'Backup',
     verify: 'Verification',
+    prune: 'Pruning',
+    delete: 'Deletion',
   },
   sent: 'Sent',
   verified: 'Verified',
@@ -63,6 +79,8 @@ export const backupsText = {
   running: {
     backup: 'Backup in progress',
     verify: 'Verification in progress',
+    prune: 'Pruning in progress',
+    delete: 'Deletion in progress',
   },
   retrying: 'Waiting for another attempt.',
   states: {

@@ -52,6 +52,23 @@ export const backupsText = {
   size: 'Tamaño',
   complete: 'Completa',
   incomplete: 'Incompleta',
+  prune: 'Depurar ahora',
+  pruneWarning:
+    'Las copias que superan la retención y los datos de las copias fallidas se eliminan ' +
+    'definitivamente.',
+  deleteBackup: (number: string) => `Eliminar la copia ${number}`,
+  deleteWarning: 'Los archivos que solo estén en esta copia ya no se podrán restaurar.',
+  damaged: 'Dañada',
+  damagedCount: (number: string) => `Copias dañadas: ${number}`,
+  damagedHint:
+    'Una copia nueva repara lo que el clúster aún conserva. Elimine las copias que sigan dañadas.',
+  keyOutdated:
+    'Las copias almacenadas necesitan la clave de recuperación anterior hasta la próxima copia.',
+  freed: (size: string) => `Liberado: ${size}`,
+  retained: (size: string) => `Sin liberar (bloqueado o versionado): ${size}`,
+  verificationDays: 'Días para verificar todas las partes (opcional)',
+  verificationDaysHint:
+    'Por defecto 14, o 90 en un bucket, donde las descargas pueden tener coste.',
   history: 'Historial',
   showAll: 'Mostrar todo',
   started: 'Inicio',
@@ -59,6 +76,8 @@ export const backupsText = {
   kinds: {
     backup: 'Copia',
     verify: 'Verificación',
+    prune: 'Depuración',
+    delete: 'Eliminación',
   },
   sent: 'Enviado',
   verified: 'Verificado',
@@ -66,6 +85,8 @@ export const backupsText = {
   running: {
     backup: 'Copia en curso',
     verify: 'Verificación en curso',
+    prune: 'Depuración en curso',
+    delete: 'Eliminación en curso',
   },
   retrying: 'Esperando otro intento.',
   states: {

@@ -52,6 +52,26 @@ export const backupsText = {
   size: 'Taille',
   complete: 'Complète',
   incomplete: 'Incomplète',
+  prune: 'Purger',
+  pruneWarning:
+    'Les sauvegardes expirées et les données des sauvegardes en échec sont supprimées ' +
+    'définitivement.',
+  deleteBackup: (number: string) => `Supprimer la sauvegarde ${number}`,
+  deleteWarning:
+    'Les fichiers présents uniquement dans cette sauvegarde ne pourront plus être restaurés.',
+  damaged: 'Endommagée',
+  damagedCount: (number: string) => `Sauvegardes endommagées\u00a0: ${number}`,
+  damagedHint:
+    'Une nouvelle sauvegarde répare ce que le cluster possède encore. Supprimez celles qui ' +
+    'restent endommagées.',
+  keyOutdated:
+    'Les sauvegardes stockées nécessitent la clé de récupération précédente jusqu’à la ' +
+    'prochaine sauvegarde.',
+  freed: (size: string) => `Libéré\u00a0: ${size}`,
+  retained: (size: string) => `Non libéré (verrouillé ou versionné)\u00a0: ${size}`,
+  verificationDays: 'Jours pour tout vérifier (facultatif)',
+  verificationDaysHint:
+    'Par défaut 14, ou 90 pour un bucket, dont les téléchargements peuvent être facturés.',
   history: 'Historique',
   showAll: 'Tout afficher',
   started: 'Début',
@@ -59,6 +79,8 @@ export const backupsText = {
   kinds: {
     backup: 'Sauvegarde',
     verify: 'Vérification',
+    prune: 'Purge',
+    delete: 'Suppression',
   },
   sent: 'Envoyé',
   verified: 'Vérifié',
@@ -66,6 +88,8 @@ export const backupsText = {
   running: {
     backup: 'Sauvegarde en cours',
     verify: 'Vérification en cours',
+    prune: 'Purge en cours',
+    delete: 'Suppression en cours',
   },
   retrying: 'En attente d’une nouvelle tentative.',
   states: {

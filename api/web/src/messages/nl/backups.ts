@@ -52,6 +52,23 @@ export const backupsText = {
   size: 'Grootte',
   complete: 'Volledig',
   incomplete: 'Onvolledig',
+  prune: 'Nu opruimen',
+  pruneWarning:
+    'Back-ups buiten de bewaartermijn en de gegevens van mislukte back-ups worden definitief ' +
+    'verwijderd.',
+  deleteBackup: (number: string) => `Back-up ${number} verwijderen`,
+  deleteWarning: 'Bestanden die alleen in deze back-up staan, kunnen nooit meer worden hersteld.',
+  damaged: 'Beschadigd',
+  damagedCount: (number: string) => `Beschadigde back-ups: ${number}`,
+  damagedHint:
+    'Een nieuwe back-up herstelt wat het cluster nog heeft. Verwijder de back-ups die ' +
+    'beschadigd blijven.',
+  keyOutdated:
+    'Tot de volgende back-up hebben de opgeslagen back-ups de vorige herstelsleutel nodig.',
+  freed: (size: string) => `Vrijgemaakt: ${size}`,
+  retained: (size: string) => `Niet vrijgemaakt (vergrendeld of met versies): ${size}`,
+  verificationDays: 'Dagen om alle delen te controleren (optioneel)',
+  verificationDaysHint: 'Standaard 14, of 90 voor een bucket, waar downloads geld kunnen kosten.',
   history: 'Geschiedenis',
   showAll: 'Alles tonen',
   started: 'Gestart',
@@ -59,6 +76,8 @@ export const backupsText = {
   kinds: {
     backup: 'Back-up',
     verify: 'Controle',
+    prune: 'Opruiming',
+    delete: 'Verwijdering',
   },
   sent: 'Verzonden',
   verified: 'Gecontroleerd',
@@ -66,6 +85,8 @@ export const backupsText = {
   running: {
     backup: 'Back-up bezig',
     verify: 'Controle bezig',
+    prune: 'Opruiming bezig',
+    delete: 'Verwijdering bezig',
   },
   retrying: 'Wacht op een nieuwe poging.',
   states: {
