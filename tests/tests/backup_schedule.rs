@@ -1,5 +1,7 @@
 //! Scheduled backups to a directory.
 
+mod retained;
+
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;

@@ -35,7 +35,7 @@ impl Tally {
         };
         Some(format!(
             "{subject} damaged ({}); check the storage, and repair what the cluster still has with \
-             `scaidrived backup run`; `scaidrived backup delete` removes a backup that stays damaged",
+             `scaidrived backup run`; `scaidrived backup delete` removes what stays damaged",
             self.reason
         ))
     }
@@ -76,8 +76,8 @@ impl Attempt<'_> {
         match (tally.damage_message(), tally.incomplete, number) {
             (Some(message), ..) => Ok(give_up(message)),
             (_, Some((number, lost)), _) => Ok(give_up(format!(
-                "backup {number} lacks {lost} chunks that the cluster had lost; once a later backup \
-                 is complete, `scaidrived backup delete {number}` removes it"
+                "backup {number} lacks {lost} chunks that the cluster had lost; once a later \
+                 backup is complete, `scaidrived backup delete {number}` removes it"
             ))),
             _ if self.run.totals.checked_backups > 0 => Ok(JobReport::Succeeded),
             (.., Some(number)) => Err(RepositoryError::Unknown { target, number }),

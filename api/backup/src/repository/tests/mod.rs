@@ -1,5 +1,7 @@
 //! Repositories on a simulated disk: interrupted, raced, damaged and pruned.
 
+mod verification;
+
 use std::future::poll_fn;
 use std::ops::Range;
 use std::path::Path;
