@@ -3,10 +3,11 @@
 use clap::Args;
 use node_assembly::socket::{
     BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
-    JobStatus, StartBackupRestore, endpoints,
+    Job, JobStatus, StartBackupRestore, endpoints,
 };
 use node_base::{Duration, limits};
 use node_os::RealWorld;
+use node_world::World;
 
 use crate::cluster::runtime;
 use crate::outcome::{Exit, Failure};
@@ -18,12 +19,16 @@ use crate::socket::At;
 const POLL: Duration = Duration::from_millis(200);
 /// Consecutive polls that may fail, for example during an election.
 const POLL_FAILURES_MAX: u32 = 50;
+const SELECTION_HINT: &str = "`backup find NAME` searches all backups; choose a tenant with \
+    --tenant, or another backup from `backup list` with --backup";
+const UNSCHEDULED_HINT: &str =
+    "`backup find` and `backup extract` read any directory or bucket that you give with --from";
 
 #[derive(Debug, Args)]
 pub(crate) struct LocationArgs {
     /// Name or id of a share in the backup
     share: Option<String>,
-    /// Path in the share [default: its root]
+    /// Path or id of a folder or file in the share [default: its root]
     path: Option<String>,
     /// Name or id of the tenant; required for a share if the backup has several
     #[arg(long)]
@@ -52,7 +57,8 @@ pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
     let (mut body, mut list) = (args.query(), BackupEntryList { entries: Vec::new(), total: 1 });
     while (list.entries.len() as u64) < list.total {
         body.offset = Some(list.entries.len() as u32);
-        let page = args.at.ask(endpoints::BROWSE_BACKUP, &body).map_err(add_selection_hint)?;
+        let page = args.at.ask(endpoints::BROWSE_BACKUP, &body);
+        let page = page.map_err(|failure| explain(failure, "", UNSCHEDULED_HINT))?;
         list.entries.extend(page.entries);
         list.total = page.total;
     }
@@ -60,12 +66,13 @@ pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
         return print_json(&list);
     }
     let rows = list.entries.into_iter().map(|entry| {
+        let trash = entry.trashed_at.map(|_| format!(" (in the trash as {})", entry.id));
         let details = match entry.modified_at {
             Some(at) => [entry.size.map(size), Some(time(at.0.millis() / 1_000))],
             None => [Some(entry.id), entry.owner],
         };
         let [first, second] = details.map(|text| text.unwrap_or_else(|| "-".to_owned()));
-        vec![json_name(&entry.kind), first, second, entry.name]
+        vec![json_name(&entry.kind), first, second, entry.name + &trash.unwrap_or_default()]
     });
     let [first, second] = if args.share.is_some() { ["SIZE", "MODIFIED"] } else { ["ID", "OWNER"] };
     print_rows(&["KIND", first, second, "NAME"], &rows.collect::<Vec<_>>())
@@ -75,9 +82,17 @@ pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
     let at = &args.at;
     let BackupEntriesQuery { backup, tenant, share, path, .. } = args.query();
     let share = share.expect("clap requires a share for a restore");
+    let inside = path.as_deref().unwrap_or_default().trim_start_matches('/');
+    let context = format!("cannot restore {}: ", format!("{share}/{inside}").trim_end_matches('/'));
     let request = StartBackupRestore { backup, tenant, share, path };
-    let restore =
-        follow(at, at.ask(endpoints::START_RESTORE, &request).map_err(add_selection_hint)?)?;
+    let started = at.ask(endpoints::START_RESTORE, &request);
+    let started = started.map_err(|failure| explain(failure, &context, UNSCHEDULED_HINT))?;
+    let (runtime, id) = (runtime()?, started.job.id.clone());
+    let restore = block_on(&runtime, async {
+        let world = RealWorld::client(runtime.handle());
+        let poll = || at.ask_now(endpoints::GET_RESTORE, &id);
+        follow(&world, ("restored", 0), started, |restore| &restore.job, poll).await
+    })?;
     if at.json {
         print_json(&restore)?;
     } else {
@@ -89,33 +104,38 @@ pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
             let message = format!("{} could not be restored", count(restore.failures, "item"));
             Err(Failure::new(Exit::Incomplete, message))
         }
-        (JobStatus::Failed, Some(error)) => Err(Failure::new(Exit::Failed, error.message)),
+        (JobStatus::Failed, Some(error)) => {
+            Err(Failure::new(Exit::Failed, context + &error.message))
+        }
         _ => Err(Failure::new(Exit::Failed, "the restore was cancelled")),
     }
 }
 
-/// Shows a restore's progress until it ends.
-fn follow(at: &At, mut restore: BackupRestore) -> Result<BackupRestore, Failure> {
-    let (runtime, job) = (runtime()?, restore.job.id.clone());
-    block_on(&runtime, async {
-        let world = RealWorld::client(runtime.handle());
-        let mut progress = Progress::counting(&world, "restored", 0);
-        let (mut failures, mut shown) = (0, None);
-        while !restore.job.status.is_final() {
-            progress.show_of(restore.job.progress.done, restore.job.progress.total.unwrap_or(0));
-            if let Some(error) = restore.job.error.take().filter(|it| shown.as_ref() != Some(it)) {
-                progress.remark(&format!("Retrying: {}", error.message));
-                shown = Some(error);
-            }
-            world.sleep(POLL).await;
-            match at.ask_now(endpoints::GET_RESTORE, &job).await {
-                Ok(now) => (restore, failures) = (now, 0),
-                Err(error) if error.is_passing() && failures < POLL_FAILURES_MAX => failures += 1,
-                Err(error) => return Err(error.hint("the restore continues; the console shows it")),
-            }
+/// Shows a job's progress until it ends. `total` is used if the job has none.
+pub(crate) async fn follow<T, F: Future<Output = Result<T, Failure>>>(
+    world: &World,
+    (verb, total): (&'static str, u64),
+    mut state: T,
+    job_of: fn(&T) -> &Job,
+    poll: impl Fn() -> F,
+) -> Result<T, Failure> {
+    let mut progress = Progress::counting(world, verb, 0);
+    let (mut failures, mut shown) = (0, None);
+    while !job_of(&state).status.is_final() {
+        let job = job_of(&state);
+        progress.show_of(job.progress.done, job.progress.total.unwrap_or(total));
+        if let Some(error) = job.error.clone().filter(|it| shown.as_ref() != Some(it)) {
+            progress.remark(&format!("Retrying: {}", error.message));
+            shown = Some(error);
         }
-        Ok(restore)
-    })
+        world.sleep(POLL).await;
+        match poll().await {
+            Ok(now) => (state, failures) = (now, 0),
+            Err(error) if error.is_passing() && failures < POLL_FAILURES_MAX => failures += 1,
+            Err(error) => return Err(error.hint("the job continues; the console shows it")),
+        }
+    }
+    Ok(state)
 }
 
 fn report(restore: &BackupRestore) -> Vec<String> {
@@ -156,13 +176,22 @@ fn describe(issue: &BackupRestoreIssue) -> String {
     format!("{}: {text}{}", issue.subject, issue.detail.as_deref().unwrap_or_default())
 }
 
-/// Adds the next step to an error about the tenant, share or path. The node names the field first.
-fn add_selection_hint(failure: Failure) -> Failure {
-    match failure.message().split(':').next() {
-        Some("tenant" | "share" | "path") => failure.hint(
-            "`backup browse` shows what a backup holds; choose a tenant with --tenant, or another \
-             backup from `backup list` with --backup",
-        ),
-        _ => failure,
+/// Replaces the field that the node names first with `context`, and adds the next step.
+/// `unscheduled` is the step for a cluster without a schedule.
+pub(crate) fn explain(failure: Failure, context: &str, unscheduled: &str) -> Failure {
+    let text = failure.message().to_owned();
+    let (reason, hint) = match text.split_once(": ") {
+        Some(("tenant", reason)) if reason.contains("suspended") => {
+            (reason, Some("`backup extract` writes its files to a directory instead"))
+        }
+        Some(("tenant" | "share" | "path", reason)) => (reason, Some(SELECTION_HINT)),
+        Some(("schedule", reason)) => (reason, Some(unscheduled)),
+        Some(("target" | "pattern", reason)) => (reason, None),
+        _ => (text.as_str(), None),
+    };
+    let failure = failure.reworded(printable(&format!("{context}{reason}")));
+    match hint {
+        Some(hint) => failure.hint(hint),
+        None => failure,
     }
 }

@@ -10,6 +10,7 @@ use node_assembly::socket::{
 use node_base::{Duration, Timestamp};
 use node_os::RealWorld;
 
+use crate::backup_files::FilesCommand;
 use crate::backup_restore::{self, LocationArgs};
 use crate::backup_target::S3Args;
 use crate::cluster::{Rate, runtime};
@@ -100,6 +101,8 @@ Exit code 8 means that some items could not be restored.
 Example:
   scaidrived backup restore Finance /reports/2026.xlsx --backup 12")]
     Restore(LocationArgs),
+    #[command(flatten)]
+    Files(FilesCommand),
     /// Start a backup to the target of the schedule now
     #[command(after_help = "Example:\n  scaidrived backup run --wait")]
     Run(WaitArgs),
@@ -218,6 +221,7 @@ fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
         }
         ScheduleCommand::Browse(args) => backup_restore::browse(args),
         ScheduleCommand::Restore(args) => backup_restore::restore(args),
+        ScheduleCommand::Files(command) => command.run(),
         ScheduleCommand::List(at) => list(at),
         ScheduleCommand::Run(args) => {
             start(args, &StartBackupRun { kind: BackupRunKind::Backup, backup: None })

@@ -8,6 +8,7 @@
 mod account_link;
 mod address;
 mod backup;
+mod backup_files;
 mod backup_restore;
 mod backup_schedule;
 mod backup_target;

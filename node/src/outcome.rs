@@ -38,6 +38,10 @@ impl Failure {
         Self { hint: Some(hint.into()), ..self }
     }
 
+    pub(crate) fn reworded(self, message: String) -> Self {
+        Self { message, ..self }
+    }
+
     pub(crate) fn message(&self) -> &str {
         &self.message
     }

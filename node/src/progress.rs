@@ -37,15 +37,28 @@ impl Progress {
         progress
     }
 
-    /// Says that so much is done.
-    pub(crate) fn show(&mut self, done: u64) {
+    /// Returns the time since the start, if the line is due for an update.
+    fn tick(&mut self) -> Option<Duration> {
         let now = self.world.now();
         let passed = now.since(self.started);
         let is_due = self.shown.is_none_or(|at| now.since(at) >= EVERY) && passed >= QUIET;
         if !self.is_seen || !is_due {
-            return;
+            return None;
         }
         self.shown = Some(now);
+        Some(passed)
+    }
+
+    /// Shows how much is done when the total is unknown.
+    pub(crate) fn show_so_far(&mut self, done: u64) {
+        if self.tick().is_some() {
+            self.write(&format!("\r\x1b[K{} {}", self.what, (self.say)(done)));
+        }
+    }
+
+    /// Says that so much is done.
+    pub(crate) fn show(&mut self, done: u64) {
+        let Some(passed) = self.tick() else { return };
         let millis = u64::try_from(passed.as_millis()).unwrap_or(u64::MAX).max(1);
         let rate = done.saturating_mul(1_000) / millis;
         // While nothing moves nobody knows.

@@ -19,6 +19,8 @@ use crate::lease::Ticket;
 
 /// The most content in one batch of a repair.
 pub const REPAIR_BYTES_MAX: usize = 16 << 20;
+/// The lost files that are looked up together.
+const FILES_PAGE: usize = 1_000;
 
 /// Writes one batch. If it is not committed, the search for orphans deletes its chunks.
 pub struct BatchWriter<'a> {
@@ -97,6 +99,9 @@ impl ChunkRepair<'_> {
         self,
         after: Option<(TenantId, Sha256)>,
     ) -> Result<Vec<(TenantId, Sha256)>, OpError> {
+        if after.is_none() {
+            Box::pin(self.check_lost_files()).await?;
+        }
         let query = move |tables: &dyn Reader| chunk::lost(tables, after, REPAIR_CHUNKS_MAX);
         let (mut batch, mut bytes) = (Vec::<(TenantId, Sha256)>::new(), 0);
         for (tenant, hash, row) in self.ops.read_linearizable(query).await?.chunks {
@@ -107,6 +112,25 @@ impl ChunkRepair<'_> {
             batch.push((tenant, hash));
         }
         Ok(batch)
+    }
+
+    /// Records all lost chunks of the lost files. A failed read has only found the first.
+    async fn check_lost_files(self) -> Result<(), OpError> {
+        // The files are listed from this node's replica.
+        self.ops.read_linearizable(|_| Ok(())).await?;
+        let mut after = None;
+        loop {
+            let page = self.ops.losses().files(None, after, FILES_PAGE).await?;
+            for file in page.files {
+                if file.lost_bytes < file.size {
+                    self.ops.losses().check_file(&file).await?;
+                }
+            }
+            after = page.next;
+            if after.is_none() {
+                return Ok(());
+            }
+        }
     }
 
     /// Stores each content in place of the lost chunk with its hash. Returns how many were used.

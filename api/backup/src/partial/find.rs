@@ -101,11 +101,8 @@ impl Search {
         Ok(page)
     }
 
-    /// Returns the note for a backup that cannot be searched.
-    ///
-    /// # Errors
-    /// If the failure is not limited to this backup.
-    pub fn skip(backup: u32, error: RepositoryError) -> Result<SkippedBackup> {
+    /// Returns the note for a backup that cannot be searched, unless the failure affects all.
+    fn skip(backup: u32, error: RepositoryError) -> Result<SkippedBackup> {
         let reason = match error {
             RepositoryError::Cluster(OpError::Refused(refusal)) => super::reason(&refusal),
             RepositoryError::Unknown { .. } | RepositoryError::Source(_) => error.to_string(),

@@ -25,6 +25,7 @@ use crate::repository::Snapshot;
 use crate::service::{Backups, invalid};
 pub use find::{Search, present_entry};
 pub(crate) use repair::RepairWorker;
+pub use repair::newest_readable;
 pub use tables::BackupTables;
 pub(crate) use worker::RestoreWorker;
 

@@ -52,8 +52,11 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
     Ok(())
 }
 
-/// Any snapshot will do, because it looks in all the others for the chunks that it lacks.
-async fn newest_readable(repository: &Repository) -> Result<Snapshot> {
+/// Opens the newest snapshot that can be opened. It finds the chunks of all the others too.
+///
+/// # Errors
+/// If there is none, or the target fails.
+pub async fn newest_readable(repository: &Repository) -> Result<Snapshot> {
     for entry in repository.list().await?.into_iter().rev() {
         if let Ok(snapshot) = isolate(repository.snapshot(Some(entry.number)).await)? {
             return Ok(snapshot);

@@ -20,20 +20,30 @@ const KEPT_MAX: usize = 32 << 20;
 
 /// The metadata of a backup.
 pub struct BackupTables {
-    /// `None` if all rows are in memory.
-    snapshot: Option<Arc<Snapshot>>,
+    source: RowSource,
     loaded: LoadedRows,
+}
+
+enum RowSource {
+    Snapshot(Arc<Snapshot>),
+    Local(Box<dyn Reader + Send + Sync>),
 }
 
 impl BackupTables {
     pub fn new(snapshot: impl Into<Arc<Snapshot>>) -> Self {
-        Self { snapshot: Some(snapshot.into()), loaded: LoadedRows::default() }
+        Self { source: RowSource::Snapshot(snapshot.into()), loaded: LoadedRows::default() }
     }
 
-    /// For a backup whose rows can only be read from start to end.
-    pub fn in_memory(rows: MemoryTables) -> Self {
-        let ranges = BTreeMap::from([(Vec::new(), None)]);
-        Self { snapshot: None, loaded: LoadedRows { rows, ranges, bytes: 0 } }
+    /// For rows in a local file. Queries then block, so a node must not use it.
+    pub fn local(rows: Box<dyn Reader + Send + Sync>) -> Self {
+        Self { source: RowSource::Local(rows), loaded: LoadedRows::default() }
+    }
+
+    fn rows(&self) -> &dyn Reader {
+        match &self.source {
+            RowSource::Snapshot(_) => &self.loaded,
+            RowSource::Local(rows) => &**rows,
+        }
     }
 
     /// Runs a query, with the backup's committed staging layers applied.
@@ -49,8 +59,7 @@ impl BackupTables {
         }
         let (mut blocks, mut scan_end) = (1_u32, Vec::new());
         loop {
-            let result =
-                staging::read(&self.loaded, |tables| Ok(query(tables).map_err(Into::into)));
+            let result = staging::read(self.rows(), |tables| Ok(query(tables).map_err(Into::into)));
             let Gap { mut from, to } = match result {
                 Ok(Ok(value)) => return Ok(value),
                 Ok(Err(Denied::Refused(refusal))) => return Err(OpError::from(refusal).into()),
@@ -58,7 +67,9 @@ impl BackupTables {
             };
             // Reading further ahead each time keeps a long scan from restarting for every block.
             blocks = if to == scan_end { blocks.saturating_mul(2) } else { 1 };
-            let snapshot = self.snapshot.as_ref().expect("rows in memory have no gaps");
+            let RowSource::Snapshot(snapshot) = &self.source else {
+                unreachable!("local rows have no gaps")
+            };
             for _ in 0..blocks {
                 let page = Box::pin(snapshot.rows(&from, None)).await?;
                 let next = page.next.clone().filter(|next| *next < to);

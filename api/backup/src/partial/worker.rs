@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::restore::BatchWriter;
-use api_ops::{OpError, Ops};
+use api_ops::{ChunkHealth, OpError, Ops};
 use futures_util::future::BoxFuture;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, Sha256, TenantId};
@@ -178,23 +178,31 @@ async fn commit(
     Ok(writer.commit(batch, origins).await?)
 }
 
-/// Returns the chunks that the cluster lacks or has lost, in groups to read together.
+/// Returns the chunks that the cluster lacks or cannot read, in groups to read together.
+///
+/// The check records each loss, so the copy from the backup also repairs the files that share it.
 async fn absent_chunks(
     ops: &Ops,
     tenant: TenantId,
-    chunks: Vec<NewChunk>,
-) -> Result<Vec<Vec<(TenantId, Sha256)>>, OpError> {
-    ops.read_local(move |tables| {
-        let (mut groups, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
-        for NewChunk { hash, size, .. } in chunks {
-            if seen.insert(hash) && query::chunk::sound(tables, tenant, hash)?.is_none() {
+    mut chunks: Vec<NewChunk>,
+) -> Result<Vec<Vec<(TenantId, Sha256)>>> {
+    let (mut groups, mut seen, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+    chunks.retain(|chunk| seen.insert(chunk.hash));
+    let hashes: Vec<Sha256> = chunks.iter().map(|chunk| chunk.hash).collect();
+    for (chunk, health) in chunks.iter().zip(ops.losses().check_chunks(tenant, &hashes).await?) {
+        match health {
+            ChunkHealth::Readable => {}
+            ChunkHealth::Unknown => {
+                let reason = "a node or drive that holds a part of it does not respond";
+                return Err(RepositoryError::Source(reason.to_owned()));
+            }
+            ChunkHealth::Lost | ChunkHealth::Absent => {
                 let group = (bytes / BATCH_BYTES) as usize;
                 groups.resize(group + 1, Vec::new());
-                groups[group].push((tenant, hash));
-                bytes += u64::from(size);
+                groups[group].push((tenant, chunk.hash));
+                bytes += u64::from(chunk.size);
             }
         }
-        Ok(groups)
-    })
-    .await
+    }
+    Ok(groups)
 }

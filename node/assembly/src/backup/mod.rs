@@ -6,6 +6,7 @@
 mod directory;
 mod keys;
 mod legacy;
+pub mod partial;
 mod restore;
 mod source;
 mod verify;

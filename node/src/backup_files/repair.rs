@@ -1,0 +1,129 @@
+//! `scaidrived backup repair`.
+
+use std::collections::BTreeSet;
+
+use clap::Args;
+use node_assembly::FIRST_NODE;
+use node_assembly::backup::Source;
+use node_assembly::backup::partial::ChunkSource;
+use node_assembly::socket::{JobStatus, LostBatch, LostFileList, endpoints};
+use node_base::Duration;
+use node_os::RealWorld;
+use node_world::World;
+use serde_json::json;
+
+use super::{SourceArgs, node_failure, source_failure};
+use crate::backup_restore::follow;
+use crate::cluster::runtime;
+use crate::lost_files;
+use crate::outcome::{Exit, Failure};
+use crate::output::{count, note, print_json, print_line};
+use crate::progress::Progress;
+use crate::runtime::block_on;
+use crate::socket::At;
+
+/// How long a repair waits for a running check of all content, which may find more lost files.
+const CHECK_WAIT: Duration = Duration::from_secs(30);
+const CHECK_POLL: Duration = Duration::from_millis(500);
+
+#[derive(Debug, Args)]
+pub(crate) struct RepairArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(super) fn run(args: &RepairArgs) -> Result<(), Failure> {
+    let (at, source, runtime) = (&args.at, args.source.source()?, runtime()?);
+    block_on(&runtime, async {
+        let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
+        let (started, mut before) = (world.now(), lost_files::fetch(at, None).await?);
+        if before.is_check_pending {
+            note("Waiting for the check of all content.");
+        }
+        while before.is_check_pending && world.now().since(started) < CHECK_WAIT {
+            world.sleep(CHECK_POLL).await;
+            before = lost_files::fetch(at, None).await?;
+        }
+        let chunks = match &source {
+            Some(source) => Box::pin(from_source(&world, at, source, before.lost_chunks)).await?,
+            None => Box::pin(from_schedule(&world, at, before.lost_chunks)).await?,
+        };
+        report(at, chunks, &before, &lost_files::fetch(at, None).await?)
+    })
+}
+
+/// Runs the job in the cluster. Returns the number of repaired chunks.
+async fn from_schedule(world: &World, at: &At, lost_chunks: u64) -> Result<u64, Failure> {
+    let job = at.ask_now(endpoints::START_REPAIR, &()).await.map_err(node_failure)?;
+    let id = job.id.clone();
+    let poll = || at.ask_now(endpoints::GET_REPAIR, &id);
+    let job = follow(world, ("repaired", lost_chunks), job, |job| job, poll).await?;
+    match (job.status, job.error) {
+        (JobStatus::Succeeded, _) => Ok(job.progress.done),
+        (JobStatus::Failed, Some(error)) => Err(Failure::new(Exit::Failed, error.message)),
+        _ => Err(Failure::new(Exit::Failed, "the repair was cancelled")),
+    }
+}
+
+/// Reads the backups in this process, because the node may have no access to them.
+async fn from_source(
+    world: &World,
+    at: &At,
+    source: &Source,
+    lost_chunks: u64,
+) -> Result<u64, Failure> {
+    let backups = Box::pin(ChunkSource::open(world, source)).await.map_err(source_failure)?;
+    let mut progress = Progress::counting(world, "repaired", lost_chunks);
+    let (mut batch, mut repaired) = (LostBatch::default(), 0);
+    loop {
+        batch = at.ask_now(endpoints::NEXT_LOST_CHUNKS, &batch).await?;
+        let wanted = batch.keys();
+        let Some(&(tenant, _)) = wanted.first() else { return Ok(repaired) };
+        let found = backups.read(wanted).await.map_err(source_failure)?;
+        let intact = (tenant, found.into_iter().flatten().collect());
+        repaired += at.ask_now(endpoints::REPLACE_CHUNKS, &intact).await?;
+        progress.show_of(repaired, lost_chunks.max(repaired));
+    }
+}
+
+fn report(
+    at: &At,
+    chunks: u64,
+    before: &LostFileList,
+    after: &LostFileList,
+) -> Result<(), Failure> {
+    let (flags, left) = (at.typed(), after.files.len() as u64);
+    let lost: BTreeSet<_> = after.files.iter().map(|it| &it.version_id).collect();
+    let repaired = before.files.iter().filter(|it| !lost.contains(&it.version_id)).count() as u64;
+    if at.json {
+        print_json(&json!({
+            "repaired_files": repaired,
+            "repaired_chunks": chunks,
+            "lost_files": after.files,
+            "is_check_pending": after.is_check_pending,
+        }))?;
+    } else if repaired + chunks + left == 0 {
+        print_line(&format!("No file is known to be lost. `scaidrived scrub{flags}` reads all."))?;
+    } else {
+        print_line(&format!("Repaired {} ({}).", count(repaired, "file"), count(chunks, "chunk")))?;
+        if left > 0 {
+            print_line("Still lost:")?;
+            lost_files::print_table(&after.files)?;
+        }
+    }
+    if after.is_check_pending || (before.is_check_pending && left > 0) {
+        let hint = format!("run `scaidrived status --wait{flags}`, then repair again");
+        let message = "the check of all content had not finished, so more files may be lost";
+        return Err(Failure::new(Exit::Incomplete, message).hint(hint));
+    }
+    if left > 0 {
+        let message = format!("these backups have no intact copy of {}", count(left, "file"));
+        return Err(Failure::new(Exit::Incomplete, message).hint(
+            "try other backups with --from, upload the same content again, or delete the listed \
+             versions permanently",
+        ));
+    }
+    Ok(())
+}
