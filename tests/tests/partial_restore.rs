@@ -1,5 +1,7 @@
 //! Restores a purged share, folder and file from a scheduled backup into a running node.
 
+mod damage;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -30,7 +30,7 @@ fn with_key(mut start: Start, home: &TempDir) -> Start {
     start
 }
 
-fn unpack(release: &str) -> (TempDir, Recording) {
+pub(crate) fn unpack(release: &str) -> (TempDir, Recording) {
     let archive = format!("{}/fixtures/release-{release}.tar.gz", env!("CARGO_MANIFEST_DIR"));
     let home = tempfile::tempdir().expect("a temporary folder");
     let mut tar = Command::new("tar");

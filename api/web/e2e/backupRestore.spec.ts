@@ -30,4 +30,9 @@ test('a file is found in a backup and restored', async ({ page, startNode, creat
   expect(String(await admin.read('reports/plan (restored).txt'))).toBe('the plan');
   await button(report, 'Close').click();
   await expect(row(page, '/reports/plan.txt')).toBeVisible();
+
+  await page.getByLabel('Name or path').fill('NOTES');
+  await button(page, 'Find').click();
+  await button(row(page, '/reports/notes.txt'), 'Restore file').click();
+  await expect(report).toContainText('New name: notes (restored).txt');
 });

@@ -29,6 +29,7 @@ import {
 } from '../../forms/Forms';
 import { backupRestoreText, backupsText as text, formsText } from '../../messages';
 import { AddButton } from '../parts';
+import { FindInBackups } from './FindInBackups';
 import { RestoreDialog } from './RestoreDialog';
 import { openReport, Restores } from './Restores';
 import { CurrentRun, History } from './Runs';
@@ -235,6 +236,7 @@ function Content(props: Props) {
       <Schedule {...props} schedule={schedule} />
       {current && <CurrentRun run={current} />}
       <Snapshots {...props} />
+      <FindInBackups dialogs={props.dialogs} />
       <Restores dialogs={props.dialogs} />
       {runs.length > 0 && <History runs={runs} />}
     </div>

@@ -19,7 +19,8 @@ const ICONS = { tenant: Building2, share: HardDrive, folder: Folder, file: File 
 const locate = ([tenant, share, ...items]: Trail) => ({
   tenant: tenant?.id,
   share: share?.id,
-  path: `/${items.map((item) => item.name).join('/')}`,
+  // By id, because items in the trash can have the same path.
+  path: items.at(-1)?.id ?? '/',
 });
 
 interface EntriesProps {
@@ -41,6 +42,7 @@ function Entries({ backup, trail, onChoose }: EntriesProps) {
         onClick={() => onChoose(isChosen ? folder : [...folder, entry])}
       >
         {entry.name}
+        {entry.trashed_at && <span className="badge">{text.trashed}</span>}
       </Button>
     );
   };

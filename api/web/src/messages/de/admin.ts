@@ -291,6 +291,7 @@ export const adminText = {
       tenant_export: 'Mandant exportieren',
       tenant_import: 'Mandant importieren',
       tenant_purge: 'Gelöschte Mandanten entfernen',
+      backup_repair: 'Reparatur aus Sicherungen',
       backup_restore: 'Wiederherstellung aus Sicherung',
       backup: 'Sicherung',
       listing_index: 'Listenindex aufbauen',

@@ -14,6 +14,8 @@ export const auditEventsText = {
   'backup.failed': 'Sicherungsfehler',
   'backup.paused': 'Sicherung pausiert',
   'backup.pruned': 'Sicherungen bereinigt',
+  'backup.content_repaired': 'Verlorener Inhalt aus Sicherung repariert',
+  'backup.repair_started': 'Reparatur aus Sicherungen gestartet',
   'backup.restore_completed': 'Wiederherstellung aus Sicherung abgeschlossen',
   'backup.restore_started': 'Wiederherstellung aus Sicherung gestartet',
   'backup.resumed': 'Sicherung fortgesetzt',

@@ -6,7 +6,8 @@ export const backupRestoreText = {
     'Öffnen Sie den Bereich oder Ordner, oder wählen Sie eine Datei. Nichts wird ' +
     'überschrieben: Ist der Name vergeben, erhält die Kopie einen anderen.',
   shareWarning:
-    'Der Bereich wird als neuer Bereich mit den Mitgliedern aus dieser Sicherung angelegt.',
+    'Der Bereich wird neu angelegt. Wurde das Original endgültig gelöscht, hat die Kopie alle ' +
+    'Mitglieder aus dieser Sicherung, auch inzwischen entfernte.',
   tenants: 'Mandanten',
   selection: 'Auswahl',
   contents: 'Inhalt der Sicherung',
@@ -31,10 +32,27 @@ export const backupRestoreText = {
     renamed: 'Der Name war vergeben. Neuer Name:',
     missing_principal: 'Existiert nicht mehr und erhält keinen Zugriff.',
     restricted: 'Die Berechtigungen wurden auf die der Sicherung begrenzt.',
+    access_reduced: 'Einschränkungen seit der Sicherung wurden übernommen.',
+    links_blocked:
+      'Vor Links verborgen, die es offenlegen würden. Diese Benutzer dürfen es nicht teilen:',
     closed: 'Wegen zu vieler Berechtigungseinträge für alle gesperrt.',
     content_unreadable:
       'Nicht wiederhergestellt. Der Inhalt fehlt in der Sicherung oder ist beschädigt.',
     failed: 'Nicht wiederhergestellt:',
   },
   moreIssues: 'Weitere Hinweise sind nicht aufgeführt.',
+  trashed: 'Im Papierkorb',
+  find: 'In allen Sicherungen suchen',
+  findHint:
+    'Die Suche umfasst den Papierkorb jeder Sicherung. * steht für beliebigen Text im Namen.',
+  pattern: 'Name oder Pfad',
+  search: 'Suchen',
+  searchOn: 'Weitersuchen',
+  noMatches: 'Keine Sicherung enthält eine passende Datei oder einen passenden Ordner.',
+  newestBackup: 'Zuletzt in Sicherung',
+  notSearched: (number: string) => `Sicherung ${number} konnte nicht durchsucht werden.`,
+  repair: 'Aus Sicherungen reparieren',
+  repaired: (number: string) =>
+    `Reparierte Blöcke: ${number}. Weiter aufgeführte Dateien haben keine intakte Sicherung.`,
+  repairUnscheduled: 'Es sind keine Sicherungen geplant. So reparieren Sie aus einem Verzeichnis:',
 };

@@ -267,6 +267,7 @@ export const adminText = {
       tenant_export: 'Export a tenant',
       tenant_import: 'Import a tenant',
       tenant_purge: 'Purge deleted tenants',
+      backup_repair: 'Repair from backups',
       backup_restore: 'Restore from backup',
       backup: 'Backup',
       listing_index: 'Build the listing index',

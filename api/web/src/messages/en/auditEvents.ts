@@ -14,6 +14,8 @@ export const auditEventsText = {
   'backup.failed': 'Backup failed',
   'backup.paused': 'Backup paused',
   'backup.pruned': 'Backups pruned',
+  'backup.content_repaired': 'Lost content repaired from a backup',
+  'backup.repair_started': 'Repair from backups started',
   'backup.restore_completed': 'Restore from backup completed',
   'backup.restore_started': 'Restore from backup started',
   'backup.resumed': 'Backup resumed',

@@ -4,7 +4,9 @@ export const backupRestoreText = {
   hint:
     'Open the share or folder to restore, or select a file. Nothing is overwritten: if the ' +
     'name is taken, the restored copy gets another.',
-  shareWarning: 'The share is restored as a new share, with the members it had in this backup.',
+  shareWarning:
+    'The share is restored as a new share. If the original was purged, the copy has all ' +
+    'members from this backup, including those removed since.',
   tenants: 'Tenants',
   selection: 'Selection',
   contents: 'Contents of the backup',
@@ -27,9 +29,24 @@ export const backupRestoreText = {
     renamed: 'The name was taken. New name:',
     missing_principal: 'No longer exists, and gets no access.',
     restricted: 'Permissions were limited to those in the backup.',
+    access_reduced: 'Restrictions made since the backup were applied.',
+    links_blocked: 'Hidden from links that would expose it. These users may not share it:',
     closed: 'Closed to all users, because it has too many permission entries.',
     content_unreadable: 'Not restored. Its content is missing or corrupt in the backup.',
     failed: 'Not restored:',
   },
   moreIssues: 'More issues are not listed.',
+  trashed: 'In the trash',
+  find: 'Find in all backups',
+  findHint: 'The search includes the trash of each backup. * matches any text in a name.',
+  pattern: 'Name or path',
+  search: 'Find',
+  searchOn: 'Continue the search',
+  noMatches: 'No backup has a matching file or folder.',
+  newestBackup: 'Last in backup',
+  notSearched: (number: string) => `Backup ${number} could not be searched.`,
+  repair: 'Repair from backups',
+  repaired: (number: string) =>
+    `Repaired chunks: ${number}. Files that remain listed have no intact backup.`,
+  repairUnscheduled: 'No backups are scheduled. To repair from a directory, run:',
 };

@@ -289,6 +289,7 @@ export const adminText = {
       tenant_export: 'Exportar una organización',
       tenant_import: 'Importar una organización',
       tenant_purge: 'Purgar organizaciones eliminadas',
+      backup_repair: 'Reparación desde copias',
       backup_restore: 'Restauración desde copia',
       backup: 'Copia',
       listing_index: 'Crear el índice de listados',

@@ -14,6 +14,8 @@ export const auditEventsText = {
   'backup.failed': 'Copia fallida',
   'backup.paused': 'Copias en pausa',
   'backup.pruned': 'Copias depuradas',
+  'backup.content_repaired': 'Contenido perdido reparado desde una copia',
+  'backup.repair_started': 'Reparación desde copias iniciada',
   'backup.restore_completed': 'Restauración desde copia completada',
   'backup.restore_started': 'Restauración desde copia iniciada',
   'backup.resumed': 'Copias reanudadas',

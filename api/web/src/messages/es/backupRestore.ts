@@ -5,7 +5,9 @@ export const backupRestoreText = {
   hint:
     'Abre el espacio o la carpeta que quieres restaurar, o elige un archivo. No se ' +
     'sobrescribe nada: si el nombre ya existe, la copia recibe otro.',
-  shareWarning: 'El espacio se restaura como uno nuevo, con los miembros que tenía en esta copia.',
+  shareWarning:
+    'El espacio se restaura como uno nuevo. Si el original se eliminó definitivamente, tendrá ' +
+    'todos los miembros de esta copia, incluso los retirados después.',
   tenants: 'Organizaciones',
   selection: 'Selección',
   contents: 'Contenido de la copia',
@@ -28,9 +30,25 @@ export const backupRestoreText = {
     renamed: 'El nombre ya existía. Nombre nuevo:',
     missing_principal: 'Ya no existe y no recibe acceso.',
     restricted: 'Los permisos se limitaron a los de la copia.',
+    access_reduced: 'Se aplicaron las restricciones posteriores a la copia.',
+    links_blocked: 'Oculto a los enlaces que lo expondrían. Estos usuarios no pueden compartirlo:',
     closed: 'Cerrado para todos porque tiene demasiadas entradas de permisos.',
     content_unreadable: 'No se restauró. Su contenido falta en la copia o está dañado.',
     failed: 'No se restauró:',
   },
   moreIssues: 'Hay más incidencias que no se muestran.',
+  trashed: 'En la papelera',
+  find: 'Buscar en todas las copias',
+  findHint:
+    'La búsqueda incluye la papelera de cada copia. * equivale a cualquier texto del nombre.',
+  pattern: 'Nombre o ruta',
+  search: 'Buscar',
+  searchOn: 'Seguir buscando',
+  noMatches: 'Ninguna copia contiene un archivo o una carpeta que coincida.',
+  newestBackup: 'Última copia',
+  notSearched: (number: string) => `No se pudo buscar en la copia ${number}.`,
+  repair: 'Reparar desde las copias',
+  repaired: (number: string) =>
+    `Bloques reparados: ${number}. Los archivos que siguen en la lista no tienen copia intacta.`,
+  repairUnscheduled: 'No hay copias programadas. Para reparar desde un directorio, ejecuta:',
 };

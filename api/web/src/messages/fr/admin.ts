@@ -294,6 +294,7 @@ export const adminText = {
       tenant_export: 'Exporter une organisation',
       tenant_import: 'Importer une organisation',
       tenant_purge: 'Purger les organisations supprimées',
+      backup_repair: 'Réparation depuis les sauvegardes',
       backup_restore: 'Restauration d’une sauvegarde',
       backup: 'Sauvegarde',
       listing_index: 'Créer l’index des listes',

@@ -14,6 +14,8 @@ export const auditEventsText = {
   'backup.failed': 'Sauvegarde en échec',
   'backup.paused': 'Sauvegarde en pause',
   'backup.pruned': 'Sauvegardes purgées',
+  'backup.content_repaired': 'Contenu perdu réparé depuis une sauvegarde',
+  'backup.repair_started': 'Réparation depuis les sauvegardes lancée',
   'backup.restore_completed': 'Restauration d’une sauvegarde terminée',
   'backup.restore_started': 'Restauration d’une sauvegarde lancée',
   'backup.resumed': 'Sauvegarde reprise',

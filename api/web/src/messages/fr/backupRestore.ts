@@ -5,7 +5,9 @@ export const backupRestoreText = {
   hint:
     'Ouvrez l’espace ou le dossier à restaurer, ou choisissez un fichier. Rien n’est ' +
     'écrasé. Si le nom est pris, la copie en reçoit un autre.',
-  shareWarning: 'L’espace est restauré comme nouvel espace, avec les membres de cette sauvegarde.',
+  shareWarning:
+    'L’espace est restauré comme nouvel espace. Si l’original a été supprimé définitivement, ' +
+    'la copie a tous les membres de cette sauvegarde, même ceux retirés depuis.',
   tenants: 'Organisations',
   selection: 'Sélection',
   contents: 'Contenu de la sauvegarde',
@@ -28,9 +30,27 @@ export const backupRestoreText = {
     renamed: 'Le nom était pris. Nouveau nom :',
     missing_principal: 'N’existe plus et ne reçoit aucun accès.',
     restricted: 'Les autorisations ont été limitées à celles de la sauvegarde.',
+    access_reduced: 'Les restrictions postérieures à la sauvegarde ont été appliquées.',
+    links_blocked:
+      'Masqué aux liens qui l’exposeraient. Ces utilisateurs ne peuvent pas le partager :',
     closed: 'Fermé à tous, car les entrées d’autorisation sont trop nombreuses.',
     content_unreadable: 'Non restauré. Son contenu est absent de la sauvegarde ou endommagé.',
     failed: 'Non restauré :',
   },
   moreIssues: 'D’autres problèmes ne sont pas affichés.',
+  trashed: 'Dans la corbeille',
+  find: 'Rechercher dans toutes les sauvegardes',
+  findHint:
+    'La recherche inclut la corbeille de chaque sauvegarde. * remplace tout texte dans un nom.',
+  pattern: 'Nom ou chemin',
+  search: 'Rechercher',
+  searchOn: 'Poursuivre la recherche',
+  noMatches: 'Aucune sauvegarde ne contient de fichier ou de dossier correspondant.',
+  newestBackup: 'Dernière sauvegarde',
+  notSearched: (number: string) => `La recherche a échoué dans la sauvegarde ${number}.`,
+  repair: 'Réparer depuis les sauvegardes',
+  repaired: (number: string) =>
+    `Blocs réparés : ${number}. Les fichiers encore listés n’ont pas de sauvegarde intacte.`,
+  repairUnscheduled:
+    'Aucune sauvegarde n’est planifiée. Pour réparer depuis un répertoire, exécutez :',
 };

@@ -288,6 +288,7 @@ export const adminText = {
       tenant_export: 'Organisatie exporteren',
       tenant_import: 'Organisatie importeren',
       tenant_purge: 'Verwijderde organisaties opruimen',
+      backup_repair: 'Reparatie uit back-ups',
       backup_restore: 'Herstel uit back-up',
       backup: 'Back-up',
       listing_index: 'Lijstindex opbouwen',

@@ -14,6 +14,8 @@ export const auditEventsText = {
   'backup.failed': 'Back-up mislukt',
   'backup.paused': 'Back-up gepauzeerd',
   'backup.pruned': 'Back-ups opgeruimd',
+  'backup.content_repaired': 'Verloren inhoud uit back-up gerepareerd',
+  'backup.repair_started': 'Reparatie uit back-ups gestart',
   'backup.restore_completed': 'Herstel uit back-up voltooid',
   'backup.restore_started': 'Herstel uit back-up gestart',
   'backup.resumed': 'Back-up hervat',
