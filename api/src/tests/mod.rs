@@ -24,6 +24,7 @@ mod metrics;
 mod operations;
 mod outside;
 mod pages;
+mod problems;
 mod realtime;
 mod repeated;
 mod sessions;

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use simulator_world::{Options, Sim, Simulation};
 
 use super::keys::{EC, RSA};
+use super::problems::has_problem;
 use super::sessions::{Browser, location};
 use crate::fixture::Fixture;
 
@@ -346,10 +347,12 @@ fn a_provider_that_fails_is_told_from_a_token_that_is_wrong() {
         let reply = fixture.get(&token, "/users/me").await.expect(502);
         assert_eq!(reply.code(), "UPSTREAM_FAILED");
         fixture.get("", "/ready").await.expect(503);
+        assert!(has_problem(&fixture, "identity_provider_failing").await);
         provider.fails.store(false, Ordering::Relaxed);
         provider.publish("a", EC, Algorithm::ES256);
         fixture.get(&token, "/users/me").await.expect(200);
         fixture.get("", "/ready").await.expect(200);
+        assert!(!has_problem(&fixture, "identity_provider_failing").await);
     });
 }
 

@@ -54,7 +54,7 @@ kinds! {
     DriveMissing "drive_missing" Warning,
     RedundancyReduced "redundancy_reduced" Warning,
     ContentUnchecked "content_unchecked" Warning,
-    Clock "clock_wrong" Warning,
+    Clock "clock" Warning,
     VaultToken "vault_token_expiring" Warning,
     BackupFailed "backup_failed" Warning,
     BackupOverdue "backup_overdue" Warning,

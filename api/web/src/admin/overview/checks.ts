@@ -41,7 +41,7 @@ function problemTitle(kind: string) {
   if (['chunks_lost', 'content_unchecked'].includes(kind)) return text.problems.content;
   if (kind.startsWith('backup_')) return text.problems.backups;
   if (/^(key|vault)_/.test(kind)) return text.problems.key;
-  if (kind.startsWith('clock_')) return text.problems.clock;
+  if (kind === 'clock') return text.problems.clock;
   if (/^(job|loop|search)_/.test(kind)) return text.problems.background;
   if (kind.endsWith('_failing') && kind !== 'drive_failing') return text.problems.integration;
   return text.clusterDegraded;
@@ -109,11 +109,11 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
   },
 
   async connectors() {
-    return (await fetchConnectors()).map(({ name, status, status_message, held_deletions }) =>
-      held_deletions > 0
-        ? warning(text.deletionsHeld(name))
-        : status === 'error' && danger(text.connectorFailed(name), status_message),
-    );
+    return (await fetchConnectors()).map(({ name, status, ...one }) => {
+      if (one.held_deletions > 0) return warning(text.deletionsHeld(name));
+      if (status === 'error') return danger(text.connectorFailed(name), one.status_message);
+      return status !== 'paused' && one.error_count > 0 && warning(text.connectorPartial(name));
+    });
   },
 
   async settings() {

@@ -36,6 +36,7 @@ export const overviewText = {
   unreadable: (count: number) =>
     `Der Text von ${plural(count, 'Datei', 'Dateien')} ist nicht vollständig durchsuchbar.`,
   connectorFailed: (name: string) => `Der Konnektor „${name}“ ist fehlgeschlagen.`,
+  connectorPartial: (name: string) => `Der Konnektor „${name}“ gleicht nicht alle Dateien ab.`,
   deletionsHeld: (name: string) =>
     `Der Konnektor „${name}“ wartet darauf, dass Sie Löschungen bestätigen.`,
   directoryFailed: 'Der letzte Verzeichnisabgleich ist fehlgeschlagen.',

@@ -33,6 +33,7 @@ export const overviewText = {
   searchStalled: 'Indexing has stalled.',
   unreadable: (count: number) => `The text of ${plural(count, 'file')} is not fully searchable.`,
   connectorFailed: (name: string) => `The connector “${name}” has failed.`,
+  connectorPartial: (name: string) => `The connector “${name}” cannot sync some files.`,
   deletionsHeld: (name: string) => `The connector “${name}” waits for you to confirm deletions.`,
   directoryFailed: 'The last directory sync failed.',
   removalsHeld: 'The directory sync waits for you to confirm removals.',

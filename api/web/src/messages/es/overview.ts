@@ -37,6 +37,7 @@ export const overviewText = {
   unreadable: (count: number) =>
     `No se puede buscar en todo el texto de ${plural(count, 'archivo', 'archivos')}.`,
   connectorFailed: (name: string) => `El conector «${name}» falló.`,
+  connectorPartial: (name: string) => `El conector «${name}» no sincroniza algunos archivos.`,
   deletionsHeld: (name: string) => `El conector «${name}» espera que confirmes eliminaciones.`,
   directoryFailed: 'La última sincronización del directorio falló.',
   removalsHeld: 'La sincronización del directorio espera que confirmes bajas.',

@@ -35,6 +35,8 @@ export const overviewText = {
   unreadable: (count: number) =>
     `Le texte de ${plural(count, 'fichier', 'fichiers')} n’est pas entièrement indexé.`,
   connectorFailed: (name: string) => `Le connecteur «\u00a0${name}\u00a0» a échoué.`,
+  connectorPartial: (name: string) =>
+    `Le connecteur «\u00a0${name}\u00a0» ne peut pas synchroniser certains fichiers.`,
   deletionsHeld: (name: string) =>
     `Le connecteur «\u00a0${name}\u00a0» attend que vous confirmiez des suppressions.`,
   directoryFailed: 'La dernière synchronisation de l’annuaire a échoué.',

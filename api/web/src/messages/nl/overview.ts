@@ -36,6 +36,7 @@ export const overviewText = {
   unreadable: (count: number) =>
     `De tekst van ${plural(count, 'bestand', 'bestanden')} is niet volledig doorzoekbaar.`,
   connectorFailed: (name: string) => `De connector ‘${name}’ heeft een storing.`,
+  connectorPartial: (name: string) => `De connector ‘${name}’ kan niet alles synchroniseren.`,
   deletionsHeld: (name: string) => `De connector ‘${name}’ wacht tot je verwijderingen bevestigt.`,
   directoryFailed: 'De laatste directorysync is mislukt.',
   removalsHeld: 'De directorysync wacht tot je verwijderingen bevestigt.',
