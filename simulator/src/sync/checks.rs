@@ -115,7 +115,10 @@ pub(super) fn identity(
         let (Some(id), machine) = (server.ids.get(&path), &machines[item.owner]) else { continue };
         // A restriction needs only weak evidence, such as the name.
         let is_traceable = !machine.lacks_birth_times || !item.changes.contains(&Change::Moved);
-        if item.role == Role::Restricted && is_traceable && !server.denied.contains(&path) {
+        if item.role == Role::Restricted
+            && is_traceable
+            && !server.denied[machines.len() - 1].contains(&path)
+        {
             let what = format!("is readable by the denied user after {:?}", item.changes);
             findings.insert(0, (path.clone(), what));
         }

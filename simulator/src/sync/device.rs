@@ -61,6 +61,8 @@ pub(super) struct DeviceState {
     pub(super) excluded: Option<String>,
     /// Whether the next transfer is the obstacle of the progress check.
     pub(super) stalls_next_transfer: bool,
+    /// It has warned that it made an item private, because the item's restrictions were unknown.
+    pub(super) has_private_items: bool,
     pub(super) has_user_changes: bool,
     /// The first write that it sent before its user had changed anything.
     pub(super) idle_write: Option<String>,
@@ -284,7 +286,11 @@ impl Device {
             },
             connect: Arc::new(move || Ok(client.clone())),
             on_event: Arc::new(move |event| {
-                device.note(format_args!("event {} {event:?}", SHARES[share]));
+                let event = format!("event {} {event:?}", SHARES[share]);
+                if event.contains("is private to you") {
+                    device.state().has_private_items = true;
+                }
+                device.note(format_args!("{event}"));
             }),
         };
         let (folder, run) = Folder::new(world, host, config);

@@ -32,8 +32,8 @@ pub(super) struct ServerView {
     pub(super) ids: BTreeMap<String, ItemId>,
     /// The content of each version, including those in the trash.
     pub(super) versions: Vec<(ItemId, String)>,
-    /// The paths that the last user may not read.
-    pub(super) denied: BTreeSet<String>,
+    /// The paths that each user may not read.
+    pub(super) denied: [BTreeSet<String>; NAMES.len()],
 }
 
 impl Server {
@@ -77,9 +77,9 @@ impl Server {
         self.post(format!("/permissions/acl/folder/{}", crate::check::text(&folder)), &entry).await;
     }
 
-    /// Returns the last user's listings of all shares, as text.
-    pub(super) async fn restricted_listing(&self) -> String {
-        let (client, mut listing) = (self.owner.of(&self.people[NAMES.len() - 1]), String::new());
+    /// Returns a user's listings of all shares, as text.
+    pub(super) async fn listing(&self, user: usize) -> String {
+        let (client, mut listing) = (self.owner.of(&self.people[user]), String::new());
         for share in &self.shares {
             let request = Request::get(format!("/sync/snapshot?share_id={share}"));
             let reply = Box::pin(client.send(&request)).await.reply.expect("it never gives up");
@@ -88,8 +88,13 @@ impl Server {
         listing
     }
 
-    /// Without a `listing`, every user is expected to read everything.
-    pub(super) fn view(&self, facts: &Facts, listing: Option<&str>, ledger: &Ledger) -> ServerView {
+    /// A user without a listing is expected to read everything.
+    pub(super) fn view(
+        &self,
+        facts: &Facts,
+        listings: &BTreeMap<usize, String>,
+        ledger: &Ledger,
+    ) -> ServerView {
         let content = |stuff: &Stuff| {
             let hash = stuff.checksum.or(stuff.chunks.first().copied());
             let known = hash.and_then(|hash| ledger.contents.get(&hash));
@@ -99,8 +104,8 @@ impl Server {
         view.tree.extend(SHARES.map(|name| (name.to_owned(), None)));
         for (id, fact) in &facts.items {
             let Some(path) = self.live_path(facts, *id) else { continue };
-            if listing.is_some_and(|listing| !listing.contains(&crate::check::text(id))) {
-                view.denied.insert(path.clone());
+            for (user, _) in listings.iter().filter(|it| !it.1.contains(&crate::check::text(id))) {
+                view.denied[*user].insert(path.clone());
             }
             view.ids.insert(path.clone(), *id);
             view.tree.insert(path, fact.version.map(|it| content(&facts.versions[&it].stuff)));

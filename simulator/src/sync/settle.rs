@@ -1,5 +1,7 @@
 //! Waits until the devices agree with the server, which checks C1 and C5.
 
+use std::collections::BTreeMap;
+
 use api_sync_engine::folder::{Report, SyncState};
 use node_base::Duration;
 
@@ -52,12 +54,17 @@ impl Office {
 
     async fn view(&self) -> ServerView {
         loop {
-            let listing = match self.users.contends {
-                true => None,
-                false => Some(self.server.restricted_listing().await),
-            };
+            let has_private = self.users.devices.iter().any(|it| it.state().has_private_items);
+            let mut listings = BTreeMap::new();
+            for user in 0..NAMES.len() {
+                if (self.users.contends && has_private)
+                    || (!self.users.contends && user + 1 == NAMES.len())
+                {
+                    listings.insert(user, self.server.listing(user).await);
+                }
+            }
             if let Some(facts) = facts_of(&self.cluster, self.server.people[0].tenant).await {
-                return self.server.view(&facts, listing.as_deref(), &self.users.state().ledger);
+                return self.server.view(&facts, &listings, &self.users.state().ledger);
             }
             self.cluster.sleep(LOOK_EVERY).await;
         }
@@ -74,7 +81,7 @@ fn compare(device: &Device, share: usize, view: &ServerView) -> Vec<Finding> {
         tree
     };
     let mut expected = selected(view.tree.clone());
-    expected.retain(|path, _| device.index + 1 < NAMES.len() || !view.denied.contains(path));
+    expected.retain(|path, _| !view.denied[device.index].contains(path));
     differences(&expected, &selected(device.tree(SYNCED)))
 }
 

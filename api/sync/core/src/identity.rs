@@ -202,7 +202,10 @@ impl<'a> Matching<'a> {
         let born = |path: &str| self.trees.base[path].inode().born;
         let is_fresh =
             self.trees.fresh.contains(from) && folder == beside && born(from) > born(target);
-        is_backed_up || is_draft_of(draft, name) || (is_fresh && is_scratch_name(draft, name))
+        // An item from another synced folder waits under its id until its name is free.
+        let is_arrival = draft == self.trees.base[from].id();
+        is_backed_up
+            || !is_arrival && (is_draft_of(draft, name) || is_fresh && is_scratch_name(draft, name))
     }
 
     fn match_copies(&mut self) {

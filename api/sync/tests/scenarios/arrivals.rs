@@ -178,3 +178,17 @@ async fn a_drag_keeps_the_deletions_of_others_and_reports_excluded_items() {
     assert!(outcome.warnings.iter().any(|it| it.contains("did not sync, such as pay/a")));
     two.check(&["keep"], &["pay/a"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_replaced_another_in_a_dragged_folder_keeps_its_id() {
+    let two = TwoFolders::new().await;
+    for path in ["pay/plan.txt", "newer.txt"] {
+        two.source.write(path, path.as_bytes());
+        two.source.sync().await;
+    }
+    let id = two.team.find("newer.txt");
+    two.source.rename("newer.txt", "pay/plan.txt");
+    two.drag("pay", "pay");
+    two.check(&["keep"], &["pay/a", "pay/old/b", "pay/plan.txt"]).await;
+    assert_eq!(two.archive.find("pay/plan.txt"), id);
+}

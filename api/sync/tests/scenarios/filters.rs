@@ -114,3 +114,16 @@ async fn a_colleagues_rename_does_not_publish_excluded_files() {
     ann.sync_with(|pair| pair.filters.exclude = Some(Vec::new())).await;
     assert_eq!(Vec::from_iter(share.files().into_keys()), ["c/private/y", "c/x"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_interrupted_eviction_deletes_nothing_on_the_server() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("a/x", b"x");
+    ann.write("a/y", b"y");
+    ann.sync().await;
+    ann.sync_with(|pair| pair.filters.exclude = Some(vec!["a".to_owned()])).await;
+    ann.rename("a/x", "a/.scaidrive-0123456789abcdef.part");
+    ann.sync_with(|pair| pair.filters.exclude = Some(Vec::new())).await;
+    assert_eq!(Vec::from_iter(share.files().into_keys()), ["a/x", "a/y"]);
+}

@@ -10,6 +10,7 @@ use api_sync_core::{Base, Inode, join, split};
 
 use crate::local::disk::Kind;
 use crate::local::filter::normalised;
+use crate::local::scan::is_part;
 use crate::state::{Edit, State, StateError};
 
 /// `top` is the item's path in the tree, and `disk` on the disk.
@@ -21,7 +22,10 @@ pub(super) fn edits(state: &State, top: &str, disk: PathBuf) -> Result<Vec<Edit>
         if matches!(kind, Kind::Folder { .. }) {
             for entry in state.host.list(&disk).unwrap_or_default() {
                 let (Some(name), Ok(kind)) = (entry.name, entry.kind) else { continue };
-                open.push((join(&path, &normalised(&name)), disk.join(name), kind));
+                // An interrupted eviction leaves a file under such a name.
+                if !is_part(&name) {
+                    open.push((join(&path, &normalised(&name)), disk.join(name), kind));
+                }
             }
         }
         local.insert(path, kind);

@@ -63,7 +63,7 @@ pub(super) struct Arrivals<'a> {
 #[derive(Default)]
 struct Decisions<'t> {
     moves: Vec<Move<'t>>,
-    /// These paths wait for their folders to exist on the server.
+    /// These paths wait for their folders to exist on the server, or for the next scan.
     postponed: BTreeSet<String>,
     /// The items of other folders that an upload would come from.
     origins: Vec<(&'t str, &'t Trace)>,
@@ -203,6 +203,10 @@ impl<'a> Arrivals<'a> {
             if is_within(&decisions.postponed, path) || occupant.is_some_and(is_adopted) {
                 continue;
             }
+            if all.iter().any(|it| it.evidence == Evidence::Returned) {
+                decisions.postponed.insert(path.clone());
+                continue;
+            }
             let is_free = occupant.is_none()
                 && !is_within(&self.unmovable, path)
                 && !is_within(&merged, path);
@@ -270,7 +274,7 @@ impl<'a> Arrivals<'a> {
             Evidence::Moved => is_claimed || !is_there,
             // The source may download the item between its restore and its move.
             Evidence::Replaced => is_claimed,
-            Evidence::Inode | Evidence::Content | Evidence::Name => false,
+            Evidence::Inode | Evidence::Content | Evidence::Name | Evidence::Returned => false,
         }
     }
 

@@ -39,6 +39,8 @@ pub(super) enum Evidence {
     Inode,
     Content,
     Name,
+    /// It has gone back to its old path since the scan.
+    Returned,
 }
 
 /// A synced item that a new local item is, or may come from.
@@ -204,6 +206,10 @@ impl Search {
                 } else {
                     Evidence::Replaced
                 })
+            }
+            (Key::Inode(_), _, _) if was.may_be(now) => {
+                let is_here = files.stat(&item.disk).is_ok_and(|it| it.inode == now);
+                (!is_here || occupant() != Some(now)).then_some(Evidence::Returned)
             }
             (Key::Content(..), Base::File(was), Local::File(now)) => {
                 let is_alike = has_name || was.stamp.modified.abs_diff(now.stamp.modified) <= 1;
