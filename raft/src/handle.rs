@@ -566,7 +566,7 @@ async fn start(
         watch::channel(folder.identity().and_then(|identity| identity.cluster));
     let broken = watch::channel(None).0;
     let (higher, votes) = mpsc::unbounded_channel();
-    let follower_reads = FollowerReads::default();
+    let (follower_reads, addresses) = (FollowerReads::default(), Arc::default());
     let network = Network {
         world: world.clone(),
         cluster: known_cluster,
@@ -576,9 +576,8 @@ async fn start(
         higher,
         acknowledged: Acknowledged::default(),
         follower_reads: follower_reads.clone(),
-        addresses: Arc::default(),
+        addresses: Arc::clone(&addresses),
     };
-    let addresses = Arc::clone(&network.addresses);
     let raft = openraft::Raft::<Types>::new(node.0, config, network, log.clone(), machine.clone())
         .await
         // It applies what is agreed on already.

@@ -23,12 +23,12 @@ fn start_at(data: &Path, time: &str) -> Server {
     start.ready()
 }
 
-/// Returns the message of the problem with the clock that `status` reports, or an empty one.
+/// Returns the cause of the problem with the clock that `status` reports, or an empty one.
 fn problem(server: &Server) -> String {
     let status = server.status();
     let problems = status["health"]["problems"].as_array().expect("a list");
     let found = problems.iter().find(|problem| problem["kind"] == "clock");
-    found.map(|problem| problem["message"].to_string()).unwrap_or_default()
+    found.map(|problem| problem["cause"].to_string()).unwrap_or_default()
 }
 
 #[track_caller]

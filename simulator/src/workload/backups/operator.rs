@@ -62,6 +62,10 @@ impl Operator {
             {
                 Box::pin(restore_sample(&self.actor, &sample, backup)).await;
             }
+            if self.has_lasting_damage {
+                // Pruning may remove the only intact copy of a chunk.
+                self.restorable.clear();
+            }
             self.draw_faults();
             Box::pin(self.back_up()).await;
             Box::pin(self.maintain(round)).await;

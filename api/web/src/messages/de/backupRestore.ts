@@ -53,6 +53,6 @@ export const backupRestoreText = {
   notSearched: (number: string) => `Sicherung ${number} konnte nicht durchsucht werden.`,
   repair: 'Aus Sicherungen reparieren',
   repaired: (number: string) =>
-    `Reparierte Blöcke: ${number}. Weiter aufgeführte Dateien haben keine intakte Sicherung.`,
+    `Reparierte Chunks: ${number}. Weiter aufgeführte Dateien haben keine intakte Sicherung.`,
   repairUnscheduled: 'Es sind keine Sicherungen geplant. So reparieren Sie aus einem Verzeichnis:',
 };

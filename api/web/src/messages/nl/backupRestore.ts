@@ -50,6 +50,6 @@ export const backupRestoreText = {
   notSearched: (number: string) => `Back-up ${number} kon niet worden doorzocht.`,
   repair: 'Repareren uit back-ups',
   repaired: (number: string) =>
-    `Gerepareerde blokken: ${number}. Wat nog in de lijst staat, heeft geen intacte back-up.`,
+    `Gerepareerde chunks: ${number}. Wat nog in de lijst staat, heeft geen intacte back-up.`,
   repairUnscheduled: 'Er zijn geen back-ups gepland. Repareer uit een map met:',
 };
