@@ -189,6 +189,8 @@ pub(crate) fn explain(failure: Failure, context: &str, unscheduled: &str) -> Fai
         Some(("target" | "pattern", reason)) => (reason, None),
         _ => (text.as_str(), None),
     };
+    // A reason about the path already names the item.
+    let context = if text.starts_with("path: ") { "" } else { context };
     let failure = failure.reworded(printable(&format!("{context}{reason}")));
     match hint {
         Some(hint) => failure.hint(hint),

@@ -317,13 +317,15 @@ fn prune(at: &At, kind: BackupRunKind, backup: Option<u32>) -> Result<(), Failur
 
 /// Explains the space that a run's pruning could not free.
 fn retained(run: &BackupRun) -> Option<String> {
-    (run.retained_bytes > 0).then(|| {
-        format!(
-            "{} could not be freed: the target locks objects or keeps old versions; a versioned \
-             bucket needs a lifecycle rule that expires noncurrent versions",
-            size(run.retained_bytes)
-        )
-    })
+    let cause = match run.error {
+        Some(_) => "some objects cannot be deleted",
+        None => {
+            "the target locks objects or keeps old versions; a versioned bucket needs a lifecycle \
+             rule that expires noncurrent versions"
+        }
+    };
+    let bytes = run.retained_bytes;
+    (bytes > 0).then(|| format!("{} could not be freed: {cause}", size(bytes)))
 }
 
 /// Shows a run's progress until it ends.
@@ -481,6 +483,7 @@ fn list(at: &At) -> Result<(), Failure> {
         return print_json(&list);
     }
     let rows = list.snapshots.into_iter().map(|snapshot| {
+        let key = snapshot.recovery_key_fingerprint;
         let damage = snapshot.damage.map(|reason| format!("damaged: {reason}"));
         let state = damage.or(snapshot.error).unwrap_or_else(|| match snapshot.lost_chunks {
             0 => "complete".to_owned(),
@@ -490,7 +493,7 @@ fn list(at: &At) -> Result<(), Failure> {
             snapshot.number.to_string(),
             snapshot.created_at.map_or("-".to_owned(), |at| date(at.0)),
             size(snapshot.bytes),
-            snapshot.recovery_key_fingerprint,
+            if key.is_empty() { "-".to_owned() } else { key },
             snapshot.verified_at.map_or("-".to_owned(), |at| date(at.0)),
             state,
         ]

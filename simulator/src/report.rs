@@ -108,6 +108,7 @@ pub(crate) fn head(run: &Run) -> String {
     let _ = writeln!(text, "settings: {tuning:?}");
     let _ = writeln!(text, "milliseconds between faults, on average: {faults:?}");
     let _ = writeln!(text, "damages: {damages:?}");
+    let _ = writeln!(text, "pack files are deleted at the end: {}", run.options.loses_packs);
     let _ = match run.options.sync {
         Some(sync) => writeln!(text, "workload: {sync:?}"),
         None => writeln!(text, "workload: {workload:?}"),

@@ -17,10 +17,15 @@ fn start_at(data: &Path, time: &str) -> Server {
         ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1"),
         ("FAKETIME", time),
         ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
-        ("SCAIDRIVE_UPKEEP_ROUND_MS", "50"),
+        ("SCAIDRIVE_UPKEEP_ROUND_MS", "100"),
     ];
     start.environment.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
-    start.ready()
+    let server = start.ready();
+    // libfaketime cannot remove these when the server is killed.
+    for name in ["faketime_shm", "sem.faketime_sem"] {
+        let _ = fs::remove_file(format!("/dev/shm/{name}_{}", server.pid()));
+    }
+    server
 }
 
 /// Returns the cause of the problem with the clock that `status` reports, or an empty one.

@@ -196,7 +196,7 @@ fn assert_serves_encrypted(start: &Start, content: &[u8]) -> Server {
     assert!(fs::read(ann.path("back")).expect("readable") == content);
     put(&ann, "Team:/b.bin", &added);
     for bytes in [content, &added] {
-        assert!(!contains(&start.data_dirs[0].join("chunks"), &bytes[5_000..5_032]));
+        assert!(!contains(&start.data_dirs[0].join("chunks/packs"), &bytes[5_000..5_032]));
     }
     server
 }

@@ -105,7 +105,8 @@ fn report(
             "is_check_pending": after.is_check_pending,
         }))?;
     } else if repaired + chunks + left == 0 {
-        print_line(&format!("No file is known to be lost. `scaidrived scrub{flags}` reads all."))?;
+        print_line("No file is known to be lost.")?;
+        print_line(&format!("To check all content, run: scaidrived scrub{flags}"))?;
     } else {
         print_line(&format!("Repaired {} ({}).", count(repaired, "file"), count(chunks, "chunk")))?;
         if left > 0 {

@@ -50,7 +50,7 @@ fn an_older_backup_stays_marked_as_damaged_until_it_is_deleted_or_expires() {
     // Backup 2 repairs backup 1, but only for as long as it exists.
     damage_packs(&home.path().join("target"));
     assert_eq!(ok("run --wait")["damaged_backups"], 0);
-    ann.json(&["rm", "--permanent", "Team:/a.bin"]);
+    ann.run(&["rm", "--permanent", "Team:/a.bin"]);
     ok("run --wait");
     assert_fails(&server, "delete 2", 2, "--yes");
     assert_fails(&server, "delete 3 --yes", 2, "newest");

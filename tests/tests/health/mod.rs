@@ -72,7 +72,7 @@ fn a_node_without_the_key_cannot_join_and_is_not_ready() {
     };
     let (first, second) = (with_key(1, &key), with_key(2, &other_key));
     let created = succeeded(&first.form(&["init"]));
-    let (token, leader) = (created["token"].as_str().expect("a token"), first.ready());
+    let (token, leader) = (created["join_token"].as_str().expect("a token"), first.ready());
     leader.command(&["encryption", "enable", "--recovery-key-file", &path_in(home, "recovery")]);
     for (start, cause) in [(&node(home, 2), "key_file is not set"), (&second, "the wrong key")] {
         let ran = join(start, &first, token);

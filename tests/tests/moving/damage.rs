@@ -74,6 +74,7 @@ fn reused_content_is_checked_and_damaged_files_can_be_skipped() {
     assert!(fetch(&ann, "Team:/large.bin", "1") == large);
     old.check("repaired");
 
+    fs::create_dir(home.path().join("scheduled")).expect("writable");
     let schedule = "backup schedule --to ~/scheduled --recovery-key-file ~/second.key";
     new.assert_fails(schedule, "must differ from encryption.key_file");
 }

@@ -145,8 +145,8 @@ fn files_are_found_restored_without_new_readers_and_extracted() {
     server.command(&["backup", "run", "--wait"]);
 
     let found = server.command(&["backup", "find", "TRASH"]);
-    assert!(found.starts_with("1\t") && found.contains(&ids[2]), "{found}");
-    assert!(server.command(&["backup", "find", "Load/*.bin"]).starts_with("1-2\t"));
+    assert!(found.starts_with("1 ") && found.contains(&ids[2]), "{found}");
+    assert!(server.command(&["backup", "find", "Load/*.bin"]).starts_with("1-2 "));
     let (mut cursor, mut matches) = (Some(String::new()), 0);
     while let Some(from) = cursor {
         let page = admin.get(&format!("/cluster/backups/matches?pattern=.txt&limit=1{from}"));
@@ -159,7 +159,7 @@ fn files_are_found_restored_without_new_readers_and_extracted() {
     }
 
     let absent = server.try_command(&["backup", "restore", "Load", paths[2]]).errors;
-    assert!(absent.contains("restore Load/trashed.txt") && !absent.contains("path:"), "{absent}");
+    assert!(absent.starts_with("error: \"Load/trashed.txt\" is not in this backup"), "{absent}");
     let new_link = ann.publish(&share, "folder", &ann.id(&share, "new"));
     for path in paths {
         let report = server.command(&["backup", "restore", "Load", path, "--backup=1"]);

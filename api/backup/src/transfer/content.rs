@@ -86,8 +86,8 @@ impl Attempt<'_> {
         }
         let mut notes = self.take_damaged_files(staged, NOTED_FILES_MAX).await?;
         if !notes.is_empty() {
-            let heading = "These files were imported without their content. `scaidrived lost-files` \
-                           lists them until they are repaired or deleted permanently:";
+            let heading = "These files were imported without their content. `scaidrived \
+                           lost-files` lists them until they are repaired or purged:";
             notes.insert(0, heading.to_owned());
         }
         let (rows, chunks, bytes) = (prepared.rows, prepared.chunks, prepared.bytes);

@@ -147,7 +147,8 @@ impl Attempt<'_> {
                 continue;
             }
             if let Some(warning) = encryption_warning(&self.backups.ops, &snapshot).await? {
-                tracing::warn!(tenant = %staged.prepared.tenant, "imported content is no longer encrypted");
+                let tenant = staged.prepared.tenant;
+                tracing::warn!(%tenant, "imported content is no longer encrypted");
                 summary.notes.insert(0, warning);
             }
             let first =
@@ -180,8 +181,8 @@ impl Attempt<'_> {
         }
         let PreparedTenant { row, mut notes, .. } = *staged.prepared;
         if row.standing == Standing::Active {
-            let merge = "The tenant was active in this snapshot, so sync clients merge: they delete \
-                         nothing, and upload the files that it lacks.";
+            let merge = "The tenant was active in this snapshot, so sync clients merge: they \
+                         delete nothing, and upload the files that it lacks.";
             notes.push(merge.to_owned());
         }
         let activates = self.view.transfer.import.is_some_and(|options| options.activates);

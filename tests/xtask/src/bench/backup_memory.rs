@@ -30,7 +30,7 @@ pub(super) fn rows(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<
         let client = Client::new(binaries, scratch.join("home"), &node.url, &token);
         let id = share.take().map_or_else(|| client.share(), Ok)?;
         let mut connection = Connection::open(&node.url, &token)?;
-        let tenant = files::text(&connection.get("/api/v1/users/me")?, "/tenant_id")?.to_owned();
+        let tenant = files::text(&connection.get("/api/v1/users/me")?, "/tenant_id")?;
         fill(&mut connection, &id, numbers)?;
         share = Some(id);
         drop(connection);
