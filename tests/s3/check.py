@@ -40,7 +40,7 @@ SETTINGS = {
     "MINIO_ROOT_USER": KEY_ID,
     "MINIO_ROOT_PASSWORD": SECRET,
 }
-ADDRESSES = f"--listen {HOST}:0 --cluster-listen {HOST}:0 --metrics-listen {HOST}:0"
+ADDRESSES = f"--listen {HOST}:0 --metrics-listen {HOST}:0"
 VERSIONING = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 LOCK = (
     "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule>"
@@ -98,11 +98,15 @@ class Site(ExitStack):
         self.relay = Relay(self.port)
         self.endpoint = f"{HOST}:{self.relay.server_address[1]}"
         (self.home / "secret").write_text(SECRET)
+        self.nodes = {
+            data: f"--data-dir {data} {ADDRESSES} --cluster-listen {HOST}:{free_port()}"
+            for data in ("old", "new")
+        }
 
-    def run(self, line, **variables):
+    def run(self, line, stderr=subprocess.PIPE, **variables):
         done = subprocess.run(
             line.split(), cwd=self.home, env=self.environment | variables, text=True,
-            capture_output=True, timeout=OUTAGE_SECONDS + 600,
+            stdout=subprocess.PIPE, stderr=stderr, timeout=OUTAGE_SECONDS + 600,
         )
         assert done.returncode == 0, f"{self.kind}: {line}: {done.stdout}{done.stderr}"
         return done.stdout
@@ -118,7 +122,7 @@ class Site(ExitStack):
 
     def start_node(self, data):
         """Returns a function that runs the client against the node."""
-        node = self.start(f"scaidrived --data-dir {data} {ADDRESSES} --json", subprocess.PIPE)
+        node = self.start(f"scaidrived {self.nodes[data]} --json", subprocess.PIPE)
         url = json.loads(node.stdout.readline())["url"]
         token = self.run(f"scaidrived token --user a@example.com --create --data-dir {data}")
         variables = {"SCAIDRIVE_URL": url, "SCAIDRIVE_TOKEN": token.strip()}
@@ -207,12 +211,14 @@ def check(kind):
         assert not failures, f"{kind}: an outage ended an attempt: {failures}"
 
         site.run(backup("schedule --keep 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0"))
-        print(f"{kind}: {site.run(backup('prune')).strip()}")
+        output = site.run(backup("prune"), stderr=subprocess.STDOUT)
+        print(f"{kind}: {output.strip()}")
         run = json.loads(site.run(backup("status --json")))["runs"][0]
         frees = kind == "garage"
         assert (run["freed_bytes"] > 0, run["retained_bytes"] > 0) == (frees, not frees), run
+        assert ("lifecycle rule" in output) != frees, output
 
-        site.interrupt("restore", f"scaidrived restore --from {bucket} --data-dir new {ADDRESSES}")
+        site.interrupt("restore", f"scaidrived restore --from {bucket} {site.nodes['new']}")
         site.start_node("new")("get Team:/file restored")
         assert (site.home / "restored").read_bytes() == content, f"{kind}: the file differs"
         print(f"{kind}: passed")

@@ -27,7 +27,9 @@ async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Resu
         cluster.let_pass(span);
         return Ok(());
     }
-    let (_, trashed) = retry(cluster, move |ops| expire(ops, tenant)).await?;
+    let (earlier, trashed) = retry(cluster, move |ops| expire(ops, tenant)).await?;
+    // A leader that is elected again commits what it appended while its clock was hours ahead.
+    let force = earlier.is_some();
     cluster.let_pass(span);
     let (problem, left) = retry(cluster, move |ops| expire(ops, tenant)).await?;
     if problem.is_none() || left < trashed {
@@ -35,7 +37,7 @@ async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Resu
     }
     cluster.let_pass(Duration::ZERO);
     let drift = retry(cluster, move |ops| async move {
-        ops.clock().reset(ops.world.wall(), false).await?;
+        ops.clock().reset(ops.world.wall(), force).await?;
         // A command with the wrong time may still have been on its way.
         if ops.clock().problem().await?.is_some() {
             return Err(OpError::Unknown);

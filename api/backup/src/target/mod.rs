@@ -151,7 +151,7 @@ impl Target {
             _ if len == 0 => Err(Fault::Truncated),
             _ if len > READ_BYTES_MAX as u64 => Err(Fault::Unreadable("it is too large".into())),
             Backend::Directory(directory) => directory.get(path, range).await,
-            Backend::Bucket(bucket) if is_entire => Box::pin(bucket.get_all(path)).await,
+            Backend::Bucket(bucket) if is_entire => Box::pin(bucket.get_all(path, len)).await,
             Backend::Bucket(bucket) => Box::pin(bucket.get(path, range)).await,
         };
         match result {

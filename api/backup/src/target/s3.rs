@@ -126,7 +126,8 @@ impl Bucket {
         Ok(self.store.get_range(&self.path(path), range).await?)
     }
 
-    pub(super) async fn get_all(&self, path: &str) -> Result<Bytes, Fault> {
+    pub(super) async fn get_all(&self, path: &str, len: u64) -> Result<Bytes, Fault> {
+        self.transport.expect_download(len);
         Ok(self.store.get(&self.path(path)).await?.bytes().await?)
     }
 

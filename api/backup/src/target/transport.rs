@@ -141,6 +141,13 @@ impl Transport {
         self.0.keeps_versions.load(Ordering::Relaxed)
     }
 
+    /// Announces a read of an entire object, whose size the request does not show.
+    pub(super) fn expect_download(&self, len: u64) {
+        if len > SMALL_BYTES_MAX as u64 {
+            self.0.retry_seconds.store(RETRY_SECONDS_IN_TRANSFER, Ordering::Relaxed);
+        }
+    }
+
     /// Hashes the body, so it may block. Each try is signed, because a signature expires.
     fn sign(&self, mut request: HttpRequest, body: &Bytes) -> Result<Request, Fault> {
         let url = Url::parse(&request.uri().to_string()).map_err(other)?;
