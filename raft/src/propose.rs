@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use node_base::limits::COMMAND_MAX;
+use node_base::limits::{CLOCKS_DIFFER_MAX, COMMAND_MAX};
 use node_base::{Duration, FIRST_LEVEL};
 use openraft::ServerState;
 use openraft::error::{ClientWriteError, Fatal};
@@ -121,8 +121,11 @@ impl Group {
         }
         let until = self.world.now().after(self.settings.patience());
         let mut may_have_happened = false;
+        let stamped_at = self.world.wall();
         loop {
-            let left = until.since(self.world.now());
+            // Once a wrong clock is corrected, the leader would accept the time in the proposal.
+            let is_misdated = stamped_at.since(self.world.wall()) > CLOCKS_DIFFER_MAX;
+            let left = if is_misdated { Duration::ZERO } else { until.since(self.world.now()) };
             if left.is_zero() && may_have_happened {
                 return Err(ProposeError::uncertain());
             }

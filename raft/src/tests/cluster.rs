@@ -431,6 +431,24 @@ fn a_leader_whose_clock_is_two_hours_ahead_is_followed_and_moves_no_time() {
 }
 
 #[test]
+fn a_follower_drops_what_it_proposed_before_its_clock_was_corrected() {
+    run(15, async |sim| {
+        let cluster = Cluster::found(sim.clone()).await;
+        let follower = (cluster.leader().expect("one leads") + 1) % 3;
+        let number = NodeId(follower as u64 + 1);
+        sim.set_skew_ms(number, 7_200_000);
+        let (world, raft) = cluster.nodes[follower].clone();
+        let add = ClusterCommand::AddJoinToken { secret: sha256(b"x"), seconds: 9, uses: 1 };
+        let proposal =
+            Proposal::of_node(number, world.wall(), world.id_seed(), Command::Cluster(add));
+        let late = world.spawn(async move { raft.propose(&proposal).await.is_ok() });
+        sim.sleep(Duration::from_millis(100)).await;
+        sim.set_skew_ms(number, 0);
+        assert!(!late.await.expect("it is answered"));
+    });
+}
+
+#[test]
 fn a_node_that_is_cut_off_answers_stale_reads_alone() {
     run(3, async |sim| {
         let cluster = Cluster::found(sim.clone()).await;

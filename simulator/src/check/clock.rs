@@ -28,7 +28,7 @@ async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Resu
         return Ok(());
     }
     let (earlier, trashed) = retry(cluster, move |ops| expire(ops, tenant)).await?;
-    // A leader that is elected again commits what it appended while its clock was hours ahead.
+    // A command from a clock that was hours ahead may have been on its way when that fault ended.
     let force = earlier.is_some();
     cluster.let_pass(span);
     let (problem, left) = retry(cluster, move |ops| expire(ops, tenant)).await?;
