@@ -180,7 +180,7 @@ Examples:
   scaidrived resume mail webhooks")]
     Resume(crate::resume::ResumeArgs),
     /// Confirm or undo a jump of the cluster's time
-    #[command(subcommand)]
+    #[command(subcommand, after_help = "Example:\n  scaidrived clock confirm")]
     Clock(crate::clock::ClockCommand),
     /// Rebuild the cluster from a stopped node after a permanent loss of quorum
     #[command(after_help = recover::EXAMPLE)]

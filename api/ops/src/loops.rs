@@ -8,7 +8,6 @@ use node_base::{Duration, Timestamp};
 use node_world::{Instant, World};
 
 use crate::call::Ops;
-use crate::problems::{Problem, ProblemKind};
 
 /// Failures during an election are normal. A loop that fails for this long is a problem.
 const WARN_AFTER: Duration = Duration::from_secs(60);
@@ -77,13 +76,12 @@ pub fn statuses(ops: &Ops) -> Vec<(&'static str, LoopStatus)> {
     loops.iter().map(|(name, status)| (*name, copy(status))).collect()
 }
 
-/// Returns the loops whose rounds have all failed for [`WARN_AFTER`].
-pub(crate) fn problems(ops: &Ops) -> Vec<Problem> {
-    let problem = |(name, status): (&str, LoopStatus)| {
+/// Returns the name and last error of each loop whose rounds have all failed for [`WARN_AFTER`].
+pub(crate) fn failing(ops: &Ops) -> Vec<(&'static str, String)> {
+    let failure = |(name, status): (&'static str, LoopStatus)| {
         let is_active = ops.world.now().since(status.failed_at?) < IDLE_AFTER;
         let (_, error) = status.last_error.filter(|_| status.has_warned && is_active)?;
-        let message = format!("the background loop {name} keeps failing");
-        Some(Problem::new(ProblemKind::LoopFailing, message).because(error))
+        Some((name, error))
     };
-    statuses(ops).into_iter().filter_map(problem).collect()
+    statuses(ops).into_iter().filter_map(failure).collect()
 }

@@ -4,7 +4,7 @@
 //! | Check | Run by | Covers | When |
 //! |---|---|---|---|
 //! | cluster-wide | the leader | all chunks | after a recovery, a missing pack file or a scrub |
-//! | local | each node | those that rank it first | after a start or a layout change; periodically |
+//! | local | each node | those that rank it first | after a start or layout change; periodically |
 //!
 //! A check reads the drives' indexes, and a chunk's data only if too few shards are listed.
 

@@ -129,7 +129,10 @@ impl<'a> ProblemOps<'a> {
     /// Returns what this package sees on this node. The source adds the services above it.
     pub async fn of_operations(self) -> Vec<Problem> {
         let mut found = self.until_restart().clone();
-        found.extend(loops::problems(self.ops));
+        for (name, error) in loops::failing(self.ops) {
+            let message = format!("the background loop {name} keeps failing");
+            found.push(Problem::new(ProblemKind::LoopFailing, message).because(error));
+        }
         for drive in self.ops.store.stats().drives {
             if drive.total_bytes.is_none() {
                 let message = format!("the drive {} does not respond", drive.folder.display());

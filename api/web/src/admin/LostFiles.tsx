@@ -16,7 +16,7 @@ const RETRY_MS = 3000;
 
 /** Skips the empty pages that the server returns while it searches a large tenant. */
 async function fetchFiles(cursor: string | undefined, signal: AbortSignal) {
-  for (let query = { cursor }; ; ) {
+  for (let query = { cursor }; ;) {
     const page: Schemas['LostFileList'] = await unwrap(
       api.GET('/api/v1/cluster/lost-files', { params: { query }, signal }),
     );

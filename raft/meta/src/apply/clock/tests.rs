@@ -169,7 +169,7 @@ fn a_hold_that_the_jump_ended_cannot_be_renewed() {
     };
     let before = tree.fixture.now;
     tree.fixture.now = before.after(YEAR);
-    tree.folder(None, "a");
+    run(&mut tree, Hold { hold: None, seconds: 60 }).unwrap();
     reset(&mut tree, before, false).unwrap();
     assert_eq!(run(&mut tree, Hold { hold: Some(hold), seconds: 60 }), Err(Refusal::WriterClosed));
 }

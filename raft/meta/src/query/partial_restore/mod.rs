@@ -1,6 +1,6 @@
 //! Queries for restoring one share, folder or file from a backup.
 //!
-//! This module reads the live metadata. [`browse`], [`mod@find`] and [`plan`] read that of a backup.
+//! This module reads the live metadata. [`browse`], [`mod@find`] and [`plan`] read a backup's.
 
 pub mod browse;
 pub mod find;
