@@ -6,7 +6,7 @@ use bytes::Bytes;
 use clap::Args;
 use node_assembly::backup::{
     self, BackupError, ClusterIdReader, DirectoryBackup, Needed, Repository, RepositoryError,
-    RepositoryKey, Target, parse_chunks,
+    RepositoryKey, Target, Verification, parse_chunks,
 };
 use node_assembly::socket::{BackupKeys, ChunksWanted, HoldOrder, KeysWanted, endpoints};
 use node_base::Duration;
@@ -35,6 +35,9 @@ pub(crate) struct Backup {
     /// Bandwidth limit in MiB per second
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u64).range(1..))]
     rate: Option<u64>,
+    /// Reread all content that the backup reuses, and copy corrupt chunks again
+    #[arg(long)]
+    repair: bool,
     #[command(flatten)]
     at: At,
 }
@@ -234,7 +237,8 @@ impl Making<'_> {
         } else {
             (self.cluster_id().await?, Vec::new())
         };
-        let begin = Box::pin(DirectoryBackup::begin(&self.world, path, cluster, keys));
+        let reread = if self.order.repair { Verification::Full } else { Verification::Rolling };
+        let begin = Box::pin(DirectoryBackup::begin_with(&self.world, path, cluster, keys, reread));
         let mut backup = begin.await.map_err(failed)?;
         if let Err(failure) = self.copy(&mut backup).await {
             backup.writer.abort().await;

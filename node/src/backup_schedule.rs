@@ -288,8 +288,16 @@ fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
     })
 }
 
+fn request_run(at: &At, request: &StartBackupRun) -> Result<BackupRun, Failure> {
+    at.ask(endpoints::START_BACKUP_RUN, request).map_err(|failure| {
+        // The subcommand sets this field, so its name means nothing to the user.
+        let message = failure.message().trim_start_matches("kind: ").to_owned();
+        failure.reworded(message)
+    })
+}
+
 fn start(WaitArgs { wait, at }: &WaitArgs, request: &StartBackupRun) -> Result<(), Failure> {
-    let mut run = at.ask(endpoints::START_BACKUP_RUN, request)?;
+    let mut run = request_run(at, request)?;
     if *wait {
         run = follow(at, run)?;
     }
@@ -305,14 +313,34 @@ fn start(WaitArgs { wait, at }: &WaitArgs, request: &StartBackupRun) -> Result<(
 }
 
 fn prune(at: &At, kind: BackupRunKind, backup: Option<u32>) -> Result<(), Failure> {
-    let run = follow(at, at.ask(endpoints::START_BACKUP_RUN, &StartBackupRun { kind, backup })?)?;
+    let run = follow(at, request_run(at, &StartBackupRun { kind, backup })?)?;
     if at.json {
         print_json(&run)?;
     } else if let Some(stored) = run.stored_bytes.map(size) {
         let (removed, freed) = (count(run.removed_backups, "backup"), size(run.freed_bytes));
         print_line(&format!("Deleted {removed} and freed {freed}. The rest takes {stored}."))?;
     }
-    check(&run)
+    check(&run)?;
+    if kind == BackupRunKind::Prune { warn_of_future_backups(at) } else { Ok(()) }
+}
+
+fn warn_of_future_backups(at: &At) -> Result<(), Failure> {
+    // Pruning has succeeded even if the listing fails.
+    let Ok(list) = at.ask(endpoints::LIST_BACKUPS, &()) else { return Ok(()) };
+    let runtime = runtime()?;
+    block_on(&runtime, async {
+        let now = RealWorld::client(runtime.handle()).wall();
+        let dates = list.snapshots.iter().filter_map(|snapshot| snapshot.created_at);
+        let future = dates.filter(|created| created.0 > now).count() as u64;
+        if future > 0 {
+            warn(&format!(
+                "pruning waits for the clock to reach {} dated in the future; correct the clock, \
+                 or use `scaidrived backup delete`",
+                count(future, "backup")
+            ));
+        }
+        Ok(())
+    })
 }
 
 /// Explains the space that a run's pruning could not free.
@@ -440,8 +468,11 @@ fn problems(status: &BackupStatus) -> Vec<(&'static str, String)> {
     let mut facts: Vec<_> =
         damaged.map(|it| ("Damaged", format!("backup {}: {}", it.number, it.reason))).collect();
     if !facts.is_empty() {
-        let text =
-            "repair with `scaidrived backup run`; `backup delete` removes what stays damaged";
+        let text = if status.next_run_at.is_none() && !status.paused {
+            "give this restored cluster its own target with `scaidrived backup schedule --to`"
+        } else {
+            "repair with `scaidrived backup run`; `backup delete` removes what stays damaged"
+        };
         facts.push(("Next step", text.to_owned()));
     }
     if status.recovery_key_outdated {
@@ -470,7 +501,11 @@ fn run_table(runs: &[BackupRun]) -> Vec<String> {
             size(run.bytes),
             size(run.uploaded_bytes),
             size(run.verified_bytes),
-            run.damaged_chunks.to_string(),
+            match (run.damaged_backups, run.damaged_chunks) {
+                (0, 0) => "0".to_owned(),
+                (0, chunks) => count(chunks, "chunk"),
+                (backups, _) => count(backups, "backup"),
+            },
         ]
     };
     let headings = ["STARTED", "KIND", "STATE", "BACKUP", "SIZE", "SENT", "VERIFIED", "DAMAGED"];

@@ -27,6 +27,9 @@ use crate::runtime::block_on;
 use crate::serve::start_log;
 use crate::socket::flag_for;
 
+const REPAIR_HINT: &str = "to repair what the cluster still has, run `scaidrived backup --to DIR \
+    --repair`; for scheduled backups, run `backup verify --wait` and then `backup run`";
+
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
     /// Backup directory, or s3://BUCKET/PREFIX
@@ -186,7 +189,11 @@ async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Fai
         let show = |done, all| progress.show_of(done, all);
         let verified = Box::pin(verifier.verify(world, &source, LEVELS, show)).await;
         progress.end();
-        match verified.map_err(|error| backup_failure(&error)) {
+        let verified = verified.map_err(|error| {
+            let failure = backup_failure(&error);
+            if error.is_damage() { failure.hint(REPAIR_HINT) } else { failure }
+        });
+        match verified {
             Ok((summary, damage)) => {
                 if as_json {
                     documents.push(report_json(&summary, &damage));
@@ -195,7 +202,7 @@ async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Fai
                     print_line(&format!("Read {}. It is {verdict}.", summary_text(&summary)))?;
                     print_damage(&damage)?;
                 }
-                result = check_complete(&summary).and(result);
+                result = check_complete(&summary).map_err(|it| it.hint(REPAIR_HINT)).and(result);
             }
             Err(failure) if numbers.len() == 1 || failure.is_passing() => return Err(failure),
             // It has been pruned since the listing.

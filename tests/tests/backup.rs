@@ -151,6 +151,13 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
     fs::write(&pack, &bytes).expect("writable");
     succeeded(&restore(&start, &backups));
     start.ready();
+
+    bytes[1_000] ^= 1;
+    fs::write(&pack, &bytes).expect("writable");
+    let verify = || node(home.path(), 9).form(&["restore", "--verify", "--from", &from]);
+    assert!(verify().errors.contains("--repair"));
+    server.command(&["backup", "--to", &from, "--repair"]);
+    succeeded(&verify());
 }
 
 /// Starts a backup that takes its time, and waits until it has copied some.

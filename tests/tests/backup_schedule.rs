@@ -154,6 +154,10 @@ fn a_backup_outlives_its_node_and_restores_as_a_paused_cluster() {
     assert!(fs::read(ann.path("a.bin")).expect("readable") == content);
     assert_fails(&restored, "run", 2, "resume backups");
     assert_eq!(stored(&restored), [ended["backup"].clone()]);
+    assert!(!backup(&restored, "prune").errors.contains("kind: "));
+    damage_packs(&home.path().join("target"));
+    assert_fails(&restored, "verify --wait", 8, "backup schedule --to");
+    assert!(restored.command(&["backup", "list"]).contains("damaged: "));
     let resumed = restored.try_command(&["resume", "backups"]);
     assert!(resumed.code == Some(0) && resumed.errors.contains("will fail"), "{resumed:?}");
     assert_fails(&restored, "run --wait", 1, "another cluster");

@@ -6,6 +6,13 @@ use node_base::crypto::KeyFingerprint;
 use raft_meta::outcome::Invalid;
 use raft_meta::{Refusal, TableError};
 
+/// The reason of [`RepositoryError::Damaged`] for an object that does not exist.
+pub(crate) const MISSING: &str = "missing";
+
+fn damage_text(reason: &str) -> String {
+    if reason == MISSING { reason.to_owned() } else { format!("corrupt: {reason}") }
+}
+
 /// Why a target or a repository cannot be used. Each message is complete and holds no secret.
 #[derive(Debug, thiserror::Error)]
 pub enum RepositoryError {
@@ -35,7 +42,7 @@ pub enum RepositoryError {
     NoKey { target: String },
     #[error("wrong key: backup {number} needs the key with fingerprint {needed}, not {given}")]
     WrongKey { number: u32, needed: KeyFingerprint, given: KeyFingerprint },
-    #[error("{object} is corrupt: {reason}")]
+    #[error("{object} is {}", damage_text(.reason))]
     Damaged { object: String, reason: String },
     #[error("the backup does not contain chunk {0}")]
     ChunkAbsent(Sha256),

@@ -109,8 +109,8 @@ pub(crate) async fn snapshots(
     authority: Authority<'_>,
 ) -> Reply<BackupSnapshotList> {
     state.backups.authorize(authority).await?;
-    let entries = list(&state).await?;
-    let records = state.ops.read_linearizable(query::backup::records).await?;
+    let inventory = Box::pin(state.backups.inventory()).await;
+    let (entries, records) = inventory.map_err(|error| explain(error.into()))?;
     Ok(Json(BackupSnapshotList { snapshots: present::snapshots(&entries, records) }))
 }
 

@@ -61,7 +61,16 @@ fn an_older_backup_stays_marked_as_damaged_until_it_is_deleted_or_expires() {
     let list = ok("list")["snapshots"].clone();
     assert!(list[0]["verified_at"].is_string() && list[1]["verified_at"].is_null(), "{list}");
 
+    for folder in ["manifests", "data"] {
+        let (path, away) = (home.path().join("target").join(folder), home.path().join("away"));
+        fs::rename(&path, &away).expect("writable");
+        fs::create_dir(&path).expect("writable");
+        let damage = ok("list")["snapshots"][0]["damage"].to_string();
+        assert!(damage.contains("is missing") && !damage.contains("corrupt"), "{damage}");
+        fs::rename(&away, &path).expect("writable");
+    }
     fs::remove_file(&objects(home.path(), "snapshots")[1]).expect("writable");
+    assert!(ok("list")["snapshots"][0]["damage"].to_string().contains("disappeared"));
     ok("schedule --verify none");
     assert_eq!(ok("run --wait")["damaged_backups"], 2);
     assert_eq!(damaged(&server), [1, 3]);
@@ -85,7 +94,7 @@ fn an_older_backup_stays_marked_as_damaged_until_it_is_deleted_or_expires() {
 fn a_new_recovery_key_opens_all_backups_at_once_or_the_status_says_that_it_does_not() {
     let home = tempfile::tempdir().expect("a directory");
     let home = home.path();
-    let (server, _ann) = backed_up(home);
+    let (server, ann) = backed_up(home);
     let [target, away, second, third] =
         ["target", "away", "2.key", "3.key"].map(|name| path_in(home, name));
     let rotate = |key: &str| {
@@ -107,6 +116,7 @@ fn a_new_recovery_key_opens_all_backups_at_once_or_the_status_says_that_it_does_
     }
     assert_eq!(check(&second), Some(8));
     assert_fails(&server, "verify --wait", 8, "backup 1 is damaged");
+    assert!(server.command(&["backup", "status"]).contains("1 backup"));
     succeeded(&backup(&server, "run --wait"));
     assert!(damaged(&server).is_empty());
 
@@ -117,4 +127,13 @@ fn a_new_recovery_key_opens_all_backups_at_once_or_the_status_says_that_it_does_
     succeeded(&backup(&server, "run --wait"));
     assert_eq!(check(&third), Some(0));
     restore(3, &third);
+
+    // A new schedule has no record of these backups.
+    ann.run(&["rm", "--permanent", "Team:/a.bin"]);
+    damage_packs(&home.join("target"));
+    for line in ["unschedule", "schedule --to HOME/target --verify none --keep 9", "status --wait"]
+    {
+        succeeded(&backup(&server, line));
+    }
+    assert_eq!(damaged(&server), [1, 2, 3]);
 }

@@ -2,6 +2,7 @@
 //! pruning need no lock.
 
 mod format;
+mod inventory;
 mod listing;
 mod pack;
 mod prune;
@@ -19,7 +20,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::crypto::{KeyFingerprint, SecretKey};
 use serde::de::DeserializeOwned;
 
-use crate::error::{RepositoryError, Result, isolate};
+use crate::error::{MISSING, RepositoryError, Result, isolate};
 use crate::target::{READ_BYTES_MAX, Target};
 use format::{FOLDERS, KEYS, MANIFESTS, Manifest, Name, OWNER, SNAPSHOTS, VERSION, encode};
 pub use format::{Owner, RepositoryKey, Row, SnapshotInfo};
@@ -254,7 +255,7 @@ impl Repository {
 
     async fn read_manifest(&self, name: Name, manifests: &Listing) -> Result<Manifest> {
         let damaged = |reason| self.target.damaged(&name.path(MANIFESTS), reason);
-        let len = *manifests.get(&name).ok_or_else(|| damaged("it is missing"))?;
+        let len = *manifests.get(&name).ok_or_else(|| damaged(MISSING))?;
         let manifest: Manifest = self.read(MANIFESTS, name, len).await?;
         // An archive can come from anybody, and unsorted blocks would make a scan loop.
         let is_sorted = manifest.tables.is_sorted_by(|a, b| a.first_key < b.first_key);

@@ -43,6 +43,13 @@ impl Checkpoint {
     }
 }
 
+/// Whether this cluster may write to the target.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ownership {
+    Own,
+    Foreign,
+}
+
 pub(super) struct Attempt<'a> {
     pub(super) backups: &'a Backups,
     pub(super) job: &'a HeldJob,
@@ -57,6 +64,8 @@ pub(super) struct Attempt<'a> {
     pub(super) is_repeating: bool,
     /// False below [`FINDINGS_LEVEL`], where findings last only for this attempt.
     pub(super) keeps_findings: bool,
+    /// The target of a restored cluster belongs to the old one, which may still prune it.
+    pub(super) ownership: Ownership,
     pub(super) reported_at: Option<Instant>,
     sequence: u64,
     /// When the rate limit was last met, and the bytes transferred until then.
@@ -84,6 +93,7 @@ impl<'a> Attempt<'a> {
             keeps_findings: level >= FINDINGS_LEVEL,
             has_advanced: false,
             is_repeating: false,
+            ownership: Ownership::Own,
             reported_at: None,
             sequence: 0,
             backups,

@@ -9,6 +9,8 @@ mod recovery_key;
 mod verification;
 mod worker;
 
+use std::collections::BTreeMap;
+
 use api_ops::{Authority, Call, OpError};
 use api_types::v1::backup_target::BackupTarget;
 use node_base::Timestamp;
@@ -17,12 +19,13 @@ use raft_meta::backup_target::StoredTarget;
 use raft_meta::command::backup::{SetSchedule, SetScheduleWithPeriod};
 use raft_meta::query::{self, backup, restore};
 use raft_meta::table::backup::{
-    BackupPolicy, BackupRun, BackupSchedule, FINDINGS_LEVEL, TargetState,
+    BackupDamage, BackupPolicy, BackupRecord, BackupRun, BackupSchedule, FINDINGS_LEVEL,
+    TargetState,
 };
 use raft_meta::{Reader, Refusal, TableError};
 
 use crate::error::RepositoryError;
-use crate::repository::Repository;
+use crate::repository::{Repository, SnapshotEntry};
 use crate::service::{Backups, invalid};
 
 pub(crate) use worker::BackupWorker;
@@ -49,6 +52,10 @@ fn read_status(tables: &dyn Reader) -> Result<ScheduleStatus, TableError> {
         health: backup::health(tables)?,
         runs: backup::runs(tables)?,
     })
+}
+
+fn disappearance(target: &StoredTarget) -> BackupDamage {
+    BackupDamage { chunks: 0, reason: format!("it has disappeared from {}", target.location) }
 }
 
 impl Backups {
@@ -132,6 +139,33 @@ impl Backups {
         }
         let command = SetScheduleWithPeriod { target, policy, days: verification_days };
         self.ops.propose_as(authority, command).await
+    }
+
+    /// Returns the scheduled backups and their records. These also show objects that have gone
+    /// missing since the last run.
+    ///
+    /// # Errors
+    /// If no backups are scheduled, or the target or the keys are unavailable.
+    pub async fn inventory(
+        &self,
+    ) -> Result<(Vec<SnapshotEntry>, BTreeMap<u32, BackupRecord>), RepositoryError> {
+        let target = self.schedule().await?.target;
+        // A backup that is stored after the listing has not disappeared.
+        let earlier = self.ops.read_linearizable(backup::records).await?;
+        let repository = self.open_with_recovery_key(&target).await?;
+        let entries = repository.list().await?;
+        let mut records = self.ops.read_linearizable(backup::records).await?;
+        let is_foreign =
+            matches!(self.missing_claim(&target).await, Err(RepositoryError::OtherOwner { .. }));
+        for (number, record) in &mut records {
+            let is_expected = !is_foreign && !record.is_expired && earlier.contains_key(number);
+            if is_expected && entries.iter().all(|entry| entry.number != *number) {
+                record.damage = Some(disappearance(&target));
+            }
+        }
+        let suspects = self.ops.read_local(backup::target_state).await?.suspects;
+        Box::pin(repository.mark_incomplete(&mut records, &suspects)).await?;
+        Ok((entries, records))
     }
 
     /// Returns an explanation if this node does not find the cluster's claim in the target.

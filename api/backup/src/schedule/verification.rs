@@ -7,7 +7,8 @@ use raft_meta::command::backup::Finding;
 use raft_meta::table::backup::{BackupDamage, DAY_MINUTES, RunKind, VerificationMode};
 use serde::{Deserialize, Serialize};
 
-use super::attempt::{Attempt, give_up};
+use super::attempt::{Attempt, Ownership, give_up};
+use super::disappearance;
 use crate::error::{RepositoryError, Result};
 use crate::repository::{Coverage, Scope, Verdict, Verifier};
 
@@ -25,7 +26,7 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn damage_message(&self) -> Option<String> {
+    pub(super) fn damage_message(&self, ownership: Ownership) -> Option<String> {
         let named: Vec<_> = self.damaged.iter().take(NAMED_MAX).map(u32::to_string).collect();
         let subject = match (self.damaged.len(), named.join(", ")) {
             (0, _) => return None,
@@ -33,17 +34,35 @@ impl Tally {
             (..=NAMED_MAX, numbers) => format!("backups {numbers} are"),
             (count, numbers) => format!("backups {numbers} and {} more are", count - NAMED_MAX),
         };
-        Some(format!(
-            "{subject} damaged ({}); check the storage, and repair what the cluster still has with \
-             `scaidrived backup run`; `scaidrived backup delete` removes what stays damaged",
-            self.reason
-        ))
+        let advice = match ownership {
+            Ownership::Own => {
+                "repair what the cluster still has with `scaidrived backup run`; `scaidrived \
+                 backup delete` removes what stays damaged"
+            }
+            Ownership::Foreign => {
+                "choose a new target with `scaidrived backup schedule --to`; only the cluster that \
+                 wrote these backups can repair or delete them"
+            }
+        };
+        Some(format!("{subject} damaged ({}); check the storage, and {advice}", self.reason))
     }
 }
 
 impl Attempt<'_> {
     /// Returns how much of the retained backups a backup run reads.
-    pub(super) fn scheduled_coverage(&self) -> Coverage {
+    pub(super) async fn coverage(&self) -> Result<Coverage> {
+        // Leaving a target discards its findings, so the backups in a new one may be damaged.
+        if self.keeps_findings && self.target.turn == 0 {
+            let repository = self.backups.targets.repository(&self.schedule.target).await?;
+            let entries = repository.list().await?;
+            if entries.iter().any(|entry| !self.records.contains_key(&entry.number)) {
+                return Ok(Coverage::All);
+            }
+        }
+        Ok(self.scheduled_coverage())
+    }
+
+    fn scheduled_coverage(&self) -> Coverage {
         let policy = self.schedule.policy;
         match policy.verification {
             // A verification found damage, but there is no record of where.
@@ -67,13 +86,12 @@ impl Attempt<'_> {
         match self.backups.missing_claim(&self.schedule.target).await {
             Ok(Some(reason)) => return Ok(give_up(reason)),
             Ok(None) => {}
-            // A restored cluster reads the old one's target, and cannot know what that one prunes.
-            Err(RepositoryError::OtherOwner { .. }) => self.keeps_findings = false,
+            Err(RepositoryError::OtherOwner { .. }) => self.ownership = Ownership::Foreign,
             Err(error) => return Err(error),
         }
         Box::pin(self.check(number, Coverage::All)).await?;
         let (tally, target) = (&self.checkpoint.tally, self.schedule.target.location.clone());
-        match (tally.damage_message(), tally.incomplete, number) {
+        match (tally.damage_message(self.ownership), tally.incomplete, number) {
             (Some(message), ..) => Ok(give_up(message)),
             (_, Some((number, lost)), _) => Ok(give_up(format!(
                 "backup {number} lacks {lost} chunks that the cluster had lost; once a later \
@@ -117,12 +135,11 @@ impl Attempt<'_> {
         absent
             .retain(|it, _| !verifier.numbers.contains(it) && only.is_none_or(|only| only == *it));
         for (number, record) in absent {
-            if record.is_expired {
+            if record.is_expired || self.ownership == Ownership::Foreign {
                 self.record(Finding::Gone(number)).await?;
                 continue;
             }
-            let reason = format!("it has disappeared from {}", self.schedule.target.location);
-            let damage = Some(BackupDamage { chunks: 0, reason });
+            let damage = Some(disappearance(&self.schedule.target));
             self.record_verdict(Verdict { number, info: None, damage }, coverage).await?;
             missing += 1;
         }

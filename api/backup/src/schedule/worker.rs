@@ -82,7 +82,7 @@ impl Attempt<'_> {
         if let Some(reason) = self.backups.missing_claim(&self.schedule.target).await? {
             return Ok(give_up(reason));
         }
-        let coverage = self.scheduled_coverage();
+        let coverage = Box::pin(self.coverage()).await?;
         if self.run.progress.snapshot.is_none() {
             let mut stored = Box::pin(self.store(coverage)).await;
             if matches!(stored, Err(RepositoryError::Full { .. })) && self.keeps_findings {
@@ -104,7 +104,7 @@ impl Attempt<'_> {
         Box::pin(self.check(None, coverage)).await?;
         let (tally, progress) = (&self.checkpoint.tally, self.run.progress);
         if progress.snapshot.is_some_and(|(number, _)| tally.damaged.contains(&number))
-            && let Some(message) = tally.damage_message()
+            && let Some(message) = tally.damage_message(self.ownership)
         {
             return Ok(give_up(message));
         }

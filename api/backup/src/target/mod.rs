@@ -13,7 +13,7 @@ use api_types::v1::backup_target::BackupTarget;
 use bytes::Bytes;
 use node_world::World;
 
-use crate::error::{RepositoryError, Result};
+use crate::error::{MISSING, RepositoryError, Result};
 use directory::Directory;
 use s3::Bucket;
 
@@ -102,7 +102,7 @@ impl Target {
     fn error(&self, path: &str, fault: Fault) -> RepositoryError {
         let target = self.location();
         match fault {
-            Fault::Missing => self.damaged(path, "it is missing"),
+            Fault::Missing => self.damaged(path, MISSING),
             Fault::Truncated => self.damaged(path, "it is truncated"),
             Fault::Unreadable(reason) => self.damaged(path, &reason),
             Fault::NoBucket => RepositoryError::NoBucket { target },

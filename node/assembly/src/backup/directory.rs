@@ -155,6 +155,20 @@ impl DirectoryBackup {
         cluster: u128,
         keys: Vec<RepositoryKey>,
     ) -> Result<Self, BackupError> {
+        Box::pin(Self::begin_with(world, path, cluster, keys, Verification::Rolling)).await
+    }
+
+    /// Like [`Self::begin`], with a choice of how much stored content is reread and repaired.
+    ///
+    /// # Errors
+    /// As for [`Self::begin`].
+    pub async fn begin_with(
+        world: &World,
+        path: &Path,
+        cluster: u128,
+        keys: Vec<RepositoryKey>,
+        verification: Verification,
+    ) -> Result<Self, BackupError> {
         let (target, owner) = (Target::directory(world, path), Owner { cluster, tenant: None });
         let is_encrypted = !keys.is_empty();
         let legacy = open_legacy(world, path, cluster)?;
@@ -179,7 +193,7 @@ impl DirectoryBackup {
             Repository::adopt(&target, owner).await?;
         }
         let repository = Repository::open_any(target.clone(), keys).await?;
-        let writer = repository.begin(owner, Verification::Rolling).await?;
+        let writer = repository.begin(owner, verification).await?;
         Ok(Self { writer, repository, target, is_encrypted, legacy, _lock: held })
     }
 

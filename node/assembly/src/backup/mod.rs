@@ -18,7 +18,7 @@ use node_world::World;
 
 pub use api_backup::{
     BackupTarget, Repository, RepositoryError, RepositoryKey, SecretAccessKey, SnapshotWriter,
-    Target,
+    Target, Verification,
 };
 pub use directory::{ClusterIdReader, DirectoryBackup, Report, parse_chunks};
 pub use keys::RestoredEncryption;
