@@ -88,10 +88,11 @@ fn a_download_records_corruption_and_an_upload_clears_it() {
     assert_check_names_the_file(&start);
     let server = start.ready();
     ann.follow(&server, ANN);
-    assert_ne!(ann.try_run(&["get", "Team:/a.bin", "back"]).code, Some(0));
+    let failed = ann.try_run(&["get", "Team:/a.bin", "back"]);
+    assert!(failed.code != Some(0) && failed.errors.contains("content is lost"), "{failed:?}");
     wait("the file is listed", || lost_paths(&server) == ["/a.bin"]);
     assert!(!is_healthy(&server));
-    ann.run(&["put", "a.bin", "Team:/again.bin"]);
+    ann.run(&["put", "a.bin", "Team:/a.bin"]);
     assert_readable(&ann);
     wait("the loss is cleared", || is_healthy(&server) && lost_paths(&server).is_empty());
 }
@@ -123,6 +124,9 @@ fn unreachable_nodes_are_no_loss_and_a_recovery_without_them_is_never_healthy() 
     let scrub = bench.server(0).try_command(&["scrub", "--json"]);
     assert_eq!(scrub.json()["is_incomplete"], true, "{scrub:?}");
     assert!(lost_paths(bench.server(0)).is_empty());
+    wait("another node names the missing pack", || {
+        bench.server(0).status()["health"].to_string().contains("a pack file is missing")
+    });
 
     [0, 1].into_iter().for_each(|at| bench.kill(at));
     succeeded(&bench.members[2].start.form(&["recover", "--survivor", "--accept-loss"]));

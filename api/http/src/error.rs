@@ -254,6 +254,11 @@ impl From<OpError> for ApiError {
                  add space.",
                 60,
             ),
+            OpError::Unreadable(_) if error.is_content_lost() => Self::unavailable(
+                "The file's content is lost on the server. Ask your administrator to repair it, \
+                 or upload the same content again.",
+                1,
+            ),
             // Both pass by themselves where a node is down. What does not, its drives say.
             OpError::Unstored(source) => {
                 tracing::warn!(error = &*source, "cannot write file content to enough drives");

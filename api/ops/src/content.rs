@@ -20,6 +20,7 @@ use crate::audit::ReadKind;
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::limits::EgressCharge;
+use crate::lost;
 use crate::meter::Meter;
 
 pub use raft_meta::query::version::Which;
@@ -169,6 +170,23 @@ impl OpenContent {
         self.ops.audit().record_read(actor, version, ReadKind::Preview, false);
         egress.count_sent(usize::try_from(bytes).unwrap_or(usize::MAX));
         Ok(())
+    }
+
+    /// Returns whether a chunk of this version is recorded as lost, or `None` if none of the
+    /// tenant's chunks is.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn is_lost(&self) -> Result<Option<bool>, OpError> {
+        let (tenant, range) = (self.tenant(), 0..self.size());
+        let content = self.numbered.version.content.clone();
+        let read = move |tables: &dyn Reader| {
+            if !lost::has_any(tables, tenant)? {
+                return Ok(None);
+            }
+            lost::first_in_range(tables, tenant, &content, &range).map(|key| Some(key.is_some()))
+        };
+        self.ops.read_local(read).await
     }
 
     /// The page of the version's chunks that begins with chunk `from`; nothing behind the last.
@@ -426,7 +444,11 @@ impl Walk {
             };
             let Some(page) = page else { return Ok(None) };
             let pieces = pieces(tables, tenant, &page, &range)?;
-            Ok::<_, TableError>(pieces.map(|pieces| (pieces, page.next)))
+            let lost_key = match next.is_none() && lost::has_any(tables, tenant)? {
+                true => lost::first_in_range(tables, tenant, &content, &range)?,
+                false => None,
+            };
+            Ok::<_, TableError>(pieces.map(|pieces| (pieces, page.next, lost_key)))
         };
         let found = match &self.reader {
             ReadFor::Caller(call) => {
@@ -439,7 +461,12 @@ impl Walk {
             }
         };
         let removed = || OpError::Unreadable(Box::new(Removed));
-        let (pieces, next) = found.ok_or_else(removed)?;
+        let (pieces, next, lost_key) = found.ok_or_else(removed)?;
+        if let Some(key) = lost_key {
+            // Only an error before the first byte reaches the client. The chunk is read because
+            // its drive may be back.
+            Box::pin(self.ops.get_chunks(vec![key])).await.remove(0)?;
+        }
         let given: u64 = pieces.iter().map(|piece| (piece.to - piece.from) as u64).sum();
         self.range.start += given;
         if next.is_none() && !self.range.is_empty() {

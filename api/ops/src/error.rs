@@ -44,6 +44,12 @@ pub enum OpError {
 }
 
 impl OpError {
+    /// Whether a read found too few shards although every node responded.
+    pub fn is_content_lost(&self) -> bool {
+        let Self::Unreadable(source) = self else { return false };
+        source.downcast_ref::<chunkstore::GetError>().is_some_and(chunkstore::GetError::is_lost)
+    }
+
     /// The error during a leader election.
     pub(crate) const fn unavailable() -> Self {
         Self::Unavailable { retry_after: Duration::from_secs(1) }

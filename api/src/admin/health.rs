@@ -435,13 +435,17 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     };
     let spare = spare.filter(|_| verdict != ClusterHealth::Unavailable).unwrap_or(0);
     let (voters, voters_up) = voters(cluster);
+    let tolerated_node_failures = spare.min(voters_up.saturating_sub(voters / 2 + 1));
+    let tolerated_drive_failures = (cluster.nodes.len() == 1).then_some(spare);
     HealthReport {
         verdict,
         is_settled: !blocks_restart(&found.problems)
             && found.pending.is_empty()
             && !found.is_stalled,
-        tolerated_node_failures: spare.min(voters_up.saturating_sub(voters / 2 + 1)),
-        tolerated_drive_failures: (cluster.nodes.len() == 1).then_some(spare),
+        tolerated_node_failures,
+        is_tolerance_provisional: tolerated_drive_failures.unwrap_or(tolerated_node_failures) > 0
+            && sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0,
+        tolerated_drive_failures,
         summary,
         next_steps: found.next_steps(),
         problems: found.problems,

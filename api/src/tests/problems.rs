@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_ops::jobs::{HeldJob, JobRunner, Worker};
-use api_ops::meta::command::backup::{CancelRun, SetSchedule, StartRun};
+use api_ops::meta::command::backup::{CancelRun, SetPaused, SetSchedule, StartRun};
 use api_ops::meta::command::job::Start;
 use api_ops::meta::command::{JobReport, LeaseStatus};
 use api_ops::meta::table::backup::{BackupPolicy, RunKind, VerificationMode};
@@ -83,6 +83,9 @@ fn a_backup_that_no_node_starts_is_overdue() {
         ops.propose_as_node(CancelRun {}).await.unwrap();
         assert!(!has_problem(&fixture, "backup_overdue").await);
         fixture.world.sleep(Duration::from_secs(21 * 60)).await;
+        assert!(has_problem(&fixture, "backup_overdue").await);
+        ops.propose_as_node(SetPaused { is_paused: true }).await.unwrap();
+        assert!(has_problem(&fixture, "backup_paused").await);
         assert!(has_problem(&fixture, "backup_overdue").await);
         ops.propose_as_node(StartRun { kind: RunKind::Backup }).await.unwrap();
         assert!(!has_problem(&fixture, "backup_overdue").await);

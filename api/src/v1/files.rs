@@ -146,6 +146,7 @@ async fn manifest(
         checksum_sha256: crate::present::item::checksum(version.checksum).0,
         chunks: Vec::new(),
         version_id: Some(version.id.to_string()),
+        is_lost: open.is_lost().await?,
     };
     let frame = serde_json::to_string(&frame).expect("a manifest is plain data");
     let (before, behind) = frame.split_once("[]").expect("the list of chunks is empty");

@@ -50,8 +50,25 @@ pub(super) fn run(args: &RepairArgs) -> Result<(), Failure> {
             Some(source) => Box::pin(from_source(&world, at, source, before.lost_chunks)).await?,
             None => Box::pin(from_schedule(&world, at, before.lost_chunks)).await?,
         };
-        report(at, chunks, &before, &lost_files::fetch(at, None).await?)
+        let after = lost_files::fetch(at, None).await?;
+        if chunks > 0 {
+            Box::pin(wait_for_status(&world, at, after.lost_chunks)).await;
+        }
+        report(at, chunks, &before, &after)
     })
+}
+
+/// Waits until `status` agrees with the repair. A node counts a chunk as lost until the remaining
+/// shards of the replaced copy are deleted.
+async fn wait_for_status(world: &World, at: &At, lost_chunks: u64) {
+    let started = world.now();
+    while world.now().since(started) < CHECK_WAIT {
+        let status = at.ask_now(endpoints::STATUS, &()).await;
+        if status.map_or(0, |status| status.cluster.lost_chunks) <= lost_chunks {
+            break;
+        }
+        world.sleep(CHECK_POLL).await;
+    }
 }
 
 /// Runs the job in the cluster. Returns the number of repaired chunks.

@@ -72,6 +72,9 @@ fn loop_row(line: &LoopLine) -> Vec<String> {
 }
 
 fn tolerance(health: &HealthReport) -> String {
+    if health.is_tolerance_provisional {
+        return "Failure tolerance is unknown until the integrity check ends.".to_owned();
+    }
     match (health.tolerated_node_failures, health.tolerated_drive_failures) {
         (_, Some(0)) => "Tolerates no drive or node failure.".to_owned(),
         (_, Some(drives)) => {

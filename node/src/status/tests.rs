@@ -116,6 +116,8 @@ fn tolerance_is_the_least_of_quorum_and_data() {
         let health = assess(&status(nodes, profile, edits), "");
         assert_eq!(health.tolerated_node_failures, tolerated, "{nodes} at {profile}: {edits}");
     }
+    let counting = status(3, "2+1", "nodes/0/drives/is_survey_wanted=true");
+    assert!(lines(&counting, &assess(&counting, ""))[1].contains("tolerance is unknown"));
     let single = assess(&status(1, "2+1", "nodes/0/drives/drives=3"), "");
     assert_eq!((single.tolerated_node_failures, single.tolerated_drive_failures), (0, Some(1)));
 }

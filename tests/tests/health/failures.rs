@@ -168,6 +168,7 @@ fn lose_content(site: &mut Site, name: &str, damage: fn(&mut Site)) -> Repair {
     });
     Box::new(move |site| {
         site.run("backup repair");
+        assert_eq!(site.server().status()["cluster"]["lost_chunks"], 0);
         assert!(site.download(&file) == content);
     })
 }

@@ -8,6 +8,8 @@
 //!
 //! A check reads the drives' indexes, and a chunk's data only if too few shards are listed.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use chunkstore::ChunkKey;
 use node_base::limits::STRIPE_MIN;
 use node_base::{Duration, Sha256, TenantId};
@@ -22,6 +24,7 @@ use super::{ChunkHealth, Record, examine};
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops::LoopMonitor;
+use crate::problems::{Problem, ProblemKind};
 
 /// Records that are checked together.
 const ROWS: usize = 1_000;
@@ -137,6 +140,32 @@ pub(crate) async fn start(ops: &Ops) -> Result<Option<u64>, OpError> {
     }
 }
 
+/// Set from the discovery of a missing pack file until the repair scans have counted its shards.
+/// The content check ends earlier, because it only looks for unreadable chunks.
+#[derive(Default)]
+struct UncountedPack(AtomicBool);
+
+pub(crate) fn missing_pack_problem(ops: &Ops) -> Option<Problem> {
+    let message = "a pack file is missing, and the repair scan has not finished";
+    let is_uncounted = ops.state::<UncountedPack>().0.load(Ordering::Relaxed);
+    is_uncounted.then(|| Problem::new(ProblemKind::RedundancyReduced, message))
+}
+
+async fn clear_counted_pack(ops: &Ops) -> Result<(), OpError> {
+    if missing_pack_problem(ops).is_none() {
+        return Ok(());
+    }
+    let status = Box::pin(ops.cluster().cluster_status()).await?;
+    let is_counted = status.nodes.iter().all(|node| match node.drives {
+        Some(drives) => !drives.is_survey_wanted,
+        None => !node.is_needed || node.row.is_out,
+    });
+    if is_counted && !status.collecting.is_check_pending {
+        ops.state::<UncountedPack>().0.store(false, Ordering::Relaxed);
+    }
+    Ok(())
+}
+
 /// Work that is done in steps, and repeated after a pause.
 struct Periodic<T> {
     every: Duration,
@@ -193,6 +222,7 @@ impl Checker {
     async fn round(&mut self) -> Result<(), OpError> {
         self.is_pack_missing |= self.ops.store.take_missing_pack();
         if self.is_pack_missing {
+            self.ops.state::<UncountedPack>().0.store(true, Ordering::Relaxed);
             start(&self.ops).await?;
             self.is_pack_missing = false;
         }
@@ -203,7 +233,7 @@ impl Checker {
             self.check_cluster().await?;
             self.drop_results().await?;
         }
-        Ok(())
+        clear_counted_pack(&self.ops).await
     }
 
     async fn check_own(&mut self) -> Result<(), OpError> {

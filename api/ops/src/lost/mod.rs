@@ -9,6 +9,7 @@
 pub(crate) mod check;
 
 use std::collections::BTreeMap;
+use std::ops::{ControlFlow, Range};
 
 use chunkstore::ChunkKey;
 use node_base::limits::STATED_LOST_MAX;
@@ -20,7 +21,7 @@ use raft_meta::query::version;
 use raft_meta::table::chunk::{Chunk, Lost};
 use raft_meta::table::cluster::{Nodes, Seat};
 use raft_meta::table::conflict::Conflicts;
-use raft_meta::table::item::Versions;
+use raft_meta::table::item::{Content, Versions};
 use raft_meta::{Reader, TableError, command, table};
 
 use crate::call::Ops;
@@ -155,6 +156,45 @@ impl Record {
         let row = chunk::present(tables, tenant, hash)?;
         row.map(|row| Self::new(tables, tenant, hash, row)).transpose()
     }
+}
+
+/// Returns whether any chunk of the tenant is recorded as lost.
+pub(crate) fn has_any(tables: &dyn Reader, tenant: TenantId) -> Result<bool, TableError> {
+    let mut is_found = false;
+    table::scan::<Lost>(tables, &(tenant,), &mut |_, _| {
+        is_found = true;
+        ControlFlow::Break(())
+    })?;
+    Ok(is_found)
+}
+
+/// Returns the first chunk in a range of bytes that is recorded as lost.
+pub(crate) fn first_in_range(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    content: &Content,
+    range: &Range<u64>,
+) -> Result<Option<ChunkKey>, TableError> {
+    let mut current = version::page_of_byte(tables, tenant, content, range.start)?;
+    while let Some(page) = current {
+        let mut offset = page.offset;
+        for listed in &page.chunks {
+            if offset >= range.end {
+                return Ok(None);
+            }
+            offset += u64::from(listed.size);
+            if offset > range.start
+                && table::has::<Lost>(tables, &(tenant, listed.hash))?
+                && let Some(record) = Record::find(tables, tenant, listed.hash)?
+                && record.is_lost
+            {
+                return Ok(Some(record.key));
+            }
+        }
+        let Some(next) = page.next else { break };
+        current = version::chunks(tables, tenant, content, next)?;
+    }
+    Ok(None)
 }
 
 async fn record_failed_reads(ops: &Ops, keys: Vec<ChunkKey>) -> Result<(), OpError> {

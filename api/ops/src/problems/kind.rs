@@ -73,6 +73,7 @@ kinds! {
     Other "other" Warning,
     LowSpace "low_space" Info,
     Paused "paused" Info,
+    BackupPaused "backup_paused" Info,
     JobFailed "job_failed" Info,
     ConfirmationNeeded "confirmation_needed" Info,
     ReportMissing "report_missing" Info,

@@ -139,6 +139,7 @@ impl<'a> ProblemOps<'a> {
                 found.push(Problem::new(ProblemKind::DriveMissing, message));
             }
         }
+        found.extend(crate::lost::check::missing_pack_problem(self.ops));
         found.extend(self.ops.keys().token_problem().await);
         found.extend(self.ops.mail().delivery_problem().await);
         found

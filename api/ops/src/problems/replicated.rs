@@ -64,6 +64,15 @@ fn backups(tables: &dyn Reader, now: Timestamp) -> Problems {
         let message = "the current recovery key does not open the backups yet";
         found.push(Problem::new(ProblemKind::BackupDamaged, message));
     }
+    if schedule.is_paused {
+        found.push(Problem::new(ProblemKind::BackupPaused, "the backup schedule is paused"));
+        let interval = Duration::from_secs(u64::from(schedule.policy.interval_minutes) * 60);
+        let due = schedule.next_run_at;
+        if now.since(due) > interval.clamp(START_GRACE, RUNNING_GRACE) {
+            let message = format!("a backup has been due since {due}");
+            found.push(Problem::new(ProblemKind::BackupOverdue, message));
+        }
+    }
     let grace = if backup::current_run(tables)?.is_some() { RUNNING_GRACE } else { START_GRACE };
     if let Some(due) = backup::next_run_at(tables)?.filter(|due| now.since(*due) > grace) {
         let message = format!("the backup that was due at {due} has not started");

@@ -49,8 +49,9 @@ const STEPS: &[(&[Kind], &str)] = &[
     (&[Kind::BackupFailed], "Fix the cause, then run: scaidrived backup run{flags}"),
     (
         &[Kind::BackupOverdue],
-        "Look for a run that is stuck or too slow: scaidrived backup status{flags}",
+        "Look for a pause, or a run that is stuck or too slow: scaidrived backup status{flags}",
     ),
+    (&[Kind::BackupPaused], "Resume the backups: scaidrived backup resume{flags}"),
     (
         &[Kind::BackupDamaged],
         "Repair what the cluster still has with `scaidrived backup run{flags}`. If a backup \

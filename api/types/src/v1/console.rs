@@ -82,6 +82,9 @@ pub struct HealthReport {
     pub is_settled: bool,
     /// How many more nodes can fail, whichever they are, with quorum kept and all files readable.
     pub tolerated_node_failures: u64,
+    /// Shards are still being counted, so fewer failures may be tolerated than stated.
+    #[serde(default)]
+    pub is_tolerance_provisional: bool,
     /// The same for drives. Only for a single node, whose drives are its failure domains.
     pub tolerated_drive_failures: Option<u64>,
     pub summary: String,

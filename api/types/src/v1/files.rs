@@ -133,4 +133,8 @@ pub struct Manifest {
     /// The version that this manifest describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version_id: Option<String>,
+    /// Whether the server has lost a chunk of this version. Uploading the same content repairs it.
+    /// Absent while the tenant has no lost content, so that other files need no check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_lost: Option<bool>,
 }

@@ -374,8 +374,13 @@ fn changes_of_a_device() {
 #[test]
 fn a_manifest() {
     let chunk = ManifestChunk { sha256: Hash(sha256(b"abc")), offset: 0, size: 3 };
-    let manifest =
-        Manifest { size: 3, checksum_sha256: None, chunks: vec![chunk], version_id: None };
+    let manifest = Manifest {
+        size: 3,
+        checksum_sha256: None,
+        chunks: vec![chunk],
+        version_id: None,
+        is_lost: None,
+    };
     check(
         &manifest,
         &expect![[r#"

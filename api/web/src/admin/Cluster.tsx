@@ -41,9 +41,10 @@ function Verdict({ health }: { health: Schemas['HealthReport'] }) {
           <h2 className="headline">{text.verdicts[verdict]}</h2>
           <p>
             <span lang="en">{summary.charAt(0).toUpperCase() + summary.slice(1)}</span>{' '}
-            {drives == null
-              ? text.nodeTolerance(health.tolerated_node_failures)
-              : text.driveTolerance(drives)}
+            {!health.is_tolerance_provisional &&
+              (drives == null
+                ? text.nodeTolerance(health.tolerated_node_failures)
+                : text.driveTolerance(drives))}
           </p>
         </div>
         {details.length > 0 && (

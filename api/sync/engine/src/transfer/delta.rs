@@ -80,6 +80,8 @@ impl BaseVersion {
         };
         let manifest = unless_refused(engine.client.manifest(file_id, None).await)?;
         let manifest = manifest.filter(|manifest| manifest.version_id.as_ref() == Some(version_id));
+        // The server cannot sign or copy bytes that it has lost.
+        let manifest = manifest.filter(|manifest| manifest.is_lost != Some(true));
         Ok(manifest.map(|manifest| Self::new(manifest.chunks, manifest.size, new_size)))
     }
 

@@ -567,6 +567,7 @@ mod tests {
             checksum_sha256: None,
             chunks: chunks.iter().map(chunk).collect(),
             version_id: Some(version_id.to_owned()),
+            is_lost: None,
         }
     }
 

@@ -17,7 +17,7 @@ use crate::local::disk::{self, Kind};
 use crate::local::filter::Selection;
 use crate::local::scan::{self, LeftAlone};
 use crate::native::host;
-use crate::state::{Edit, State};
+use crate::state::{Chunk, Edit, State};
 use crate::transfer::cutting::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::upload::{self, Destination, LARGE_MIN, Small, Source};
@@ -329,7 +329,9 @@ async fn send_batch(
     batch: Vec<Work>,
 ) -> Vec<(String, TransferError)> {
     let sort = move || batch.into_iter().partition::<Vec<Work>, _>(is_there);
-    let (there, missing) = engine.world.blocking(sort).await;
+    let (there, mut missing) = engine.world.blocking(sort).await;
+    let (there, lost) = split_lost(engine, there).await;
+    missing.extend(lost);
     for work in &there {
         engine.count_file(work.source.stamp.size);
         engine.count_known(1);
@@ -356,6 +358,24 @@ async fn send_batch(
     }
 }
 
+/// Splits unchanged files into those that are intact on the server and those that may be lost.
+/// This takes one request unless the tenant has lost content.
+async fn split_lost(engine: &Engine, mut unchanged: Vec<Work>) -> (Vec<Work>, Vec<Work>) {
+    let (mut intact, mut lost) = (Vec::new(), Vec::new());
+    while let Some(file) = unchanged.last().and_then(|work| work.there.as_ref()) {
+        let is_lost = engine.client.manifest(&file.id, None).await.map(|it| it.is_lost);
+        match is_lost {
+            Ok(None) => break,
+            Ok(Some(true)) => lost.extend(unchanged.pop()),
+            // The upload reports the outage if it lasts.
+            Err(error) if error.is_transient() => lost.append(&mut unchanged),
+            Ok(Some(false)) | Err(_) => intact.extend(unchanged.pop()),
+        }
+    }
+    intact.append(&mut unchanged);
+    (intact, lost)
+}
+
 /// The file on the server, if it looks like the one here. One that was touched since is sent: its
 /// time goes along.
 fn alike(work: &Work) -> Option<&files::File> {
@@ -377,10 +397,10 @@ fn is_there(work: &Work) -> bool {
 /// The same for a large file, of which the server may know nothing but its chunks.
 async fn is_large_there(engine: &Engine, work: &Work) -> bool {
     let Some(there) = alike(work) else { return false };
-    match engine.pieces(&there.id, None, there.size, None).await {
-        Ok(pieces) => engine.has_all(work.source.disk.clone(), pieces).await,
-        Err(_) => false,
-    }
+    let Ok(manifest) = engine.client.manifest(&there.id, None).await else { return false };
+    let pieces: Vec<Chunk> =
+        manifest.chunks.iter().map(|it| Chunk { hash: it.sha256.0, size: it.size }).collect();
+    manifest.is_lost != Some(true) && engine.has_all(work.source.disk.clone(), pieces).await
 }
 
 async fn send_large(
