@@ -165,11 +165,21 @@ fn describe(issue: &BackupRestoreIssue) -> String {
             "not restored: its content is missing or corrupt in the backup"
         }
         BackupRestoreIssueKind::AccessReduced if issue.detail.is_none() => {
-            "no longer inherits permissions, like its original"
+            "restrictions made since the backup were applied"
         }
         BackupRestoreIssueKind::AccessReduced => "restrictions made since the backup apply to ",
         BackupRestoreIssueKind::LinksBlocked => {
             "hidden from links that would expose it, by denying SHARE to "
+        }
+        BackupRestoreIssueKind::OriginalPurged => {
+            "the original was purged, so later restrictions are unknown unless listed here; \
+             otherwise access is as in the backup. Review its permissions"
+        }
+        BackupRestoreIssueKind::RestrictionsRecovered => {
+            "restrictions made since the backup were applied from the audit log"
+        }
+        BackupRestoreIssueKind::InheritanceStopped => {
+            "no longer inherits permissions, and will not follow changes to those of its folder"
         }
         BackupRestoreIssueKind::Failed => "not restored: ",
     };

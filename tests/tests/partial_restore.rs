@@ -152,6 +152,36 @@ fn check_browsing(server: &Server, admin: &Session, ann: &Session) {
     }
 }
 
+/// Bob is denied one folder, another stops inheriting and Cleo is removed, all before a purge.
+fn check_later_restrictions(server: &Server, admin: &Session, users: &[String; 3]) {
+    let share = text(&admin.call("POST", "/shares", json!({ "name": "Later" }))["id"]);
+    for user in users {
+        let member = json!({ "principal_type": "user", "principal_id": user, "role": "reader" });
+        admin.call("POST", &format!("/shares/{share}/members"), member);
+    }
+    let names = ["denied", "private", "open"];
+    for name in names {
+        admin.call("POST", "/folders", json!({ "share_id": share, "name": name }));
+    }
+    server.command(&["backup", "run", "--wait"]);
+    let acl = |path| format!("/permissions/acl/folder/{}", admin.id(&share, path));
+    let [_, bob, cleo] = users;
+    let deny = json!({
+        "principal_type": "user", "principal_id": bob, "ace_type": "deny", "permissions": ["READ"],
+    });
+    admin.call("POST", &acl("denied"), deny);
+    let private = json!({ "inherit_from_parent": false, "copy_inherited": false });
+    admin.call("PUT", &format!("{}/inheritance", acl("private")), private);
+    for suffix in [format!("/members/{cleo}").as_str(), "", "?permanent=true"] {
+        admin.call("DELETE", &format!("/shares/{share}{suffix}"), Value::Null);
+    }
+    let done = server.try_command(&["backup", "restore", "Later", "--json"]).json();
+    assert_eq!(done["issues"].to_string().matches("restrictions_recovered").count(), 3, "{done}");
+    let share = text(&done["restored_share_id"]);
+    let masks = names.map(|name| admin.describe(&share, name, users)["masks"].clone());
+    assert_eq!(json!(masks), json!([[1, 0, 0], [0, 0, 0], [1, 1, 0]]));
+}
+
 #[test]
 fn a_purged_share_and_file_return_with_their_permissions_despite_a_kill() {
     let home = tempfile::tempdir().expect("a temporary folder");
@@ -180,8 +210,9 @@ fn a_purged_share_and_file_return_with_their_permissions_despite_a_kill() {
     let server = start.ready();
     let admin = Session::new(&server, "admin@scaidrive.local");
     let done = admin.wait_for(&id, "finished_at");
-    let counts = json!([done["files"], done["job"]["progress"]["total"], done["issues"]]);
-    assert_eq!(counts, json!([EMPTY_FILES + 4, EMPTY_FILES + 8, []]), "{done}");
+    let kinds = [&done["issues"][0]["kind"], &done["issues"][1]];
+    let counts = json!([done["files"], done["job"]["progress"]["total"], kinds]);
+    assert_eq!(counts, json!([EMPTY_FILES + 4, EMPTY_FILES + 8, ["original_purged", null]]));
     let share = text(&done["restored_share_id"]);
     assert_eq!(PATHS.map(|path| admin.describe(&share, path, &users)), before);
     let [ann, bob] = [USERS[0], USERS[1]].map(|email| Session::new(&server, email));
@@ -195,10 +226,11 @@ fn a_purged_share_and_file_return_with_their_permissions_despite_a_kill() {
     admin.call("POST", "/folders", json!({ "share_id": share, "name": "hr" }));
     let output = server.command(&["backup", "restore", "Load", PATHS[2]]);
     assert!(output.contains("/hr/2026: permissions limited"), "{output}");
+    assert!(output.contains("/hr/2026: no longer inherits"), "{output}");
     assert_eq!(admin.describe(&share, PATHS[2], &users), before[2]);
 
     admin.purge_share(&share);
-    let middle = packed.len() / 2;
+    let (intact, middle) = (packed.clone(), packed.len() / 2);
     packed[middle] ^= 1;
     fs::write(&pack, &packed).expect("a pack");
     let ran = server.try_command(&["backup", "restore", "Load"]);
@@ -206,6 +238,8 @@ fn a_purged_share_and_file_return_with_their_permissions_despite_a_kill() {
     assert!(ran.output.contains("403 files") && ran.output.contains("corrupt"), "{}", ran.output);
     let events = admin.get("/enterprise/audit/events?action=backup.restore_completed");
     assert_eq!(events["events"].as_array().map(Vec::len), Some(3), "{events}");
+    fs::write(&pack, intact).expect("a pack");
+    check_later_restrictions(&server, &admin, &users);
     assert_eq!(server.stop(), Some(0));
     assert_eq!(start.form(&["check", "--deep"]).json()["is_sound"], true);
 }

@@ -11,6 +11,7 @@ use raft_meta::command::partial_restore::{
 };
 use raft_meta::command::{LeaseStatus, Written};
 use raft_meta::query::{chunk, level};
+use raft_meta::table::partial_restore::Issue;
 
 use crate::call::Ops;
 use crate::error::OpError;
@@ -61,6 +62,7 @@ impl<'a> BatchWriter<'a> {
         self,
         mut batch: Batch,
         origins: Vec<Origin>,
+        issues: Vec<Issue>,
     ) -> Result<LeaseStatus, OpError> {
         for chunk in batch.actions.iter_mut().filter_map(Action::chunks_mut).flatten() {
             chunk.written = self.written.get(&chunk.hash).copied();
@@ -68,7 +70,8 @@ impl<'a> BatchWriter<'a> {
         let (ops, lease, tenant) = (&self.job.ops, self.job.lease, self.tenant);
         let batch = Box::new(batch);
         let status = if ops.read_local(level::agreed).await? >= LATER_RESTRICTIONS_LEVEL {
-            ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins }).await?
+            ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins, issues })
+                .await?
         } else {
             ops.propose_as_node(ApplyBatch { lease, tenant, batch }).await?
         };

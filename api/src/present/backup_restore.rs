@@ -14,6 +14,9 @@ fn issue(Issue { kind, subject, detail }: Issue) -> BackupRestoreIssue {
         IssueKind::Failed => BackupRestoreIssueKind::Failed,
         IssueKind::AccessReduced => BackupRestoreIssueKind::AccessReduced,
         IssueKind::LinksBlocked => BackupRestoreIssueKind::LinksBlocked,
+        IssueKind::OriginalPurged => BackupRestoreIssueKind::OriginalPurged,
+        IssueKind::RestrictionsRecovered => BackupRestoreIssueKind::RestrictionsRecovered,
+        IssueKind::InheritanceStopped => BackupRestoreIssueKind::InheritanceStopped,
     };
     BackupRestoreIssue { kind, subject, detail }
 }

@@ -63,6 +63,7 @@ fn reused_content_is_checked_and_damaged_files_can_be_skipped() {
     let imported = old.run(&format!("{restore} --accept-loss"));
     assert_notes(&imported, "Team/large.bin");
     assert_notes(&imported, "sync clients merge");
+    assert_notes(&imported, "Access that was ended");
     assert_eq!(old.run("lost-files")["files"][0]["path"], "/large.bin");
     let ann = old.client(USERS[0]);
     assert_eq!(fetch(&ann, "Team:/small.bin", "1"), b"intact");

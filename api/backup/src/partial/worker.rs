@@ -14,10 +14,10 @@ use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
 use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin};
 use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
 use raft_meta::outcome::Invalid;
-use raft_meta::query::partial_restore::{self as restores, plan};
+use raft_meta::query::partial_restore::{self as restores, plan, purged};
 use raft_meta::query::{self};
 use raft_meta::table::item::ItemId;
-use raft_meta::table::partial_restore::{Cursor, Selection};
+use raft_meta::table::partial_restore::{Cursor, Issue, Selection};
 
 use super::tables::BackupTables;
 use crate::error::{RepositoryError, Result};
@@ -75,6 +75,8 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
     }
     let (selection, tenant) = (&state.selection, state.selection.tenant);
     let (mut number, mut cursor) = (state.batches, state.cursor);
+    let head = backup.query(|it| query::audit_log::head(it, tenant)).await?;
+    let mut history = purged::AccessHistory::new(head.count);
     loop {
         let (mut batch, origins) = match cursor {
             None => (first_batch(ops, &mut backup, selection).await?, Vec::new()),
@@ -82,15 +84,35 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
         };
         batch.number = number;
         (number, cursor) = (number + 1, batch.next);
+        let purged = Box::pin(find_purged(ops, &mut history, selection, origins.clone())).await?;
+        let issues = history.restrict(selection, (&mut batch, origins.as_slice()), &purged);
         let named = plan::principals(&batch);
         let missing = ops.read_linearizable(move |it| restores::missing(it, tenant, named)).await?;
         let batch =
             backup.query(|it| plan::replace_missing(it, tenant, batch.clone(), &missing)).await?;
-        let status = Box::pin(commit(job, &snapshot, tenant, batch, origins)).await?;
+        let status = Box::pin(commit(job, &snapshot, tenant, batch, origins, issues)).await?;
         if status == LeaseStatus::Released {
             return Ok(());
         }
     }
+}
+
+/// Returns the ids of the purged originals. If there are any, it brings `history` up to date.
+async fn find_purged(
+    ops: &Ops,
+    history: &mut purged::AccessHistory,
+    selection: &Selection,
+    origins: Vec<Origin>,
+) -> Result<BTreeSet<String>> {
+    let (tenant, selection) = (selection.tenant, selection.clone());
+    let ids = ops.read_linearizable(move |it| purged::ids(it, &selection, &origins)).await?;
+    let mut has_more = !ids.is_empty();
+    while has_more {
+        let after = history.position;
+        let page = ops.read_linearizable(move |it| purged::events(it, tenant, after)).await?;
+        has_more = history.record(page);
+    }
+    Ok(ids)
 }
 
 /// Counts the items and chooses the destination.
@@ -155,6 +177,7 @@ async fn commit(
     tenant: TenantId,
     mut batch: Batch,
     origins: Vec<Origin>,
+    issues: Vec<Issue>,
 ) -> Result<LeaseStatus> {
     let chunks = batch.actions.iter_mut().filter_map(Action::chunks_mut).flatten();
     let chunks = chunks.map(|chunk| *chunk).collect();
@@ -175,7 +198,7 @@ async fn commit(
     for chunks in batch.actions.iter_mut().filter_map(Action::chunks_mut) {
         chunks.retain(|chunk| !unreadable.contains(&chunk.hash));
     }
-    Ok(writer.commit(batch, origins).await?)
+    Ok(writer.commit(batch, origins, issues).await?)
 }
 
 /// Returns the chunks that the cluster lacks or cannot read, in groups to read together.

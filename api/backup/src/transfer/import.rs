@@ -26,6 +26,8 @@ use crate::{BackupTarget, Repository, RepositoryError, Snapshot};
 
 /// How often a following import looks for a new snapshot.
 const FOLLOW_PAUSE: Duration = Duration::from_secs(2);
+const ACCESS_WARNING: &str = "Access that was ended after this snapshot is back. Review the \
+    tenant's accounts, memberships, permissions, links and credentials.";
 
 pub struct ImportRequest {
     pub target: BackupTarget,
@@ -150,6 +152,10 @@ impl Attempt<'_> {
                 let tenant = staged.prepared.tenant;
                 tracing::warn!(%tenant, "imported content is no longer encrypted");
                 summary.notes.insert(0, warning);
+            }
+            let is_backup = snapshot.info().owner.tenant.is_none();
+            if is_backup || staged.prepared.row.standing == Standing::Active {
+                summary.notes.insert(0, ACCESS_WARNING.to_owned());
             }
             let first =
                 Checkpoint { snapshot: summary.snapshot, unique_name, next_key: Vec::new() };

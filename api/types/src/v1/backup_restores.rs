@@ -94,6 +94,13 @@ pub enum BackupRestoreIssueKind {
     /// Links on its folders would have exposed the item. Their creators, whom `detail` names, are
     /// denied the permission to share it.
     LinksBlocked,
+    /// The original was purged. Access is as in the backup, except for reported restrictions.
+    /// Other later restrictions are unknown.
+    OriginalPurged,
+    /// Later restrictions of the purged original were taken from the audit log.
+    RestrictionsRecovered,
+    /// The item no longer inherits, and will not follow its folder.
+    InheritanceStopped,
 }
 
 /// An entry in the report of a restore.

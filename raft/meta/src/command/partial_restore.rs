@@ -8,7 +8,7 @@ use super::{JobLease, LeaseStatus, NewChunk, ParentRef, commands};
 use crate::table::acl::Entry;
 use crate::table::dav::Properties;
 use crate::table::item::{Item, ItemId, Version};
-use crate::table::partial_restore::{Cursor, Selection};
+use crate::table::partial_restore::{Cursor, Issue, Selection};
 use crate::table::people::Principal;
 use crate::table::quota::Quota;
 use crate::table::share::{Member, Share};
@@ -30,12 +30,13 @@ commands! {
         ApplyBatch { lease: JobLease, tenant: TenantId, batch: Box<Batch> }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
         /// Applies a batch together with the restrictions made since the backup. There is one
-        /// origin for each item, in the same order.
+        /// origin for each item, in the same order. The issues are added to the report.
         ApplyRestrictedBatch {
             lease: JobLease,
             tenant: TenantId,
             batch: Box<Batch>,
             origins: Vec<Origin>,
+            issues: Vec<Issue>,
         } -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Loaded;
         /// Starts a repair, or returns the unfinished one.
         StartRepair {} -> JobId, level 4, by User | Node, delegates Nothing, tenant Loaded;

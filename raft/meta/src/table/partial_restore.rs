@@ -114,4 +114,14 @@ pub enum IssueKind {
     AccessReduced,
     /// Users may not share the item, because their links would expose it. Needs feature level 4.
     LinksBlocked,
+    /// The original was purged. Access is as in the backup, except for reported restrictions.
+    /// Other later restrictions are unknown.
+    /// Needs feature level 4.
+    OriginalPurged,
+    /// Later restrictions of the purged original were taken from the audit log.
+    /// Needs feature level 4.
+    RestrictionsRecovered,
+    /// The item no longer inherits, and will not follow its folder.
+    /// Needs feature level 4.
+    InheritanceStopped,
 }

@@ -33,6 +33,11 @@ export const backupRestoreText = {
     missing_principal: 'Existiert nicht mehr und erhält keinen Zugriff.',
     restricted: 'Die Berechtigungen wurden auf die der Sicherung begrenzt.',
     access_reduced: 'Einschränkungen seit der Sicherung wurden übernommen.',
+    original_purged:
+      'Das Original wurde endgültig gelöscht. Hier nicht genannte spätere Einschränkungen ' +
+      'sind unbekannt. Ansonsten gilt der Zugriff wie in der Sicherung.',
+    restrictions_recovered: 'Spätere Einschränkungen wurden aus dem Audit-Protokoll übernommen.',
+    inheritance_stopped: 'Erbt keine Berechtigungen mehr und folgt dem Ordner nicht.',
     links_blocked:
       'Vor Links verborgen, die es offenlegen würden. Diese Benutzer dürfen es nicht teilen:',
     closed: 'Wegen zu vieler Berechtigungseinträge für alle gesperrt.',

@@ -30,6 +30,11 @@ export const backupRestoreText = {
     missing_principal: 'No longer exists, and gets no access.',
     restricted: 'Permissions were limited to those in the backup.',
     access_reduced: 'Restrictions made since the backup were applied.',
+    original_purged:
+      'The original was purged. Later restrictions are unknown unless listed here. ' +
+      'Otherwise access is as in the backup.',
+    restrictions_recovered: 'Later restrictions were applied from the audit log.',
+    inheritance_stopped: 'No longer inherits permissions, and will not follow its folder.',
     links_blocked: 'Hidden from links that would expose it. These users may not share it:',
     closed: 'Closed to all users, because it has too many permission entries.',
     content_unreadable: 'Not restored. Its content is missing or corrupt in the backup.',

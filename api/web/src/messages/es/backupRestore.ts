@@ -31,6 +31,11 @@ export const backupRestoreText = {
     missing_principal: 'Ya no existe y no recibe acceso.',
     restricted: 'Los permisos se limitaron a los de la copia.',
     access_reduced: 'Se aplicaron las restricciones posteriores a la copia.',
+    original_purged:
+      'El original se eliminó definitivamente. Se desconocen las restricciones posteriores ' +
+      'no indicadas aquí. Por lo demás, el acceso es el de la copia.',
+    restrictions_recovered: 'Se aplicaron restricciones posteriores del registro de auditoría.',
+    inheritance_stopped: 'Ya no hereda permisos y no seguirá los de su carpeta.',
     links_blocked: 'Oculto a los enlaces que lo expondrían. Estos usuarios no pueden compartirlo:',
     closed: 'Cerrado para todos porque tiene demasiadas entradas de permisos.',
     content_unreadable: 'No se restauró. Su contenido falta en la copia o está dañado.',

@@ -31,6 +31,11 @@ export const backupRestoreText = {
     missing_principal: 'N’existe plus et ne reçoit aucun accès.',
     restricted: 'Les autorisations ont été limitées à celles de la sauvegarde.',
     access_reduced: 'Les restrictions postérieures à la sauvegarde ont été appliquées.',
+    original_purged:
+      'L’original a été supprimé définitivement. Les restrictions ultérieures non citées ici ' +
+      'sont inconnues. Pour le reste, l’accès est celui de la sauvegarde.',
+    restrictions_recovered: 'Les restrictions ultérieures du journal d’audit ont été appliquées.',
+    inheritance_stopped: 'N’hérite plus des autorisations et ne suivra pas son dossier.',
     links_blocked:
       'Masqué aux liens qui l’exposeraient. Ces utilisateurs ne peuvent pas le partager :',
     closed: 'Fermé à tous, car les entrées d’autorisation sont trop nombreuses.',

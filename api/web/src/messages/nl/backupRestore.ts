@@ -31,6 +31,11 @@ export const backupRestoreText = {
     missing_principal: 'Bestaat niet meer en krijgt geen toegang.',
     restricted: 'De rechten zijn beperkt tot die in de back-up.',
     access_reduced: 'Beperkingen van na de back-up zijn toegepast.',
+    original_purged:
+      'Het origineel is definitief verwijderd. Latere beperkingen die hier niet staan, ' +
+      'zijn onbekend. Verder is de toegang zoals in de back-up.',
+    restrictions_recovered: 'Latere beperkingen uit het auditlogboek zijn toegepast.',
+    inheritance_stopped: 'Erft geen rechten meer en volgt de map niet.',
     links_blocked:
       'Verborgen voor links die het zouden tonen. Deze gebruikers mogen het niet delen:',
     closed: 'Voor iedereen gesloten wegens te veel rechtenregels.',

@@ -30,7 +30,7 @@ use crate::table::change::ChangeKind;
 use crate::table::item::ItemId;
 use crate::table::job::{Job, JobState};
 use crate::table::partial_restore::{
-    IssueKind, PartialRestore, PartialRestores, Report, Selection,
+    Issue, IssueKind, PartialRestore, PartialRestores, Report, Selection,
 };
 use crate::table::people::{Standing, Tenants};
 use crate::table::quota::{Quota, QuotaTarget, Quotas};
@@ -48,12 +48,12 @@ pub(super) fn run(step: &mut Step<'_>, command: &PartialRestoreCommand) -> Resul
         }
         PartialRestoreCommand::ApplyBatch { lease, tenant, batch } => {
             job::with_lease(step, *lease, |step, job| {
-                advance(step, (*tenant, lease.job), job, batch, None)
+                advance(step, (*tenant, lease.job), job, batch, None, &[])
             })
         }
-        PartialRestoreCommand::ApplyRestrictedBatch { lease, tenant, batch, origins } => {
+        PartialRestoreCommand::ApplyRestrictedBatch { lease, tenant, batch, origins, issues } => {
             job::with_lease(step, *lease, |step, job| {
-                advance(step, (*tenant, lease.job), job, batch, Some(origins.as_slice()))
+                advance(step, (*tenant, lease.job), job, batch, Some(origins.as_slice()), issues)
             })
         }
         PartialRestoreCommand::StartRepair {} => repair::start(step).map(Answer::Job),
@@ -130,6 +130,7 @@ fn advance(
     job: &mut Job,
     batch: &Batch,
     origins: Option<&[Origin]>,
+    issues: &[Issue],
 ) -> Result<(), Stop> {
     require_active(step, key.0)?;
     let state = table::get::<PartialRestores>(step.reader(), &key)?;
@@ -146,6 +147,9 @@ fn advance(
     for action in &batch.actions {
         apply_action(step, &mut state, action, origins.as_mut())?;
         job.progress.done += u64::from(matches!(action, Action::Item(_)));
+    }
+    for issue in issues {
+        state.report.note(issue.kind, &issue.subject, issue.detail.clone());
     }
     for name in &batch.missing_principals {
         state.report.note(IssueKind::MissingPrincipal, name, None);
@@ -310,6 +314,9 @@ fn create_item(
     if let Some(origin) = origin {
         let mut copy = RestoredCopy { tenant, chain, path: &saved.path, report: &mut state.report };
         copy.restrict_item(step, (saved, origin), original.as_ref())?;
+        if saved.row.inherits && copy.chain.item().is_some_and(|it| !it.inherits) {
+            copy.report.note(IssueKind::InheritanceStopped, &saved.path, None);
+        }
     }
     Ok(())
 }

@@ -144,7 +144,8 @@ impl Scene {
                 *chunk = self.tree.content(chunk.hash.0[0]).chunks[0];
             }
         }
-        let command = ApplyRestrictedBatch { lease, tenant, batch, origins }.into_command();
+        let command = ApplyRestrictedBatch { lease, tenant, batch, origins, issues: Vec::new() }
+            .into_command();
         self.tree.fixture.run_node(command.clone())?;
         assert!(self.tree.fixture.run_node(command).is_err(), "a batch is applied only once");
         Ok(next.is_some())
@@ -298,7 +299,10 @@ fn access_follows_neither_a_raised_role_nor_a_revoked_grant() {
     scene.admin(share::UpdateMember { share, principal, role, expires_at: None });
     scene.deny("/a", Trustee::User(bob));
     scene.purge("/a/b");
-    assert_eq!(issues(&scene.restore("/a/b")), [(IssueKind::Restricted, "/a/b")]);
+    assert_eq!(
+        issues(&scene.restore("/a/b")),
+        [IssueKind::Restricted, IssueKind::InheritanceStopped].map(|kind| (kind, "/a/b"))
+    );
     let (all, none) = (PermissionSet::ALL, PermissionSet::NONE);
     assert_eq!(scene.masks(scene.live(), PATHS[2]), Some([all, none, Permission::Read.into()]));
     scene.admin(share::RemoveMember { share, principal });
@@ -462,7 +466,8 @@ fn a_user_who_was_shut_out_in_any_way_gets_nothing_of_a_copy() {
         let report = scene.restore("/e.txt");
         let masks = scene.masks(scene.live(), report.path.as_deref().unwrap()).unwrap();
         assert_eq!(masks, [PermissionSet::ALL, PermissionSet::NONE, PermissionSet::NONE]);
-        assert_eq!(report.issues.last().unwrap().detail.as_deref(), Some("bob@example.org"));
+        let reduced = report.issues.iter().rfind(|it| it.kind == IssueKind::AccessReduced);
+        assert_eq!(reduced.unwrap().detail.as_deref(), Some("bob@example.org"));
     }
 }
 
@@ -503,4 +508,10 @@ fn items_in_the_trash_are_listed_found_and_restored() {
     assert_eq!(scene.restore(PATHS[2]).path.as_deref(), Some(PATHS[2]));
     let report = scene.restore(&crate::access::id_text(Target::Item(trashed)));
     assert_eq!((report.path.as_deref(), report.files), (Some("/a (restored)"), 2));
+
+    for (name, text) in [("caf\u{e9}", "CAFE\u{301}"), ("u\u{308}ber", "\u{dc}b*")] {
+        scene.tree.folder(None, name);
+        let pattern = Pattern::new(text).unwrap();
+        assert_eq!(scan(scene.live(), (&pattern, None), None, 10).unwrap().0.len(), 1, "{text}");
+    }
 }

@@ -30,7 +30,7 @@ pub struct Pattern {
 }
 
 fn fold(text: &str) -> String {
-    text.nfc().flat_map(char::to_lowercase).collect()
+    text.nfc().flat_map(char::to_lowercase).nfc().collect()
 }
 
 fn matches(pattern: &str, name: &str) -> bool {

@@ -6,6 +6,7 @@ pub mod browse;
 pub mod find;
 pub(crate) mod links;
 pub mod plan;
+pub mod purged;
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;

@@ -1,0 +1,241 @@
+//! Recovers from the audit log the restrictions that purged items and shares got after a backup.
+//!
+//! The job's holder does this, because the log is too long to read in apply.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use node_base::{PermissionSet, Role, TenantId};
+
+use crate::access::id_text;
+use crate::chain::Chain;
+use crate::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare};
+use crate::table;
+use crate::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
+use crate::table::audit::{Event, Events};
+use crate::table::item::ItemId;
+use crate::table::partial_restore::{Issue, IssueKind, Selection};
+use crate::table::people::Principal;
+use crate::tables::{Reader, TableError};
+
+const PAGE_EVENTS: usize = 2_000;
+
+/// Returns a page of the events after a number.
+pub fn events(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    after: u64,
+) -> Result<table::Rows<Events>, TableError> {
+    table::range::read::<Events>(tables, &(tenant,), Some(&(tenant, after + 1)), false, PAGE_EVENTS)
+}
+
+/// Returns the ids of the share and of the originals, if they were purged.
+pub fn ids(
+    tables: &dyn Reader,
+    selection: &Selection,
+    origins: &[Origin],
+) -> Result<BTreeSet<String>, TableError> {
+    let mut purged = BTreeSet::new();
+    let items = origins.iter().map(|origin| Target::Item(origin.item));
+    for target in items.chain([Target::Share(selection.share)]) {
+        if Chain::of_target(tables, selection.tenant, target)?.is_none() {
+            purged.insert(id_text(target));
+        }
+    }
+    Ok(purged)
+}
+
+/// The changes of access since a backup.
+#[derive(Debug)]
+pub struct AccessHistory {
+    /// The number of the last event that was read.
+    pub position: u64,
+    by_resource: BTreeMap<String, AccessChanges>,
+    purged_folders: BTreeSet<String>,
+}
+
+/// The last recorded state of what has changed on one item or share.
+#[derive(Debug, Default, PartialEq)]
+struct AccessChanges {
+    /// A removed entry has no permissions.
+    entries: Vec<Entry>,
+    /// `None` for a removed member.
+    roles: BTreeMap<Principal, Option<Role>>,
+    owner: Option<Principal>,
+    stops_inheriting: bool,
+    is_private: bool,
+}
+
+impl AccessHistory {
+    /// `position` is the number of the last event in the backup.
+    pub fn new(position: u64) -> Self {
+        Self { position, by_resource: BTreeMap::new(), purged_folders: BTreeSet::new() }
+    }
+
+    /// Records a page from [`events`], and returns whether another may follow.
+    pub fn record(&mut self, page: table::Rows<Events>) -> bool {
+        let is_full = page.len() == PAGE_EVENTS;
+        for ((_, number), mut event) in page {
+            self.position = number;
+            let Some(resource) = event.resource.take() else { continue };
+            let mut changes = self.by_resource.remove(&resource).unwrap_or_default();
+            if changes.record(&event).is_some() || changes != AccessChanges::default() {
+                self.by_resource.insert(resource, changes);
+            }
+        }
+        is_full
+    }
+
+    /// Restricts those of a batch's items that are in `purged`, and returns what to report.
+    pub fn restrict(
+        &mut self,
+        selection: &Selection,
+        (batch, origins): (&mut Batch, &[Origin]),
+        purged: &BTreeSet<String>,
+    ) -> Vec<Issue> {
+        let (mut issues, mut origins) = (Vec::new(), origins.iter());
+        let mut note = |kind, path: &str| {
+            issues.push(Issue { kind, subject: path.to_owned(), detail: None });
+        };
+        let share = selection.share.to_string();
+        for action in &mut batch.actions {
+            if let Action::Share(saved) = action
+                && purged.contains(&share)
+            {
+                note(IssueKind::OriginalPurged, "/");
+                if self.by_resource.get(&share).is_some_and(|it| it.restrict_share(saved)) {
+                    note(IssueKind::RestrictionsRecovered, "/");
+                }
+            }
+            let Action::Item(saved) = action else { continue };
+            let Some(origin) = origins.next() else { break };
+            let (id, inherited) = (id_text(Target::Item(origin.item)), saved.row.inherits);
+            if !purged.contains(&id) {
+                continue;
+            }
+            // The note on a folder or share covers its contents.
+            let is_covered = (selection.item.is_none() && purged.contains(&share))
+                || saved.row.parent.is_some_and(|it| self.purged_folders.contains(&it.to_string()));
+            if !is_covered {
+                note(IssueKind::OriginalPurged, &saved.path);
+            }
+            if self.by_resource.get(&id).is_some_and(|it| it.restrict_item(saved)) {
+                note(IssueKind::RestrictionsRecovered, &saved.path);
+            }
+            if inherited && !saved.row.inherits {
+                note(IssueKind::InheritanceStopped, &saved.path);
+            }
+            self.purged_folders.extend(matches!(origin.item, ItemId::Folder(_)).then_some(id));
+        }
+        issues
+    }
+}
+
+fn field<'a>(event: &'a Event, name: &str) -> Option<&'a str> {
+    event.payload.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+}
+
+fn principal(text: &str) -> Option<Principal> {
+    text.parse().map(Principal::User).or_else(|_| text.parse().map(Principal::Group)).ok()
+}
+
+fn entry_of(event: &Event) -> Option<Entry> {
+    let trustee = match field(event, "principal")? {
+        "everyone" => Trustee::Everyone,
+        "creator_owner" => Trustee::CreatorOwner,
+        id => Trustee::from(principal(id)?),
+    };
+    let effect = if field(event, "ace_type")? == "deny" { Effect::Deny } else { Effect::Allow };
+    let applies_to = match field(event, "applies_to") {
+        Some("this_only") => AppliesTo::ThisOnly,
+        Some("children_only") => AppliesTo::ChildrenOnly,
+        _ => AppliesTo::ThisAndChildren,
+    };
+    let permissions = if event.action == "permission.entry_removed" {
+        PermissionSet::NONE
+    } else {
+        PermissionSet::from_bits(field(event, "permissions")?.parse().ok()?)?
+    };
+    let id = 0.into();
+    Some(Entry { id, trustee, effect, permissions, applies_to, layer: 0, membership: None })
+}
+
+fn is_same_rule(a: &Entry, b: &Entry) -> bool {
+    (a.trustee, a.effect, a.applies_to) == (b.trustee, b.effect, b.applies_to)
+}
+
+impl AccessChanges {
+    /// Returns `None` for an event that does not change access.
+    fn record(&mut self, event: &Event) -> Option<()> {
+        match event.action.as_str() {
+            "permission.entry_added" | "permission.entry_removed" => {
+                let entry = entry_of(event)?;
+                self.entries.retain(|other| !is_same_rule(other, &entry));
+                self.entries.push(entry);
+            }
+            "permission.inheritance_set" | "permission.imported" | "permission.carried_over" => {
+                self.stops_inheriting = field(event, "inherit_from_parent")? == "false";
+            }
+            "share.member_removed" | "share.member_expired" => {
+                self.roles.insert(principal(field(event, "principal_id")?)?, None);
+            }
+            "share.member_added" | "share.member_updated" => {
+                let role = Role::ALL.into_iter().find(|it| Some(it.name()) == field(event, "role"));
+                self.roles.insert(principal(field(event, "principal_id")?)?, role);
+            }
+            "share.updated" => self.is_private = field(event, "is_public")? == "false",
+            "ownership.transferred" => self.owner = principal(field(event, "to")?),
+            _ => return None,
+        }
+        Some(())
+    }
+
+    fn restrict_entries(&self, entries: &mut Vec<Entry>) {
+        for later in &self.entries {
+            if later.effect == Effect::Deny {
+                entries.insert(0, later.clone());
+            } else {
+                for entry in entries.iter_mut().filter(|it| is_same_rule(it, later)) {
+                    entry.permissions = entry.permissions & later.permissions;
+                }
+            }
+            entries.retain(|it| !is_same_rule(it, later) || !it.permissions.is_empty());
+        }
+    }
+
+    /// Returns whether the item has changed.
+    fn restrict_item(&self, saved: &mut SavedItem) -> bool {
+        let before = saved.clone();
+        self.restrict_entries(&mut saved.entries);
+        // The log does not list the entries that were copied, so none is assumed.
+        if self.stops_inheriting {
+            saved.row.inherits = false;
+            saved.inherited = None;
+        }
+        *saved != before
+    }
+
+    /// Returns whether the share has changed.
+    fn restrict_share(&self, saved: &mut SavedShare) -> bool {
+        let before = saved.clone();
+        self.restrict_entries(&mut saved.entries);
+        saved.row.is_public &= !self.is_private;
+        if let Some(owner) = self.owner.filter(|it| *it != before.row.owner)
+            && let Some((_, member)) = before.members.iter().find(|it| it.0 == before.row.owner)
+        {
+            saved.row.owner = owner;
+            saved.members.retain(|it| it.0 != owner);
+            saved.members.push((owner, member.clone()));
+        }
+        let owner = saved.row.owner;
+        saved.members.retain_mut(|(principal, member)| {
+            if *principal == owner {
+                return true;
+            }
+            let later = self.roles.get(principal).copied().unwrap_or(Some(Role::Admin));
+            let Some(role) = later else { return false };
+            member.role = member.role.min(role);
+            true
+        });
+        *saved != before
+    }
+}
