@@ -104,8 +104,10 @@ async fn remove_if_equal(
     let Some(seen) = engine.host.seen(&path).filter(|it| it.stamp.size == file.size) else {
         return Ok(());
     };
-    let pieces = match engine.pieces(&file.id, None, file.size, file.checksum).await {
-        Ok(pieces) => pieces,
+    let pieces = match engine.stored_pieces(&file.id, None, file.size, file.checksum).await {
+        Ok((pieces, false)) => pieces,
+        // The server has lost it, so this may be the last copy.
+        Ok((_, true)) => return Ok(()),
         Err(error) if is_outage(&error) => return Err(error.into()),
         Err(_) => return Ok(()),
     };
