@@ -8,9 +8,10 @@ use api_ops::meta::command::backup::{CancelRun, SetPaused, SetSchedule, StartRun
 use api_ops::meta::command::job::Start;
 use api_ops::meta::command::{JobReport, LeaseStatus};
 use api_ops::meta::table::backup::{BackupPolicy, RunKind, VerificationMode};
-use api_ops::{BackgroundSettings, OpError};
+use api_ops::{Authority, BackgroundSettings, OpError};
 use futures_util::future::BoxFuture;
 use node_base::Duration;
+use node_base::crypto::SecretKey;
 use serde_json::json;
 
 use super::metrics::scrape;
@@ -79,6 +80,10 @@ fn a_backup_that_no_node_starts_is_overdue() {
         };
         let target = serde_json::from_value(json!({"location": "/backups"})).unwrap();
         let ops = &fixture.state.ops;
+        ops.keys()
+            .create_backup_root(Authority::Operator, SecretKey::from_bytes([1; 32]))
+            .await
+            .unwrap();
         ops.propose_as_node(SetSchedule { target, policy }).await.unwrap();
         ops.propose_as_node(CancelRun {}).await.unwrap();
         assert!(!has_problem(&fixture, "backup_overdue").await);

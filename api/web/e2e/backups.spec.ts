@@ -40,11 +40,11 @@ test('backups are set up, and a failure is shown', async ({
   for (const name of await readdir(`${target}/manifests`)) await rm(`${target}/manifests/${name}`);
   await button(page, 'Back up now').click();
   await expect(page.getByRole('alert').filter({ hasText: 'Damaged backups: 1' })).toBeVisible();
-  await expect(row(page, 'it is missing')).toBeVisible();
+  await expect(row(page, 'is missing')).toBeVisible();
   await choose(page, 'backup 1', 'Delete');
   await submit(dialog(page, 'Delete backup 1'), 'Delete');
   await expect(row(page, 'Deletion')).toContainText('Freed');
-  await expect(row(page, 'it is missing')).toBeHidden();
+  await expect(row(page, 'is missing')).toBeHidden();
 
   await rename(target, `${target}-unmounted`);
   await button(page, 'Back up now').click();

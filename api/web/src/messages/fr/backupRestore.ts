@@ -55,7 +55,7 @@ export const backupRestoreText = {
   notSearched: (number: string) => `La recherche a échoué dans la sauvegarde ${number}.`,
   repair: 'Réparer depuis les sauvegardes',
   repaired: (number: string) =>
-    `Blocs réparés : ${number}. Les fichiers encore listés n’ont pas de sauvegarde intacte.`,
+    `Blocs réparés\u00a0: ${number}. Les fichiers encore listés n’ont pas de sauvegarde intacte.`,
   repairUnscheduled:
     'Aucune sauvegarde n’est planifiée. Pour réparer depuis un répertoire, exécutez :',
 };
