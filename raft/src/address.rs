@@ -93,7 +93,12 @@ impl Raft {
         let old = own.map(|own| own.address).filter(|old| *old != address);
         if let Some(old) = &old {
             tracing::info!(old, new = address, "this node's cluster address has changed");
-            group.announce(&address).await?;
+            // The leader would register even an address at which no member reaches this node.
+            let mut warn_at = group.world.now();
+            while let (causes, true) = group.announce(&address).await? {
+                group.world.sleep(ANNOUNCE_EVERY).await;
+                group.warn_of_mismatch(&address, old, &causes, &mut warn_at);
+            }
         }
         Ok(Box::pin(async move { group.keep_announcing(&address, old).await }))
     }
@@ -122,28 +127,35 @@ impl Group {
             self.world.sleep(ANNOUNCE_EVERY).await;
             match (self.announce(address).await, &old) {
                 (Err(duplicate), _) => return duplicate,
-                (Ok(causes), Some(old)) if !causes.is_empty() && self.world.now() >= warn_at => {
-                    warn_at = self.world.now().after(WARN_EVERY);
-                    tracing::warn!(
-                        "this node advertises {address}, but the cluster knows it at {old}: {}. \
-                         Fix that, or start it with its old cluster_listen and advertise",
-                        causes.join("; ")
-                    );
+                (Ok((causes, _)), Some(old)) => {
+                    self.warn_of_mismatch(address, old, &causes, &mut warn_at)
                 }
-                (Ok(_), _) => {}
+                (Ok(_), None) => {}
             }
         }
     }
 
-    /// Announces the address to all members, and returns why some have not accepted it.
-    async fn announce(&self, address: &str) -> Result<Vec<String>, DuplicateNode> {
+    fn warn_of_mismatch(&self, address: &str, old: &str, causes: &[String], warn_at: &mut Instant) {
+        if !causes.is_empty() && self.world.now() >= *warn_at {
+            *warn_at = self.world.now().after(WARN_EVERY);
+            tracing::warn!(
+                "this node advertises {address}, but the cluster knows it at {old}: {}. Fix that, \
+                 or start it with its old cluster_listen and advertise",
+                causes.join("; ")
+            );
+        }
+    }
+
+    /// Announces the address to all members. Returns why some have not accepted it, and whether it
+    /// is unreachable for all that tried it.
+    async fn announce(&self, address: &str) -> Result<(Vec<String>, bool), DuplicateNode> {
         let mut members = self.members().await;
         members.retain(|peer| peer.node != self.node);
         let message = Control::AnnounceAddress(address);
         let calls: Vec<_> =
             members.iter().map(|peer| self.call_member(peer, &message, REPLY_TIMEOUT)).collect();
         let replies = join_all(calls).await;
-        let (mut causes, mut hints) = (Vec::new(), Vec::new());
+        let (mut causes, mut hints, mut is_unreachable) = (Vec::new(), Vec::new(), false);
         for (Peer { node, address: at }, reply) in members.iter().zip(replies) {
             match reply {
                 Ok(ControlReply::AddressVerdict(verdict)) => match verdict {
@@ -152,6 +164,7 @@ impl Group {
                         return Err(DuplicateNode { node: self.node, address });
                     }
                     AddressVerdict::Unreachable => {
+                        is_unreachable = true;
                         causes.push(format!("node {node} cannot connect to {address}"));
                     }
                 },
@@ -163,6 +176,7 @@ impl Group {
                 _ => causes.push(format!("node {node} does not respond at {at}")),
             }
         }
+        is_unreachable &= hints.is_empty();
         hints.sort();
         hints.dedup();
         for (node, address) in hints {
@@ -172,7 +186,7 @@ impl Group {
                 self.addresses.insert(&self.world, peer);
             }
         }
-        Ok(causes)
+        Ok((causes, is_unreachable))
     }
 
     /// Checks the address that another node has announced, and uses it if it passes.
