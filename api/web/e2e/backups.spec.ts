@@ -57,5 +57,5 @@ test('backups are set up, and a failure is shown', async ({
   await checkScreen(page, 'admin-backups');
   await page.getByRole('link', { name: 'Overview', exact: true }).click();
   await expect(page.getByText('Scheduled backups are paused.')).toBeVisible();
-  await expect(page.getByText('The last backup or verification failed.')).toBeVisible();
+  await expect(page.getByText('The last backup failed:')).toBeVisible();
 });
