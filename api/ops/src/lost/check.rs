@@ -24,7 +24,6 @@ use super::{ChunkHealth, Record, examine};
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops::LoopMonitor;
-use crate::problems::{Problem, ProblemKind};
 
 /// Records that are checked together.
 const ROWS: usize = 1_000;
@@ -145,14 +144,12 @@ pub(crate) async fn start(ops: &Ops) -> Result<Option<u64>, OpError> {
 #[derive(Default)]
 struct UncountedPack(AtomicBool);
 
-pub(crate) fn missing_pack_problem(ops: &Ops) -> Option<Problem> {
-    let message = "a pack file is missing, and the repair scan has not finished";
-    let is_uncounted = ops.state::<UncountedPack>().0.load(Ordering::Relaxed);
-    is_uncounted.then(|| Problem::new(ProblemKind::RedundancyReduced, message))
+pub(crate) fn has_uncounted_pack(ops: &Ops) -> bool {
+    ops.state::<UncountedPack>().0.load(Ordering::Relaxed)
 }
 
 async fn clear_counted_pack(ops: &Ops) -> Result<(), OpError> {
-    if missing_pack_problem(ops).is_none() {
+    if !has_uncounted_pack(ops) {
         return Ok(());
     }
     let status = Box::pin(ops.cluster().cluster_status()).await?;

@@ -139,7 +139,10 @@ impl<'a> ProblemOps<'a> {
                 found.push(Problem::new(ProblemKind::DriveMissing, message));
             }
         }
-        found.extend(crate::lost::check::missing_pack_problem(self.ops));
+        if crate::lost::check::has_uncounted_pack(self.ops) {
+            let message = "a pack file is missing, and the repair scan has not finished";
+            found.push(Problem::new(ProblemKind::RedundancyReduced, message));
+        }
         found.extend(self.ops.keys().token_problem().await);
         found.extend(self.ops.mail().delivery_problem().await);
         found
