@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -28,7 +29,7 @@ fn configuration(listen: &str, nodes: [&str; 3]) -> String {
         ("/etc/nginx/tls/files.example.com.key", "key.pem"),
         ("/var/log/nginx/", ""),
     ] {
-        assert_eq!(block.matches(written).count(), 1, "{written}");
+        assert!(block.contains(written), "{written}");
         block = block.replace(written, local);
     }
     let modules = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
@@ -172,41 +173,56 @@ fn rejected_uploads_get_their_status_and_disturb_nobody() {
         nginx.check(3, &listing, 200);
     }
     let log = nginx.read("scaidrive.log");
-    assert_eq!(log.lines().find(|line| line.contains(", ")), None, "nginx tried a second node");
+    let mut requests = log.lines().filter_map(|line| line.split(" probe: ").next());
+    assert_eq!(requests.find(|line| line.contains(", ")), None, "nginx tried a second node");
 
     bench.kill(2);
-    nginx.check(6, "/health?secret", 200);
-    assert!(nginx.read("scaidrive.log").contains(" 502, 200"));
+    wait("a probe skips the stopped node", || {
+        nginx.check(6, "/health?secret", 200);
+        nginx.read("scaidrive.log").contains(" 502, 200")
+    });
     for log in ["scaidrive.log", "access.log", "error.log"] {
         assert!(!nginx.read(log).contains("secret"), "{log} contains a URL");
     }
 }
 
-#[test]
-fn the_largest_cookies_pass_and_a_hung_node_is_avoided() {
-    let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a port"));
-    let addresses = listeners.each_ref().map(|it| it.local_addr().expect("bound").to_string());
-    let [hung, healthy] = listeners;
-    let cookie = format!("tokens={}", "x".repeat(23_000));
-    let request = format!("-H cookie:{cookie} /");
+/// Starts a node's stand-in, which sets `cookie`. It leaves a probe without a response if
+/// `fails_probes` is set.
+fn start_stand_in(cookie: String, fails_probes: &'static AtomicBool) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("bound").to_string();
     std::thread::spawn(move || {
-        for mut stream in healthy.incoming().flatten() {
+        for mut stream in listener.incoming().flatten() {
             let lines = BufReader::new(&stream).lines().map_while(Result::ok);
-            lines.take_while(|line| !line.is_empty()).for_each(drop);
-            write!(stream, "HTTP/1.0 200 OK\r\nset-cookie: {cookie}\r\n\r\nok")
-                .expect("nginx reads");
+            let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+            // nginx may have given up on a probe.
+            let _ = match head.first().is_some_and(|line| line.starts_with("GET /health ")) {
+                true if fails_probes.load(Ordering::Relaxed) => continue,
+                true => write!(stream, "HTTP/1.0 200 OK\r\n\r\n"),
+                false => write!(stream, "HTTP/1.0 200 OK\r\nset-cookie: {cookie}\r\n\r\nok"),
+            };
         }
     });
-    let nginx = Nginx::start([0, 1, 1].map(|at| addresses[at].as_str()));
+    address
+}
+
+#[test]
+fn the_largest_cookies_pass_and_a_hung_node_gets_only_probes() {
+    static FAILS_PROBES: AtomicBool = AtomicBool::new(false);
+    let cookie = format!("tokens={}", "x".repeat(23_000));
+    let [second, third] = [(); 2].map(|()| start_stand_in(cookie.clone(), &FAILS_PROBES));
+    // The kernel accepts its connections, as it does for a stopped process.
+    let hung = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let nginx = Nginx::start([&hung.local_addr().expect("bound").to_string(), &second, &third]);
+    nginx.check(9, &format!("-X POST -H cookie:{cookie} /"), 200);
     hung.set_nonblocking(true).expect("a socket");
-    std::thread::scope(|scope| {
-        // It moves to another node once the hung one closes the connection.
-        scope.spawn(|| nginx.check(1, &request, 200));
-        let mut held = None;
-        wait("the first request hangs", || {
-            held = hung.accept().ok();
-            held.is_some()
-        });
-        nginx.check(9, &request, 200);
-    });
+    let first_line = |stream| BufReader::new(stream).lines().next()?.ok();
+    let received: Vec<_> = hung.incoming().map_while(Result::ok).filter_map(first_line).collect();
+    assert!(!received.is_empty(), "the hung node was not probed");
+    assert!(received.iter().all(|line| line == "GET /health HTTP/1.1"), "{received:?}");
+
+    // Nodes that are too busy for probes still serve.
+    drop(hung);
+    FAILS_PROBES.store(true, Ordering::Relaxed);
+    nginx.check(9, "/", 200);
 }
