@@ -12,6 +12,14 @@ use super::settings::{BearerToken, GroupSync, IssuerSettings, SignOut};
 use crate::issuer::CALLBACK_PATH;
 use crate::token::Unverified;
 
+/// The hosts of Entra ID's issuers: both token versions, and the national clouds.
+const ENTRA_HOSTS: [&str; 4] = [
+    "login.microsoftonline.com",
+    "sts.windows.net",
+    "login.microsoftonline.us",
+    "login.partner.microsoftonline.cn",
+];
+
 /// Whether a finding prevents sign-in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -147,14 +155,20 @@ fn check_capabilities(settings: &IssuerSettings, discovery: &Discovery) -> Vec<F
 
 /// Warns of a provider that cannot sign in MCP clients, which use it if the built-in issuer is off.
 pub fn check_assistants(settings: &IssuerSettings) -> Option<Finding> {
+    let uri = settings.issuer.parse::<http::Uri>().ok();
+    let is_entra = uri
+        .as_ref()
+        .and_then(http::Uri::host)
+        .is_some_and(|host| ENTRA_HOSTS.contains(&host) || host.ends_with(".ciamlogin.com"));
     let cause = if settings.bearer_token == BearerToken::IdToken {
-        "they send access tokens, not ID tokens"
-    } else if settings.issuer.starts_with("https://login.microsoftonline.com/") {
-        "Entra ID rejects their 'resource' parameter"
+        "they send access tokens, and bearer_token expects ID tokens"
+    } else if is_entra && !settings.scope().contains("/mcp/") {
+        "Entra ID rejects their resource PUBLIC_URL/mcp, because scope names another API"
     } else {
         return None;
     };
-    let message = format!("AI assistants cannot sign in: {cause}. Set identity.built_in = true");
+    let remedy = "Set identity.built_in = true, or give them app passwords";
+    let message = format!("AI assistants cannot sign in: {cause}. {remedy}");
     Some(finding("mcp", FindingStatus::Warning, message))
 }
 
@@ -201,4 +215,28 @@ pub(super) async fn check_profile(world: &World, profile: &mut Profile<'_>) -> V
         });
     }
     findings
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::check_assistants;
+
+    #[test]
+    fn providers_that_cannot_sign_in_assistants_are_named() {
+        let entra = "https://login.microsoftonline.com/id/v2.0";
+        for (issuer, key, value, cause) in [
+            ("https://accounts.google.com", "bearer_token", "id_token", Some("ID tokens")),
+            (entra, "scope", "openid api://id/access", Some("Entra ID")),
+            ("https://sts.windows.net/id/", "scope", "openid", Some("Entra ID")),
+            (entra, "scope", "openid https://drive.example.com/mcp/access", None),
+            ("https://login.example.com/realms/office", "scope", "openid", None),
+        ] {
+            let settings = serde_json::from_value(json!({ "issuer": issuer, key: value })).unwrap();
+            let message = check_assistants(&settings).map(|finding| finding.message);
+            let named = message.as_deref().map(|it| cause.is_some_and(|cause| it.contains(cause)));
+            assert_eq!(named, cause.map(|_| true), "{issuer}: {message:?}");
+        }
+    }
 }
