@@ -96,8 +96,8 @@ async fn deliver(
     now: Timestamp,
 ) -> Result<(), OpError> {
     let result = if now >= row.mail.content.expires_at(row.created_at) {
-        let (tenant, attempts) = (row.tenant, row.failed_attempts);
-        tracing::warn!(%tenant, attempts, "dropped an e-mail that could not be delivered in time");
+        let (tenant, to, attempts) = (row.tenant, &row.mail.to, row.failed_attempts);
+        tracing::warn!(%tenant, ?to, attempts, "dropped an e-mail that was not delivered in time");
         report_dropped(ops, &row, "it could not be delivered in time");
         DeliveryResult::Expired
     } else {
@@ -120,17 +120,19 @@ fn report_dropped(ops: &Ops, row: &QueuedMail, cause: &str) {
 async fn attempt(ops: &Ops, mailer: &Mailer, row: QueuedMail) -> DeliveryResult {
     let (subject, body) = text::render(&row.mail.content, &mailer.public_url);
     let (id, date, tenant) = (row.message_id, row.created_at, row.tenant);
-    let to = row.mail.to.clone();
-    match mailer.transport.send(OutgoingMail { to, subject, body, id, date }).await {
+    let to = &row.mail.to;
+    match mailer.transport.send(OutgoingMail { to: to.clone(), subject, body, id, date }).await {
         Ok(()) => DeliveryResult::Sent,
         Err(error) if error.is_permanent => {
-            tracing::warn!(%tenant, %error, "dropped an e-mail that cannot be delivered");
+            tracing::warn!(%tenant, ?to, %error, "dropped an e-mail that cannot be delivered");
             report_dropped(ops, &row, &error.reason);
             DeliveryResult::Rejected
         }
         Err(error) => {
             let attempts = row.failed_attempts.saturating_add(1);
-            tracing::warn!(%tenant, attempts, %error, "cannot send an e-mail; it will be retried");
+            tracing::warn!(
+                %tenant, ?to, attempts, %error, "cannot send an e-mail; it will be retried"
+            );
             if let Ok(totals) = ops.mail().mail_totals().await {
                 *ops.mail().failure() = Some((error.reason, totals.sent));
             }
