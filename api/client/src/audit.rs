@@ -8,7 +8,8 @@ use api_types::v1::audit_trail::{
 };
 use api_types::v1::content_rules::{ContentRule, ContentRuleList, CreateContentRule};
 use api_types::v1::webhooks::{
-    CreateWebhook, RetryWebhook, Webhook, WebhookDelivery, WebhookDeliveryList, WebhookList,
+    CreateWebhook, DeliveriesQuery, RetryWebhook, Webhook, WebhookDelivery, WebhookDeliveryList,
+    WebhookList,
 };
 use serde::Serialize;
 
@@ -93,6 +94,20 @@ impl Client {
         page: PageQuery,
     ) -> Result<WebhookDeliveryList, CallError> {
         self.ask(Call::get(&["webhooks", id, "deliveries"]).query(&page)).await
+    }
+
+    /// Lists the last attempt for each of a webhook's set-aside events, newest event first.
+    pub async fn set_aside_events(&self, id: &str) -> Result<Vec<WebhookDelivery>, CallError> {
+        #[derive(Serialize)]
+        struct Both {
+            #[serde(flatten)]
+            page: PageQuery,
+            #[serde(flatten)]
+            filter: DeliveriesQuery,
+        }
+        let filter = DeliveriesQuery { set_aside: Some(true) };
+        let call = |page| Call::get(&["webhooks", id, "deliveries"]).query(&Both { page, filter });
+        self.all_pages(call, |page: WebhookDeliveryList| (page.deliveries, page.total)).await
     }
 
     /// Lists all content rules.

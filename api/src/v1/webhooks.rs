@@ -5,8 +5,9 @@ use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, not_null, part, path_id};
 use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::meta::command::webhook::{Delete, Resume};
-use api_ops::meta::outcome::Noun;
+use api_ops::meta::Refusal;
+use api_ops::meta::command::webhook::{Delete, Dismiss, Resend, Resume};
+use api_ops::meta::outcome::{Invalid, Noun};
 use api_ops::meta::query::webhook as query;
 use api_ops::meta::query::webhook::WebhookState;
 use api_ops::meta::table::webhook::{Delivery, WebhookKind};
@@ -14,8 +15,8 @@ use api_ops::{Call, OpError};
 use api_types::Time;
 use api_types::v1::PageQuery;
 use api_types::v1::webhooks::{
-    CreateWebhook, DeliveryStatus, PatchWebhook, RetryWebhook, Webhook, WebhookDelivery,
-    WebhookDeliveryList, WebhookList, WebhookStatus, WebhookType,
+    CreateWebhook, DeliveriesQuery, DeliveryStatus, PatchWebhook, RetryWebhook, SetAsideAction,
+    Webhook, WebhookDelivery, WebhookDeliveryList, WebhookList, WebhookStatus, WebhookType,
 };
 use api_webhooks::WebhookChange;
 use axum::Json;
@@ -45,7 +46,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(retry_webhook))
 }
 
-fn present(WebhookState { id, row, cursor, newest, .. }: WebhookState) -> Webhook {
+fn present(WebhookState { id, row, cursor, newest, set_aside, .. }: WebhookState) -> Webhook {
     let kinds = KINDS.iter().find(|(_, stored)| *stored == row.kind);
     Webhook {
         id: id.to_string(),
@@ -65,6 +66,8 @@ fn present(WebhookState { id, row, cursor, newest, .. }: WebhookState) -> Webhoo
         last_delivered_at: cursor.delivered_at.map(Time),
         backlog: newest.saturating_sub(cursor.after),
         retrying: cursor.retries,
+        set_aside: set_aside.listed,
+        unlisted_from_number: set_aside.unlisted_from,
         created_at: Time(row.created_at),
         updated_at: Time(row.updated_at),
     }
@@ -197,19 +200,20 @@ async fn delete_webhook(
 }
 
 /// List a webhook's delivery attempts
-#[utoipa::path(get, path = "/webhooks/{id}/deliveries", tag = "audit", params(PageQuery),
+#[utoipa::path(get, path = "/webhooks/{id}/deliveries", tag = "audit",
+    params(PageQuery, DeliveriesQuery),
     responses((status = 200, description = "A page of attempts.", body = WebhookDeliveryList)))]
 async fn list_webhook_deliveries(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
     Query(paging): Query<PageQuery>,
+    Query(filter): Query<DeliveriesQuery>,
 ) -> Result<Json<WebhookDeliveryList>, ApiError> {
     let id: WebhookId = path_id(&id, Noun::Webhook)?;
     let page = bounds(paging.limit, paging.offset, limits::PAGE_MAX)?;
-    let page =
-        state.ops.query(&call, move |tables, viewer| query::deliveries(tables, viewer, id, page));
-    let page = page.await?;
+    let list = if filter.set_aside == Some(true) { query::set_aside } else { query::deliveries };
+    let page = state.ops.query(&call, move |tables, viewer| list(tables, viewer, id, page)).await?;
     let deliveries = page.items.into_iter().map(|delivery| present_delivery(id, delivery));
     Ok(Json(WebhookDeliveryList { deliveries: deliveries.collect(), total: page.total }))
 }
@@ -234,6 +238,7 @@ async fn test_webhook(
 /// Retry a webhook's deliveries
 ///
 /// Sends the events that wait for a retry at once, and optionally replays earlier events.
+/// With `set_aside`, it resends or dismisses the events that were given up on instead.
 #[utoipa::path(post, path = "/webhooks/{id}/retry", tag = "audit", request_body = RetryWebhook,
     responses((status = 200, description = "The webhook.", body = Webhook)))]
 async fn retry_webhook(
@@ -242,6 +247,19 @@ async fn retry_webhook(
     AuthenticatedJson(call, retry): AuthenticatedJson<RetryWebhook>,
 ) -> Result<Tagged<Json<Webhook>>, ApiError> {
     let id = path_id(&id, Noun::Webhook)?;
-    state.ops.propose(&call, Resume { id, from: retry.from_number }).await?;
+    let invalid = |field, rule: &str| Refusal::invalid(field, Invalid::Rule(rule.to_owned()));
+    match (retry.set_aside, retry.event_number, retry.from_number) {
+        (None, None, from) => state.ops.propose(&call, Resume { id, from }).await?,
+        (Some(SetAsideAction::Resend), number, None) => {
+            state.ops.propose(&call, Resend { id, number }).await?;
+        }
+        (Some(SetAsideAction::Dismiss), number, None) => {
+            state.ops.propose(&call, Dismiss { id, number }).await?;
+        }
+        (None, Some(_), _) => return Err(invalid("event_number", "needs set_aside").into()),
+        (Some(_), _, Some(_)) => {
+            return Err(invalid("from_number", "cannot be combined with set_aside").into());
+        }
+    }
     Ok(show(&state, &call, id).await?)
 }

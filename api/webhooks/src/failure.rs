@@ -5,6 +5,11 @@ use api_egress::EgressError;
 /// Statuses that a request's content can cause. Web application firewalls use 403 and 406.
 const REJECTION_STATUSES: [u16; 5] = [400, 403, 406, 413, 422];
 
+/// Returns whether a status blames the content. 403 and 406 can also mean wrong settings.
+pub(crate) fn blames_content(status: u16) -> bool {
+    matches!(status, 400 | 413 | 422)
+}
+
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct SendFailure {
     pub(crate) reason: String,

@@ -84,7 +84,7 @@ impl Webhooks {
         attempt.duration_ms = u32::try_from(duration.as_millis()).unwrap_or(u32::MAX);
         let is_rejected = sent.as_ref().is_err_and(|failure| failure.is_rejection);
         attempt.error = sent.err().map(|failure| failure.reason);
-        (attempt, is_rejected)
+        (attempt.shortened(), is_rejected)
     }
 
     async fn send(
@@ -168,12 +168,15 @@ impl Webhooks {
     }
 
     /// Names the event of a failed attempt that will not be repeated.
-    pub(crate) fn report_set_aside(&self, key: WebhookKey, row: &Webhook, attempt: &Attempt) {
+    pub(crate) fn report_set_aside(
+        &self,
+        key: WebhookKey,
+        row: &Webhook,
+        attempt: &Attempt,
+        result: &str,
+    ) {
         let ((tenant, webhook), Attempt { number, action, .. }) = (key, attempt);
-        let (noun, result) = match row.kind.is_sink() {
-            true => ("SIEM sink", "accepted only a reduced copy of"),
-            false => ("webhook", "never accepted"),
-        };
+        let noun = if row.kind.is_sink() { "SIEM sink" } else { "webhook" };
         // The receiver's error can quote file names, which are for the tenant alone.
         let status = attempt.response_status;
         tracing::warn!(%tenant, %webhook, number, %action, ?status, "set an audit event aside");

@@ -6,7 +6,7 @@ use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::meta::command::webhook::Settle;
 use api_ops::meta::command::{JobReport, LeaseStatus};
-use api_ops::meta::query::webhook::{self, DueEvent};
+use api_ops::meta::query::webhook::{self, DueEvent, Round};
 use api_ops::meta::table::webhook::{Attempt, Cursor, Retry, Webhook, WebhookKey};
 use api_ops::meta::{Reader, TableError, query};
 use futures_util::future::BoxFuture;
@@ -14,8 +14,8 @@ use futures_util::stream::{self, FuturesUnordered};
 use futures_util::{FutureExt, StreamExt};
 use node_base::Duration;
 
-use crate::Webhooks;
 use crate::send::Details;
+use crate::{Webhooks, failure};
 
 /// Requests to one webhook at a time.
 const REQUESTS_MAX: usize = 8;
@@ -95,15 +95,12 @@ impl Webhooks {
                 Ok(webhook::next_round(tables, key, now)?.map(Box::new))
             });
             let Some(round) = round.await? else { return Ok(()) };
-            let webhook::Round { row, round, after, events, obsolete, is_last } = *round;
-            let is_caught_up = is_last && events.iter().all(|due| due.retry.is_none());
-            let (attempts, stopped_after) = self.send_all(key, &row, events).await;
-            let after = stopped_after.unwrap_or(after);
-            if let Some(error) = attempts.iter().find_map(|(attempt, _)| attempt.error.as_ref()) {
+            let is_caught_up = round.is_last && round.events.iter().all(|due| due.retry.is_none());
+            let settle = self.send_round(key, *round).boxed().await;
+            if let Some(error) = settle.attempts.iter().find_map(|(it, _)| it.error.as_ref()) {
                 let (tenant, webhook) = key;
                 tracing::info!(%tenant, %webhook, %error, "cannot deliver audit events");
             }
-            let settle = Settle { key, round, after, attempts, obsolete };
             // Giving up here would send the events again.
             while let Err(error) = ops.propose_as_node(settle.clone()).await {
                 if !matches!(error, OpError::Unavailable { .. } | OpError::Unknown) {
@@ -118,23 +115,25 @@ impl Webhooks {
         }
     }
 
-    /// Returns the attempts and, if a sink took only a part of its batch, where that part ends.
-    async fn send_all(
-        &self,
-        key: WebhookKey,
-        row: &Webhook,
-        events: Vec<DueEvent>,
-    ) -> (Vec<(Attempt, Option<Retry>)>, Option<u64>) {
-        if row.kind.is_sink() && !events.is_empty() {
-            let events: Vec<_> = events.into_iter().map(|due| (due.number, due.event)).collect();
-            let (attempt, stopped_after) = self.send_batch(key, row, &events).boxed().await;
-            return (vec![(attempt, None)], stopped_after);
-        }
+    /// Sends a round's events, and returns the command that records the results.
+    async fn send_round(&self, key: WebhookKey, planned: Round) -> Settle {
+        let Round { row, round, mut after, events, obsolete, can_set_aside, is_crowded, .. } =
+            planned;
+        let (batch, singles): (Vec<_>, Vec<_>) =
+            events.into_iter().partition(|due| row.kind.is_sink() && due.retry.is_none());
         let mut sending = Vec::new();
-        for due in events {
-            sending.push(self.send_event(key, row, due).boxed());
+        for due in singles {
+            sending.push(self.send_event(key, &row, due, can_set_aside && is_crowded).boxed());
         }
-        (stream::iter(sending).buffer_unordered(REQUESTS_MAX).collect().await, None)
+        let mut attempts: Vec<_> =
+            stream::iter(sending).buffer_unordered(REQUESTS_MAX).collect().await;
+        if !batch.is_empty() {
+            let events: Vec<_> = batch.into_iter().map(|due| (due.number, due.event)).collect();
+            let sent = self.send_batch(key, &row, &events, can_set_aside).boxed().await;
+            attempts.extend(sent.attempts);
+            after = sent.stopped_after.unwrap_or(after);
+        }
+        Settle { key, round, after, attempts, obsolete }
     }
 
     async fn send_event(
@@ -142,14 +141,21 @@ impl Webhooks {
         key: WebhookKey,
         row: &Webhook,
         due: DueEvent,
+        is_crowded: bool,
     ) -> (Attempt, Option<Retry>) {
         let events = [(due.number, due.event)];
         let (attempt, _) = self.attempt(key, row, &events, Details::Included).await;
-        let next = due.retry.map(|it| Retry { failures: it.failures.saturating_add(1), ..it });
-        let is_last = next.is_some_and(|next| Cursor::default().retry_due_at(next).is_none());
+        let earlier = due.retry.or_else(|| {
+            let blames_event = attempt.response_status.is_some_and(failure::blames_content);
+            (is_crowded && blames_event).then_some(Retry::FINAL)
+        });
+        let is_last = earlier.is_some_and(|it| {
+            let next = Retry { failures: it.failures.saturating_add(1), ..it };
+            it == Retry::FINAL || Cursor::default().retry_due_at(next).is_none()
+        });
         if is_last && attempt.error.is_some() {
-            self.report_set_aside(key, row, &attempt);
+            self.report_set_aside(key, row, &attempt, "never accepted");
         }
-        (attempt, due.retry)
+        (attempt, earlier)
     }
 }

@@ -7,10 +7,10 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use tests::smtp::{CERTIFICATE, KEY};
-use tests::{free_port, wait};
+use tests::{Client, free_port, wait};
 
 use super::receiver::Receiver;
-use super::{Admin, node, size, text};
+use super::{ADMIN, Admin, node, size, text};
 
 /// Writes the fields that rsyslog has parsed out of each message, separated by `|`.
 const CONFIGURATION: &str = r#"
@@ -154,6 +154,69 @@ fn a_rejected_event_blocks_no_other_and_a_refusing_sink_loses_none() {
     assert_eq!(resent["payload"]["path"], bad["payload"]["path"]);
     let expected = format!("only a reduced copy of event {} (file.created)", bad["number"]);
     wait("the status names the event", || server.status().to_string().contains(&expected));
+}
+
+/// Returns the status, first event number and event count of each attempt, oldest first.
+fn attempts(admin: &Admin, path: &str) -> Vec<Value> {
+    let log = admin.get(path);
+    let log = log["deliveries"].as_array().expect("a list").iter().rev();
+    log.map(|it| json!([it["status"], it["event_number"], it["event_count"]])).collect()
+}
+
+#[test]
+fn set_aside_events_outlast_a_restart_and_are_resent_or_dismissed() {
+    let home = tempfile::tempdir().unwrap();
+    let server = node(home.path()).ready();
+    let (mut admin, receiver) = (Admin::new(&server), Receiver::start("127.0.0.1"));
+    let sink = admin.add_webhook(
+        json!({ "type": "https", "url": receiver.url, "events": ["file"], "enabled": false }),
+    );
+    admin.upload_many(0..5);
+    let events = admin.events("action=file");
+    let number = |at: usize| events[at]["number"].clone();
+    // One event is rejected for its payload, and one even without it.
+    let unwanted = [&events[1]["payload"]["name"], &events[3]["event_id"]].map(Value::to_string);
+    receiver.respond_with(move |body| match unwanted.iter().any(|it| body.contains(it)) {
+        true => ("400 Bad Request".to_owned(), "unwanted".to_owned()),
+        false => ("200 OK".to_owned(), String::new()),
+    });
+    admin.call(200, "PATCH", &sink, json!({ "enabled": true }));
+    wait("the sink has caught up", || {
+        admin.retry(&sink);
+        admin.get(&sink)["backlog"] == 0
+    });
+    let mut log = attempts(&admin, &format!("{sink}/deliveries"));
+    log.retain(|attempt| attempt[0] != "retrying");
+    let expected = (0..5).map(|at| json!([(["delivered", "failed"][at % 2]), number(at), 1]));
+    assert_eq!(log, expected.collect::<Vec<_>>());
+
+    let server = server.kill().ready();
+    admin.turn_to(&server);
+    let cli = Client::new(&server, ADMIN);
+    let id = sink.trim_start_matches("/webhooks/");
+    let table = cli.run(&["webhook", "log", id, "--set-aside"]).output;
+    let reasons: Vec<_> = table.lines().filter_map(|it| it.split_once(" failed ")).collect();
+    let reason = "the server responded with 400 Bad Request: unwanted";
+    let expected = [reason.to_owned(), format!("only a reduced copy was accepted: {reason}")];
+    assert_eq!(reasons.iter().map(|it| it.1.trim()).collect::<Vec<_>>(), expected);
+    let retry = format!("{sink}/retry");
+    admin.assert_invalid(&retry, json!({ "event_number": number(1) }), "needs set_aside");
+    admin.assert_invalid(&retry, json!({ "set_aside": "resend", "from_number": 1 }), "combined");
+    let delivered = json!({ "set_aside": "resend", "event_number": number(0) });
+    admin.assert_invalid(&retry, delivered, "not the number of a set-aside event");
+
+    cli.run(&["webhook", "resend", id]);
+    wait("both are rejected again", || admin.get(&sink)["retrying"] == 0);
+    let state = admin.get(&sink);
+    assert_eq!(json!([state["status"], state["set_aside"]]), json!(["active", 2]));
+    receiver.respond("200 OK", "");
+    cli.run(&["webhook", "resend", id, "--event", &number(1).to_string()]);
+    wait("the event is accepted", || admin.get(&sink)["set_aside"] == 1);
+    assert_eq!(receiver.accepted().pop().unwrap().lines(), [events[1].clone()]);
+    cli.run(&["webhook", "dismiss", id]);
+    assert_eq!(admin.get(&format!("{sink}/deliveries?set_aside=true"))["total"], 0);
+    let dismissal = &admin.events("action=webhook.events_dismissed")[0];
+    assert_eq!(dismissal["payload"]["first_number"], number(3).to_string());
 }
 
 #[test]

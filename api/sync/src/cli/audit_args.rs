@@ -141,6 +141,9 @@ Examples:
     Log {
         /// Id, from `scaidrive webhook list`
         id: String,
+        /// Show the events that were given up on, with the reasons
+        #[arg(long)]
+        set_aside: bool,
     },
     /// Send the events that wait for a retry now
     #[command(after_help = "Example:\n  scaidrive webhook retry whk_01MAJTHNB9BHY7F74PFE6EVBZH")]
@@ -151,6 +154,23 @@ Examples:
         #[arg(long, value_name = "NUMBER")]
         from: Option<u64>,
     },
+    /// Send set-aside events once more
+    #[command(after_help = "Example:\n  scaidrive webhook resend whk_01MAJTHNB9BHY7F74PFE6EVBZH")]
+    Resend(SetAsideSelection),
+    /// Remove set-aside events from the list without sending them
+    #[command(after_help = "\
+Example:
+  scaidrive webhook dismiss whk_01MAJTHNB9BHY7F74PFE6EVBZH --event 1200")]
+    Dismiss(SetAsideSelection),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SetAsideSelection {
+    /// Id, from `scaidrive webhook list`
+    pub(crate) id: String,
+    /// Only this event, from `scaidrive webhook log --set-aside` [default: all]
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) event: Option<u64>,
 }
 
 #[derive(Debug, Args)]

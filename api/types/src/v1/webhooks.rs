@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::{Patch, Time};
 
@@ -64,8 +64,14 @@ pub struct Webhook {
     pub last_delivered_at: Option<Time>,
     /// The audit events that it has not processed yet, whether or not `events` selects them.
     pub backlog: u64,
-    /// The events that wait for a retry. Always 0 for a sink.
+    /// The events that wait for a retry. A sink has only those that are being resent.
     pub retrying: u32,
+    /// The events that it was given up on, and that are listed for a resend. At most 1,000.
+    #[serde(default)]
+    pub set_aside: u32,
+    /// If older set-aside events no longer fit the list, the number from which to replay them.
+    #[serde(default)]
+    pub unlisted_from_number: Option<u64>,
     pub created_at: Time,
     pub updated_at: Time,
 }
@@ -141,9 +147,34 @@ pub struct RetryWebhook {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1)]
     pub from_number: Option<u64>,
+    /// Acts on the set-aside events instead. Cannot be combined with `from_number`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set_aside: Option<SetAsideAction>,
+    /// Limits `set_aside` to the event with this number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1)]
+    pub event_number: Option<u64>,
 }
 
-/// The result of an attempt. After `failed`, no further attempt is scheduled.
+/// `resend` makes one more attempt, and `dismiss` removes events from the list without sending
+/// them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SetAsideAction {
+    Resend,
+    Dismiss,
+}
+
+/// Which attempts to list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct DeliveriesQuery {
+    /// Lists the last attempt for each event that is still set aside, however long ago it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set_aside: Option<bool>,
+}
+
+/// The result of an attempt. After `failed`, the event is set aside, unless it is a test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliveryStatus {

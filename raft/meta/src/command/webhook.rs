@@ -30,5 +30,11 @@ commands! {
             /// Retries whose events are no longer kept or no longer selected.
             obsolete: Vec<(u64, Retry)>,
         } -> (), level 2, by Node, delegates Nothing, tenant Loaded;
+        /// Queues one more attempt for a set-aside event, or for all of them.
+        Resend { id: WebhookId, number: Option<u64> } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+        /// Removes a set-aside event from the list, or all of them.
+        Dismiss { id: WebhookId, number: Option<u64> } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
     }
 }

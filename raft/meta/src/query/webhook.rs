@@ -2,18 +2,19 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{TenantId, Timestamp, WebhookId};
+use node_base::{Duration, TenantId, Timestamp, WebhookId};
 
 use super::page::Page;
 use super::vectorization::{administered_tenant, marked};
-use super::{Denied, audit_log, restore};
+use super::{Denied, audit_log, level, restore};
 use crate::access::Viewer;
 use crate::outcome::Noun;
 use crate::table::audit::{Event, Events};
 use crate::table::restore::Integration;
 use crate::table::webhook::{
-    Cursor, DELIVERIES_KEPT, Delivery, RETRIES_MAX, Retry, Webhook, WebhookCursors,
-    WebhookDeliveries, WebhookKey, WebhookRetries, Webhooks, retry_stages,
+    Cursor, DELIVERIES_KEPT, Delivery, RETRIES_MAX, Retry, SET_ASIDE_LEVEL, SET_ASIDE_MAX,
+    SetAsideEvents, SetAsideOverflows, Webhook, WebhookCursors, WebhookDeliveries, WebhookKey,
+    WebhookRetries, Webhooks, retry_stages,
 };
 use crate::table::{self, range};
 use crate::tables::{Reader, TableError};
@@ -25,6 +26,8 @@ const STAGE_RETRIES: usize = 32;
 const SINK_ROUND_EVENTS: usize = 500;
 /// Events that one round looks at, selected or not.
 const SCANNED_MAX: u64 = 10_000;
+/// A receiver that has accepted an event within this time is taken to be configured correctly.
+const WORKING_WINDOW: Duration = Duration::from_secs(3_600);
 
 /// A destination as its administrators see it.
 #[derive(Debug, Clone)]
@@ -36,6 +39,24 @@ pub struct WebhookState {
     pub cursor: Cursor,
     /// The number of the tenant's newest event.
     pub newest: u64,
+    pub set_aside: SetAsideSummary,
+}
+
+/// The events that a destination was given up on.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct SetAsideSummary {
+    pub listed: u32,
+    /// The lowest number of those that no longer fit the list.
+    pub unlisted_from: Option<u64>,
+}
+
+/// Counts a destination's set-aside events.
+pub fn set_aside_summary(
+    tables: &dyn Reader,
+    key: WebhookKey,
+) -> Result<SetAsideSummary, TableError> {
+    let listed = table::some::<SetAsideEvents>(tables, &key, SET_ASIDE_MAX)?.len() as u32;
+    Ok(SetAsideSummary { listed, unlisted_from: table::get::<SetAsideOverflows>(tables, &key)? })
 }
 
 /// Returns a destination of the viewer's tenant.
@@ -46,7 +67,8 @@ pub fn get(tables: &dyn Reader, viewer: &Viewer, id: WebhookId) -> Result<Webhoo
     let key = (administered_tenant(viewer)?, id);
     let (row, mark) = marked::<Webhooks>(tables, &key, Noun::Webhook)?;
     let newest = audit_log::head(tables, key.0)?.count;
-    Ok(WebhookState { id, row, mark, cursor: cursor(tables, key)?, newest })
+    let set_aside = set_aside_summary(tables, key)?;
+    Ok(WebhookState { id, row, mark, cursor: cursor(tables, key)?, newest, set_aside })
 }
 
 /// Lists the destinations of the viewer's tenant, oldest first.
@@ -77,6 +99,22 @@ pub fn deliveries(
         page.items.extend(rows.into_iter().map(|(_, delivery)| delivery));
     }
     Ok(page)
+}
+
+/// Returns a page of the last attempts for a destination's set-aside events, newest event first.
+///
+/// # Errors
+/// As [`get`].
+pub fn set_aside(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    id: WebhookId,
+    (offset, limit): (u64, u32),
+) -> Result<Page<Delivery>, Denied> {
+    let total = u64::from(get(tables, viewer, id)?.set_aside.listed);
+    let (key, skipped) = ((viewer.tenant(), id), offset.min(total) as usize);
+    let rows = range::read::<SetAsideEvents>(tables, &key, None, true, skipped + limit as usize)?;
+    Ok(Page { items: rows.into_iter().skip(skipped).map(|(_, row)| row).collect(), total })
 }
 
 pub(crate) fn cursor(tables: &dyn Reader, key: WebhookKey) -> Result<Cursor, TableError> {
@@ -166,6 +204,10 @@ pub struct Round {
     pub obsolete: Vec<(u64, Retry)>,
     /// Whether the round has looked at the tenant's newest event.
     pub is_last: bool,
+    /// Whether the cluster's feature level allows [`Retry::FINAL`].
+    pub can_set_aside: bool,
+    /// Whether the retries of a receiver that accepts other events threaten to hold up new ones.
+    pub is_crowded: bool,
 }
 
 /// Plans a destination's next round. Returns `None` if it has no work at `now`.
@@ -179,7 +221,7 @@ pub fn next_round(
     let (mut events, mut obsolete) = (Vec::new(), Vec::new());
     for (number, retry) in due_retries(tables, key, &cursor, now, STAGE_RETRIES)? {
         match table::get::<Events>(tables, &(tenant, number))? {
-            Some(event) if row.wants(&event.action) => {
+            Some(event) if retry == Retry::FINAL || row.wants(&event.action) => {
                 events.push(DueEvent { number, event, retry: Some(retry) });
             }
             _ => obsolete.push((number, retry)),
@@ -205,5 +247,9 @@ pub fn next_round(
     }
     let has_work = after != cursor.after || !events.is_empty() || !obsolete.is_empty();
     let (round, is_last) = (cursor.round, after == newest);
-    Ok(has_work.then_some(Round { row, round, after, events, obsolete, is_last }))
+    let can_set_aside = level::agreed(tables)? >= SET_ASIDE_LEVEL;
+    let is_crowded = cursor.retries >= RETRIES_MAX / 2
+        && cursor.delivered_at.is_some_and(|at| now.since(at) < WORKING_WINDOW);
+    let planned = Round { row, round, after, events, obsolete, is_last, can_set_aside, is_crowded };
+    Ok(has_work.then_some(planned))
 }

@@ -1,7 +1,8 @@
 //! Webhooks and SIEM sinks: destinations that follow a tenant's audit log. Needs feature level 2.
 //!
 //! The audit log is the queue. A destination stores only its position in it, the events that wait
-//! for a retry, and its latest attempts, so recording an event costs nothing more.
+//! for a retry or were set aside, and its latest attempts, so recording an event costs nothing
+//! more.
 
 use node_base::{Duration, EventId, TenantId, Timestamp, WebhookId, backoff};
 use serde::{Deserialize, Serialize};
@@ -9,14 +10,19 @@ use serde::{Deserialize, Serialize};
 use super::tables;
 use crate::secret::SealedSecret;
 
-/// Seconds from each failed attempt of a webhook to the next. After the last, the event is dropped.
+/// Seconds from each failed attempt of a webhook to the next. Then the event is set aside.
 const RETRY_SECONDS: [u64; 7] = [30, 60, 300, 900, 3_600, 6 * 3_600, 24 * 3_600];
-/// A sink's backoff starts at one second and doubles up to this. A sink never drops an event.
+/// A sink's backoff starts at one second and doubles up to this.
 const SINK_BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// Events of one webhook that wait for a retry. At this number, new events wait in the audit log.
 pub const RETRIES_MAX: u32 = 2_000;
 /// Attempts that the delivery log of one destination keeps.
 pub const DELIVERIES_KEPT: u64 = 1_000;
+/// Set-aside events that one destination lists.
+pub const SET_ASIDE_MAX: usize = 1_000;
+/// The feature level from which set-aside events are stored and can be resent.
+pub const SET_ASIDE_LEVEL: u32 = 4;
+const ERROR_BYTES_MAX: usize = 400;
 
 tables! {
     Webhooks(209, "webhooks"): (TenantId, WebhookId) => Webhook, owner Tenant, archive Carried;
@@ -27,6 +33,12 @@ tables! {
         owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
     /// By the destination's own count of attempts, from 0.
     WebhookDeliveries(212, "webhook_deliveries"): (TenantId, WebhookId, u64) => Delivery,
+        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
+    /// The last attempt for each event that a destination was given up on, by event number.
+    SetAsideEvents(670, "set_aside_events"): (TenantId, WebhookId, u64) => Delivery,
+        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
+    /// The lowest event number that was removed from a full list of [`SetAsideEvents`].
+    SetAsideOverflows(671, "set_aside_overflows"): (TenantId, WebhookId) => u64,
         owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
 }
 
@@ -132,7 +144,7 @@ impl Cursor {
 
 /// The values that [`Retry::failures`] has in stored rows.
 pub(crate) fn retry_stages() -> impl Iterator<Item = u8> {
-    (1..).take(RETRY_SECONDS.len())
+    (0..).take(RETRY_SECONDS.len() + 1)
 }
 
 /// The earlier attempts for one event of a webhook.
@@ -140,6 +152,12 @@ pub(crate) fn retry_stages() -> impl Iterator<Item = u8> {
 pub struct Retry {
     pub failures: u8,
     pub failed_at: Timestamp,
+}
+
+impl Retry {
+    /// Marks an attempt for one event that has no schedule: if it fails, the event is set aside.
+    /// As a stored retry it is a resend, which is due at once. Needs [`SET_ASIDE_LEVEL`].
+    pub const FINAL: Self = Self { failures: 0, failed_at: Timestamp::from_millis(0) };
 }
 
 /// One request to a destination.
@@ -154,6 +172,17 @@ pub struct Attempt {
     /// `None` if the destination accepted the events.
     pub error: Option<String>,
     pub duration_ms: u32,
+}
+
+impl Attempt {
+    /// Returns the attempt with no more of its error than is stored.
+    #[must_use]
+    pub fn shortened(mut self) -> Self {
+        if let Some(error) = &mut self.error {
+            error.truncate(error.floor_char_boundary(ERROR_BYTES_MAX));
+        }
+        self
+    }
 }
 
 /// An entry of the delivery log.

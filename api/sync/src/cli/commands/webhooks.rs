@@ -4,9 +4,11 @@ use std::path::Path;
 
 use api_client::Client;
 use api_types::v1::PageQuery;
-use api_types::v1::webhooks::{CreateWebhook, RetryWebhook, WebhookSecret, WebhookType};
+use api_types::v1::webhooks::{
+    CreateWebhook, RetryWebhook, SetAsideAction, WebhookSecret, WebhookType,
+};
 
-use crate::cli::audit_args::{NewWebhook, ProtocolArgument, WebhookCommand};
+use crate::cli::audit_args::{NewWebhook, ProtocolArgument, SetAsideSelection, WebhookCommand};
 use crate::cli::commands::Desk;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
@@ -29,13 +31,32 @@ pub(crate) async fn run(desk: &Desk, command: WebhookCommand) -> Result<(), Fail
             let failed = |error| Failure::new(Exit::Failed, format!("not delivered: {error}"));
             delivery.error.map_or(Ok(()), |error| Err(failed(error)))
         }
-        WebhookCommand::Log { id } => log(desk, &client, &id).await,
+        WebhookCommand::Log { id, set_aside } => log(desk, &client, &id, set_aside).await,
         WebhookCommand::Retry { id, from } => {
-            let webhook = client.retry_webhook(&id, RetryWebhook { from_number: from }).await?;
+            let retry = RetryWebhook { from_number: from, ..RetryWebhook::default() };
+            let webhook = client.retry_webhook(&id, retry).await?;
             desk.output
                 .show(&webhook, || vec![format!("retrying; see: scaidrive webhook log {id}")])
         }
+        WebhookCommand::Resend(it) => resolve(desk, &client, it, SetAsideAction::Resend).await,
+        WebhookCommand::Dismiss(it) => resolve(desk, &client, it, SetAsideAction::Dismiss).await,
     }
+}
+
+async fn resolve(
+    desk: &Desk,
+    client: &Client,
+    SetAsideSelection { id, event }: SetAsideSelection,
+    action: SetAsideAction,
+) -> Result<(), Failure> {
+    let request = RetryWebhook { from_number: None, set_aside: Some(action), event_number: event };
+    let webhook = client.retry_webhook(&id, request).await?;
+    let line = match action {
+        SetAsideAction::Resend if webhook.set_aside == 0 => "no event is set aside".to_owned(),
+        SetAsideAction::Resend => format!("resending; see: scaidrive webhook log {id}"),
+        SetAsideAction::Dismiss => format!("events still set aside: {}", webhook.set_aside),
+    };
+    desk.output.show(&webhook, || vec![line])
 }
 
 /// Returns the name that the API gives a variant.
@@ -81,22 +102,32 @@ async fn list(desk: &Desk, client: &Client) -> Result<(), Failure> {
     if desk.output.json {
         return webhooks.iter().try_for_each(|webhook| desk.output.document(webhook));
     }
-    let mut table = Table::new(&["ID", "NAME", "TYPE", "STATUS", "EVENTS", "ERROR"]);
+    let mut table = Table::new(&["ID", "NAME", "TYPE", "STATUS", "EVENTS", "SET ASIDE", "ERROR"]);
     for webhook in &webhooks {
         let (kind, status) = (variant_name(webhook.kind), variant_name(webhook.status));
         let (events, error) = (webhook.events.join(","), webhook.last_error.as_deref());
-        table.row(&[&webhook.id, &webhook.name, &kind, &status, &events, error.unwrap_or("-")]);
+        let set_aside = match webhook.unlisted_from_number {
+            Some(from) => format!("{}, and more from number {from}", webhook.set_aside),
+            None => webhook.set_aside.to_string(),
+        };
+        let error = error.unwrap_or("-");
+        table.row(&[&webhook.id, &webhook.name, &kind, &status, &events, &set_aside, error]);
     }
     desk.output.table(&table, "No webhooks. Add one: scaidrive webhook add URL")
 }
 
-async fn log(desk: &Desk, client: &Client, id: &str) -> Result<(), Failure> {
-    let page = client.webhook_deliveries(id, PageQuery { limit: Some(100), offset: None }).await?;
+async fn log(desk: &Desk, client: &Client, id: &str, set_aside: bool) -> Result<(), Failure> {
+    let (deliveries, if_empty) = if set_aside {
+        (client.set_aside_events(id).await?, "No event is set aside.")
+    } else {
+        let page = PageQuery { limit: Some(100), offset: None };
+        (client.webhook_deliveries(id, page).await?.deliveries, "Nothing has been sent yet.")
+    };
     if desk.output.json {
-        return page.deliveries.iter().try_for_each(|delivery| desk.output.document(delivery));
+        return deliveries.iter().try_for_each(|delivery| desk.output.document(delivery));
     }
     let mut table = Table::new(&["TIME", "NUMBER", "ACTION", "ATTEMPT", "STATUS", "ERROR"]);
-    for delivery in &page.deliveries {
+    for delivery in &deliveries {
         table.row(&[
             &desk.output.time(delivery.attempted_at),
             &delivery.event_number.to_string(),
@@ -106,5 +137,5 @@ async fn log(desk: &Desk, client: &Client, id: &str) -> Result<(), Failure> {
             delivery.error.as_deref().unwrap_or("-"),
         ]);
     }
-    desk.output.table(&table, "Nothing has been sent yet.")
+    desk.output.table(&table, if_empty)
 }

@@ -1,5 +1,6 @@
 //! Webhooks and SIEM sinks: administration, and the results of delivery attempts.
 
+mod set_aside;
 #[cfg(test)]
 mod tests;
 
@@ -27,7 +28,6 @@ const PATTERNS_MAX: usize = 100;
 const PATTERN_BYTES_MAX: usize = 64;
 const URL_BYTES_MAX: usize = 2_048;
 const CERTIFICATE_BYTES_MAX: u64 = 32 << 10;
-const ERROR_BYTES_MAX: usize = 400;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &WebhookCommand) -> Result<Answer, Stop> {
     let administered = |step: &Step<'_>| -> Result<_, Stop> {
@@ -71,6 +71,14 @@ pub(crate) fn run(step: &mut Step<'_>, command: &WebhookCommand) -> Result<Answe
                 }
                 settle(step, *key, cursor, *after, attempts)?;
             }
+        }
+        WebhookCommand::Resend { id, number } => {
+            let key = (administered(step)?, *id);
+            set_aside::resend(step, key, *number)?;
+        }
+        WebhookCommand::Dismiss { id, number } => {
+            let key = (administered(step)?, *id);
+            set_aside::dismiss(step, key, *number)?;
         }
     }
     Ok(Answer::Done)
@@ -135,6 +143,7 @@ fn resume(step: &mut Step<'_>, key: WebhookKey, from: Option<u64>) -> Result<(),
     cursor.resumed_at = step.now;
     if let Some(from) = from {
         field::within("from_number", from, 1, cursor.after + 1)?;
+        set_aside::clear_overflow(step, key, from)?;
         cursor.after = from - 1;
         cursor.round += 1;
         let payload = vec![("from_number", from.to_string())];
@@ -169,12 +178,27 @@ fn settle(
     attempts: &[(Attempt, Option<Retry>)],
 ) -> Result<(), TableError> {
     let row = table::get::<Webhooks>(step.reader(), &key)?;
-    let is_sink = row.is_some_and(|row| row.kind.is_sink());
+    let sink = row.filter(|row| row.kind.is_sink());
+    let is_sink = sink.is_some();
+    let is_passed = |(attempt, earlier): &(Attempt, Option<Retry>)| {
+        attempt.error.is_none() || *earlier == Some(Retry::FINAL)
+    };
+    if !is_sink || attempts.iter().all(is_passed) {
+        if let Some(sink) = &sink {
+            set_aside::remove_replayed(step, key, sink, cursor.after, after)?;
+        }
+        cursor.after = after;
+    }
     for (attempt, earlier) in attempts {
+        if *earlier == Some(Retry::FINAL) {
+            set_aside::settle_final(step, key, &mut cursor, attempt, is_sink)?;
+            continue;
+        }
         let (has_failed, earlier_failures) = (attempt.error.is_some(), cursor.failures);
         if has_failed {
             cursor.failures = cursor.failures.saturating_add(1);
-            (cursor.failed_at, cursor.last_error) = (Some(step.now), short_error(attempt));
+            cursor.failed_at = Some(step.now);
+            cursor.last_error = attempt.clone().shortened().error;
         } else {
             (cursor.failures, cursor.last_error, cursor.delivered_at) = (0, None, Some(step.now));
         }
@@ -183,10 +207,13 @@ fn settle(
         } else {
             reschedule(step, key, &mut cursor, attempt, *earlier)?
         };
-        log(step, key, &mut cursor, attempt, schedule)?;
+        let delivery = log(step, key, &mut cursor, attempt, schedule)?;
+        if !is_sink && delivery.next_attempt_at.is_none() {
+            set_aside::update(step, key, &delivery)?;
+        }
     }
-    if !is_sink || attempts.iter().all(|(attempt, _)| attempt.error.is_none()) {
-        cursor.after = after;
+    if attempts.iter().any(|(attempt, _)| attempt.error.is_some()) {
+        set_aside::trim(step, key)?;
     }
     cursor.round += 1;
     table::put::<WebhookCursors>(step.tables, &key, &cursor)
@@ -214,24 +241,21 @@ fn reschedule(
     Ok((failures.into(), due))
 }
 
+/// Returns whether the retry was queued.
 fn remove_retry(
     step: &mut Step<'_>,
     (tenant, id): WebhookKey,
     cursor: &mut Cursor,
     number: u64,
     retry: Retry,
-) -> Result<(), TableError> {
+) -> Result<bool, TableError> {
     let key = (tenant, id, retry.failures, retry.failed_at, number);
-    if table::has::<WebhookRetries>(step.reader(), &key)? {
+    let is_queued = table::has::<WebhookRetries>(step.reader(), &key)?;
+    if is_queued {
         table::delete::<WebhookRetries>(step.tables, &key)?;
         cursor.retries = cursor.retries.saturating_sub(1);
     }
-    Ok(())
-}
-
-fn short_error(attempt: &Attempt) -> Option<String> {
-    let error = attempt.error.as_ref()?;
-    Some(error[..error.floor_char_boundary(ERROR_BYTES_MAX)].to_owned())
+    Ok(is_queued)
 }
 
 fn log(
@@ -240,13 +264,13 @@ fn log(
     cursor: &mut Cursor,
     attempt: &Attempt,
     (ordinal, next_attempt_at): (u32, Option<Timestamp>),
-) -> Result<(), TableError> {
-    let attempt = Attempt { error: short_error(attempt), ..attempt.clone() };
+) -> Result<Delivery, TableError> {
+    let attempt = attempt.clone().shortened();
     let delivery = Delivery { attempt, at: step.now, ordinal, next_attempt_at };
     table::put::<WebhookDeliveries>(step.tables, &(tenant, id, cursor.logged), &delivery)?;
     if let Some(oldest) = cursor.logged.checked_sub(DELIVERIES_KEPT) {
         table::delete::<WebhookDeliveries>(step.tables, &(tenant, id, oldest))?;
     }
     cursor.logged += 1;
-    Ok(())
+    Ok(delivery)
 }

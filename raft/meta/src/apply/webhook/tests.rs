@@ -2,14 +2,20 @@
 
 use node_base::{Duration, Timestamp};
 
-use crate::command::audit::Configure;
+use crate::actor::Actor;
+use crate::command::audit::{BufferedEvent, Configure, RecordBatch};
 use crate::command::upkeep::Expire;
-use crate::command::webhook::{Create, Delete, Resume, Settle};
+use crate::command::webhook::{Create, Delete, Dismiss, Resend, Resume, Settle, WebhookCommand};
 use crate::command::{Command, TypedCommand};
 use crate::fixture::Fixture;
 use crate::outcome::Answer;
-use crate::query::webhook::{due, next_round};
-use crate::table::webhook::{Attempt, Webhook, WebhookKey, WebhookKind, matches_action};
+use crate::query::webhook::{self, due, next_round};
+use crate::table;
+use crate::table::audit::{Category, Severity};
+use crate::table::cluster::AgreedLevels;
+use crate::table::webhook::{
+    Attempt, RETRIES_MAX, Retry, SET_ASIDE_MAX, Webhook, WebhookKey, WebhookKind, matches_action,
+};
 
 fn create(fixture: &mut Fixture, kind: WebhookKind) -> WebhookKey {
     let row = Box::new(Webhook {
@@ -46,6 +52,40 @@ fn attempt(fixture: &Fixture, key: WebhookKey, error: Option<&str>) -> Option<Co
     Some(Settle { key, round: round.round, after, attempts, obsolete }.into_command())
 }
 
+/// Returns the number, attempts and reason of the newest set-aside events.
+fn listed(fixture: &Fixture, key: WebhookKey) -> Vec<(u64, u32, String)> {
+    let page = webhook::set_aside(&fixture.tables, &fixture.viewer(fixture.root), key.1, (0, 5));
+    let rows = page.unwrap().items.into_iter();
+    rows.map(|row| (row.attempt.number, row.ordinal, row.attempt.error.unwrap())).collect()
+}
+
+fn record_events(fixture: &mut Fixture, count: usize) {
+    let event = BufferedEvent {
+        tenant: fixture.tenant,
+        occurred_at: fixture.now,
+        category: Category::Authentication,
+        severity: Severity::Info,
+        action: "user.signed_in".to_owned(),
+        origin: Actor::User(fixture.caller(fixture.ann)).into(),
+        resource: None,
+        payload: Vec::new(),
+    };
+    let batch = RecordBatch { batch: fixture.index.into(), events: vec![event; count] };
+    fixture.run_node(batch.into_command()).unwrap();
+}
+
+/// Runs rounds until none is due. Every event is accepted, or set aside with `error`.
+fn drain(fixture: &mut Fixture, key: WebhookKey, error: Option<&str>) {
+    while let Some(mut settle) = attempt(fixture, key, error) {
+        if let Command::Webhook(WebhookCommand::Settle { attempts, .. }) = &mut settle {
+            for (_, earlier) in attempts.iter_mut().filter(|_| error.is_some()) {
+                *earlier = Some(Retry::FINAL);
+            }
+        }
+        fixture.run_node(settle).unwrap();
+    }
+}
+
 /// Fails an attempt, and checks that the next is due after exactly this long.
 fn fail_and_wait(fixture: &mut Fixture, key: WebhookKey, seconds: u64) {
     let settle = attempt(fixture, key, Some("refused")).expect("an attempt is due");
@@ -66,18 +106,16 @@ fn a_webhook_is_retried_on_its_schedule_and_can_be_replayed() {
         fail_and_wait(&mut fixture, key, seconds);
     }
     fail_and_wait(&mut fixture, key, 1_000_000);
-    assert!(attempt(&fixture, key, None).is_none(), "the event was dropped");
+    assert!(attempt(&fixture, key, None).is_none(), "no attempt follows");
+    let number = listed(&fixture, key)[0].0;
+    assert_eq!(listed(&fixture, key), [(number, 8, "refused".to_owned())]);
 
     fixture.run(fixture.root, Resume { id: key.1, from: Some(1) }.into_command()).unwrap();
     assert_eq!(next_round(&fixture.tables, key, fixture.now).unwrap().unwrap().events.len(), 5);
     fixture.run_node(attempt(&fixture, key, Some("refused")).unwrap()).unwrap();
     fixture.run(fixture.root, Delete { id: key.1 }.into_command()).unwrap();
-    assert!(
-        fixture
-            .tables
-            .rows()
-            .all(|(key, _)| !(209..=212).contains(&crate::table::kind_of(key).unwrap()))
-    );
+    let mut kinds = fixture.tables.rows().map(|(key, _)| table::kind_of(key).unwrap());
+    assert!(!kinds.any(|kind| matches!(kind, 209..=212 | 670 | 671)));
 }
 
 #[test]
@@ -95,6 +133,103 @@ fn a_sink_never_gives_up_and_its_events_do_not_expire() {
     assert_eq!(next_round(&fixture.tables, key, fixture.now).unwrap().unwrap().events.len(), 1);
     fixture.run_node(attempt(&fixture, key, None).unwrap()).unwrap();
     assert!(attempt(&fixture, key, None).is_none());
+}
+
+#[test]
+fn a_set_aside_event_is_listed_until_it_is_accepted_or_dismissed() {
+    for kind in [WebhookKind::Webhook, WebhookKind::Https] {
+        let mut fixture = Fixture::new();
+        let (key, root) = (create(&mut fixture, kind), fixture.root);
+        let id = key.1;
+        record_events(&mut fixture, 3);
+        drain(&mut fixture, key, Some(&"é".repeat(300)));
+        let [(third, 1, reason), (second, ..), (first, ..)] = &listed(&fixture, key)[..] else {
+            panic!("three events are set aside")
+        };
+        assert_eq!(*reason, "é".repeat(200));
+
+        let resend = |number| Resend { id, number }.into_command();
+        let dismiss = |number| Dismiss { id, number }.into_command();
+        for command in [resend(None), dismiss(None)] {
+            assert!(fixture.run(fixture.ann, command).is_err());
+        }
+        assert!(fixture.run(root, resend(Some(1))).is_err());
+        for command in [resend(None), resend(None), dismiss(Some(*second))] {
+            fixture.run(root, command).unwrap();
+        }
+        drain(&mut fixture, key, Some("again"));
+        assert_eq!(listed(&fixture, key), [*third, *first].map(|it| (it, 2, "again".to_owned())));
+        let cursor = webhook::cursor(&fixture.tables, key).unwrap();
+        assert_eq!((cursor.failures, cursor.retries, cursor.logged), (0, 0, 6));
+
+        fixture.run(root, Resume { id, from: Some(*second) }.into_command()).unwrap();
+        drain(&mut fixture, key, None);
+        assert_eq!(listed(&fixture, key), [(*first, 2, "again".to_owned())]);
+        fixture.run(root, resend(Some(*first))).unwrap();
+        drain(&mut fixture, key, None);
+        assert_eq!(listed(&fixture, key), []);
+    }
+}
+
+#[test]
+fn a_full_list_says_where_to_replay_and_expired_events_can_only_be_dismissed() {
+    let mut fixture = Fixture::new();
+    let (key, root) = (create(&mut fixture, WebhookKind::Https), fixture.root);
+    let first = webhook::cursor(&fixture.tables, key).unwrap().after + 1;
+    let summary = |fixture: &Fixture| {
+        let summary = webhook::set_aside_summary(&fixture.tables, key).unwrap();
+        (summary.listed as usize, summary.unlisted_from)
+    };
+    record_events(&mut fixture, SET_ASIDE_MAX + 2);
+    for (from, unlisted_from) in [(first + 1, Some(first)), (first, None)] {
+        drain(&mut fixture, key, Some("refused"));
+        fixture.run(root, Resume { id: key.1, from: Some(from) }.into_command()).unwrap();
+        assert_eq!(summary(&fixture), (SET_ASIDE_MAX, unlisted_from));
+    }
+
+    let keep = Configure { retention_days: Some(Some(30)), records_reads: None };
+    fixture.run(root, keep.into_command()).unwrap();
+    drain(&mut fixture, key, Some("refused"));
+    fixture.pass(Duration::from_secs(100 * 86_400));
+    for _ in 0..2 {
+        fixture.run_node(Expire { limit: 1_000 }.into_command()).unwrap();
+    }
+    assert!(fixture.run(root, Resend { id: key.1, number: None }.into_command()).is_err());
+    fixture.run(root, Dismiss { id: key.1, number: None }.into_command()).unwrap();
+    assert_eq!(summary(&fixture), (0, None));
+}
+
+#[test]
+fn retries_crowd_out_new_events_only_while_the_receiver_accepts_others() {
+    let mut fixture = Fixture::new();
+    let key = create(&mut fixture, WebhookKind::Webhook);
+    record_events(&mut fixture, RETRIES_MAX as usize / 2);
+    while let Some(settle) = attempt(&fixture, key, Some("refused")) {
+        fixture.run_node(settle).unwrap();
+    }
+    let is_crowded = |fixture: &mut Fixture| {
+        record_events(fixture, 1);
+        next_round(&fixture.tables, key, fixture.now).unwrap().unwrap().is_crowded
+    };
+    assert!(!is_crowded(&mut fixture));
+    drain(&mut fixture, key, None);
+    assert!(is_crowded(&mut fixture));
+    fixture.pass(Duration::from_secs(3_600));
+    assert!(!is_crowded(&mut fixture));
+}
+
+#[test]
+fn level_3_lists_no_event() {
+    let mut fixture = Fixture::new();
+    table::put::<AgreedLevels>(&mut fixture.tables, &(), &3).unwrap();
+    let key = create(&mut fixture, WebhookKind::Webhook);
+    record_events(&mut fixture, 1);
+    assert!(!next_round(&fixture.tables, key, fixture.now).unwrap().unwrap().can_set_aside);
+    while let Some(settle) = attempt(&fixture, key, Some("refused")) {
+        fixture.run_node(settle).unwrap();
+        fixture.pass(Duration::from_secs(86_400));
+    }
+    assert_eq!(listed(&fixture, key), []);
 }
 
 #[test]
