@@ -315,3 +315,21 @@ pub struct GarbageStatus {
     /// Unreachable nodes, which are not included in the totals.
     pub silent_node_ids: Vec<u64>,
 }
+
+/// A join token that can still admit a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OpenJoinToken {
+    /// Identifies the token without revealing it.
+    pub id: String,
+    pub expires_at: crate::Time,
+    /// The number of nodes that it still admits.
+    pub uses_left: u32,
+    /// The address of the administrator who created it. Null for a token from the command line.
+    pub created_by: Option<String>,
+}
+
+/// The join tokens that can still admit a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OpenJoinTokenList {
+    pub join_tokens: Vec<OpenJoinToken>,
+}

@@ -78,3 +78,15 @@ pub struct TenantSignIn {
     /// The redirect URI of the command-line client, to register with the provider.
     pub desktop_callback_url: String,
 }
+
+/// A tenant's rules for signing in and out.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SignInPolicy {
+    /// Only administrators can sign in with a password. Other users' password sessions end within
+    /// an hour. App passwords keep working.
+    #[serde(default)]
+    pub require_single_sign_on: bool,
+    /// Signing out ends the session here, and sends nothing to the tenant's own provider.
+    #[serde(default)]
+    pub local_sign_out: bool,
+}
