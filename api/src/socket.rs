@@ -143,6 +143,8 @@ fn cluster_routes() -> Routes {
     Routes(Router::new())
         .serve(endpoints::STATUS, |State(state), ()| async move { status::status(&state).await })
         .serve(endpoints::CREATE_JOIN_TOKEN, cluster::join_token)
+        .serve(endpoints::LIST_JOIN_TOKENS, cluster::list_join_tokens)
+        .serve(endpoints::REVOKE_JOIN_TOKEN, cluster::revoke_join_token)
         .serve(endpoints::CONFIRM_CLOCK, clock::confirm)
         .serve(endpoints::RESET_CLOCK, clock::reset)
         .serve(endpoints::SET_SEAT, cluster::set_seat)

@@ -43,6 +43,12 @@ pub(crate) struct JoinTokenArgs {
     /// Number of nodes that may join with it
     #[arg(long, value_name = "COUNT", default_value_t = 1)]
     uses: u32,
+    /// List the tokens that can still admit a node
+    #[arg(long, conflicts_with_all = ["ttl", "uses", "revoke"])]
+    list: bool,
+    /// Revoke the token with this id, as --list shows it
+    #[arg(long, value_name = "ID", conflicts_with_all = ["ttl", "uses"])]
+    revoke: Option<String>,
     #[command(flatten)]
     at: At,
 }
@@ -239,7 +245,30 @@ pub(crate) fn not_joined(error: &JoinError) -> Failure {
     }
 }
 
+fn list_join_tokens(at: &At) -> Result<(), Failure> {
+    let list = at.ask(endpoints::LIST_JOIN_TOKENS, &())?;
+    if at.json {
+        return print_json(&list);
+    }
+    if list.join_tokens.is_empty() {
+        return print_line("No join token is open.");
+    }
+    for token in list.join_tokens {
+        let creator = token.created_by.unwrap_or_else(|| "the command line".to_owned());
+        let (id, until, uses) = (token.id, token.expires_at.0, token.uses_left);
+        print_line(&format!("{id}  valid until {until}  uses left: {uses}  from {creator}"))?;
+    }
+    Ok(())
+}
+
 pub(crate) fn join_token(args: &JoinTokenArgs) -> Result<(), Failure> {
+    if args.list {
+        return list_join_tokens(&args.at);
+    }
+    if let Some(id) = &args.revoke {
+        let result = args.at.ask(endpoints::REVOKE_JOIN_TOKEN.untyped(), id)?;
+        return done(&args.at, &result, &format!("Revoked the join token {id}."));
+    }
     let seconds = u32::try_from(args.ttl).expect("a duration is at most 30 days");
     let request = TokenWish { seconds: Some(seconds), uses: Some(args.uses) };
     let token = args.at.ask(endpoints::CREATE_JOIN_TOKEN, &request)?;

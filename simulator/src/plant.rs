@@ -47,6 +47,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::KeepLeaverUsage => {
             ("keep-leaver-usage", "a file that is handed over stays in the leaver's usage")
         }
+        Bug::LeaverKeepsKeys => ("leaver-keeps-keys", "a leaver's API keys stay valid"),
+        Bug::RevokedDeviceKeepsToken => ("keep-device-token", "a revoked device keeps access"),
         Bug::KeepFirstLanguage => ("keep-first-language", "a user's language cannot be changed"),
         Bug::SkipConversion => ("skip-conversion", "the encryption job skips chunks"),
         Bug::KeepDeletedTenantRows => ("keep-tenant-rows", "a deleted tenant leaves rows behind"),
@@ -127,6 +129,8 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::ClaimLinkedAccount
         | Bug::ReuseRecoveryCode
         | Bug::KeepLeaverUsage
+        | Bug::LeaverKeepsKeys
+        | Bug::RevokedDeviceKeepsToken
         | Bug::KeepFirstLanguage
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::IgnoreLostChunk => {

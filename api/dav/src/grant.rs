@@ -20,5 +20,6 @@ pub(crate) fn call(parts: &Parts, grant: &EditorGrant, client: &str) -> Call {
         ip: ClientAddress::of(&parts.extensions).map(|ip| ip.to_string()),
         user_agent: agent.map(|agent| agent.chars().take(256).collect()),
         password_epoch: grant.password_epoch,
+        token: grant.token,
     })
 }

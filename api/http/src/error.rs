@@ -214,6 +214,7 @@ pub const fn noun_name(noun: Noun) -> &'static str {
         Noun::HoldItem => "item of the legal hold",
         Noun::RetentionPolicy => "retention policy",
         Noun::Export => "export",
+        Noun::JoinToken => "join token",
         Noun::Grant => "grant",
         Noun::Node => "node",
         Noun::Path => "file or folder",
@@ -417,6 +418,19 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
         Refusal::CredentialEnded => (
             Code::AuthTokenInvalid,
             "The API key or app password is unknown, revoked or expired. Create a new one.",
+        ),
+        Refusal::SignedOut => {
+            (Code::AuthTokenInvalid, "This device was signed out. Sign in again.")
+        }
+        Refusal::IdentityOffboarded => (
+            Code::PermissionDenied,
+            "Your former account was off-boarded. Ask an administrator to link your identity to a \
+             new account.",
+        ),
+        Refusal::TokenPredatesDeletion => (
+            Code::AuthTokenInvalid,
+            "The user of this access token was deleted. If you have a new account, sign out at \
+             your identity provider and sign in again.",
         ),
         Refusal::PasswordChanged => {
             (Code::AuthTokenInvalid, "Your password has changed or was removed. Sign in again.")

@@ -10,7 +10,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::jwk::{Jwk, JwkSet, KeyAlgorithm, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation};
-use node_base::{Duration, Timestamp};
+use node_base::{Duration, SessionId, Timestamp};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -299,8 +299,22 @@ impl Claims {
         self.0.get("password_epoch").and_then(Value::as_u64).unwrap_or(0)
     }
 
+    /// Returns the session that a token of the built-in issuer belongs to.
+    pub(crate) fn session(&self) -> Option<SessionId> {
+        self.text("sid")?.parse().ok()
+    }
+
+    /// Returns when the user last authenticated at the provider. A renewal does not change it.
+    pub(crate) fn authenticated_at(&self) -> Option<Timestamp> {
+        self.time("auth_time")
+    }
+
     pub(crate) fn issued_at(&self) -> Option<Timestamp> {
-        let seconds = self.0.get("iat")?.as_f64()? as i64;
+        self.time("iat")
+    }
+
+    fn time(&self, name: &str) -> Option<Timestamp> {
+        let seconds = self.0.get(name)?.as_f64()? as i64;
         Some(Timestamp::from_millis(seconds.saturating_mul(1_000)))
     }
 

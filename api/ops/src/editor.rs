@@ -3,7 +3,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{CredentialId, Duration, FileId, Name, TenantId, Timestamp, UserId};
+use node_base::{CredentialId, Duration, FileId, Name, SessionId, TenantId, Timestamp, UserId};
 use raft_meta::query::editor::{self, EditorFile};
 use raft_meta::table;
 use raft_meta::table::cluster::Clusters;
@@ -22,7 +22,7 @@ const LIFETIME_MAX: Duration = Duration::from_secs(11 * 3_600);
 /// Lets an editor act as a user on one file. Permissions are still checked on every request.
 ///
 /// The token is base64url of the postcard bytes and their HMAC-SHA256. Nodes of release 0.2.0
-/// neither write nor read the fields after `expires_at`.
+/// neither write nor read the fields after `expires_at`, and those of 0.3.0 lack `token`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EditorGrant {
     pub tenant: TenantId,
@@ -37,15 +37,15 @@ pub struct EditorGrant {
     pub password_epoch: Option<u64>,
     /// The file's name, if the user could write to it. A refused save is kept under this name.
     pub writable_name: Option<Name>,
+    /// The id of the token which requested the grant. Revoking its device ends the grant.
+    pub token: Option<SessionId>,
 }
 
 impl EditorGrant {
     fn decode(bytes: &[u8]) -> Option<Self> {
-        postcard::from_bytes(bytes).ok().or_else(|| {
-            // A token of release 0.2.0 has password epoch 0 and no name.
-            let added = (Some(0_u64), None::<Name>);
-            postcard::from_bytes(&postcard::to_extend(&added, bytes.to_vec()).ok()?).ok()
-        })
+        // A token of release 0.3.0 lacks one `None`. One of 0.2.0 has password epoch 0 and no name.
+        let missing: [&[u8]; 3] = [&[], &[0], &[1, 0, 0, 0]];
+        missing.into_iter().find_map(|end| postcard::from_bytes(&[bytes, end].concat()).ok())
     }
 }
 

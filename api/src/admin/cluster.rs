@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use api_http::error::ApiError;
 use api_ops::OpError;
 use api_ops::meta::Refusal;
+use api_ops::meta::query::belonging;
 use api_ops::meta::table::cluster::Seat;
 use api_types::v1::cluster::{GarbageStatus, Node};
+use api_types::v1::cluster::{OpenJoinToken, OpenJoinTokenList};
 use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -120,4 +122,17 @@ pub(crate) async fn explain_seat_error(
         format!("Node {node} still holds needed data. Run `scaidrived drain {node}` first")
     };
     Ok(format!("{reason}; forcing the removal may lose data."))
+}
+
+/// Returns the join tokens that can still admit a node. The caller checks the authority.
+pub(crate) async fn open_join_tokens(state: &ApiState) -> Result<OpenJoinTokenList, OpError> {
+    let now = state.ops.world.wall();
+    let tokens = state.ops.read_linearizable(move |t| belonging::join_tokens(t, now)).await?;
+    let join_tokens = tokens.into_iter().map(|token| OpenJoinToken {
+        id: token.id,
+        expires_at: token.row.expires_at.into(),
+        uses_left: token.row.uses_left,
+        created_by: token.created_by,
+    });
+    Ok(OpenJoinTokenList { join_tokens: join_tokens.collect() })
 }

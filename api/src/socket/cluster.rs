@@ -3,14 +3,15 @@
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
 use api_ops::meta::Refusal;
+use api_ops::meta::command::cluster::RevokeJoinToken;
 use api_ops::{Authority, OpError};
-use api_types::v1::cluster::NodeSeat;
+use api_types::v1::cluster::{NodeSeat, OpenJoinTokenList};
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{Path, State};
 use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::cluster::{SECONDS, USES, explain_seat_error};
+use crate::admin::cluster::{SECONDS, USES, explain_seat_error, open_join_tokens};
 use crate::present;
 use crate::state::ApiState;
 
@@ -55,6 +56,19 @@ pub(super) async fn join_token(
     let (seconds, uses) = (wish.seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
     let token = state.ops.cluster().invite(Authority::Operator, seconds, uses).await?;
     Ok(Json(JoinToken { token, expires_in: seconds, uses }))
+}
+
+pub(super) async fn list_join_tokens(
+    State(state): State<ApiState>,
+) -> Result<Json<OpenJoinTokenList>, ApiError> {
+    Ok(Json(open_join_tokens(&state).await?))
+}
+
+pub(super) async fn revoke_join_token(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+) -> Result<Json<()>, ApiError> {
+    Ok(Json(state.ops.propose_as_node(RevokeJoinToken { id }).await?))
 }
 
 pub(super) async fn set_seat(

@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
+use api_types::v1::cluster::OpenJoinTokenList;
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use axum::Json;
 use axum::body::Body;
@@ -66,6 +67,8 @@ endpoints! {
 
     STATUS: GET "/status", () => Json<Status>;
     CREATE_JOIN_TOKEN: POST "/cluster/join-token", JsonBody<TokenWish> => Json<JoinToken>;
+    LIST_JOIN_TOKENS: GET "/cluster/join-tokens", () => Json<OpenJoinTokenList>;
+    REVOKE_JOIN_TOKEN: DELETE "/cluster/join-tokens/{id}", Path<String> => Json<()>;
     CONFIRM_CLOCK: POST "/cluster/clock/confirm", () => Json<ClockChange>;
     RESET_CLOCK: POST "/cluster/clock/reset", JsonBody<ResetClock> => Json<ClockChange>;
     SET_SEAT: POST "/cluster/seat", JsonBody<SeatOrder> => Json<SeatOrder>;

@@ -25,6 +25,7 @@ pub(super) fn call(desk: &Desk, user: UserId) -> Call {
         ip: None,
         user_agent: None,
         password_epoch: None,
+        token: None,
     })
 }
 

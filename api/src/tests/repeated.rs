@@ -284,6 +284,7 @@ async fn late(desk: &Desk, key: &str) -> Outcome {
             ip: None,
             user_agent: None,
             password_epoch: None,
+            token: None,
         }),
         remember: Some(Remember::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,

@@ -4,12 +4,12 @@ use api_http::error::ApiError;
 use api_http::extract::{FormError, Query, idempotency_key, parse_json, read_body, read_form};
 use api_http::language::tr;
 use api_http::page::{Page, failure};
-use api_identity::auth::{Outside, ProviderReply, SignInMethod};
+use api_identity::auth::{Outside, ProviderReply};
 use api_identity::config::{auth_config, no_issuer};
 use api_identity::issuer::{self, OAuthError, exchange};
+use api_identity::sign_in_audit::Client;
 use api_types::v1::auth::{
-    AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TokenRefusal,
-    TokenRequest, Tokens,
+    AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TokenRefusal, TokenRequest,
 };
 use api_types::v1::sign_in::SignInChoice;
 use axum::Json;
@@ -109,6 +109,7 @@ async fn post_auth_token(
     State(state): State<ApiState>,
     Query(query): Query<TokenQuery>,
     Query(choice): Query<SignInChoice>,
+    Client(client): Client,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
@@ -120,27 +121,39 @@ async fn post_auth_token(
             return Ok(OAuthError::new("invalid_request", what).into_response());
         }
     };
+    let (chosen, renewed);
     let method = match request.refresh_token.take() {
         Some(token) if request.grant_type == "refresh_token" => {
-            let Some((method, token)) = state.identity.open_refresh_token(&token).await? else {
-                let what = "the refresh token is invalid, or the sign-in settings have changed";
+            renewed = state.identity.open_refresh_token(&token).await?;
+            let Some(renewed) = &renewed else {
+                let what = "this device was signed out, or the sign-in settings have changed";
                 return Ok(OAuthError::new("invalid_grant", what).into_response());
             };
-            request.refresh_token = Some(token);
-            method
+            request.refresh_token = Some(renewed.token.clone());
+            &renewed.method
         }
-        _ => state.identity.choose(&choice).await?,
+        _ => {
+            (chosen, renewed) = (state.identity.choose(&choice).await?, None);
+            &chosen
+        }
     };
-    if let Some(outside) = method.provider() {
-        return Box::pin(trade_outside(&state, &method, outside, request, query.nonce.as_deref()))
-            .await;
-    }
-    let issuer = state.identity.own().ok_or_else(no_issuer)?;
-    let key = idempotency_key(&headers)?;
-    Ok(match exchange(issuer, &state.ops, &request, key).await {
-        Ok(tokens) => pass_on(Ok(state.identity.bind_tokens(&method, tokens).await?)),
-        Err(error) => error.into_response(),
-    })
+    let tokens = if let Some(outside) = method.provider() {
+        if let Err(error) = check_provider_request(outside, &request) {
+            return Ok(error.into_response());
+        }
+        match Box::pin(state.identity.exchange(outside, request, query.nonce.as_deref())).await? {
+            Ok(tokens) => tokens,
+            refusal => return Ok(pass_on(refusal)),
+        }
+    } else {
+        let issuer = state.identity.own().ok_or_else(no_issuer)?;
+        match exchange(issuer, &state.ops, &request, idempotency_key(&headers)?).await {
+            Ok(tokens) => tokens,
+            Err(error) => return Ok(error.into_response()),
+        }
+    };
+    let tokens = Box::pin(state.identity.bind_tokens(method, tokens, renewed.as_ref(), client));
+    Ok(pass_on(Ok(tokens.await?)))
 }
 
 async fn token_request(headers: &HeaderMap, body: Body) -> Result<TokenRequest, FormError> {
@@ -152,27 +165,17 @@ async fn token_request(headers: &HeaderMap, body: Body) -> Result<TokenRequest, 
     read_form(headers, body).await
 }
 
-async fn trade_outside(
-    state: &ApiState,
-    method: &SignInMethod,
-    outside: &Outside,
-    request: TokenRequest,
-    nonce: Option<&str>,
-) -> Result<Response, ApiError> {
-    let ours = outside.settings.client_id.clone();
-    if request.client_id.is_some() && request.client_id != ours {
+fn check_provider_request(outside: &Outside, request: &TokenRequest) -> Result<(), OAuthError> {
+    if request.client_id.is_some() && request.client_id != outside.settings.client_id {
         let what = "client_id must be the one returned by /api/v1/auth/config";
-        return Ok(OAuthError::new("invalid_client", what).into_response());
+        return Err(OAuthError::new("invalid_client", what));
     }
     let known = ["authorization_code", "refresh_token", issuer::DEVICE_GRANT];
     if !known.contains(&request.grant_type.as_str()) {
         let what = "grant_type must be authorization_code, refresh_token or the device code grant";
-        return Ok(OAuthError::new("unsupported_grant_type", what).into_response());
+        return Err(OAuthError::new("unsupported_grant_type", what));
     }
-    Ok(pass_on(match state.identity.exchange(outside, request, nonce).await? {
-        Ok(tokens) => Ok(state.identity.bind_tokens(method, tokens).await?),
-        refusal => refusal,
-    }))
+    Ok(())
 }
 
 fn pass_on(reply: ProviderReply<impl serde::Serialize>) -> Response {
@@ -183,25 +186,26 @@ fn pass_on(reply: ProviderReply<impl serde::Serialize>) -> Response {
     }
 }
 
-/// A refresh token to revoke (RFC 7009).
+/// A refresh token or access token to revoke (RFC 7009).
 #[derive(serde::Deserialize, utoipa::ToSchema)]
 struct RevokeToken {
     token: String,
 }
 
-/// The result of revoking a refresh token.
+/// The result of revoking a token.
 #[derive(serde::Serialize, utoipa::ToSchema)]
 struct TokenRevocation {
-    /// False if the identity provider cannot revoke tokens, or the server is set not to request it.
+    /// False if the identity provider cannot revoke tokens or is not asked to, and for an access
+    /// token that belongs to no session.
     revoked: bool,
     /// The page that ends the browser's session at the identity provider.
     end_session_url: Option<String>,
 }
 
-/// Revoke a refresh token
+/// Revoke a token
 ///
-/// Revokes a token from `/auth/token` at the provider that issued it. An unknown token counts as
-/// revoked.
+/// Ends the session of a token from `/auth/token`, with all its tokens, on every node. A refresh
+/// token is also revoked at the provider that issued it. An unknown token counts as revoked.
 #[utoipa::path(post, path = "/auth/revoke", tag = "sign-in", security(()),
     request_body(description = "RFC 7009, 2.1.",
         content((RevokeToken = "application/x-www-form-urlencoded"))),
@@ -222,11 +226,11 @@ async fn revoke_token(
         }
     };
     let mut result = TokenRevocation { revoked: true, end_session_url: None };
-    if let Some((method, token)) = state.identity.open_refresh_token(&token).await? {
-        result.revoked = Box::pin(state.identity.revoke(&method, &token)).await?;
-        if let Some(provider) = method.provider() {
-            result.end_session_url = provider.end_session_url(None).await;
-        }
+    if let Some(had_session) = Box::pin(state.identity.end_session_of(&token)).await? {
+        result.revoked = had_session;
+    } else if let Some(token) = state.identity.open_refresh_token(&token).await? {
+        (result.revoked, result.end_session_url) =
+            Box::pin(state.identity.sign_out(&token)).await?;
     }
     Ok(pass_on(Ok(result)))
 }

@@ -16,7 +16,8 @@ use api_ops::{Authority, Call, ClusterStatus as Told, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::cluster::{
     AdmitNodes, ClusterHealth, ClusterLayout, ClusterStatus, GarbageStatus, JoinTicket, Node,
-    NodeList, NodeState, PatchRepair, RemoveNodeQuery, RepairStatus, ScrubStatus,
+    NodeList, NodeState, OpenJoinTokenList, PatchRepair, RemoveNodeQuery, RepairStatus,
+    ScrubStatus,
 };
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
@@ -26,7 +27,7 @@ use node_base::{NodeId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::admin::cluster::{SECONDS, USES, explain_seat_error};
+use crate::admin::cluster::{SECONDS, USES, explain_seat_error, open_join_tokens};
 use crate::admin::health::{HealthReport, assess, blocks_restart};
 use crate::admin::{lost_files, resume};
 use crate::present::cluster as present;
@@ -37,6 +38,8 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(get_status))
         .routes(Cost::LIST.of_api(routes!(list_nodes)))
         .routes(routes!(admit_nodes))
+        .routes(Cost::LIST.of_api(routes!(list_join_tokens)))
+        .routes(routes!(revoke_join_token))
         .routes(routes!(remove_node))
         .routes(routes!(drain_node))
         .routes(routes!(promote_node))
@@ -179,6 +182,32 @@ async fn admit_nodes(
     let token = token.map_err(|error| of_body(error, ["seconds", "expires_in_seconds"]))?;
     let via = state.ops.cluster().addresses().await?;
     Ok(CreatedAs(Json(JoinTicket { token, expires_in_seconds: seconds, uses, via })))
+}
+
+/// List the open join tokens
+#[utoipa::path(get, path = "/cluster/join-tokens", tag = "cluster",
+    responses((status = 200, description = "The join tokens.", body = OpenJoinTokenList)))]
+async fn list_join_tokens(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<OpenJoinTokenList>, ApiError> {
+    require_super_admin(&state, &call).await?;
+    Ok(Json(open_join_tokens(&state).await?))
+}
+
+/// Revoke a join token
+///
+/// Nodes that have joined with it stay in the cluster.
+#[utoipa::path(delete, path = "/cluster/join-tokens/{id}", tag = "cluster",
+    params(("id" = String, Path)),
+    responses((status = 204, description = "The join token was revoked.")))]
+async fn revoke_join_token(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    state.ops.propose(&call, command::cluster::RevokeJoinToken { id }).await?;
+    Ok(Done)
 }
 
 /// Drain a node

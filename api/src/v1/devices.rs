@@ -160,6 +160,8 @@ fn patched(patch: Patch<String>, known: String) -> String {
 }
 
 /// Remove a device
+///
+/// If the caller is signed in elsewhere, this also revokes the device's sign-in.
 #[utoipa::path(
     delete, path = "/sync/devices/{id}", operation_id = "remove_device", tag = "sync",
     params(("id" = String, Path)),

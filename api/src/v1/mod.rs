@@ -54,6 +54,7 @@ mod second_factor;
 pub mod service;
 mod service_accounts;
 pub mod shares;
+mod signed_in_devices;
 pub mod sync;
 mod tenant_deletions;
 mod tenant_sign_in;
@@ -113,6 +114,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(legal_holds::routes())
         .merge(retention::routes())
         .merge(offboarding::routes())
+        .merge(signed_in_devices::routes())
         .merge(transfers::routes())
         .merge(restores::routes())
         .merge(folders::routes())

@@ -81,7 +81,9 @@ async fn change_password(
         if let Ok(tokens) = issuer::issue_tokens(issuer, &state.ops, (tenant, user), scope).await
             && known.require_current(&state.ops).await.is_ok()
         {
-            let tokens = state.identity.bind_tokens(&SignInMethod::Password, tokens).await?;
+            let tokens =
+                Box::pin(state.identity.bind_tokens(&SignInMethod::Password, tokens, None, client))
+                    .await?;
             cookies.store(&tokens, &headers, &mut response)?;
         }
     }

@@ -6,12 +6,12 @@ use api_http::extract::path_id;
 use api_identity::auth::{tenant_desktop_callback, tenant_redirect_uri};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
-use api_ops::meta::command::sign_in::{SetDomains, SetProvider};
+use api_ops::meta::command::sign_in::{SetDomains, SetPolicy, SetProvider};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::sign_in as query;
 use api_ops::meta::table::sign_in::{self as rows, TenantProvider};
 use api_types::v1::sign_in::{
-    IdentityProvider, SetIdentityProvider, SetSignInDomains, TenantSignIn,
+    IdentityProvider, SetIdentityProvider, SetSignInDomains, SignInPolicy, TenantSignIn,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -27,6 +27,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(get_identity_provider, set_identity_provider, delete_identity_provider))
         .routes(routes!(set_sign_in_domains))
+        .routes(routes!(get_sign_in_policy, set_sign_in_policy))
 }
 
 fn to_row(new: IdentityProvider) -> TenantProvider {
@@ -139,4 +140,52 @@ async fn set_sign_in_domains(
     let tenant = path_id(&id, Noun::Tenant)?;
     state.ops.propose(&call, SetDomains { tenant, domains: new.domains }).await?;
     show(&state, &call, tenant).await
+}
+
+/// Get a tenant's sign-in policy
+#[utoipa::path(get, path = "/admin/tenants/{id}/sign-in-policy", tag = "sign-in",
+    responses((status = 200, description = "The policy.", body = SignInPolicy)))]
+async fn get_sign_in_policy(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<SignInPolicy>, ApiError> {
+    let tenant = path_id(&id, Noun::Tenant)?;
+    let policy = state.ops.query(&call, move |tables, viewer| {
+        query::get(tables, viewer, tenant)?;
+        Ok(query::policy(tables, tenant)?)
+    });
+    let policy = policy.await?;
+    Ok(Json(SignInPolicy {
+        require_single_sign_on: policy.requires_single_sign_on,
+        local_sign_out: policy.is_sign_out_local,
+    }))
+}
+
+/// Set a tenant's sign-in policy
+///
+/// Single sign-on can be required only if the tenant or the server has an identity provider.
+#[utoipa::path(put, path = "/admin/tenants/{id}/sign-in-policy", tag = "sign-in",
+    request_body = SignInPolicy,
+    responses((status = 200, description = "The policy.", body = SignInPolicy)))]
+async fn set_sign_in_policy(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    AuthenticatedJson(call, new): AuthenticatedJson<SignInPolicy>,
+) -> Result<Json<SignInPolicy>, ApiError> {
+    let (tenant, reader) = (path_id(&id, Noun::Tenant)?, Call::new(call.actor.clone()));
+    let (row, _) = state.ops.query(&reader, move |t, viewer| query::get(t, viewer, tenant)).await?;
+    if new.require_single_sign_on
+        && row.active_provider().is_none()
+        && state.identity.configured_issuers(tenant).is_empty()
+    {
+        let message = "needs an identity provider; set one up for the tenant first";
+        return Err(ApiError::invalid("body", &["require_single_sign_on"], message));
+    }
+    let policy = rows::SignInPolicy {
+        requires_single_sign_on: new.require_single_sign_on,
+        is_sign_out_local: new.local_sign_out,
+    };
+    state.ops.propose(&call, SetPolicy { tenant, policy }).await?;
+    Ok(Json(new))
 }

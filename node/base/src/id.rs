@@ -188,6 +188,8 @@ ids! {
     VectorPolicyId = "vpl",
     /// An API key or app password.
     CredentialId = "key",
+    /// One sign-in of a user, or a token that does not name its sign-in.
+    SessionId = "ses",
 }
 
 /// A device: `dev_` and what the client chose, at most 64 bytes of `[A-Za-z0-9._-]` in all.

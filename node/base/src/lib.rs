@@ -26,7 +26,7 @@ pub use hash::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256
 pub use id::{
     AceId, BudgetId, ChangeId, ConflictId, ContentRuleId, CredentialId, DeviceId, EventId, FileId,
     FolderId, GroupId, IdError, IdSeed, InvitationId, JobId, LinkId, LockId, PartnerId, ProviderId,
-    QuotaId, ShareId, TenantId, UploadId, UserId, VectorPolicyId, VersionId, WebhookId,
+    QuotaId, SessionId, ShareId, TenantId, UploadId, UserId, VectorPolicyId, VersionId, WebhookId,
 };
 pub use id::{ConnectorId, ExportId, HoldItemId, LegalHoldId, RetentionPolicyId};
 pub use level::{FIRST_LEVEL, LEVELS, Levels, Misfit, Release};

@@ -76,10 +76,14 @@ pub enum Bug {
     IgnoreLostChunk,
     /// A backup with a corrupt or missing object is reported as verified.
     VerifyDamagedBackup,
+    /// A revoked device's access token stays valid until it expires.
+    RevokedDeviceKeepsToken,
+    /// Off-boarding does not revoke the API keys that the leaver created.
+    LeaverKeepsKeys,
 }
 
 impl Bug {
-    pub const ALL: [Self; 34] = [
+    pub const ALL: [Self; 36] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -114,6 +118,8 @@ impl Bug {
         Self::CopyAcrossFolders,
         Self::IgnoreLostChunk,
         Self::VerifyDamagedBackup,
+        Self::RevokedDeviceKeepsToken,
+        Self::LeaverKeepsKeys,
     ];
 }
 

@@ -1,11 +1,14 @@
 //! Who asks, and what a command travels with.
 
-use node_base::{CredentialId, FIRST_LEVEL, IdSeed, NodeId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{
+    CredentialId, FIRST_LEVEL, IdSeed, NodeId, SessionId, Sha256, TenantId, Timestamp, UserId,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
 use crate::command::{CallerKind, Command};
 use crate::format::{Format, FormatError, Initial};
+use crate::table::session::SESSIONS_LEVEL;
 
 /// A command as it stands in the log: with everything apply needs and may not ask for.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -77,6 +80,7 @@ impl Caller {
     fn level(&self) -> u32 {
         match self {
             Self::Node(_) => FIRST_LEVEL,
+            Self::User(user) if user.token.is_some() => SESSIONS_LEVEL,
             Self::User(user) if user.password_epoch.is_some() => 3,
             Self::User(user) => user.scopes.level(),
             Self::Link(_) | Self::System(_) => 2,
@@ -111,6 +115,10 @@ pub struct UserCaller {
     /// issued, if a new password ends the token. [`Proposal::encode`] stores it; job rows do not.
     #[serde(skip)]
     pub password_epoch: Option<u64>,
+    /// The id under which the access token would be [revoked](crate::table::session). It is stored
+    /// like `password_epoch`.
+    #[serde(skip)]
+    pub token: Option<SessionId>,
 }
 
 impl UserCaller {
@@ -124,6 +132,7 @@ impl UserCaller {
             ip: None,
             user_agent: None,
             password_epoch: None,
+            token: None,
         }
     }
 
@@ -239,6 +248,8 @@ type ProposalFormat = Initial<Proposal>;
 /// Version 2 is version 1 followed by the caller's password epoch. It does not use
 /// [`Upgrade`](crate::format::Upgrade), which would copy every command.
 const WITH_PASSWORD_EPOCH: u8 = 2;
+/// Version 3 is version 1 followed by the optional password epoch and the id of the token.
+const WITH_TOKEN: u8 = 3;
 
 impl Proposal {
     /// A command of a node itself.
@@ -256,23 +267,34 @@ impl Proposal {
         self.command.spec().level.max(self.caller.level()).max(granted.level())
     }
 
-    /// Returns the proposal for a cluster below level 3, or `None` if it has no password epoch.
-    pub fn without_password_epoch(&self) -> Option<Self> {
-        let Caller::User(user @ UserCaller { password_epoch: Some(_), .. }) = &self.caller else {
-            return None;
+    /// Returns the proposal without the newest field of its caller, for a cluster at a lower level.
+    /// Such a cluster has no rows to check that field against.
+    pub fn with_older_caller(&self) -> Option<Self> {
+        let Caller::User(user) = &self.caller else { return None };
+        let older = match (user.token, user.password_epoch) {
+            (Some(_), _) => UserCaller { token: None, ..user.clone() },
+            (None, Some(_)) => UserCaller { password_epoch: None, ..user.clone() },
+            (None, None) => return None,
         };
-        let caller = Caller::User(UserCaller { password_epoch: None, ..user.clone() });
-        Some(Self { caller, ..self.clone() })
+        Some(Self { caller: Caller::User(older), ..self.clone() })
     }
 
     /// Returns the bytes that the log stores.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = ProposalFormat::encode(self).expect("a proposal is plain data").bytes;
-        let Caller::User(UserCaller { password_epoch: Some(epoch), .. }) = &self.caller else {
-            return bytes;
+        let Caller::User(user) = &self.caller else { return bytes };
+        let extended = match (user.token, user.password_epoch) {
+            (None, None) => return bytes,
+            (None, Some(epoch)) => {
+                bytes[0] = WITH_PASSWORD_EPOCH;
+                postcard::to_extend(&epoch, bytes)
+            }
+            (Some(token), epoch) => {
+                bytes[0] = WITH_TOKEN;
+                postcard::to_extend(&(epoch, token.to_bytes()), bytes)
+            }
         };
-        bytes[0] = WITH_PASSWORD_EPOCH;
-        postcard::to_extend(epoch, bytes).expect("a number is plain data")
+        extended.expect("numbers are plain data")
     }
 
     /// Decodes a proposal of this or an earlier release.
@@ -280,10 +302,19 @@ impl Proposal {
     /// # Errors
     /// If the bytes are corrupt or have an unknown version.
     pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
-        let [WITH_PASSWORD_EPOCH, body @ ..] = bytes else { return ProposalFormat::decode(bytes) };
-        let (mut proposal, epoch): (Self, u64) = postcard::from_bytes(body)?;
+        let (mut proposal, epoch, token): (Self, Option<u64>, _) = match bytes {
+            [WITH_PASSWORD_EPOCH, body @ ..] => {
+                let (proposal, epoch) = postcard::from_bytes(body)?;
+                (proposal, Some(epoch), None)
+            }
+            [WITH_TOKEN, body @ ..] => {
+                let (proposal, epoch, token) = postcard::from_bytes(body)?;
+                (proposal, epoch, Some(SessionId::from_bytes(token)))
+            }
+            _ => return ProposalFormat::decode(bytes),
+        };
         if let Caller::User(user) = &mut proposal.caller {
-            user.password_epoch = Some(epoch);
+            (user.password_epoch, user.token) = (epoch, token);
         }
         Ok(proposal)
     }
@@ -338,7 +369,17 @@ mod tests {
             let Caller::User(user) = &mut proposal.caller else { unreachable!() };
             user.password_epoch = Some(epoch);
             prop_assert_eq!(proposal.level(), 3);
-            prop_assert_eq!(&proposal.without_password_epoch().unwrap().encode(), old);
+            prop_assert_eq!(&proposal.with_older_caller().unwrap().encode(), old);
+            prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
+        }
+
+        #[test]
+        fn a_token_id_is_stored_and_needs_level_4(which: Index, epoch: Option<u64>, id: u128) {
+            let mut proposal = Proposal::decode(which.get::<Vec<u8>>(&ALL)).unwrap();
+            let Caller::User(user) = &mut proposal.caller else { unreachable!() };
+            (user.password_epoch, user.token) = (epoch, Some(id.into()));
+            prop_assert_eq!(proposal.level(), 4);
+            prop_assert!(proposal.with_older_caller().unwrap().level() < 4);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 

@@ -74,7 +74,7 @@ pub use upkeep::{Recoded, Upkeep};
 pub use upload::{Computed, Declared, Received, UploadCommand};
 pub use vectorization::VectorizationCommand;
 
-pub(crate) use rules::{DelegationRule, TenantRule};
+pub(crate) use rules::{BelongingRule, DelegationRule, TenantRule};
 pub(crate) use typed::commands;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -184,6 +184,7 @@ impl Command {
                 callers: &[CallerKind::User],
                 is_output: |_| true,
                 delegation: DelegationRule::Nothing,
+                belonging: BelongingRule::Nothing,
                 tenant: TenantRule::Caller,
             },
         }

@@ -227,6 +227,7 @@ pub enum Noun {
     HoldItem,
     RetentionPolicy,
     Export,
+    JoinToken,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -335,6 +336,12 @@ pub enum Refusal {
     MoveChangesMirroredPermissions,
     #[error(transparent)]
     Deletion(crate::table::deletion::DeletionRefusal),
+    #[error("the device or session was signed out")]
+    SignedOut,
+    #[error("the identity's former account was off-boarded")]
+    IdentityOffboarded,
+    #[error("the token is from before the deletion of an account with its address")]
+    TokenPredatesDeletion,
 }
 
 /// How full a quota is, for who may know: what others use is not told.

@@ -1,18 +1,20 @@
-//! Links accounts, spends one-time codes, applies directory changes and off-boards users.
+//! Links accounts, spends one-time codes, applies directory changes, revokes devices and
+//! off-boards users.
 //!
 //! No provider or directory is simulated: the workload proposes the commands that a node proposes
 //! after it has verified a token or a code, or read a directory. Each round has its own user.
 
 use std::ops::RangeInclusive;
 
-use futures_util::future::{join, join4};
+use futures_util::future::{join, join5};
 use http::Method;
 use node_assembly::{Call, OpError};
 use node_base::{Duration, Timestamp, UserId, sha256};
 use raft_meta::command::audit::ClientInfo;
+use raft_meta::command::credential::{CreateApiKey, CreateServiceAccount, NewCredential};
 use raft_meta::command::directory_sync::{self, Apply, Begin, Change, Configure};
 use raft_meta::command::identity::SetPassword;
-use raft_meta::command::people::{DeleteUser, IdentityClaims, LinkAccount, SignIn};
+use raft_meta::command::people::{DeleteUser, IdentityClaims, LinkAccount, SignIn, UpdateUser};
 use raft_meta::command::second_factor::{
     CodeAttempt, CodeProof, CodeVerdict, Enroll, NewFactor, UseCode,
 };
@@ -26,7 +28,7 @@ use serde_json::json;
 
 use super::desk::Desk;
 use super::ground::Actor;
-use super::holds;
+use super::{holds, level};
 use crate::client::request::Request;
 use crate::client::{Person, sign_in};
 use crate::history::AccountCount;
@@ -41,7 +43,8 @@ const PAUSE: Duration = Duration::from_millis(300);
 pub(crate) async fn run(desk: Desk) {
     for _ in 0..ROUNDS {
         let (links, codes) = (Box::pin(race_for_link(&desk)), Box::pin(race_for_codes(&desk)));
-        join4(links, codes, Box::pin(sync_directory(&desk)), Box::pin(offboard(&desk))).await;
+        let (directory, leaver) = (Box::pin(sync_directory(&desk)), Box::pin(offboard(&desk)));
+        join5(links, codes, directory, leaver, Box::pin(revoke_device(&desk))).await;
         for _ in 0..RESTS {
             if !desk.actor().rest().await {
                 return;
@@ -226,22 +229,88 @@ async fn change_language(desk: &Desk, person: &Person) -> Option<()> {
     Some(())
 }
 
+fn desk_of(desk: &Desk, person: &Person) -> Desk {
+    Desk::new(Actor { client: desk.actor().client.of(person), ..desk.actor().clone() })
+}
+
+fn records_authority(desk: &Desk) -> bool {
+    desk.actor().ground.upgrade().level >= level::REVOCATION
+}
+
+/// Returns whether a read and a write with a person's token succeed, each on any node.
+async fn is_served(desk: &Desk, person: &Person) -> [bool; 2] {
+    let own = desk_of(desk, person);
+    let read = Request::get("/users/me".to_owned());
+    let write = Request::json(
+        Method::POST,
+        "/sync/devices".to_owned(),
+        &json!({"device_id": "dev_late", "device_name": "Late"}),
+    );
+    let [read, write] = [read, write].map(|request| Request { may_be_nobody: true, ..request });
+    [own.send(&read).await.is_done(), own.send(&write).await.is_done()]
+}
+
+/// Cuts off one of a user's two devices, and orders its wipe.
+async fn revoke_device(desk: &Desk) -> Option<()> {
+    records_authority(desk).then_some(())?;
+    let lost = new_person(desk, "owner").await;
+    let kept = Box::pin(sign_in(&desk.actor().client.cluster, &lost.email)).await;
+    let device = json!({"device_id": "dev_lost", "device_name": "Lost"});
+    desk_of(desk, &lost).change(Method::POST, "/sync/devices", &device).await.text("device_id")?;
+    let devices = format!("/admin/users/{}/devices", lost.user);
+    let id = desk.look(&devices).await.each("devices", "id").next()?.to_owned();
+    let revoke = format!("{devices}/{id}/revoke");
+    desk.change(Method::POST, &revoke, &json!({"wipe": true})).await.text("id")?;
+
+    let served = is_served(desk, &lost).await;
+    count((desk, &lost), "requests were served to a revoked device", &served, 0..=0);
+    let other = Request { may_be_nobody: true, ..Request::get("/users/me".to_owned()) };
+    let is_rejected = desk_of(desk, &kept).send(&other).await.status? == 401;
+    count((desk, &lost), "other devices were signed out", &[is_rejected], 0..=0);
+    let check =
+        Request::json(Method::POST, "/auth/wipe/check".to_owned(), &json!({"token": lost.token}));
+    let is_ordered = desk.send(&check).await.body["wipe"].as_bool()?;
+    count((desk, &lost), "wipe orders reached the device", &[is_ordered], 1..=1);
+    Some(())
+}
+
+/// Makes a person an administrator who creates a key. Returns the key's holder.
+async fn leave_key(desk: &Desk, person: &Person) -> Option<Person> {
+    records_authority(desk).then_some(())?;
+    let admin_role = Some(Some(AdminRole::TenantAdmin));
+    let promote = UpdateUser { user: person.user, display_name: None, email: None, admin_role };
+    commit(desk, None, promote).await?.result.ok()?;
+    let name = desk.word("robot");
+    let create =
+        CreateServiceAccount { name: name.clone(), scopes: Scopes::DEFAULT, external: None };
+    let account = commit(desk, Some(person), create).await?.result.ok()?;
+    let token = format!("sdk_{}", sha256(name.as_bytes()));
+    let new =
+        NewCredential { name, digest: sha256(token.as_bytes()), scopes: None, expires_at: None };
+    // A repeated attempt is refused, and has created the key all the same.
+    commit(desk, Some(person), CreateApiKey { account, new }).await?;
+    Some(Person { user: account, token, ..person.clone() })
+}
+
 async fn offboard(desk: &Desk) -> Option<()> {
     let (leaver, successor) = (new_person(desk, "leaver").await, new_person(desk, "heir").await);
-    let [leaving, succeeding] = [&leaver, &successor].map(|person| {
-        Desk::new(Actor { client: desk.actor().client.of(person), ..desk.actor().clone() })
-    });
+    let [leaving, succeeding] = [&leaver, &successor].map(|person| desk_of(desk, person));
     change_language(&leaving, &leaver).await;
     let share = holds::create_share(&leaving).await?;
     let items = ["a", "inner/b"].map(|path| json!({"client_ref": path, "path": path}));
     let files = holds::written(&holds::upload(&leaving, &share, &items).await, "id");
+    let robot = Box::pin(leave_key(desk, &leaver)).await;
     let path = format!("/admin/users/{}/offboarding", leaver.user);
     let body = json!({"successor_id": successor.user.to_string()});
     desk.change(Method::POST, &path, &body).await.text("user_id")?;
 
     let read = Request { may_be_nobody: true, ..Request::get(format!("/shares/{share}")) };
-    let is_served = leaving.send(&read).await.is_done();
-    count((desk, &leaver), "requests were served after off-boarding", &[is_served], 0..=0);
+    let is_read = leaving.send(&read).await.is_done();
+    count((desk, &leaver), "requests were served after off-boarding", &[is_read], 0..=0);
+    if let Some(robot) = robot {
+        let served = is_served(desk, &robot).await;
+        count((desk, &leaver), "requests were served with a leaver's key", &served, 0..=0);
+    }
     while !desk.look(&path).await.body["is_complete"].as_bool()? {
         desk.actor().rest().await.then_some(())?;
     }

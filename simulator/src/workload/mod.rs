@@ -18,7 +18,7 @@
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
 //! | [`backups`] | backs up to a faulty target, and restores what is complete or verified |
-//! | [`accounts`] | races for account links and one-time codes; directory sync; off-boarding |
+//! | [`accounts`] | races for account links and one-time codes; directory sync; revocation |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
 //! | [`transfers`] | exports a tenant, deletes it and imports it again; runs with [`tenants`] |

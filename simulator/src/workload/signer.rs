@@ -6,8 +6,9 @@ use http::Method;
 use serde_json::{Value, json};
 
 use super::desk::{Desk, Outcome};
+use super::level;
 use crate::client::request::Request;
-use crate::client::sign_in;
+use crate::client::{Person, sign_in};
 
 const CLIENT: &str = "client_id=scaidrive";
 const GRANT: &str = "grant_type=urn:ietf:params:oauth:grant-type:device_code";
@@ -96,15 +97,17 @@ async fn sign_in_once(desk: &Desk, email: &str, password: &str) {
 
 /// A refresh token is good once; used twice, it ends what it became, too.
 async fn renew(desk: &Desk, first: String) {
+    let has_session = desk.actor().ground.upgrade().level >= level::REVOCATION;
     let second = refresh(desk, &first).await;
     let Some(next) = second.text("refresh_token") else { return };
+    let access = second.text("access_token").filter(|_| has_session);
     if desk.actor().happens(0.3) {
         let revoked = desk.send(&form("/revoke", &format!("token={next}"), None)).await;
-        ended(desk, &revoked, &next).await;
+        ended(desk, &revoked, &next, access).await;
     } else if desk.actor().happens(0.5) {
         let again = refresh(desk, &first).await;
         if again.status == Some(400) {
-            ended(desk, &again, &next).await;
+            ended(desk, &again, &next, access).await;
         }
     }
 }
@@ -114,11 +117,16 @@ async fn refresh(desk: &Desk, token: &str) -> Outcome {
     desk.send(&form("/token", &fields, None)).await
 }
 
-async fn ended(desk: &Desk, by: &Outcome, token: &str) {
+async fn ended(desk: &Desk, by: &Outcome, token: &str, access: Option<String>) {
     let register = format!("/oidc/token of {}", desk.word("an ended family"));
     if by.status.is_some() {
         desk.sets_anyway(by, register.clone(), Value::Bool(false));
         let look = refresh(desk, token).await;
+        desk.told(&look, register.clone(), Value::Bool(look.is_done()));
+        let (Some(token), client) = (access, &desk.actor().client) else { return };
+        let holder = client.of(&Person { token, ..client.person.clone() });
+        let read = Request { may_be_nobody: true, ..Request::get("/users/me".to_owned()) };
+        let look = desk.send_as(&holder, &read).await;
         desk.told(&look, register, Value::Bool(look.is_done()));
     }
 }

@@ -160,15 +160,52 @@ fn names_and_addresses_follow_the_provider() {
 }
 
 #[test]
-fn a_deleted_user_can_be_added_again() {
+fn a_deleted_user_can_be_added_again_but_no_earlier_token_claims_the_account() {
     let company = Company::new();
     let info = json!({"email": "ann@example.com", "email_verified": true});
-    let token = company.sign(&json!({"claims": {"sub": "ann"}, "userInfo": info}));
+    let sign = |claims: Value, age: u32| {
+        company.sign(&json!({"claims": claims, "userInfo": info, "ageSeconds": age}))
+    };
+    let token = sign(json!({"sub": "ann"}), 60);
     let old = text(&company.me(&token, 200)["id"]);
     company.administer(&format!("DELETE /users/{old}"), &Value::Null, 204);
     company.me(&token, 401);
     let new = company.administer("POST /users", &json!({"email": "ann@example.com"}), 201);
-    assert_eq!(company.me(&token, 200)["id"], new["id"]);
+    company.me(&token, 401);
+    company.me(&sign(json!({"sub": "other"}), 60), 401);
+    company.me(&sign(json!({"sub": "ann", "auth_time": 1_000}), 0), 401);
+    assert_eq!(company.me(&sign(json!({"sub": "ann"}), 0), 200)["id"], new["id"]);
+}
+
+#[test]
+fn two_users_swap_addresses_and_their_app_passwords_keep_working() {
+    let company = Company::new();
+    let [a, b] = ["a@example.com", "b@example.com"];
+    let (ann, bob) = (company.token("ann", a), company.sign_in("bob", b));
+    let created =
+        call(&company.server, &ann, "POST /users/me/app-passwords", &json!({"name": "a"}), 201);
+    assert_eq!(company.me(&company.token("ann", b), 200)["email"], a);
+    let events = get(
+        &company.server,
+        &company.admin,
+        "/enterprise/audit/events?action=user.address_conflict",
+        200,
+    );
+    assert!(events.to_string().contains(b), "{events}");
+
+    let me = company.me(&company.token("bob", a), 200);
+    assert_eq!([&me["id"], &me["email"]], [&*bob, a]);
+    let secret = text(&created["secret"]);
+    assert_eq!(company.me(&secret, 200)["email"], b);
+    for (name, status) in [(a, 200), (b, 200), ("c@example.com", 401)] {
+        let url = format!("{}/ocs/v1.php/cloud/user", company.server.url);
+        let request = super::HTTP.1.get(url).basic_auth(name, Some(&secret));
+        let response = super::HTTP.0.block_on(async { request.send().await }).expect("a response");
+        assert_eq!(response.status(), status, "{name}");
+    }
+    for email in [a, b] {
+        company.administer("POST /users", &json!({"email": email}), 409);
+    }
 }
 
 #[test]

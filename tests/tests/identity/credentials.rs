@@ -7,7 +7,7 @@ use tests::{Bench, Client, Server, Start};
 
 use super::{HTTP, admin_token, call, get, send, text};
 
-fn open_stream(server: &Server, token: &str) -> reqwest::Response {
+pub(super) fn open_stream(server: &Server, token: &str) -> reqwest::Response {
     let request = HTTP.1.get(format!("{}/api/v1/sync/events", server.url)).bearer_auth(token);
     let response = HTTP.0.block_on(async { request.send().await }).expect("a response");
     assert_eq!(response.status(), 200);

@@ -6,6 +6,8 @@ mod accounts;
 mod credentials;
 mod debian;
 mod delegation;
+mod devices;
+mod leavers;
 mod mcp;
 mod office;
 mod pages;

@@ -10,16 +10,16 @@ use crate::desktop::harness::Desktop;
 const SECRET: &str = "the secret";
 
 /// A node and a provider. The operator uses the provider for the first tenant.
-struct Platform {
-    server: Server,
-    site: Site,
+pub(super) struct Platform {
+    pub(super) server: Server,
+    pub(super) site: Site,
     provider: Option<Process>,
-    issuer: String,
-    root: String,
+    pub(super) issuer: String,
+    pub(super) root: String,
 }
 
 impl Platform {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let (provider, issuer) = start_provider(&mut script(&["tenant.js"]));
         let site = Site::new();
         let keys = "client_id = 'app'\nbearer_token = 'id_token'\n[egress]\nallow = ['127.0.0.1']";
@@ -31,7 +31,7 @@ impl Platform {
     }
 
     /// Creates a tenant with the domain `NAME.example`, and the operator's issuer and client.
-    fn tenant(&self, name: &str) -> String {
+    pub(super) fn tenant(&self, name: &str) -> String {
         let partner = text(&self.me(&self.root, 200)["partner_id"]);
         let create = format!("POST /admin/partners/{partner}/tenants");
         let id = text(&call(&self.server, &self.root, &create, &json!({"name": name}), 201)["id"]);
@@ -47,7 +47,7 @@ impl Platform {
     }
 
     #[track_caller]
-    fn set(&self, token: &str, tenant: &str, mut body: Value, status: u16) -> String {
+    pub(super) fn set(&self, token: &str, tenant: &str, mut body: Value, status: u16) -> String {
         let fields = body.as_object_mut().expect("an object");
         fields.entry("issuer").or_insert(json!(self.issuer));
         fields.entry("client_id").or_insert(json!("app"));
@@ -56,13 +56,13 @@ impl Platform {
     }
 
     #[track_caller]
-    fn me(&self, token: &str, status: u16) -> Value {
+    pub(super) fn me(&self, token: &str, status: u16) -> Value {
         get(&self.server, token, "/users/me", status)
     }
 
     /// Has a tenant's provider assert these claims, and returns the token response.
     #[track_caller]
-    fn sign_in(&self, tenant: &str, claims: &Value, status: u16) -> Value {
+    pub(super) fn sign_in(&self, tenant: &str, claims: &Value, status: u16) -> Value {
         let body = json!({"grant_type": "authorization_code", "code": claims.to_string()});
         call(&self.server, "", &format!("POST /auth/token?provider={tenant}"), &body, status)
     }
@@ -73,7 +73,7 @@ impl Platform {
     }
 
     #[track_caller]
-    fn renew(&self, token: &str, status: u16) -> Value {
+    pub(super) fn renew(&self, token: &str, status: u16) -> Value {
         let body = json!({"grant_type": "refresh_token", "refresh_token": token});
         call(&self.server, "", "POST /auth/token", &body, status)
     }

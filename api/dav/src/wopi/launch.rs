@@ -95,6 +95,7 @@ pub(super) async fn start_session(
         credential: call.actor.as_user().and_then(UserCaller::credential),
         expires_at: state.world.wall().after(TOKEN_LIFETIME),
         password_epoch: call.actor.as_user().and_then(|user| user.password_epoch),
+        token: call.actor.as_user().and_then(|user| user.token),
         writable_name: file.can_write.then(|| file.name.clone()),
     };
     let access_token = state.ops.editor().sign_editor_grant(&grant).await?;

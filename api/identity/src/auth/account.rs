@@ -20,7 +20,7 @@ const USER_INFO_TOKEN_AGE_MAX: Duration = Duration::from_secs(120);
 
 impl Authenticator {
     /// Returns the issuers in the node's settings that can sign users in to a tenant.
-    pub(crate) fn configured_issuers(&self, tenant: TenantId) -> Vec<String> {
+    pub fn configured_issuers(&self, tenant: TenantId) -> Vec<String> {
         let all = self.outside.iter().map(|outside| &outside.settings);
         all.filter(|it| it.tenant_claim.is_some() || it.tenant_for(None) == Some(tenant))
             .map(|settings| settings.issuer.clone())
@@ -49,6 +49,7 @@ impl Authenticator {
             actor,
             kid: None,
             password_epoch: None,
+            token: None,
             until,
             admitted: None,
             external,
@@ -154,11 +155,31 @@ impl Authenticator {
     async fn readmit(&self, profile: &mut Profile<'_>) -> Result<UserId, ApiError> {
         let (tenant, identity) = (profile.tenant, identity_of(profile));
         let email = profile.verified_email().await.unwrap_or_default();
-        let found =
-            self.ops.read_local(move |t| account_link::resolve(t, tenant, &identity, &email));
-        match found.await? {
-            Resolution::Deleted(_) => Err(sign_in_failure(Refusal::NotFound(Noun::User))),
-            _ => self.provision(profile).await,
+        // A renewed token is only as new as the sign-in that it comes from.
+        let signed_in_at = profile.claims.authenticated_at().or(profile.claims.issued_at());
+        let claims = IdentityClaims {
+            issued_at: signed_in_at.unwrap_or_default(),
+            ..self.claims_of(profile)
+        };
+        let checked = self.ops.read_local(move |tables| {
+            if let Resolution::Deleted(_) =
+                account_link::resolve(tables, tenant, &identity, &email)?
+            {
+                return Ok(Err(Refusal::NotFound(Noun::User)));
+            }
+            account_link::require_successor_token(tables, tenant, &claims)
+        });
+        match checked.await? {
+            Ok(()) => self.provision(profile).await,
+            Err(Refusal::IdentityOffboarded) => {
+                let message = format!(
+                    "Your former account was off-boarded. To use a new account, ask an \
+                     administrator to link it to the subject '{}'.",
+                    profile.subject
+                );
+                Err(ApiError::new(ErrorCode::PermissionDenied, message))
+            }
+            Err(refusal) => Err(sign_in_failure(refusal)),
         }
     }
 
@@ -198,7 +219,9 @@ fn role_max(profile: &Profile<'_>) -> AdminRole {
 fn sign_in_failure(refusal: Refusal) -> ApiError {
     let not_created = |cause: &str| format!("Your account cannot be created: {cause}.");
     let message = match refusal {
-        Refusal::Suspended => return refusal.into(),
+        Refusal::Suspended | Refusal::IdentityOffboarded | Refusal::TokenPredatesDeletion => {
+            return refusal.into();
+        }
         Refusal::NotFound(Noun::User) => {
             let message = "The user of this access token was deleted.";
             return ApiError::new(ErrorCode::AuthTokenInvalid, message);

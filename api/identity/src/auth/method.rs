@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use api_http::error::ApiError;
+use api_ops::meta::command::audit::ClientInfo;
 use api_ops::meta::query::sign_in as query;
+use api_ops::meta::table::session::SessionKey;
 use api_types::v1::auth::Tokens;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::sign_in::SignInChoice;
@@ -11,6 +13,7 @@ use node_base::{TenantId, limits};
 
 use super::Authenticator;
 use super::keys::Outside;
+use super::sessions::SESSION_PREFIX;
 use super::tenants::{ENVELOPE_PREFIX, TokenKind};
 use crate::token::Unverified;
 
@@ -22,6 +25,15 @@ const BUILT_IN_PREFIX: &str = "sdb.";
 pub enum SignInMethod {
     Password,
     Provider(Arc<Outside>),
+}
+
+/// A refresh token that a client has presented.
+pub struct RefreshToken {
+    pub method: SignInMethod,
+    /// The token as its issuer knows it.
+    pub token: String,
+    /// The session of an external provider's token, unless it is from below feature level 4.
+    pub(super) session: Option<SessionKey>,
 }
 
 impl SignInMethod {
@@ -84,20 +96,20 @@ impl Authenticator {
         provider.map(SignInMethod::Provider).ok_or_else(|| absent(message))
     }
 
-    /// Returns the method that issued a refresh token, and the token as its issuer knows it.
-    /// Returns `None` if the session has ended.
-    pub async fn open_refresh_token(
-        &self,
-        token: &str,
-    ) -> Result<Option<(SignInMethod, String)>, ApiError> {
-        if token.starts_with(ENVELOPE_PREFIX) {
-            let opened = Box::pin(self.tenants.open(TokenKind::Refresh, token)).await?;
-            return Ok(opened.map(|(provider, token)| (SignInMethod::Provider(provider), token)));
-        }
-        Ok(match token.strip_prefix(BUILT_IN_PREFIX) {
-            Some(token) => self.own().map(|_| (SignInMethod::Password, token.to_owned())),
-            None => Some((self.default_method(), token.to_owned())),
-        })
+    /// Finds the issuer of a refresh token. Returns `None` if the session has ended.
+    pub async fn open_refresh_token(&self, token: &str) -> Result<Option<RefreshToken>, ApiError> {
+        let Some((session, token)) = Box::pin(self.open_session_token(token)).await? else {
+            return Ok(None);
+        };
+        let opened = if token.starts_with(ENVELOPE_PREFIX) {
+            let opened = Box::pin(self.tenants.open(TokenKind::Refresh, &token)).await?;
+            opened.map(|(provider, token)| (SignInMethod::Provider(provider), token))
+        } else if let Some(token) = token.strip_prefix(BUILT_IN_PREFIX) {
+            self.own().map(|_| (SignInMethod::Password, token.to_owned()))
+        } else {
+            Some((self.default_method(), token))
+        };
+        Ok(opened.map(|(method, token)| RefreshToken { method, token, session }))
     }
 
     /// Returns the external provider that an access token claims to be from.
@@ -113,16 +125,24 @@ impl Authenticator {
 
     /// Returns whether a refresh token claims to be from the built-in issuer.
     pub(crate) fn is_from_password(&self, token: &str) -> bool {
-        let is_default = self.outside().is_none() && !token.starts_with(ENVELOPE_PREFIX);
+        let is_sealed = token.starts_with(ENVELOPE_PREFIX) || token.starts_with(SESSION_PREFIX);
+        let is_default = self.outside().is_none() && !is_sealed;
         self.own.is_some() && (is_default || token.starts_with(BUILT_IN_PREFIX))
     }
 
-    /// Prepares an issuer's tokens for a client, so that they lead back to the same method.
+    /// Prepares an issuer's tokens for a client, so that they lead back to the same method, and
+    /// records their session. `renewed` is the refresh token that they were traded for.
     pub async fn bind_tokens(
         &self,
         method: &SignInMethod,
         mut tokens: Tokens,
+        renewed: Option<&RefreshToken>,
+        client: ClientInfo,
     ) -> Result<Tokens, ApiError> {
+        // A token without a session is returned with one, even if its provider does not rotate it.
+        if let Some(old) = renewed.filter(|old| old.session.is_none()) {
+            tokens.refresh_token.get_or_insert_with(|| old.token.clone());
+        }
         if let Some(binding) = method.provider().and_then(|provider| provider.binding.as_ref()) {
             let access =
                 self.tenants.seal(binding, TokenKind::Access, &tokens.access_token).await?;
@@ -135,6 +155,11 @@ impl Authenticator {
         {
             token.insert_str(0, BUILT_IN_PREFIX);
         }
-        Ok(tokens)
+        if method.provider().is_none() {
+            Box::pin(self.describe_built_in_session(&tokens, client)).await;
+            return Ok(tokens);
+        }
+        Box::pin(self.record_provider_session(tokens, renewed.and_then(|old| old.session), client))
+            .await
     }
 }

@@ -13,6 +13,7 @@ mod keys;
 mod method;
 mod profile;
 mod renewed_token;
+mod sessions;
 mod settings;
 mod sign_out;
 mod tenant_setup;
@@ -31,7 +32,7 @@ use api_ops::secrets::Secrets;
 use api_ops::{Ops, credentials};
 use api_types::v1::error::ErrorCode;
 use node_base::limits::CLOCKS_DIFFER_MAX;
-use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp, UserId};
 use node_world::World;
 
 use self::credential::{CredentialCache, caller_of};
@@ -45,7 +46,8 @@ pub use check::{Finding, FindingStatus, check_assistants, check_provider};
 pub use client::ProviderReply;
 pub(crate) use client::authorization_request;
 pub use keys::{Discovery, IssuerError, Outside};
-pub use method::SignInMethod;
+pub use method::{RefreshToken, SignInMethod};
+pub use sessions::OpenWipe;
 pub use settings::DESKTOP_CALLBACK;
 pub use settings::{
     BearerToken, ClaimNames, ClientSecret, GroupSync, IdentitySettings, IssuerSettings,
@@ -71,6 +73,8 @@ struct Believed {
     kid: Option<String>,
     /// Only for tokens of the built-in issuer.
     password_epoch: Option<u64>,
+    /// The id under which the token would be revoked.
+    token: Option<SessionId>,
     until: Timestamp,
     /// [`Ops::admission`] before its user was looked up and admitted: while that stays, it need not
     /// be looked up again.
@@ -93,6 +97,7 @@ impl Believed {
             ip: None,
             user_agent: None,
             password_epoch: self.password_epoch,
+            token: self.token,
         }
     }
 }
@@ -179,7 +184,9 @@ impl Authenticator {
         let found =
             Box::pin(self.credentials.resolve(node_base::sha256(secret.as_bytes()))).await?;
         let name = name.trim().to_lowercase();
-        if name != found.email.to_lowercase() && name != found.key.1.to_string().to_lowercase() {
+        let id = found.key.1.to_string();
+        let mut names = [&found.email, &id].into_iter().chain(&found.former_email);
+        if !names.any(|known| known.to_lowercase() == name) {
             return Err(invalid("The user name must be the e-mail address of the account."));
         }
         Ok(caller_of(&found))
@@ -231,7 +238,8 @@ impl Authenticator {
                 Standing::Keyless => {}
             }
         }
-        let believed = Box::pin(self.examine(token)).await?;
+        let mut believed = Box::pin(self.examine(token)).await?;
+        believed.token.get_or_insert_with(|| sessions::token_id(token));
         self.remember(key, believed.clone(), now);
         if let Some(digest) = believed.external {
             return Box::pin(self.service_caller(digest, believed.scopes)).await;
@@ -358,6 +366,7 @@ impl Authenticator {
             actor,
             kid,
             password_epoch: Some(claims.password_epoch()),
+            token: claims.session(),
             until,
             admitted: None,
             external: None,

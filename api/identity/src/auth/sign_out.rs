@@ -1,13 +1,15 @@
 //! Ends a sign-in at its issuer: revocation (RFC 7009) and OpenID Connect RP-Initiated Logout.
 
 use api_http::error::ApiError;
+use api_ops::meta::command::identity::SignOut as EndSession;
+use api_ops::meta::query;
 use api_types::v1::auth::{TokenRequest, Tokens};
 use node_base::Duration;
 
 use super::client::{encode, failed};
 use super::keys::Outside;
 use super::settings::{BearerToken, SignOut};
-use super::{Authenticator, SignInMethod, issuer_failed};
+use super::{Authenticator, RefreshToken, SignInMethod, issuer_failed};
 use crate::issuer;
 
 /// How long each step of a browser's sign-out waits for the issuer.
@@ -77,9 +79,49 @@ impl Outside {
 }
 
 impl Authenticator {
-    /// Revokes a token from [`Self::open_refresh_token`]. Returns `false` if the provider or its
-    /// settings rule that out.
-    pub async fn revoke(&self, method: &SignInMethod, token: &str) -> Result<bool, ApiError> {
+    /// Ends a refresh token's session here and at its issuer. Returns whether the issuer has
+    /// revoked the token, and the provider's end-session page.
+    pub async fn sign_out(&self, token: &RefreshToken) -> Result<(bool, Option<String>), ApiError> {
+        self.end_session(token).await?;
+        if self.is_sign_out_local(&token.method).await {
+            return Ok((false, None));
+        }
+        let is_revoked = Box::pin(self.revoke(&token.method, &token.token)).await?;
+        let Some(provider) = token.method.provider() else { return Ok((is_revoked, None)) };
+        Ok((is_revoked, Box::pin(provider.end_session_url(None)).await))
+    }
+
+    async fn end_session(&self, token: &RefreshToken) -> Result<(), ApiError> {
+        let Some(token) = token.session else { return Ok(()) };
+        Ok(self.ops.propose_as_node(EndSession { token }).await?)
+    }
+
+    /// Ends a browser's session here. It does not fail, like [`Self::sign_out_browser`].
+    pub(crate) async fn end_browser_session(
+        &self,
+        refresh: Option<&RefreshToken>,
+        access_token: Option<&str>,
+    ) {
+        let end = async {
+            match (refresh, access_token) {
+                (Some(token), _) => self.end_session(token).await,
+                (None, Some(token)) => self.end_session_of(token).await.map(drop),
+                (None, None) => Ok(()),
+            }
+        };
+        if !matches!(self.world.within(STEP_TIMEOUT, Box::pin(end)).await, Ok(Ok(()))) {
+            tracing::warn!("cannot revoke the access token of a browser session");
+        }
+    }
+
+    async fn is_sign_out_local(&self, method: &SignInMethod) -> bool {
+        let Some(tenant) = method.tenant() else { return false };
+        let policy = self.ops.read_local(move |tables| query::sign_in::policy(tables, tenant));
+        policy.await.is_ok_and(|policy| policy.is_sign_out_local)
+    }
+
+    /// Returns `false` if the provider or its settings rule out revocation.
+    async fn revoke(&self, method: &SignInMethod, token: &str) -> Result<bool, ApiError> {
         if let Some(provider) = method.provider() {
             return Box::pin(provider.revoke(token)).await;
         }
@@ -94,6 +136,9 @@ impl Authenticator {
         method: &SignInMethod,
         token: Option<&str>,
     ) -> Option<String> {
+        if self.is_sign_out_local(method).await {
+            return None;
+        }
         let (mut successor, mut url) = (None, None);
         if let Some(provider) = method.provider() {
             let renewal = self.world.within(STEP_TIMEOUT, Box::pin(provider.renew_for_hint(token)));

@@ -2,8 +2,10 @@
 
 use api_http::error::ApiError;
 use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::identity::family_of;
 use api_ops::meta::table::identity::{Grant, GrantKind};
 use api_ops::meta::table::people::{AdminRole, User, UserStatus};
+use api_ops::meta::table::session::id_of;
 use api_ops::meta::{Refusal, Scopes, UserCaller, command, query};
 use api_ops::{OpError, Ops};
 use api_types::v1::auth::{TokenRefusal, TokenRequest, Tokens};
@@ -189,7 +191,15 @@ async fn by_code(
         return Err(INVALID.into());
     }
     let user = grant.user.ok_or(INVALID)?;
-    let given = tokens(issuer, ops, user, Asked::of(&grant), nonce.as_deref(), refresh).await?;
+    let given = tokens(
+        issuer,
+        ops,
+        user,
+        Asked::of(&grant),
+        nonce.as_deref(),
+        (refresh, family_of(replacement)),
+    )
+    .await?;
     // After a password reset in between, the access token would have the new epoch. Signing it has
     // then seen the reset on this replica, which also removed the refresh token.
     let stored = ops.read_local(move |tables| query::directory::stored_grant(tables, replacement));
@@ -222,7 +232,9 @@ async fn by_device(
     };
     let (refresh, replacement) = secret(ops);
     // What can fail comes first: the device asks again with the same code.
-    let given = tokens(issuer, ops, user, Asked::of(&grant), None, refresh).await?;
+    let given =
+        tokens(issuer, ops, user, Asked::of(&grant), None, (refresh, family_of(replacement)))
+            .await?;
     take(ops, client_of(request), code, replacement).await?;
     Ok(given)
 }
@@ -236,7 +248,7 @@ async fn by_refresh(
     let token = needed(&request.refresh_token, "refresh_token is missing")?;
     let old = hash(token);
     let grant = look_at(ops, old).await?.ok_or(INVALID)?;
-    let GrantKind::Refresh { used, .. } = grant.kind else { return Err(INVALID.into()) };
+    let GrantKind::Refresh { used, family } = grant.kind else { return Err(INVALID.into()) };
     let (refresh, replacement) = match key {
         Some(key) => {
             let words = format!("refresh token {token} {key}");
@@ -256,7 +268,7 @@ async fn by_refresh(
     let asked = Asked { less: request.scope.as_deref(), ..Asked::of(&grant) };
     // What can fail comes before the old token is used up: whoever is told to try again has no
     // other.
-    let given = tokens(issuer, ops, user, asked, None, refresh).await?;
+    let given = tokens(issuer, ops, user, asked, None, (refresh, family)).await?;
     take_refresh(ops, client_of(request), old, replacement).await?;
     Ok(given)
 }
@@ -312,11 +324,20 @@ pub(crate) async fn active_user(
     Ok(user.filter(|user| matches!(user.status, UserStatus::Active | UserStatus::Pending)))
 }
 
-/// Returns whether a session must end because it began without the second factor that the tenant
-/// now requires. Call this after a linearizable read.
-async fn is_setup_due(ops: &Ops, user: (TenantId, UserId)) -> Result<bool, OpError> {
-    ops.read_local(move |tables| Ok(query::second_factor::status(tables, user)?.is_setup_due()))
-        .await
+/// Returns why a session must end, if the tenant now requires a second factor or single sign-on
+/// that it began without. Call this after a linearizable read.
+async fn unmet_policy(
+    ops: &Ops,
+    user: (TenantId, UserId),
+) -> Result<Option<&'static str>, OpError> {
+    let advice = ops.read_local(move |tables| {
+        if query::sign_in::must_use_provider(tables, user)? {
+            return Ok(Some("your organization requires single sign-on; sign in again"));
+        }
+        let advice = "your organization requires two-step verification; sign in again to set it up";
+        Ok(query::second_factor::status(tables, user)?.is_setup_due().then_some(advice))
+    });
+    advice.await
 }
 
 /// What a token shall have: what was granted first, or less of it.
@@ -358,15 +379,17 @@ async fn tokens(
     (tenant, id): (TenantId, UserId),
     asked: Asked<'_>,
     nonce: Option<&str>,
-    refresh_token: String,
+    (refresh_token, family): (String, Sha256),
 ) -> Result<Tokens, ExchangeError> {
     let user = active_user(ops, (tenant, id)).await?.ok_or(INVALID)?;
-    if asked.client == CLIENT_ID && is_setup_due(ops, (tenant, id)).await? {
-        let advice = "your organization requires two-step verification; sign in again to set it up";
+    if asked.client == CLIENT_ID
+        && let Some(advice) = unmet_policy(ops, (tenant, id)).await?
+    {
         return Err(OAuthError::new("invalid_grant", advice).into());
     }
     let (caller, audience) = if asked.client == CLIENT_ID {
-        (UserCaller::new(tenant, id, asked.scopes(user.admin_role)), issuer.audience().to_owned())
+        let caller = UserCaller::new(tenant, id, asked.scopes(user.admin_role));
+        (UserCaller { token: Some(id_of(family)), ..caller }, issuer.audience().to_owned())
     } else {
         let caller = Box::pin(assistant::renew(ops, (tenant, id), asked.granted)).await?;
         (caller, assistant::resource(&issuer.public_url))
@@ -398,7 +421,7 @@ pub async fn issue_tokens(
     let (refresh, hash) = secret(ops);
     let kind = GrantKind::Refresh { family: hash, used: false };
     keep(ops, hash, kind, scope, Some(user), REFRESH_LIFETIME).await?;
-    tokens(issuer, ops, user, Asked::all(scope), None, refresh).await
+    tokens(issuer, ops, user, Asked::all(scope), None, (refresh, family_of(hash))).await
 }
 
 /// Ends what a secret stands for. One that stands for nothing is as good as ended.
@@ -420,7 +443,7 @@ pub(crate) async fn session(
     let now = ops.world.wall();
     let live = grant.filter(|grant| grant.kind == GrantKind::Session && now < grant.expires_at);
     let Some(user) = live.and_then(|grant| grant.user) else { return Ok(None) };
-    Ok((!is_setup_due(ops, user).await?).then_some(user))
+    Ok(unmet_policy(ops, user).await?.is_none().then_some(user))
 }
 
 #[cfg(test)]

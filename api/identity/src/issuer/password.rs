@@ -33,6 +33,8 @@ pub enum SignInError {
     Wait { seconds: u64 },
     #[error("the account is suspended")]
     Suspended,
+    #[error("the tenant requires single sign-on")]
+    ProviderRequired,
     #[error(transparent)]
     Op(#[from] OpError),
 }
@@ -198,7 +200,11 @@ impl OwnIssuer {
             if fits {
                 fitted = true;
                 let user = (tenant, user);
-                let rejected = if status.needs_code() {
+                let must_use_provider =
+                    ops.read_local(move |t| query::sign_in::must_use_provider(t, user));
+                let rejected = if must_use_provider.await? {
+                    Some(SignInError::ProviderRequired)
+                } else if status.needs_code() {
                     rejection(ops.propose_as_node(AcceptPassword { user }).await)?
                 } else {
                     note(ops, user, true, client).await?

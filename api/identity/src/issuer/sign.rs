@@ -43,6 +43,9 @@ struct AccessClaims<'a> {
     jti: String,
     /// A new password ends the tokens with a lower number.
     password_epoch: u64,
+    /// The session, whose revocation ends the token.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sid: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     act: Option<Actor<'a>>,
 }
@@ -127,6 +130,7 @@ impl OwnIssuer {
             exp: now.saturating_add(seconds(lifetime)),
             jti: format!("{:032x}", ops.world.random()),
             password_epoch,
+            sid: user.token.map(|session| session.to_string()),
             act: actor.map(|client_id| Actor { client_id }),
         };
         self.sign(ops, ACCESS_TYPE, &claims).await

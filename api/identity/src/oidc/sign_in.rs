@@ -117,6 +117,12 @@ fn reject_password(error: SignInError, form: &Submission) -> Result<Progress, Op
             );
             (StatusCode::TOO_MANY_REQUESTS, message)
         }
+        SignInError::ProviderRequired => {
+            let message =
+                tr("Your organization requires single sign-on. Go back to the start page \
+                              and sign in there.");
+            (StatusCode::FORBIDDEN, message.to_owned())
+        }
         SignInError::Suspended => {
             let message = tr("Your account is suspended. Contact your administrator.");
             (StatusCode::FORBIDDEN, message.to_owned())

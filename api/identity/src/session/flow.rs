@@ -174,7 +174,8 @@ async fn finish(
     };
     let nonce = derive(&binding, "nonce", payload);
     let used = || failed("The sign-in code is wrong, has expired or was already used.".to_owned());
-    let tokens = request_tokens(state, &method, request, Some(&nonce)).await?.ok_or_else(used)?;
+    let tokens = request_tokens(state, &method, request, Some(&nonce), (None, client.clone()));
+    let tokens = Box::pin(tokens).await?.ok_or_else(used)?;
     // A token that is not accepted would send the app back to the issuer, in a loop.
     let caller = state.identity.authenticate(&tokens.access_token).await?;
     if method.provider().is_some() {

@@ -10,6 +10,7 @@ mod pages;
 
 use api_http::error::ApiError;
 use api_http::extract::Query;
+use api_ops::meta::command::audit::ClientInfo;
 use api_types::v1::auth::{TokenRequest, Tokens};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::session::{SessionStatus, StartSessionQuery};
@@ -22,8 +23,9 @@ use http::{HeaderMap, HeaderValue, StatusCode, header};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::auth::SignInMethod;
+use crate::auth::{RefreshToken, SignInMethod};
 use crate::issuer::{self, ExchangeError};
+use crate::sign_in_audit::Client;
 use crate::state::IdentityState;
 
 pub use cookies::SessionCookies;
@@ -77,11 +79,13 @@ async fn request_tokens(
     method: &SignInMethod,
     request: TokenRequest,
     nonce: Option<&str>,
+    (renewed, client): (Option<&RefreshToken>, ClientInfo),
 ) -> Result<Option<Tokens>, ApiError> {
+    let bind = |tokens| Box::pin(state.identity.bind_tokens(method, tokens, renewed, client));
     if let Some(outside) = method.provider() {
         let is_renewal = request.grant_type == "refresh_token";
         return match Box::pin(state.identity.exchange(outside, request, nonce)).await? {
-            Ok(tokens) => state.identity.bind_tokens(method, tokens).await.map(Some),
+            Ok(tokens) => bind(tokens).await.map(Some),
             Err((_, refusal)) if is_renewal || refusal.error == "invalid_grant" => Ok(None),
             Err((_, refusal)) => {
                 let cause = refusal.error_description.unwrap_or(refusal.error);
@@ -92,24 +96,31 @@ async fn request_tokens(
     }
     let issuer = state.identity.own().ok_or_else(crate::config::no_issuer)?;
     match issuer::exchange(issuer, &state.ops, &request, Some(RENEWAL_KEY)).await {
-        Ok(tokens) => state.identity.bind_tokens(method, tokens).await.map(Some),
+        Ok(tokens) => bind(tokens).await.map(Some),
         Err(ExchangeError::Refused(_)) => Ok(None),
         Err(ExchangeError::Failed(error)) => Err(error),
     }
 }
 
 /// Exchanges the session's refresh token. Returns `None` if the user must sign in again.
-async fn renew(state: &IdentityState, headers: &HeaderMap) -> Result<Option<Tokens>, ApiError> {
+async fn renew(
+    state: &IdentityState,
+    headers: &HeaderMap,
+    client: ClientInfo,
+) -> Result<Option<Tokens>, ApiError> {
     let Some(old) = SessionCookies::new(state).refresh(headers) else { return Ok(None) };
-    let Some((method, token)) = state.identity.open_refresh_token(&old).await? else {
+    let Some(opened) = state.identity.open_refresh_token(&old).await? else {
         return Ok(None);
     };
     let request = TokenRequest {
         grant_type: "refresh_token".to_owned(),
-        refresh_token: Some(token),
+        refresh_token: Some(opened.token.clone()),
         ..TokenRequest::default()
     };
-    let Some(mut tokens) = request_tokens(state, &method, request, None).await? else {
+    let Some(mut tokens) =
+        Box::pin(request_tokens(state, &opened.method, request, None, (Some(&opened), client)))
+            .await?
+    else {
         return Ok(None);
     };
     // Issuers that do not rotate refresh tokens return none.
@@ -134,6 +145,7 @@ async fn is_accepted(state: &IdentityState, token: &str) -> Result<bool, ApiErro
     responses((status = 200, description = "The session's status.", body = SessionStatus)))]
 async fn get_session(
     State(state): State<IdentityState>,
+    Client(client): Client,
     SameOriginHeaders(headers): SameOriginHeaders,
 ) -> Result<Response, ApiError> {
     let cookies = SessionCookies::new(&state);
@@ -150,7 +162,7 @@ async fn get_session(
     {
         return Ok(respond(Some(access.expires_in)));
     }
-    let Some(tokens) = renew(&state, &headers).await? else { return Ok(respond(None)) };
+    let Some(tokens) = renew(&state, &headers, client).await? else { return Ok(respond(None)) };
     // The old refresh token is used up, so the new one is stored whatever the check returns.
     let is_rejected = matches!(is_accepted(&state, &tokens.access_token).await, Ok(false));
     let mut response = respond((!is_rejected).then(|| cookies::lifetime(&tokens)));
@@ -185,9 +197,10 @@ async fn start_session(
     responses((status = 204, description = "The cookies were renewed.")))]
 async fn refresh_session(
     State(state): State<IdentityState>,
+    Client(client): Client,
     SameOriginHeaders(headers): SameOriginHeaders,
 ) -> Result<Response, ApiError> {
-    let Some(tokens) = renew(&state, &headers).await? else {
+    let Some(tokens) = renew(&state, &headers, client).await? else {
         let message = "Your session has expired. Sign in again.";
         return Err(ApiError::new(ErrorCode::AuthTokenInvalid, message));
     };
@@ -199,9 +212,15 @@ async fn refresh_session(
 /// Ends the session at its issuer, and returns the provider's sign-out page.
 async fn sign_out(state: &IdentityState, headers: &HeaderMap) -> Result<Option<String>, ApiError> {
     let (cookies, identity) = (SessionCookies::new(state), &state.identity);
-    let (method, token) = match (cookies.refresh(headers), cookies.access(headers)) {
-        (Some(token), _) => identity.open_refresh_token(&token).await?.unzip(),
-        (None, Some(access)) => (identity.provider_of(&access.token).await?, None),
+    let access = cookies.access(headers).map(|access| access.token);
+    let refresh = match cookies.refresh(headers) {
+        Some(token) => identity.open_refresh_token(&token).await?,
+        None => None,
+    };
+    Box::pin(identity.end_browser_session(refresh.as_ref(), access.as_deref())).await;
+    let (method, token) = match (refresh, access) {
+        (Some(refresh), _) => (Some(refresh.method), Some(refresh.token)),
+        (None, Some(access)) => (identity.provider_of(&access).await?, None),
         (None, None) => (None, None),
     };
     let Some(method) = method else { return Ok(None) };
@@ -210,7 +229,7 @@ async fn sign_out(state: &IdentityState, headers: &HeaderMap) -> Result<Option<S
 
 /// End the browser session
 ///
-/// Removes the cookies and revokes the refresh token. If the response has a `Location` header, open
+/// Removes the cookies and revokes their tokens. If the response has a `Location` header, open
 /// that page to end the session at the identity provider too.
 #[utoipa::path(delete, path = "/auth/session", tag = "sign-in", security(()),
     responses((status = 204, description = "The browser is signed out.")))]

@@ -347,12 +347,14 @@ impl Ops {
     }
 
     async fn submit(&self, proposal: &Proposal) -> Result<Answer, OpError> {
-        let outcome = self.raft.propose(proposal).await?;
-        // Below level 3 every password epoch is 0, so there is nothing to check.
-        if matches!(outcome, Err(Refusal::LevelTooLow { .. }))
-            && let Some(older) = proposal.without_password_epoch().map(Box::new)
+        let mut outcome = self.raft.propose(proposal).await?;
+        let mut older: Option<Box<Proposal>> = None;
+        while matches!(outcome, Err(Refusal::LevelTooLow { .. }))
+            && let Some(next) =
+                older.as_deref().unwrap_or(proposal).with_older_caller().map(Box::new)
         {
-            return Ok(Box::pin(self.raft.propose(&older)).await??);
+            outcome = Box::pin(self.raft.propose(&next)).await?;
+            older = Some(next);
         }
         Ok(outcome?)
     }

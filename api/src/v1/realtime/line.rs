@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 
+use api_ops::meta::Refusal;
 use api_ops::meta::query::feed::{ChangesPage, Stream};
 use api_ops::meta::table::device::Preference;
 use api_ops::{Call, FollowFrom, OpError};
@@ -231,7 +232,7 @@ impl Line {
                 Ok(Duration::ZERO)
             }
             // A key that has lost a scope still authenticates, but not as the same caller.
-            Err(OpError::Refused(api_ops::meta::Refusal::CredentialEnded)) => {
+            Err(OpError::Refused(Refusal::CredentialEnded | Refusal::SignedOut)) => {
                 Err(End::Close(super::CLOSE_BAD_TOKEN, "the token is not valid"))
             }
             Err(OpError::Refused(_)) => {

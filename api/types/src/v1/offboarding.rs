@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::belongings::Belonging;
 use super::jobs::Job;
 use crate::Time;
 
@@ -52,6 +53,9 @@ pub struct OffboardingPreview {
     pub other_shares: Vec<OffboardingShare>,
     /// False if there are more shares or locks than a preview reads.
     pub is_complete: bool,
+    /// The user's devices and all that they set up, each with what would happen to it.
+    #[serde(default)]
+    pub belongings: Vec<Belonging>,
 }
 
 /// A share that an off-boarding affects.
@@ -114,4 +118,7 @@ pub struct Offboarding {
     pub skipped: Vec<OffboardingSkip>,
     /// Null once the finished job has expired.
     pub job: Option<Job>,
+    /// The first 1,000 belongings, each with what happened to it.
+    #[serde(default)]
+    pub belongings: Vec<Belonging>,
 }

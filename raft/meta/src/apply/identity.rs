@@ -4,21 +4,23 @@
 //! are good for one use; a refresh token is replaced at each use, and all that replaced one another
 //! are one family: when a used one comes again the family ends, for then two hold it.
 
-use node_base::{Duration, Sha256, TenantId, UserId, sha256};
+use node_base::{CredentialId, Duration, Sha256, TenantId, UserId, sha256};
 
 use super::audit::{self, Draft};
 use super::people::{field, user};
-use super::{Step, Stop, credential};
+use super::{Step, Stop, belonging, credential, session};
 use crate::command::IdentityCommand;
 use crate::command::audit::Origin;
 use crate::outcome::{Answer, Expired, Noun, Refusal};
 use crate::query;
 use crate::table::audit::Category;
+use crate::table::belonging::Belonging;
 use crate::table::identity::{
     Grant, GrantKind, Grants, GrantsByAge, Password, PasswordEpochs, Passwords, SigningKey,
     SigningKeys,
 };
 use crate::table::people::{UserStatus, Users};
+use crate::table::session::{RevokedTokens, SessionKind, id_of};
 use crate::table::{self};
 use crate::tables::TableError;
 
@@ -61,6 +63,20 @@ pub(crate) fn run(step: &mut Step<'_>, command: &IdentityCommand) -> Result<Answ
             take_grant(step, *secret, client_id, *replacement)
         }
         IdentityCommand::RevokeGrant { secret } => revoke_grant(step, *secret),
+        IdentityCommand::RecordSession { key, is_new, client, token } => {
+            session::record(step, *key, *is_new, client, *token).map(|()| Answer::Done)
+        }
+        IdentityCommand::SignOut { token } => {
+            session::sign_out(step, *token)?;
+            Ok(Answer::Done)
+        }
+        IdentityCommand::RevokeSession { user, session, wipe, may_lose_data } => {
+            session::revoke(step, (*user, *session), wipe.then_some(*may_lose_data))?;
+            Ok(Answer::Done)
+        }
+        IdentityCommand::FinishWipe { key, report } => {
+            session::finish_wipe(step, *key, report.clone()).map(|()| Answer::Done)
+        }
     }
 }
 
@@ -87,11 +103,25 @@ pub(super) fn set_password(
     let row = Password { phc, changed_at, failures: 0, failed_at: None };
     table::put::<Passwords>(step.tables, &(tenant, id), &row)?;
     end_grants(step, tenant, id)?;
+    session::end_all(step, (tenant, id), |kind| *kind != SessionKind::Provider)?;
+    belonging::forget(step, tenant, Belonging::Password(id))?;
     note(step, tenant, "user.password_set", id)?;
     Ok(Answer::Done)
 }
 
-/// Whoever was let in as this user has to sign in again.
+/// Removes a user's password, with the sessions, tokens and app passwords that it may have given.
+pub(super) fn remove_password(step: &mut Step<'_>, key: (TenantId, UserId)) -> Result<(), Stop> {
+    let (tenant, user) = key;
+    // Access tokens and editor tokens carry the epoch.
+    let epoch = query::identity::password_epoch(step.reader(), tenant, user)?;
+    table::put::<PasswordEpochs>(step.tables, &key, &(epoch + 1))?;
+    table::delete::<Passwords>(step.tables, &key)?;
+    belonging::forget(step, tenant, Belonging::Password(user))?;
+    session::end_all(step, key, |kind| *kind != SessionKind::Provider)?;
+    credential::revoke_app_passwords(step, tenant, user)
+}
+
+/// Ends a user's sessions at the built-in issuer.
 pub(crate) fn end_grants(
     step: &mut Step<'_>,
     tenant: TenantId,
@@ -100,7 +130,7 @@ pub(crate) fn end_grants(
     for (secret, grant) in query::identity::grants_of(step.reader(), tenant, user)? {
         remove_grant(step, secret, &grant)?;
     }
-    Ok(())
+    session::end_all(step, (tenant, user), |kind| matches!(kind, SessionKind::BuiltIn { .. }))
 }
 
 /// While wrong attempts are throttled none is judged, right or wrong, whichever node asks.
@@ -187,7 +217,7 @@ pub(crate) fn user_code_key(user_code: &str) -> Sha256 {
     sha256(format!("user code {user_code}").as_bytes())
 }
 
-fn family_key(first: Sha256) -> Sha256 {
+pub(crate) fn family_key(first: Sha256) -> Sha256 {
     sha256(format!("family of {first}").as_bytes())
 }
 
@@ -238,6 +268,7 @@ fn add_grant(step: &mut Step<'_>, secret: Sha256, grant: &Grant) -> Result<Answe
             put_grant(step, family, &Grant { kind: GrantKind::Family, ..grant.clone() })?;
             let kind = GrantKind::Refresh { family, used: false };
             put_grant(step, secret, &Grant { kind, ..grant.clone() })?;
+            note_session(step, grant, family)?;
             return Ok(Answer::Done);
         }
         _ => {}
@@ -327,7 +358,23 @@ fn issue(
     let expires_at = step.now.after(REFRESH_KEPT);
     let token = |kind| Grant { kind, expires_at, ..grant.clone() };
     put_grant(step, family, &token(GrantKind::Family))?;
-    put_grant(step, secret, &token(GrantKind::Refresh { family, used: false }))
+    put_grant(step, secret, &token(GrantKind::Refresh { family, used: false }))?;
+    note_session(step, grant, family)
+}
+
+/// An assistant's grant has its consent as the scope, and is listed as that app password.
+fn note_session(step: &mut Step<'_>, grant: &Grant, family: Sha256) -> Result<(), TableError> {
+    match grant.user.filter(|_| grant.scope.parse::<CredentialId>().is_err()) {
+        Some(user) => session::note_family(step, user, family),
+        None => Ok(()),
+    }
+}
+
+/// Ends the access tokens of a family.
+fn end_session(step: &mut Step<'_>, grant: &Grant, family: Sha256) -> Result<(), TableError> {
+    grant
+        .user
+        .map_or(Ok(()), |(tenant, user)| session::sign_out(step, (tenant, user, id_of(family))))
 }
 
 fn refresh(
@@ -338,6 +385,12 @@ fn refresh(
     replacement: Option<Sha256>,
 ) -> Result<Answer, Stop> {
     if !table::has::<Grants>(step.reader(), &(family,))? {
+        return Err(Refusal::NotFound(Noun::Grant).into());
+    }
+    // A session that began below level 4 can be revoked before its row names the family.
+    if let Some((tenant, user)) = grant.user
+        && table::has::<RevokedTokens>(step.reader(), &(tenant, user, id_of(family)))?
+    {
         return Err(Refusal::NotFound(Noun::Grant).into());
     }
     let replacement =
@@ -364,6 +417,7 @@ fn refresh(
 fn end(step: &mut Step<'_>, grant: &Grant, family: Option<Sha256>) -> Result<Answer, Stop> {
     if let Some(family) = family {
         table::delete::<Grants>(step.tables, &(family,))?;
+        end_session(step, grant, family)?;
     }
     if let Some((tenant, user)) = grant.user {
         let payload = vec![("client_id", grant.client_id.clone())];
@@ -376,6 +430,9 @@ fn end(step: &mut Step<'_>, grant: &Grant, family: Option<Sha256>) -> Result<Ans
 fn revoke_grant(step: &mut Step<'_>, secret: Sha256) -> Result<Answer, Stop> {
     if let Some(grant) = table::get::<Grants>(step.reader(), &(secret,))? {
         remove_grant(step, secret, &grant)?;
+        if let GrantKind::Refresh { family, .. } = grant.kind {
+            end_session(step, &grant, family)?;
+        }
     }
     Ok(Answer::Done)
 }

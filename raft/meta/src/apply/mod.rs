@@ -8,6 +8,7 @@
 pub(crate) mod audit;
 mod audit_trail;
 pub(crate) mod backup;
+mod belonging;
 pub(crate) mod budget;
 pub(crate) mod clock;
 pub(crate) mod cluster;
@@ -44,6 +45,7 @@ mod released;
 mod row_budget;
 pub(crate) mod save;
 mod second_factor;
+mod session;
 pub(crate) mod share;
 pub(crate) mod sign_in;
 pub(crate) mod sync;
@@ -214,7 +216,9 @@ fn apply_to(
         levels::require(step, proposal.level())?;
         deletion::require_tenant(step, &proposal.command)?;
         credential::delegation::check(step, &proposal.command)?;
-        run(step, &proposal.command)
+        let answer = run(step, &proposal.command)?;
+        belonging::record(step, &proposal.command, &answer)?;
+        Ok(answer)
     })?;
     debug_assert!(
         outcome.clone().map_or(true, proposal.command.spec().is_output),

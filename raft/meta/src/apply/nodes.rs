@@ -69,6 +69,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answe
             Ok(Answer::Done)
         }
         ClusterCommand::AddJoinToken { .. }
+        | ClusterCommand::RevokeJoinToken { .. }
         | ClusterCommand::Resume { .. }
         | ClusterCommand::SetSeat { .. }
         | ClusterCommand::RemoveDrained { .. }
@@ -93,6 +94,14 @@ fn operate(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answer, Stop
         ClusterCommand::AddJoinToken { secret, seconds, uses } => {
             let about = vec![("seconds", seconds.to_string()), ("uses", uses.to_string())];
             (add_token(step, *secret, *seconds, *uses)?, "cluster.join_token_added", about)
+        }
+        ClusterCommand::RevokeJoinToken { id } => {
+            let mut secrets =
+                table::some::<JoinTokens>(step.reader(), &(), TOKENS_MAX)?.into_iter();
+            let key = secrets.find(|(secret,)| JoinToken::id(*secret) == *id);
+            let key = key.ok_or(Refusal::NotFound(Noun::JoinToken))?;
+            table::delete::<JoinTokens>(step.tables, &key)?;
+            (Answer::Done, "cluster.join_token_revoked", vec![("token_id", id.clone())])
         }
         ClusterCommand::SetSeat { node, seat } => {
             let about = vec![("node", node.to_string()), ("seat", seat.name().to_owned())];

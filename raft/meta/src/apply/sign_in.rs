@@ -12,7 +12,9 @@ use crate::command::sign_in::SignInCommand;
 use crate::outcome::{Answer, Refusal};
 use crate::query::sign_in as query;
 use crate::table::audit::Category;
-use crate::table::sign_in::{TenantProvider, TenantSignIn, TenantSignIns};
+use crate::table::sign_in::{
+    SignInPolicies, SignInPolicy, TenantProvider, TenantSignIn, TenantSignIns,
+};
 use crate::{access, table};
 
 const DOMAINS_MAX: usize = 100;
@@ -23,8 +25,9 @@ const TEXT_BYTES_MAX: usize = 512;
 const PAIRS_MAX: usize = 16;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &SignInCommand) -> Result<Answer, Stop> {
-    let (SignInCommand::SetProvider { tenant, .. } | SignInCommand::SetDomains { tenant, .. }) =
-        *command;
+    let (SignInCommand::SetProvider { tenant, .. }
+    | SignInCommand::SetDomains { tenant, .. }
+    | SignInCommand::SetPolicy { tenant, .. }) = *command;
     query::require_manager(step.reader(), &step.viewer()?, tenant)??;
     let old = query::of_tenant(step.reader(), tenant)?;
     access::require_row::<TenantSignIns>(step, &old)?;
@@ -37,6 +40,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SignInCommand) -> Result<Answer
             let action = after.map_or("identity_provider.removed", |_| "identity_provider.set");
             (action, audit::with_changes(step, Vec::new(), before, after)?)
         }
+        SignInCommand::SetPolicy { policy, .. } => return set_policy(step, tenant, *policy),
         SignInCommand::SetDomains { domains, .. } => {
             access::require_partner_admin(step, None)?;
             row.domains = free_domains(step, tenant, domains)?;
@@ -47,6 +51,13 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SignInCommand) -> Result<Answer
     if row == old {
         return Ok(Answer::Done);
     }
+    if old.active_provider().is_some()
+        && row.active_provider().is_none()
+        && query::policy(step.reader(), tenant)?.requires_single_sign_on
+    {
+        let rule = "is needed while the tenant requires single sign-on; turn that off first";
+        return Err(field::rule("provider", rule).into());
+    }
     if row.provider != old.provider || !row.domains.is_superset(&old.domains) {
         row.revision = step.index;
     }
@@ -56,6 +67,27 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SignInCommand) -> Result<Answer
         table::put::<TenantSignIns>(step.tables, &(tenant,), &row)?;
     }
     audit::record(step, tenant, Draft::info(Category::Security, action, tenant, payload))?;
+    Ok(Answer::Done)
+}
+
+fn set_policy(step: &mut Step<'_>, tenant: TenantId, policy: SignInPolicy) -> Result<Answer, Stop> {
+    let old = query::policy(step.reader(), tenant)?;
+    if policy == old {
+        return Ok(Answer::Done);
+    }
+    if policy == SignInPolicy::default() {
+        table::delete::<SignInPolicies>(step.tables, &(tenant,))?;
+    } else {
+        table::put::<SignInPolicies>(step.tables, &(tenant,), &policy)?;
+    }
+    let payload = vec![
+        ("require_single_sign_on", policy.requires_single_sign_on.to_string()),
+        ("old_require_single_sign_on", old.requires_single_sign_on.to_string()),
+        ("local_sign_out", policy.is_sign_out_local.to_string()),
+        ("old_local_sign_out", old.is_sign_out_local.to_string()),
+    ];
+    let draft = Draft::info(Category::Security, "sign_in_policy.set", tenant, payload);
+    audit::record(step, tenant, draft)?;
     Ok(Answer::Done)
 }
 

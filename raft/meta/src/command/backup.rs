@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{JobLease, LeaseStatus, commands};
 use crate::backup_target::StoredTarget;
 use crate::table::backup::{BackupPolicy, BackupRecord, RunKind, RunProgress, RunTotals};
+use crate::table::belonging::Belonging;
 
 /// The kind of the job that makes, verifies or deletes backups.
 pub const BACKUP_JOB: &str = "backup";
@@ -29,7 +30,8 @@ commands! {
     pub enum BackupCommand in Command::Backup {
         /// A new location replaces the current run with a backup to that location.
         SetSchedule { target: StoredTarget, policy: BackupPolicy } -> (), level 3, by User | Node,
-            delegates Cluster, tenant Unaffected;
+            delegates Cluster,
+            leaves Changed(Belonging::BackupSchedule), tenant Unaffected;
         SetPaused { is_paused: bool } -> (), level 3, by User | Node,
             delegates Nothing, tenant Unaffected;
         /// Also cancels the current run.
@@ -43,10 +45,12 @@ commands! {
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Unaffected;
         /// As `SetSchedule`, with the days in which rolling verification reads everything.
         SetScheduleWithPeriod { target: StoredTarget, policy: BackupPolicy, days: Option<u32> }
-            -> (), level 4, by User | Node, delegates Cluster, tenant Unaffected;
+            -> (), level 4, by User | Node, delegates Cluster,
+            leaves Changed(Belonging::BackupSchedule), tenant Unaffected;
         /// Starts a run that deletes this backup, or else applies the retention.
         StartPruning { backup: Option<u32> } -> JobId, level 4, by User | Node,
-            delegates Cluster, tenant Unaffected;
+            delegates Cluster,
+            leaves Nothing, tenant Unaffected;
         /// Ignored unless `sequence` exceeds that of the lease's previous finding.
         RecordFinding { lease: JobLease, sequence: u64, finding: Box<Finding> }
             -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;

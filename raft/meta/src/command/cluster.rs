@@ -4,6 +4,7 @@ use node_base::{Drive, Epoch, NodeId, Release, Sha256, Timestamp};
 
 use super::commands;
 use crate::outcome::JoinRefusal;
+use crate::table::belonging::Belonging;
 use crate::table::cluster::Seat;
 use crate::table::restore::Integration;
 
@@ -11,7 +12,8 @@ commands! {
     pub enum ClusterCommand in Command::Cluster {
         /// Lets so many nodes join for so long, where they know the secret that has this hash.
         AddJoinToken { secret: Sha256, seconds: u32, uses: u32 } -> (), level 1, by User | Node,
-            delegates Cluster, tenant Unaffected;
+            delegates Cluster,
+            leaves Changed(Belonging::JoinToken(*secret)), tenant Unaffected;
         /// What [`Enter`] was before nodes said what runs on them. It stands in old
         /// logs.
         Join {
@@ -65,6 +67,9 @@ commands! {
             delegates Nothing, tenant Unaffected;
         /// A complete backup was made at this time.
         RecordBackup { at: Timestamp } -> (), level 3, by Node,
+            delegates Nothing, tenant Unaffected;
+        /// Revokes the join token whose digest starts with this id.
+        RevokeJoinToken { id: String } -> (), level 4, by User | Node,
             delegates Nothing, tenant Unaffected;
     }
 }

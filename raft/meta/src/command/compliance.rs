@@ -37,7 +37,8 @@ commands! {
             description: String,
             terms: RetentionTerms,
         } -> RetentionPolicyId, level 2, by User,
-            delegates WriteContent if terms.retention_days.is_some(), tenant Caller;
+            delegates WriteContent if terms.retention_days.is_some(),
+            leaves Nothing, tenant Caller;
         DeletePolicy { id: RetentionPolicyId } -> (), level 2, by User,
             delegates Nothing, tenant Caller;
         /// Starts the retention job ahead of its schedule, or starts the running one over.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{CommandOutput, JobLease, NewFile, ParentRef, commands};
 use crate::outcome::{Answer, Refusal};
 use crate::table::acl::{AppliesTo, Effect, Trustee};
+use crate::table::belonging::Belonging;
 use crate::table::connector::{
     Connector, IdentityMapping, PathList, RunCounts, RunMode, RunReport, SourcePrincipal,
     SyncRecord,
@@ -27,15 +28,20 @@ pub const PRINCIPALS_MAX: usize = 2_000;
 commands! {
     pub enum ConnectorCommand in Command::Connector {
         Create { row: Box<Connector> } -> ConnectorId, level 2, by User,
-            delegates WriteContent, tenant Caller;
+            delegates WriteContent,
+            leaves Created, tenant Caller;
         /// `base` is the [mark](crate::table::mark) of the row that the caller read.
         Update { id: ConnectorId, base: u64, row: Box<Connector> } -> (), level 2, by User,
-            delegates WriteContent, tenant Caller;
-        Delete { id: ConnectorId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+            delegates WriteContent,
+            leaves Changed(Belonging::Connector(*id)), tenant Caller;
+        Delete { id: ConnectorId } -> (), level 2, by User, delegates Nothing,
+            leaves Changed(Belonging::Connector(*id)), tenant Caller;
         SetPaused { id: ConnectorId, is_paused: bool } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing,
+            leaves Changed(Belonging::Connector(*id)) if !*is_paused, tenant Caller;
         SetMappings { id: ConnectorId, mappings: Vec<IdentityMapping> } -> (), level 2, by User,
-            delegates WriteContent, tenant Caller;
+            delegates WriteContent,
+            leaves Changed(Belonging::Connector(*id)), tenant Caller;
         /// Fails with `AlreadyExists` while a run is in progress.
         StartRun { tenant: TenantId, id: ConnectorId, mode: RunMode }
             -> JobId, level 2, by User | Node, delegates Nothing, tenant Loaded;

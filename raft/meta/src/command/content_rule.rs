@@ -8,10 +8,12 @@ use crate::table::content_rule::ContentRule;
 commands! {
     pub enum ContentRuleCommand in Command::ContentRule {
         Create { row: ContentRule } -> ContentRuleId, level 2, by User,
-            delegates ReadContent, tenant Caller;
+            delegates ReadContent,
+            leaves Nothing, tenant Caller;
         /// Refused unless the stored row has the mark `base`.
         Update { id: ContentRuleId, base: u64, row: ContentRule } -> (), level 2, by User,
-            delegates ReadContent, tenant Caller;
+            delegates ReadContent,
+            leaves Nothing, tenant Caller;
         Delete { id: ContentRuleId } -> (), level 2, by User, delegates Nothing, tenant Caller;
     }
 }

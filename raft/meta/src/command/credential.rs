@@ -14,7 +14,8 @@ commands! {
             scopes: Scopes,
             external: Option<ExternalIdentity>,
         } -> UserId, level 2, by User,
-            delegates NewAccount(*scopes, external.as_ref()), tenant Caller;
+            delegates NewAccount(*scopes, external.as_ref()),
+            leaves ServiceAccount(external.is_some()), tenant Caller;
         UpdateServiceAccount {
             account: UserId,
             name: Option<String>,
@@ -22,11 +23,12 @@ commands! {
             external: Option<Option<ExternalIdentity>>,
         } -> UserId, level 2, by User,
             delegates AccountChange(*account, *scopes, external.as_ref().and_then(Option::as_ref)),
-            tenant Caller;
+            leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller;
         DeleteServiceAccount { account: UserId } -> (), level 2, by User,
             delegates Nothing, tenant Caller;
         CreateApiKey { account: UserId, new: NewCredential } -> CredentialId, level 2, by User,
-            delegates ApiKey(*account, new), tenant Caller;
+            delegates ApiKey(*account, new),
+            leaves ApiKey(*account), tenant Caller;
         CreateAppPassword { new: NewCredential } -> CredentialId, level 2, by User,
             delegates Nothing, tenant Caller;
         /// For the owner, an administrator, or a call made with the credential itself.

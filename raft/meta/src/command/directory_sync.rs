@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::commands;
 use crate::secret::SealedSecret;
+use crate::table::belonging::Belonging;
 use crate::table::directory_sync::{DirectorySettings, EntryIds, Problem, ReadSummary, SyncMode};
 
 /// The most changes in one command.
@@ -14,7 +15,8 @@ commands! {
     pub enum DirectorySyncCommand in Command::DirectorySync {
         /// Cancels a running sync. Without `password`, keeps the one for the same server.
         Configure { settings: Box<DirectorySettings>, password: Option<SealedSecret> }
-            -> (), level 3, by User, delegates Administrator, tenant Caller;
+            -> (), level 3, by User, delegates Administrator,
+            leaves Changed(Belonging::DirectorySync), tenant Caller;
         /// Users and groups stay, without their links to the directory.
         Remove {} -> (), level 3, by User, delegates Nothing, tenant Caller;
         Request { mode: SyncMode } -> (), level 3, by User, delegates Nothing, tenant Caller;

@@ -1,9 +1,11 @@
-//! Commands of the built-in token issuer.
+//! Commands of the built-in token issuer, and for the sessions of all issuers.
 
-use node_base::{Sha256, TenantId, UserId};
+use node_base::{SessionId, Sha256, TenantId, Timestamp, UserId};
 
+use super::audit::ClientInfo;
 use super::commands;
 use crate::table::identity::{Grant, SigningKey};
+use crate::table::session::{SessionKey, WipeReport};
 
 commands! {
     /// What the built-in issuer keeps.
@@ -39,6 +41,25 @@ commands! {
         ChangePassword { phc: String } -> (), level 3, by User, delegates Nothing, tenant Caller;
         /// Approves a device for the user of a browser session, unless that session has ended.
         ApproveDevice { user_code: String, session: Sha256 } -> (), level 3, by Node,
+            delegates Nothing, tenant Loaded;
+        /// Records that a session was given tokens. `is_new` starts one of an external provider.
+        RecordSession {
+            key: SessionKey,
+            is_new: bool,
+            client: ClientInfo,
+            /// The id and the expiry of an external provider's access token.
+            token: Option<(SessionId, Timestamp)>,
+        } -> (), level 4, by Node, delegates Nothing, tenant Loaded;
+        /// Ends the session that a token belongs to, because its holder signs out.
+        SignOut { token: SessionKey } -> (), level 4, by Node, delegates Nothing, tenant Loaded;
+        /// Ends one of a user's sessions. For that user or an administrator.
+        RevokeSession {
+            user: UserId,
+            session: SessionId,
+            wipe: bool,
+            may_lose_data: bool,
+        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        FinishWipe { key: SessionKey, report: Option<WipeReport> } -> (), level 4, by Node,
             delegates Nothing, tenant Loaded;
     }
 }

@@ -15,7 +15,8 @@ commands! {
             wrapped: WrappedRoot,
             /// The current root key, wrapped by the new one.
             previous: Option<(KeyFingerprint, Vec<u8>)>,
-        } -> (), level 3, by User | Node, delegates Cluster, tenant Loaded;
+        } -> (), level 3, by User | Node, delegates Cluster,
+            leaves Nothing, tenant Loaded;
         /// Replaces the wrapping of the current root key.
         Rewrap { fingerprint: KeyFingerprint, wrapped: WrappedRoot } -> (), level 3, by Node,
             delegates Nothing, tenant Unaffected;

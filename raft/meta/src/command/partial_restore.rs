@@ -26,7 +26,8 @@ commands! {
     pub enum PartialRestoreCommand in Command::PartialRestore {
         /// Starts a restore, or returns the unfinished one of the same selection.
         StartRestore { snapshot: u32, backup_at: Timestamp, selection: Selection }
-            -> JobId, level 3, by User | Node, delegates WriteContent, tenant Loaded;
+            -> JobId, level 3, by User | Node, delegates WriteContent,
+            leaves Nothing, tenant Loaded;
         ApplyBatch { lease: JobLease, tenant: TenantId, batch: Box<Batch> }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
         /// Applies a batch together with the restrictions made since the backup. There is one

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{TenantSettingsChange, commands};
 use crate::table::acl::Target;
+use crate::table::belonging::Belonging;
 use crate::table::credential::ExternalIdentity;
 use crate::table::people::{AdminRole, ProvisioningSource, Standing};
 
@@ -33,7 +34,8 @@ commands! {
             settings: Option<TenantSettingsChange>,
         } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Loaded;
         CreateUser { user: NewUser } -> UserId, level 1, by User | Node,
-            delegates Administrator if user.admin_role.is_some(), tenant Loaded;
+            delegates Administrator if user.admin_role.is_some(),
+            leaves NewUser(user.tenant, user.password.is_some(), user.admin_role.is_some()), tenant Loaded;
         /// First sight of a subject in a token: makes the user and the personal share, or answers
         /// the user that is there and notes the sign-in. The address must be verified: it is
         /// believed.
@@ -52,7 +54,7 @@ commands! {
             admin_role: Option<Option<AdminRole>>,
         } -> UserId, level 1, by User | Node,
             delegates UserChange(Some(*user), email.as_deref(), admin_role.flatten()),
-            tenant Loaded;
+            leaves Changed(Belonging::Account(*user)) if admin_role.flatten().is_some(), tenant Loaded;
         SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node,
             delegates Nothing, tenant Loaded;
         DeleteUser { user: UserId } -> (), level 1, by User | Node,
@@ -73,14 +75,16 @@ commands! {
             delegates Nothing, tenant Caller;
         /// An administrator sets another user's password, given as an argon2id hash in PHC format.
         ResetPassword { user: UserId, phc: String } -> (), level 2, by User,
-            delegates SignInAs(*user), tenant Caller;
+            delegates SignInAs(*user),
+            leaves Changed(Belonging::Password(*user)), tenant Caller;
         /// A partner administrator creates the administrator of a tenant that has none.
         CreateAdministrator {
             tenant: TenantId,
             email: String,
             display_name: String,
             phc: Option<String>,
-        } -> UserId, level 2, by User, delegates Administrator, tenant Loaded;
+        } -> UserId, level 2, by User, delegates Administrator,
+            leaves NewUser(*tenant, phc.is_some(), true), tenant Loaded;
         /// Finds, claims or creates the account of a verified token, and updates its name and
         /// address. Replaces `Provision`.
         SignIn { tenant: TenantId, claims: IdentityClaims } -> UserId, level 3, by Node,
@@ -92,7 +96,8 @@ commands! {
             subject: Option<String>,
             /// The highest role that the provider may sign in.
             role_max: AdminRole,
-        } -> (), level 3, by User | Node, delegates SignInAs(*user), tenant Loaded;
+        } -> (), level 3, by User | Node, delegates SignInAs(*user),
+            leaves Changed(Belonging::Account(*user)), tenant Loaded;
         /// Links accounts by address, and returns how many. Skips those that cannot be linked, and
         /// roles above `TenantAdmin`.
         LinkAccounts {
@@ -100,12 +105,19 @@ commands! {
             issuer: String,
             /// Includes accounts that are linked to this issuer.
             relink: bool,
-        } -> u32, level 3, by User | Node, delegates Administrator, tenant Loaded;
+        } -> u32, level 3, by User | Node, delegates Administrator,
+            leaves Nothing, tenant Loaded;
         CancelPendingLink { user: UserId } -> (), level 3, by User | Node,
             delegates Nothing, tenant Loaded;
         /// Replaces the caller's language tags.
         SetLanguage { chosen: Option<String>, browser: Option<String> } -> (), level 3, by User,
             delegates Nothing, tenant Caller;
+        /// Makes the successor the sponsor of some of a user's belongings, named by kind and id.
+        TransferBelongings {
+            user: UserId,
+            successor: UserId,
+            belongings: Vec<(String, String)>,
+        } -> (), level 4, by User, delegates Administrator, leaves Nothing, tenant Caller;
     }
 }
 

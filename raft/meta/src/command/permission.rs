@@ -27,7 +27,8 @@ commands! {
         } -> (), level 1, by User, delegates Nothing, tenant Caller;
         /// Of an item to a user, or of a share to a user or group.
         TransferOwnership { target: Target, new_owner: Principal } -> (), level 1, by User,
-            delegates WriteContent, tenant Caller;
+            delegates WriteContent,
+            leaves Nothing, tenant Caller;
         /// Things were read that only the caller's stored role lets pass: it is recorded.
         NotePasses { passes: Vec<Pass> } -> (), level 1, by User, delegates Nothing, tenant Caller;
     }

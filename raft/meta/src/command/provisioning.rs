@@ -20,7 +20,8 @@ commands! {
             is_active: Option<bool>,
             profile: UserProfile,
         } -> UserId, level 2, by User,
-            delegates UserChange(existing.map(|(user, _)| user), Some(email), None), tenant Caller;
+            delegates UserChange(existing.map(|(user, _)| user), Some(email), None),
+            leaves Nothing, tenant Caller;
         /// Creates or changes a group. Skips unknown users and changes that are already in effect.
         SaveGroup {
             existing: Option<GroupId>,

@@ -4,6 +4,7 @@ use node_base::{TenantId, UserId};
 
 use super::credential::NewCredential;
 use crate::caller::Scopes;
+use crate::table::belonging::Belonging;
 use crate::table::credential::ExternalIdentity;
 use crate::table::people::AdminRole;
 
@@ -32,6 +33,26 @@ pub(crate) enum DelegationRule<'a> {
     AccountChange(UserId, Option<Scopes>, Option<&'a ExternalIdentity>),
     /// A key for a service account.
     ApiKey(UserId, &'a NewCredential),
+}
+
+/// What a user's command sets up that would outlast the user. Apply records the caller as its
+/// sponsor, or drops the record if the command has removed it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum BelongingRule {
+    /// Its effect is over when it returns, or is a job that checks its caller, or is an ordinary
+    /// setting of the tenant that sends nothing to anyone and signs no one in.
+    Nothing,
+    /// The webhook, connector or embedding provider that the command returns.
+    Created,
+    /// A belonging of the caller's tenant, or of the cluster.
+    Changed(Belonging),
+    IdentityProvider(TenantId),
+    /// The user that it returns, with whether they have a password and whether they have a role.
+    NewUser(TenantId, bool, bool),
+    /// The service account that it returns, with whether it sets the external identity.
+    ServiceAccount(bool),
+    /// The key that it returns, of this service account.
+    ApiKey(UserId),
 }
 
 /// What keeps a late command from creating rows for a deleted tenant, which nothing would remove.

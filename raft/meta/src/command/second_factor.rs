@@ -24,7 +24,8 @@ commands! {
         Disable {} -> (), level 3, by User, delegates Nothing, tenant Caller;
         /// An administrator or operator removes another user's second factor.
         Reset { user: UserId } -> (), level 3, by User | Node,
-            delegates SignInAs(*user), tenant Loaded;
+            delegates SignInAs(*user),
+            leaves Nothing, tenant Loaded;
         SetPolicy { is_required: bool } -> (), level 3, by User, delegates Nothing, tenant Caller;
     }
 }

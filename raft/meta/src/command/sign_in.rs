@@ -3,7 +3,7 @@
 use node_base::TenantId;
 
 use super::commands;
-use crate::table::sign_in::TenantProvider;
+use crate::table::sign_in::{SignInPolicy, TenantProvider};
 
 commands! {
     pub enum SignInCommand in Command::SignIn {
@@ -11,9 +11,13 @@ commands! {
         SetProvider {
             tenant: TenantId,
             provider: Option<Box<TenantProvider>>,
-        } -> (), level 3, by User, delegates Administrator if provider.is_some(), tenant Loaded;
+        } -> (), level 3, by User, delegates Administrator if provider.is_some(),
+            leaves IdentityProvider(*tenant), tenant Loaded;
         /// Replaces the domains. Only a super administrator may.
         SetDomains { tenant: TenantId, domains: Vec<String> } -> (), level 3, by User,
+            delegates Nothing, tenant Loaded;
+        /// The proposer has checked that the tenant has a provider, if the policy requires one.
+        SetPolicy { tenant: TenantId, policy: SignInPolicy } -> (), level 4, by User,
             delegates Nothing, tenant Loaded;
     }
 }

@@ -14,7 +14,8 @@ commands! {
     /// All but the starts can be repeated without effect.
     pub enum TransferCommand in Command::Transfer {
         StartExport { tenant: TenantId, access: Box<ArchiveAccess> }
-            -> JobId, level 3, by User | Node, delegates Administrator, tenant Loaded;
+            -> JobId, level 3, by User | Node, delegates Administrator,
+            leaves Nothing, tenant Loaded;
         StartImport {
             tenant: TenantId,
             name: String,
@@ -22,7 +23,8 @@ commands! {
             domains: Vec<String>,
             options: ImportOptions,
             access: Box<ArchiveAccess>,
-        } -> JobId, level 3, by User | Node, delegates Administrator, tenant Lifecycle;
+        } -> JobId, level 3, by User | Node, delegates Administrator,
+            leaves Nothing, tenant Lifecycle;
         /// For the admin socket. Users cancel the job.
         Cancel { job: JobId } -> (), level 3, by Node, delegates Nothing, tenant Lifecycle;
         /// Records written chunks, each with one reference until its row is imported.
@@ -38,7 +40,8 @@ commands! {
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
         /// Like `StartExport`, but leaves out the content that the cluster has lost.
         StartLossyExport { tenant: TenantId, access: Box<ArchiveAccess> }
-            -> JobId, level 4, by User | Node, delegates Administrator, tenant Loaded;
+            -> JobId, level 4, by User | Node, delegates Administrator,
+            leaves Nothing, tenant Loaded;
         /// Like `StartImport`, but records the content that the archive lacks as lost.
         StartLossyImport {
             tenant: TenantId,
@@ -46,6 +49,7 @@ commands! {
             domains: Vec<String>,
             options: ImportOptions,
             access: Box<ArchiveAccess>,
-        } -> JobId, level 4, by User | Node, delegates Administrator, tenant Lifecycle;
+        } -> JobId, level 4, by User | Node, delegates Administrator,
+            leaves Nothing, tenant Lifecycle;
     }
 }

@@ -1,6 +1,6 @@
 //! Declares commands together with their output type, feature level, callers and rules.
 
-use super::{Command, CommandOutput, DelegationRule, TenantRule};
+use super::{BelongingRule, Command, CommandOutput, DelegationRule, TenantRule};
 use crate::outcome::Answer;
 
 /// A command whose output type is known at compile time.
@@ -39,6 +39,7 @@ pub struct CommandSpec<'a> {
     /// Returns whether an answer converts to the declared output type.
     pub is_output: fn(Answer) -> bool,
     pub(crate) delegation: DelegationRule<'a>,
+    pub(crate) belonging: BelongingRule,
     pub(crate) tenant: TenantRule,
 }
 
@@ -51,6 +52,9 @@ pub struct CommandSpec<'a> {
 /// `delegates` names a [`DelegationRule`], optionally followed by `if CONDITION`, and `tenant` a
 /// [`TenantRule`]. Their expressions see the fields by reference. No clause has a default.
 ///
+/// A command that delegates anything must also say what it `leaves` behind, before `tenant`: a
+/// [`BelongingRule`], optionally followed by `if CONDITION`. Other commands may.
+///
 /// Generates the enum that the log stores and apply matches on, and a [`TypedCommand`] struct per
 /// variant for callers to propose.
 macro_rules! commands {
@@ -62,6 +66,14 @@ macro_rules! commands {
     (@delegation $rule:expr, $condition:expr) => {
         if $condition { $rule } else { $crate::command::DelegationRule::Nothing }
     };
+    (@belonging Nothing) => { $crate::command::BelongingRule::Nothing };
+    (@belonging $delegation:ident) => {
+        compile_error!("a command that delegates access needs a `leaves` clause for off-boarding")
+    };
+    (@belonging $delegation:ident, $rule:expr) => { $rule };
+    (@belonging $delegation:ident, $rule:expr, $condition:expr) => {
+        if $condition { $rule } else { $crate::command::BelongingRule::Nothing }
+    };
     (
         $(#[$family_doc:meta])*
         pub enum $family:ident in Command::$wrapper:ident {$(
@@ -69,6 +81,7 @@ macro_rules! commands {
             $name:ident { $($(#[$field_doc:meta])* $field:ident: $kind:ty),* $(,)? }
                 -> $output:ty, level $level:literal, by $($caller:ident)|+,
                 delegates $delegation:ident $(($($granted:expr),+))? $(if $condition:expr)?,
+                $(leaves $belonging:ident $(($($left:expr),+))? $(if $is_left:expr)?,)?
                 tenant $tenant:ident $(($tenant_id:expr))?;
         )*}
     ) => {
@@ -90,6 +103,11 @@ macro_rules! commands {
                             @delegation
                             $crate::command::DelegationRule::$delegation $(($($granted),+))?
                             $(, $condition)?
+                        ),
+                        belonging: $crate::command::commands!(
+                            @belonging $delegation
+                            $(, $crate::command::BelongingRule::$belonging $(($($left),+))?
+                            $(, $is_left)?)?
                         ),
                         tenant: $crate::command::TenantRule::$tenant $(($tenant_id))?,
                         is_output: |answer| {

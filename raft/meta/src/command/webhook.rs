@@ -3,17 +3,21 @@
 use node_base::WebhookId;
 
 use super::commands;
+use crate::table::belonging::Belonging;
 use crate::table::webhook::{Attempt, Retry, Webhook, WebhookKey};
 
 commands! {
     pub enum WebhookCommand in Command::Webhook {
         /// The destination receives the events that follow its creation.
         Create { row: Box<Webhook> } -> WebhookId, level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing,
+            leaves Created, tenant Caller;
         /// Refused unless the stored row has the mark `base`.
         Update { id: WebhookId, base: u64, row: Box<Webhook> } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
-        Delete { id: WebhookId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+            delegates Nothing,
+            leaves Changed(Belonging::Webhook(*id)), tenant Caller;
+        Delete { id: WebhookId } -> (), level 2, by User, delegates Nothing,
+            leaves Changed(Belonging::Webhook(*id)), tenant Caller;
         /// Makes all retries due. With `from`, also sends the events from that number on again.
         Resume { id: WebhookId, from: Option<u64> } -> (), level 2, by User,
             delegates Nothing, tenant Caller;

@@ -6,9 +6,14 @@ use std::ops::ControlFlow;
 use node_base::plant::{self, Bug};
 use node_base::{TenantId, Timestamp, UserId};
 
+use super::page::Reply;
 use crate::apply::people::field::{self, folded};
 use crate::command::people::IdentityClaims;
-use crate::table::account_link::{AccountLink, AccountLinks, PendingLinks, UsersBySignInName};
+use crate::outcome::Refusal;
+use crate::table::account_link::{
+    ADDRESS_HISTORY_LEVEL, AccountLink, AccountLinks, DeletedAddresses, PendingLinks,
+    UsersBySignInName, WantedAddresses,
+};
 use crate::table::credential::ExternalIdentity;
 use crate::table::directory_sync::DirectoryUsers;
 use crate::table::identity::Passwords;
@@ -85,6 +90,41 @@ pub fn resolve(
     })
 }
 
+/// Checks that a token which would claim or create an account is not a leaver's: its identity was
+/// not off-boarded, and it was issued after the deletion of any account that it stood for.
+pub fn require_successor_token(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    claims: &IdentityClaims,
+) -> Reply<()> {
+    if super::level::agreed(tables)? < ADDRESS_HISTORY_LEVEL {
+        return Ok(Ok(()));
+    }
+    let deleted_at = |email: &str| table::get::<DeletedAddresses>(tables, &(tenant, folded(email)));
+    let email = claims.email.as_deref().filter(|email| field::email("email", email).is_ok());
+    let mut bound = email.map(deleted_at).transpose()?.flatten();
+    if let Some(former) = linked_user(tables, tenant, &claims.identity)?
+        && let Some(row) = table::get::<Users>(tables, &(tenant, former))?
+    {
+        if super::offboarding::is_offboarded(tables, tenant, former)? {
+            return Ok(Err(Refusal::IdentityOffboarded));
+        }
+        // A deletion below level 4 has no time. It was before the address was given out again.
+        let mut at = deleted_at(&row.email)?;
+        if at.is_none()
+            && let Some(email) = email
+            && let Some(new) = holders(tables, tenant, &folded(email))?.pop_first()
+        {
+            at = live_user(tables, (tenant, new))?.map(|new| new.created_at);
+        }
+        bound = bound.max(at);
+    }
+    // Tokens give their time in seconds.
+    let seconds = |at: Timestamp| at.millis().div_euclid(1_000);
+    let is_older = bound.is_some_and(|bound| seconds(claims.issued_at) < seconds(bound));
+    Ok(if is_older { Err(Refusal::TokenPredatesDeletion) } else { Ok(()) })
+}
+
 /// Returns the accounts that have this address, or have it as a provisioned user name.
 fn holders(
     tables: &dyn Reader,
@@ -137,11 +177,23 @@ pub(crate) fn is_unclaimed(
 pub struct ProfileChange {
     pub email: Option<String>,
     pub name: Option<String>,
+    /// The account that has the new address and waits for the old one, with that address.
+    pub swap: Option<(UserId, String)>,
+    pub conflict: AddressConflict,
+}
+
+/// How a token changes the record of an address that another account has.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum AddressConflict {
+    #[default]
+    Unchanged,
+    New(String),
+    Resolved,
 }
 
 impl ProfileChange {
     pub fn is_empty(&self) -> bool {
-        self.email.is_none() && self.name.is_none()
+        *self == Self::default()
     }
 }
 
@@ -167,7 +219,7 @@ fn is_provisioned(
 }
 
 /// Compares a token with the account that it is linked to. Invalid values, and an address that
-/// another account has, are left out, so that they keep no one from signing in.
+/// another account keeps, are left out, so that they keep no one from signing in.
 pub fn profile_change(
     tables: &dyn Reader,
     key: (TenantId, UserId),
@@ -182,15 +234,38 @@ pub fn profile_change(
     }
     let name = claims.name.clone().filter(|name| *name != link.name);
     let name = name.filter(|name| field::display_name("name", name).is_ok());
-    let mut change = ProfileChange { email: None, name };
-    if let Some(email) = &claims.email
-        && folded(email) != folded(&link.email)
-        && field::email("email", email).is_ok()
-        && holders(tables, key.0, &folded(email))?.iter().all(|holder| *holder == key.1)
-    {
-        change.email = Some(email.clone());
+    let mut change = ProfileChange { name, ..ProfileChange::default() };
+    let email = claims.email.as_ref().filter(|email| field::email("email", email).is_ok());
+    let Some(email) = email else { return Ok(change) };
+    let mut wanted = None;
+    if folded(email) != folded(&link.email) {
+        let mut others = holders(tables, key.0, &folded(email))?;
+        others.remove(&key.1);
+        if let Some(&other) = others.first().filter(|_| others.len() == 1) {
+            change.swap = swap_with(tables, (key.0, other), &row.email, email)?;
+        }
+        if others.is_empty() || change.swap.is_some() {
+            change.email = Some(email.clone());
+        } else if super::level::agreed(tables)? >= ADDRESS_HISTORY_LEVEL {
+            wanted = Some(email.clone());
+        }
+    }
+    if wanted != table::get::<WantedAddresses>(tables, &key)? {
+        change.conflict = wanted.map_or(AddressConflict::Resolved, AddressConflict::New);
     }
     Ok(change)
+}
+
+/// Returns the account and its next address, if it has `new` and its provider has given it `old`.
+fn swap_with(
+    tables: &dyn Reader,
+    other: (TenantId, UserId),
+    old: &str,
+    new: &str,
+) -> Result<Option<(UserId, String)>, TableError> {
+    let has_new = live_user(tables, other)?.is_some_and(|row| folded(&row.email) == folded(new));
+    let wanted = table::get::<WantedAddresses>(tables, &other)?;
+    Ok(wanted.filter(|it| has_new && folded(it) == folded(old)).map(|it| (other.1, it)))
 }
 
 /// How a person's account is linked.

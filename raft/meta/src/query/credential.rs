@@ -11,8 +11,8 @@ use crate::caller::{Scope, Scopes, UserCaller};
 use crate::command::credential::ClaimedGroups;
 use crate::outcome::{Noun, Refusal};
 use crate::table::credential::{
-    Credential, CredentialKey, CredentialKind, CredentialUses, Credentials, CredentialsByDigest,
-    ExternalIdentity, GroupClaims, ServiceAccounts,
+    Credential, CredentialKey, CredentialKind, CredentialUserNames, CredentialUses, Credentials,
+    CredentialsByDigest, ExternalIdentity, GroupClaims, ServiceAccounts,
 };
 use crate::table::people::{AdminRole, GroupsByName, User, UserGroups, Users};
 use crate::table::{self};
@@ -28,6 +28,8 @@ pub struct ResolvedCredential {
     pub last_used_at: Option<Timestamp>,
     /// The e-mail address of its owner.
     pub email: String,
+    /// The address that it was issued for, if that has changed.
+    pub former_email: Option<String>,
 }
 
 /// A credential as its owner or an administrator sees it.
@@ -81,6 +83,7 @@ pub fn by_digest(
         expires_at: row.expires_at,
         last_used_at: table::get::<CredentialUses>(tables, &key)?,
         email: owner.email,
+        former_email: table::get::<CredentialUserNames>(tables, &key)?,
     }))
 }
 

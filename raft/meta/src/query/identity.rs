@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, backoff};
 
-use crate::apply::identity::user_code_key;
+use crate::apply::identity::{family_key, user_code_key};
 use crate::table;
 use crate::table::identity::{
     Grant, GrantKind, Grants, Password, PasswordEpochs, Passwords, SigningKey, SigningKeys,
@@ -31,6 +31,11 @@ pub fn password_epoch(
     user: UserId,
 ) -> Result<u64, TableError> {
     Ok(table::get::<PasswordEpochs>(tables, &(tenant, user))?.unwrap_or(0))
+}
+
+/// Returns the family that starts with the refresh token of this digest.
+pub fn family_of(first: Sha256) -> Sha256 {
+    family_key(first)
 }
 
 /// Until when no attempt is taken after so many wrong ones; nothing when there were few.

@@ -5,6 +5,7 @@ pub mod activity;
 pub mod audit;
 pub mod audit_log;
 pub mod backup;
+pub mod belonging;
 pub mod budget;
 mod cache;
 pub mod catalog;
@@ -79,4 +80,5 @@ pub fn log_time(tables: &dyn Reader) -> Result<Timestamp, TableError> {
 }
 pub mod permission;
 pub mod second_factor;
+pub mod session;
 pub mod share;

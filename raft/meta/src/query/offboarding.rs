@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use node_base::{ShareId, TenantId, UserId};
 
 use super::Denied;
+use super::belonging::{self, BelongingView};
 use super::credential::require_admin;
 use crate::access::{self, Viewer};
 use crate::apply::people::field;
@@ -45,6 +46,7 @@ pub struct Preview {
     /// How far the successor would be over quota.
     pub excess_bytes: u64,
     pub is_complete: bool,
+    pub belongings: Vec<BelongingView>,
 }
 
 /// Returns whether a user was off-boarded and has not been activated by an administrator since.
@@ -54,6 +56,11 @@ pub fn is_offboarded(
     user: UserId,
 ) -> Result<bool, TableError> {
     table::has::<Offboardings>(tables, &(tenant, user))
+}
+
+/// Returns whether a user may have set up keys and integrations. Deletion removes the role.
+pub(crate) fn may_have_administered(user: &User) -> bool {
+    user.admin_role.is_some() || user.status == UserStatus::Deleted
 }
 
 /// Checks that the viewer may hand a user's data to this successor, and returns the user.
@@ -120,7 +127,7 @@ pub fn preview(
     viewer: &Viewer,
     (leaver, successor): (UserId, UserId),
 ) -> Result<Preview, Denied> {
-    authorize(tables, viewer, (leaver, successor))?;
+    let row = authorize(tables, viewer, (leaver, successor))?;
     let (tenant, now) = (viewer.tenant(), viewer.now());
     let key = (tenant, leaver);
     let mut grants = super::identity::grants_of(tables, tenant, leaver)?;
@@ -137,6 +144,7 @@ pub fn preview(
         links: table::get::<LinkCounts>(tables, &key)?.unwrap_or(0).into(),
         usage: usage_of(tables, QuotaTarget::User(tenant, leaver))?,
         is_complete: locks.len() < ROWS_MAX,
+        belongings: belonging::of_leaver(tables, viewer, leaver, may_have_administered(&row))?,
         ..Preview::default()
     };
     let target = QuotaTarget::User(tenant, successor);

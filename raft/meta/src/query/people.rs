@@ -23,6 +23,7 @@ use crate::table::people::{
     AdminRole, Favorites, Group, GroupMembers, Groups, Partner, Partners, Standing, Tenant,
     Tenants, User, UserGroups, UserLanguage, UserLanguages, UserStatus, Users, UsersByEmail,
 };
+use crate::table::session::RevokedTokens;
 use crate::table::sign_in::TenantSignIns;
 use crate::table::{self, Table};
 use crate::tables::{Reader, TableError};
@@ -35,7 +36,14 @@ pub fn admit(tables: &dyn Reader, caller: &UserCaller) -> Reply<()> {
     {
         return Ok(Err(Refusal::PasswordChanged));
     }
-    admit_user(tables, caller.tenant, caller.user)
+    let admitted = admit_user(tables, caller.tenant, caller.user)?;
+    if admitted.is_ok()
+        && let Some(token) = caller.token
+        && table::has::<RevokedTokens>(tables, &(caller.tenant, caller.user, token))?
+    {
+        return Ok(Err(Refusal::SignedOut));
+    }
+    Ok(admitted)
 }
 
 /// Checks that an actor may act at `now`. A link works while its creator is active and may share
@@ -95,6 +103,7 @@ pub fn is_of_admission(key: &[u8]) -> bool {
         kinds.contains(&kind)
             || limits.contains(&kind)
             || credentials.contains(&kind)
+            || kind == RevokedTokens::KIND
             || table::keys::is_cached(kind)
     })
 }
@@ -408,7 +417,11 @@ mod tests {
     fn who_is_admitted_hangs_on_no_other_row() {
         let fixture = Fixture::new();
         let asked = Asked(&fixture.tables, RefCell::default());
-        let caller = crate::UserCaller { password_epoch: Some(0), ..fixture.caller(fixture.ann) };
+        let caller = crate::UserCaller {
+            password_epoch: Some(0),
+            token: Some(1.into()),
+            ..fixture.caller(fixture.ann)
+        };
         let admitted = admit(&asked, &caller).expect("memory never fails");
         assert_eq!(admitted, Ok(()));
         let asked = asked.1.into_inner();

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use node_base::TenantId;
+use node_base::{TenantId, UserId};
 
 use super::Denied;
 use super::page::Reply;
@@ -10,13 +10,30 @@ use crate::access::Viewer;
 use crate::caller::Scope;
 use crate::outcome::{Noun, Refusal};
 use crate::table;
-use crate::table::people::{AdminRole, Tenants};
-use crate::table::sign_in::{TenantProvider, TenantSignIn, TenantSignIns};
+use crate::table::people::{AdminRole, Tenants, Users};
+use crate::table::sign_in::{
+    SignInPolicies, SignInPolicy, TenantProvider, TenantSignIn, TenantSignIns,
+};
 use crate::tables::{Reader, TableError};
 
 /// Returns a tenant's settings, without a permission check.
 pub fn of_tenant(tables: &dyn Reader, tenant: TenantId) -> Result<TenantSignIn, TableError> {
     Ok(table::get::<TenantSignIns>(tables, &(tenant,))?.unwrap_or_default())
+}
+
+/// Returns a tenant's policy, without a permission check.
+pub fn policy(tables: &dyn Reader, tenant: TenantId) -> Result<SignInPolicy, TableError> {
+    Ok(table::get::<SignInPolicies>(tables, &(tenant,))?.unwrap_or_default())
+}
+
+/// Returns whether a user may not sign in with a password. Administrators always may, so that they
+/// can repair the provider's settings.
+pub fn must_use_provider(
+    tables: &dyn Reader,
+    user: (TenantId, UserId),
+) -> Result<bool, TableError> {
+    Ok(policy(tables, user.0)?.requires_single_sign_on
+        && table::get::<Users>(tables, &user)?.is_some_and(|row| row.admin_role.is_none()))
 }
 
 /// Returns a tenant's provider, without a permission check.

@@ -19,7 +19,16 @@ tables! {
         owner Tenant, archive Carried, where child_of Users[0, 1];
     UsersBySignInName(329, "users_by_sign_in_name"): (TenantId, String, UserId) => (),
         owner Tenant, archive Carried, where child_of SignInNames[0, 2];
+    /// When the last account with an address, in lower case, was deleted.
+    DeletedAddresses(688, "deleted_addresses"): (TenantId, String) => Timestamp,
+        owner Tenant, archive Carried;
+    /// The address that the provider gives a user, while another account has it.
+    WantedAddresses(689, "wanted_addresses"): (TenantId, UserId) => String,
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
 }
+
+/// The feature level from which deletions and changes of address are recorded.
+pub const ADDRESS_HISTORY_LEVEL: u32 = 4;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountLink {

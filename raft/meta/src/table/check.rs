@@ -43,6 +43,8 @@ const MODULES: &[&[TableInfo]] = &[
     super::restore::TABLES,
     super::save::TABLES,
     super::second_factor::TABLES,
+    super::session::TABLES,
+    super::belonging::TABLES,
     share::TABLES,
     super::sign_in::TABLES,
     super::transfer::TABLES,

@@ -116,3 +116,10 @@ pub struct JoinToken {
     pub expires_at: Timestamp,
     pub uses_left: u32,
 }
+
+impl JoinToken {
+    /// Returns the id that people see: the start of the digest of its secret.
+    pub fn id(secret: Sha256) -> String {
+        format!("{:.16}", secret.to_string())
+    }
+}

@@ -18,6 +18,9 @@ tables! {
     /// Apart from [`Credentials`], so that recording a use invalidates no cache.
     CredentialUses(156, "credential_uses"): CredentialKey => Timestamp,
         owner Tenant, archive Carried, where deleted_with Credentials[0, 1, 2];
+    /// The address under which an app password was issued, if its owner has another now.
+    CredentialUserNames(687, "credential_user_names"): CredentialKey => String,
+        owner Tenant, archive Carried, where deleted_with Credentials[0, 1, 2];
     GroupClaims(157, "group_claims"): (TenantId, UserId) => GroupClaim,
         owner Tenant, archive Carried, where deleted_with Users[0, 1];
 }

@@ -94,6 +94,7 @@ ids_are_parts!(
     PartnerId,
     ProviderId,
     QuotaId,
+    node_base::SessionId,
     ShareId,
     TenantId: IS_TENANT,
     UploadId,

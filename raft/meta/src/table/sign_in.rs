@@ -13,6 +13,17 @@ tables! {
     /// A tenant with neither domains nor a provider has no row.
     TenantSignIns(335, "tenant_sign_ins"): (TenantId,) => TenantSignIn,
         owner Tenant, archive Carried, where child_of Tenants[0];
+    /// A tenant with the default policy has no row. Needs feature level 4.
+    SignInPolicies(690, "sign_in_policies"): (TenantId,) => SignInPolicy,
+        owner Tenant, archive Carried, where child_of Tenants[0];
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignInPolicy {
+    /// Only administrators may sign in with a password.
+    pub requires_single_sign_on: bool,
+    /// Signing out sends nothing to the tenant's own provider.
+    pub is_sign_out_local: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -84,18 +84,23 @@ async fn start(State(state): State<IdentityState>, parts: Parts) -> Result<Json<
     })))
 }
 
+/// Returns the field `token` of a request, or an empty text.
+pub(super) async fn read_token(parts: &Parts, body: Body) -> Result<String, ApiError> {
+    let body = read_body(&parts.headers, body, FORM_BYTES_MAX).await?;
+    // The iOS app sends the token in the query.
+    let form = serde_urlencoded::from_bytes::<TokenForm>(&body)
+        .or_else(|_| serde_urlencoded::from_str(parts.uri.query().unwrap_or_default()))
+        .or_else(|_| serde_json::from_slice::<TokenForm>(&body));
+    Ok(form.map(|form| form.token).unwrap_or_default())
+}
+
 /// Responds with 404 until the user has approved the client.
 async fn poll(
     State(state): State<IdentityState>,
     parts: Parts,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let body = read_body(&parts.headers, body, FORM_BYTES_MAX).await?;
-    // The iOS app sends the token in the query.
-    let form = serde_urlencoded::from_bytes::<TokenForm>(&body)
-        .or_else(|_| serde_urlencoded::from_str(parts.uri.query().unwrap_or_default()))
-        .or_else(|_| serde_json::from_slice::<TokenForm>(&body));
-    let token = form.map(|form| form.token).unwrap_or_default();
+    let token = read_token(&parts, body).await?;
     let expires = token.split_once('x').and_then(|(expires, _)| expires.parse().ok());
     let is_open = expires.is_some_and(|at| state.world.wall() < Timestamp::from_millis(at));
     let password = state.ops.credentials().login_flow_password(&token).await?;

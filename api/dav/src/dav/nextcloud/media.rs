@@ -85,6 +85,7 @@ async fn direct_url(request: &AppRequest) -> OcsResult {
         expires_at: state.world.wall().after(DIRECT_URL_LIFETIME),
         password_epoch: caller.and_then(|user| user.password_epoch),
         writable_name: None,
+        token: caller.and_then(|user| user.token),
     };
     let token = state.ops.media_player().sign_editor_grant(&grant).await?;
     Ok(json!({"url": request.url(&format!("/remote.php/direct/{token}"))}))

@@ -1,5 +1,6 @@
 //! What Nextcloud's clients request besides WebDAV: the server's status and capabilities, the
-//! user's account, sign-in, chunked and bulk uploads, media, search, links and manual locks.
+//! user's account, sign-in, chunked and bulk uploads, media, search, links, manual locks and
+//! remote wipe.
 //!
 //! Any other OCS call gets the API's ordinary 404. With an OCS body, the desktop client would take
 //! it for terms of service that the user has not signed.
@@ -16,6 +17,7 @@ mod sharing;
 mod unified_search;
 pub(super) mod uploads;
 pub(super) mod user_lock;
+mod wipe;
 
 use std::sync::Arc;
 
@@ -38,6 +40,7 @@ const SHARING: &str = "/ocs/v2.php/apps/files_sharing/api/v1";
 
 pub(super) fn routes(search: Arc<SearchSlot>) -> Router<IdentityState> {
     let mut routes = login::routes()
+        .merge(wipe::routes())
         .merge(file_routes().route_layer(Extension(search)))
         .route("/status.php", get(async || Json(capabilities::status())))
         // The apps detect captive portals with this.

@@ -174,6 +174,7 @@ impl Sketch {
             ip: None,
             user_agent: None,
             password_epoch: None,
+            token: None,
         };
         Viewer::of(tables, NOW, &caller).expect("memory")
     }

@@ -7,6 +7,7 @@ use node_base::{Duration, Sha256, ShareId, TenantId};
 use super::correction::{Correction, Pass};
 use crate::apply::identity::REFRESH_KEPT;
 use crate::apply::{Step, Stop, second_factor, share};
+use crate::table::account_link::DeletedAddresses;
 use crate::table::credential::{CredentialUses, Credentials};
 use crate::table::identity::{Grant, GrantKind, Grants, GrantsByAge, Passwords, SigningKeys};
 use crate::table::link::{LinkAttempts, LinkUsages, Links};
@@ -45,6 +46,7 @@ pub(super) const PASSES: &[Pass] = &[
             is_wrong
         })
     },
+    |scan| scan.edit::<DeletedAddresses>(|fix, at| fix.clamp(at)),
     |scan| scan.visit::<Members>(correct_member),
     |scan| scan.visit::<Grants>(correct_grant),
     |scan| {

@@ -200,7 +200,11 @@ fn delete(step: &mut Step<'_>, id: ConnectorId) -> Result<(), Stop> {
     record(step, key, "connector.deleted", vec![("name", row.name)])
 }
 
-fn set_paused(step: &mut Step<'_>, id: ConnectorId, is_paused: bool) -> Result<(), Stop> {
+pub(super) fn set_paused(
+    step: &mut Step<'_>,
+    id: ConnectorId,
+    is_paused: bool,
+) -> Result<(), Stop> {
     let (key, row, mut state) = administered(step, id)?;
     if is_paused {
         runs::cancel(step, key, &mut state, "The connector was paused.")?;

@@ -10,14 +10,17 @@ use node_base::{CredentialId, TenantId, UserId};
 
 use super::audit::{self, Draft};
 use super::people::{field, user};
-use super::{Step, Stop};
+use super::{Step, Stop, belonging, session};
 use crate::caller::{Scope, Scopes};
 use crate::command::credential::{CredentialCommand, NewCredential};
 use crate::outcome::{Answer, Noun, Refusal};
 use crate::query::credential::require_sign_in;
+use crate::table::account_link::ADDRESS_HISTORY_LEVEL;
 use crate::table::audit::Category;
+use crate::table::belonging::Belonging;
 use crate::table::credential::{
-    Credential, CredentialKey, CredentialKind, CredentialUses, Credentials, CredentialsByDigest,
+    Credential, CredentialKey, CredentialKind, CredentialUserNames, CredentialUses, Credentials,
+    CredentialsByDigest,
 };
 use crate::table::{self};
 use crate::tables::TableError;
@@ -122,7 +125,8 @@ fn revoke(step: &mut Step<'_>, owner: UserId, id: CredentialId) -> Result<Answer
     Ok(Answer::Done)
 }
 
-fn remove(step: &mut Step<'_>, key: CredentialKey, row: Credential) -> Result<(), Stop> {
+pub(super) fn remove(step: &mut Step<'_>, key: CredentialKey, row: Credential) -> Result<(), Stop> {
+    session::note_revoked_app_password(step, key, &row)?;
     delete_rows(step, key, &row)?;
     let action = match row.kind {
         CredentialKind::AppPassword => "app_password.revoked",
@@ -138,6 +142,7 @@ fn delete_rows(
     row: &Credential,
 ) -> Result<(), TableError> {
     table::delete::<CredentialsByDigest>(step.tables, &(row.digest,))?;
+    belonging::forget(step, key.0, Belonging::Credential(key.1, key.2))?;
     table::delete_children::<Credentials>(step.tables, &key)?;
     table::delete::<Credentials>(step.tables, &key)
 }
@@ -169,6 +174,23 @@ pub(crate) fn revoke_app_passwords(
     for (key, row) in table::all::<Credentials>(step.reader(), &(tenant, user))? {
         if row.kind == CredentialKind::AppPassword {
             remove(step, key, row)?;
+        }
+    }
+    Ok(())
+}
+
+/// Keeps a user's credentials working with the address that they were issued for.
+pub(crate) fn keep_user_name(
+    step: &mut Step<'_>,
+    user: (TenantId, UserId),
+    old_email: &str,
+) -> Result<(), TableError> {
+    if step.level()? < ADDRESS_HISTORY_LEVEL {
+        return Ok(());
+    }
+    for key in table::some::<Credentials>(step.reader(), &user, CREDENTIALS_MAX)? {
+        if !table::has::<CredentialUserNames>(step.reader(), &key)? {
+            table::put::<CredentialUserNames>(step.tables, &key, &old_email.to_owned())?;
         }
     }
     Ok(())

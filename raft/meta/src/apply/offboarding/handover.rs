@@ -10,7 +10,7 @@ use crate::apply::job::restore::stop;
 use crate::apply::permission::owner;
 use crate::apply::permission::succession::Succession;
 use crate::apply::quota::{self, Delta};
-use crate::apply::{Step, Stop, link, lock, share, sync};
+use crate::apply::{Step, Stop, belonging, link, lock, share, sync};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::query;
@@ -59,6 +59,7 @@ pub(in crate::apply) fn advance(
     let phase = state.phase;
     let mut job = Handover { tenant, leaver, succession, state, rows };
     job.state.phase = match phase {
+        Phase::Devices if !belonging::settle(step, (tenant, leaver), job.state.successor)? => phase,
         Phase::Devices => match sync::forget_user(step, (tenant, leaver), rows)? {
             0 => Phase::Locks(None),
             _ => Phase::Devices,

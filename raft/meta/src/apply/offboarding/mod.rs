@@ -9,13 +9,13 @@ use node_base::{JobId, TenantId, UserId};
 use super::audit::{self, Draft};
 use super::job::restore::stop;
 use super::people::{field, user};
-use super::{Step, Stop, credential, identity, job, share, sync};
+use super::{Step, Stop, belonging, identity, job, session, share, sync};
 use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::command::job::OFFBOARDING_JOB;
 use crate::outcome::Refusal;
 use crate::table::audit::Category;
-use crate::table::identity::{PasswordEpochs, Passwords};
+use crate::table::belonging::SettledBelongings;
 use crate::table::job::ActiveJobs;
 use crate::table::offboarding::{HandoverCounts, Offboarding, Offboardings, Phase};
 use crate::table::people::{Principal, User, UserStatus, Users};
@@ -39,11 +39,16 @@ pub(super) fn start(
     }
     let key = (tenant, leaver);
     require_idle(step, key)?;
+    let was_administrator = query::offboarding::may_have_administered(&old);
+    belonging::begin(step, key, was_administrator)?;
     let mut new = old.clone();
     if old.status != UserStatus::Deleted {
         (new.status, new.admin_role, new.revision) = (UserStatus::Suspended, None, step.index);
         table::put::<Users>(step.tables, &key, &new)?;
-        end_credentials(step, key)?;
+        // Activating the account must revive nothing that the user could sign in with.
+        identity::remove_password(step, key)?;
+        table::delete::<SecondFactors>(step.tables, &key)?;
+        session::end_all(step, key, |_| true)?;
     }
     identity::end_grants(step, tenant, leaver)?;
     sync::forget_user(step, key, DEVICE_ROWS_MAX)?;
@@ -69,17 +74,8 @@ pub(super) fn start(
     let payload = audit::with_changes(step, payload, Some(&old), Some(&new))?;
     let draft = Draft::warning(Category::Admin, "offboarding.started", leaver, payload);
     audit::record(step, tenant, draft)?;
+    belonging::settle(step, key, successor)?;
     Ok(job)
-}
-
-/// Deletes what the user could sign in with, so that activating the account revives none of it.
-fn end_credentials(step: &mut Step<'_>, (tenant, user): (TenantId, UserId)) -> Result<(), Stop> {
-    // Access tokens and editor tokens carry the epoch.
-    let epoch = query::identity::password_epoch(step.reader(), tenant, user)?;
-    table::put::<PasswordEpochs>(step.tables, &(tenant, user), &(epoch + 1))?;
-    table::delete::<Passwords>(step.tables, &(tenant, user))?;
-    table::delete::<SecondFactors>(step.tables, &(tenant, user))?;
-    credential::revoke_app_passwords(step, tenant, user)
 }
 
 fn require_idle(step: &Step<'_>, key: (TenantId, UserId)) -> Result<(), Stop> {
@@ -105,6 +101,7 @@ pub(super) fn reinstate(step: &mut Step<'_>, id: UserId) -> Result<(), Stop> {
         return Ok(());
     }
     require_idle(step, (tenant, id))?;
+    table::delete::<SettledBelongings>(step.tables, &(tenant, id))?;
     table::delete::<Offboardings>(step.tables, &(tenant, id))?;
     let personal = row.personal_share.map(|share| Chain::root(step.reader(), tenant, share));
     if personal.transpose()?.flatten().is_none_or(|root| root.share.owner != Principal::User(id)) {

@@ -7,17 +7,19 @@ use node_base::{TenantId, UserId, limits};
 
 use super::{field, user};
 use crate::apply::audit::{self, Draft};
-use crate::apply::{Step, Stop, identity};
+use crate::apply::{Step, Stop, belonging, identity};
 use crate::command::people::{IdentityClaims, LINKS_MAX};
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
-use crate::query::account_link::{self, Resolution};
+use crate::query::account_link::{self, AddressConflict, Resolution};
 use crate::table::account_link::{
-    AccountLinks, PendingLink, PendingLinks, SignInNames, UsersBySignInName,
+    AccountLink, AccountLinks, PendingLink, PendingLinks, SignInNames, UsersBySignInName,
+    WantedAddresses,
 };
 use crate::table::audit::Category;
+use crate::table::belonging::Belonging;
 use crate::table::credential::{CredentialsByDigest, ExternalIdentity};
 use crate::table::identity::Passwords;
-use crate::table::people::{AdminRole, User, Users, UsersBySubject};
+use crate::table::people::{AdminRole, User, Users, UsersByEmail, UsersBySubject};
 use crate::table::provisioning::UserProfiles;
 use crate::table::{self};
 use crate::tables::TableError;
@@ -33,6 +35,9 @@ pub(super) fn sign_in(
     user::check_subject((issuer, subject))?;
     let email = claims.email.as_deref().unwrap_or_default();
     let resolution = account_link::resolve(step.reader(), tenant, &claims.identity, email)?;
+    if resolution != Resolution::Taken && !matches!(resolution, Resolution::Linked(_)) {
+        account_link::require_successor_token(step.reader(), tenant, claims)??;
+    }
     let user = match resolution {
         Resolution::Linked(user) | Resolution::Claims(user) => user,
         Resolution::New => {
@@ -69,6 +74,7 @@ fn bind(step: &mut Step<'_>, key: Account, to: &ExternalIdentity) -> Result<(), 
     // emergency sign-in.
     if row.admin_role.is_none() && table::has::<Passwords>(step.reader(), &key)? {
         table::delete::<Passwords>(step.tables, &key)?;
+        belonging::forget(step, tenant, Belonging::Password(user))?;
         identity::end_grants(step, tenant, user)?;
     }
     let payload = vec![("issuer", to.issuer.clone()), ("subject", to.subject.clone())];
@@ -86,8 +92,29 @@ fn follow(step: &mut Step<'_>, key: Account, claims: &IdentityClaims) -> Result<
         row.name.clone_from(name);
         table::put::<Users>(step.tables, &key, &row)?;
     }
-    if !change.is_empty() {
+    if let Some((other, address)) = &change.swap {
+        // Freeing this address first lets the other account take it, and frees the other's.
+        table::delete::<UsersByEmail>(step.tables, &(key.0, field::folded(&row.email)))?;
+        user::update(step, *other, None, Some(address), None)?;
+        let other = (key.0, *other);
+        table::delete::<WantedAddresses>(step.tables, &other)?;
+        if let Some(link) = table::get::<AccountLinks>(step.reader(), &other)? {
+            let link = AccountLink { email: address.clone(), ..link };
+            table::put::<AccountLinks>(step.tables, &other, &link)?;
+        }
+    }
+    if change.name.is_some() || change.email.is_some() {
         user::update(step, key.1, change.name.as_deref(), change.email.as_deref(), None)?;
+    }
+    match &change.conflict {
+        AddressConflict::Unchanged => {}
+        AddressConflict::Resolved => table::delete::<WantedAddresses>(step.tables, &key)?,
+        AddressConflict::New(address) => {
+            table::put::<WantedAddresses>(step.tables, &key, address)?;
+            let payload = vec![("email", address.clone()), ("old_email", row.email)];
+            let draft = Draft::warning(Category::Admin, "user.address_conflict", key.1, payload);
+            audit::record(step, key.0, draft)?;
+        }
     }
     link.email = change.email.unwrap_or(link.email);
     link.issued_at = link.issued_at.max(claims.issued_at);

@@ -80,6 +80,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop>
         People::DeleteGroup { group } => group::delete(step, *group),
         People::AddToGroup { group, user } => group::add(step, *group, *user),
         People::RemoveFromGroup { group, user } => group::remove(step, *group, *user),
+        People::TransferBelongings { user, successor, belongings } => {
+            super::belonging::transfer(step, (*user, *successor), belongings)
+        }
         People::SetLanguage { chosen, browser } => language::set(step, [chosen, browser]),
         People::SetFavorite { target, favorite } => user::set_favorite(step, *target, *favorite),
     }

@@ -5,13 +5,13 @@ use node_base::{ShareId, TenantId, UserId, limits};
 use super::field;
 use crate::access;
 use crate::apply::audit::{self, Draft, PayloadText};
-use crate::apply::{Step, Stop, credential, identity, share};
+use crate::apply::{Step, Stop, belonging, credential, identity, session, share};
 use crate::caller::Caller;
 use crate::chain::Chain;
 use crate::command::NewUser;
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
 use crate::query;
-use crate::table::account_link::AccountLinks;
+use crate::table::account_link::{ADDRESS_HISTORY_LEVEL, AccountLinks, DeletedAddresses};
 use crate::table::acl::Target;
 use crate::table::audit::Category;
 use crate::table::identity::{Password, Passwords};
@@ -19,6 +19,7 @@ use crate::table::people::{
     AdminRole, FavoredBy, Favorites, LeftUsers, Principal, ProvisioningSource, Tenants, User,
     UserGroups, UserStatus, Users, UsersByEmail, UsersBySubject,
 };
+use crate::table::session::SessionKind;
 use crate::table::share::PrincipalShares;
 use crate::table::{self};
 use crate::tables::TableError;
@@ -310,7 +311,11 @@ pub(super) fn update(
         take_email(step, tenant, user, email)?;
         if field::folded(email) != field::folded(&row.email) {
             let old = (tenant, field::folded(&row.email));
-            table::delete::<UsersByEmail>(step.tables, &old)?;
+            // In a swap, the other account has already taken it.
+            if table::get::<UsersByEmail>(step.reader(), &old)? == Some(user) {
+                table::delete::<UsersByEmail>(step.tables, &old)?;
+            }
+            credential::keep_user_name(step, (tenant, user), &row.email)?;
         }
         email.clone_into(&mut row.email);
         payload.push(("email", email.to_owned()));
@@ -348,6 +353,7 @@ pub(super) fn set_suspended(
     table::put::<Users>(step.tables, &(tenant, user), &row)?;
     if suspended {
         identity::end_grants(step, tenant, user)?;
+        session::end_all(step, (tenant, user), |kind| *kind == SessionKind::Provider)?;
     }
     let action = if suspended { "user.suspended" } else { "user.activated" };
     audit::record(step, tenant, Draft::warning(Category::Admin, action, user, Vec::new()))?;
@@ -386,6 +392,15 @@ pub(crate) fn delete(step: &mut Step<'_>, user: UserId) -> Result<Answer, Stop> 
         super::group::unlink(step, tenant, group, user)?;
     }
     credential::forget(step, tenant, user)?;
+    session::forget(step, (tenant, user))?;
+    belonging::forget_account(step, tenant, user)?;
+    if step.level()? >= ADDRESS_HISTORY_LEVEL {
+        table::put::<DeletedAddresses>(
+            step.tables,
+            &(tenant, field::folded(&row.email)),
+            &step.now,
+        )?;
+    }
     super::account_link::set_sign_in_name(step, tenant, user, None)?;
     let principal = Principal::User(user);
     super::provisioning::forget(step, tenant, principal)?;

@@ -129,12 +129,21 @@ pub(super) fn revoke(
     invitation: InvitationId,
 ) -> Result<Answer, Stop> {
     let (tenant, _) = manageable(step, share)?;
-    let row = load(step, tenant, share, invitation)?;
-    table::delete::<Invitations>(step.tables, &(tenant, share, invitation))?;
-    let by_email = (tenant, field::folded(&row.email), invitation);
-    table::delete::<InvitationsByEmail>(step.tables, &by_email)?;
-    note(step, tenant, share, "share.invitation_revoked", &row)?;
+    load(step, tenant, share, invitation)?;
+    remove(step, (tenant, share, invitation))?;
     Ok(Answer::Done)
+}
+
+/// Revokes an invitation, without a permission check.
+pub(in crate::apply) fn remove(
+    step: &mut Step<'_>,
+    key: (TenantId, ShareId, InvitationId),
+) -> Result<(), Stop> {
+    let (tenant, share, id) = key;
+    let Some(row) = table::get::<Invitations>(step.reader(), &key)? else { return Ok(()) };
+    table::delete::<Invitations>(step.tables, &key)?;
+    table::delete::<InvitationsByEmail>(step.tables, &(tenant, field::folded(&row.email), id))?;
+    note(step, tenant, share, "share.invitation_revoked", &row)
 }
 
 /// Takes back what a user has not answered yet: who was removed does not come back by that.

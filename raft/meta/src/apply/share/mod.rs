@@ -1,7 +1,7 @@
 //! Shares: made, changed, given up, restored; their members; invitations to them.
 
 mod expiry;
-mod invitation;
+pub(crate) mod invitation;
 mod life;
 mod member;
 #[cfg(test)]

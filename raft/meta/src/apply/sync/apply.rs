@@ -45,7 +45,8 @@ pub(super) fn run(
     if changes.len() as u64 > max {
         return Err(Refusal::invalid("changes", Invalid::TooMany { max }).into());
     }
-    device::note_seen(step, device)?;
+    let row = device::note_seen(step, device)?;
+    crate::apply::session::bind_device(step, device, &row, false)?;
     let root = device::visible(step, share)?;
     let strategy = strategy.unwrap_or(root.share.settings.conflict_resolution);
     let mut batch = Batch { share, strategy, made: BTreeMap::new(), stated: Stated::default() };

@@ -3,7 +3,7 @@
 use node_base::{DeviceId, ShareId, TenantId, UserId};
 
 use crate::access;
-use crate::apply::{Step, Stop};
+use crate::apply::{Step, Stop, session};
 use crate::chain::Chain;
 use crate::outcome::{Answer, Expired, Invalid, Noun, Refusal};
 use crate::query::Denied;
@@ -13,6 +13,7 @@ use crate::table::change::ShareFeeds;
 use crate::table::device::{
     Device, DeviceCursor, DeviceCursors, Devices, Preference, Preferences, ShareDevices,
 };
+use crate::table::session::DeviceSessions;
 use crate::tables::TableError;
 
 /// Devices of one user.
@@ -60,6 +61,7 @@ pub(super) fn register(
             return Err(Refusal::invalid("device_id", Invalid::TooMany { max }).into());
         }
     }
+    let is_own_call = known.as_ref().is_none_or(|known| known.name == texts.name);
     let row = Device {
         name: texts.name.to_owned(),
         platform: texts.platform.to_owned(),
@@ -68,14 +70,19 @@ pub(super) fn register(
         last_seen_at: step.now,
     };
     table::put::<Devices>(step.tables, &key, &row)?;
+    // Renaming a device from a browser must not tie it to that browser's session.
+    if is_own_call {
+        session::bind_device(step, device, &row, true)?;
+    }
     Ok(Answer::Device(device.clone()))
 }
 
-/// Forgets a device with its cursors and preferences.
+/// Forgets a device with its cursors and preferences, and signs it out.
 pub(super) fn remove(step: &mut Step<'_>, device: &DeviceId) -> Result<Answer, Stop> {
     let (tenant, user) = step.who()?;
     let known = own(step, (tenant, user), device)?;
     access::require_row::<Devices>(step, &known)?;
+    session::cut_off_device(step, device)?;
     forget_device(step, &(tenant, user, device.clone()))?;
     Ok(Answer::Done)
 }
@@ -93,6 +100,7 @@ fn forget_device(
     for (.., share) in keys.chain(preferences.into_iter().map(|(key, _)| key)) {
         forget(step, (*tenant, share, *user, device.clone()))?;
     }
+    table::delete::<DeviceSessions>(step.tables, key)?;
     table::delete::<Devices>(step.tables, key)?;
     Ok(count)
 }
@@ -210,7 +218,8 @@ pub(super) fn acknowledge(
     (incarnation, position): (u64, u64),
 ) -> Result<Answer, Stop> {
     let (tenant, user) = step.who()?;
-    note_seen(step, device)?;
+    let row = note_seen(step, device)?;
+    session::bind_device(step, device, &row, false)?;
     let root = visible(step, share)?;
     if incarnation != root.share.incarnation {
         return Err(Refusal::Expired(Expired::Cursor { history_replaced: true }).into());

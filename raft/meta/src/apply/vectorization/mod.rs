@@ -176,7 +176,11 @@ fn delete_provider(step: &mut Step<'_>, tenant: TenantId, id: ProviderId) -> Res
     record(step, "vectorization.provider_deleted", id, payload)
 }
 
-fn set_enabled(step: &mut Step<'_>, tenant: TenantId, is_enabled: bool) -> Result<(), Stop> {
+pub(super) fn set_enabled(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    is_enabled: bool,
+) -> Result<(), Stop> {
     let row = table::get::<Tenants>(step.reader(), &(tenant,))?;
     let mut row = row.ok_or(Refusal::NotFound(Noun::Tenant))?;
     row.settings.vectorization_enabled = is_enabled;

@@ -107,6 +107,14 @@ fn put(
     record(step, key, old.as_ref(), &row, action)
 }
 
+/// Disables a destination. Its events wait in the audit log.
+pub(super) fn pause(step: &mut Step<'_>, key: WebhookKey) -> Result<(), Stop> {
+    let Some(old) = table::get::<Webhooks>(step.reader(), &key)? else { return Ok(()) };
+    let row = Webhook { is_enabled: false, updated_at: step.now, ..old.clone() };
+    table::put::<Webhooks>(step.tables, &key, &row)?;
+    record(step, key, Some(&old), &row, "webhook.updated")
+}
+
 fn check(row: &Webhook) -> Result<(), Refusal> {
     field::line("url", &row.url, URL_BYTES_MAX)?;
     field::line("name", &row.name, limits::DISPLAY_NAME_MAX)?;

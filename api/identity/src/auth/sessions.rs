@@ -1,0 +1,195 @@
+//! Ties tokens to sessions, so that one device can be cut off.
+//!
+//! The built-in issuer's access tokens name their session. An external provider's cannot, so the
+//! session records their ids. Its refresh token is given out as `sds.CIPHERTEXT`, sealed together
+//! with the session: a revoked device could otherwise renew at the provider directly.
+
+use api_http::error::ApiError;
+use api_ops::meta::command::audit::ClientInfo;
+use api_ops::meta::command::identity::{FinishWipe, RecordSession, SignOut};
+use api_ops::meta::query;
+use api_ops::meta::table::session::{SESSIONS_LEVEL, SessionKey, Wipe, WipeReport, id_of};
+use api_ops::secrets::UnsealError;
+use api_ops::{OpError, credentials};
+use api_types::v1::auth::Tokens;
+use node_base::{Duration, SessionId, TenantId, sha256};
+
+use super::Authenticator;
+use crate::sealed_text;
+use crate::token::Unverified;
+
+pub(super) const SESSION_PREFIX: &str = "sds.";
+const SEAL_PURPOSE: &str = "session refresh token";
+/// Assumed for an access token whose provider states no lifetime.
+const LIFETIME_DEFAULT: Duration = Duration::from_secs(30 * 24 * 3_600);
+const LIFETIME_SECONDS_MAX: u64 = 10 * 366 * 24 * 3_600;
+const RECORD_ATTEMPTS: usize = 3;
+/// How long tokens wait for the record of a client's address, which they do not depend on.
+const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Returns the id of an access token. It covers only the part that cannot be rewritten without
+/// invalidating the token: what a JWT signs, or the ciphertext of a sealed token.
+pub(super) fn token_id(token: &str) -> SessionId {
+    let (start, end) = token.rsplit_once('.').unwrap_or((token, token));
+    let is_sealed = token.starts_with("sd");
+    id_of(sha256(if is_sealed { end } else { start }.as_bytes()))
+}
+
+fn parse_content(content: &str) -> Option<(SessionKey, String)> {
+    let mut parts = content.splitn(4, ' ');
+    let key =
+        (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+    Some((key, parts.next()?.to_owned()))
+}
+
+/// A wipe that a device has not finished.
+#[derive(Debug, Clone, Copy)]
+pub struct OpenWipe {
+    key: SessionKey,
+    /// False once the device has reported, even if it could not examine all its folders.
+    pub is_pending: bool,
+    /// Whether it is pending, and admits a client that deletes unsent changes.
+    pub may_lose_data: bool,
+}
+
+impl Authenticator {
+    async fn records_sessions(&self) -> Result<bool, OpError> {
+        Ok(self.ops.read_local(|tables| query::level::agreed(tables)).await? >= SESSIONS_LEVEL)
+    }
+
+    /// Removes the session's seal from a refresh token that has one. Returns `None` if the seal is
+    /// invalid or the session has ended.
+    pub(super) async fn open_session_token(
+        &self,
+        token: &str,
+    ) -> Result<Option<(Option<SessionKey>, String)>, ApiError> {
+        let Some(text) = token.strip_prefix(SESSION_PREFIX) else {
+            return Ok(Some((None, token.to_owned())));
+        };
+        let Some(sealed) = sealed_text::decode(text) else { return Ok(None) };
+        let opened =
+            match self.tenants.secrets.unseal(TenantId::from(0), SEAL_PURPOSE, &sealed).await {
+                Ok(content) => parse_content(&content),
+                Err(UnsealError::WrongKey) => None,
+                Err(UnsealError::Op(error)) => return Err(error.into()),
+            };
+        let Some((key, token)) = opened else { return Ok(None) };
+        let is_active = self.ops.read_linearizable(move |t| query::session::is_active(t, key));
+        Ok(is_active.await?.then_some((Some(key), token)))
+    }
+
+    /// Adds the client's address and user agent to the session that the built-in issuer recorded.
+    pub(super) async fn describe_built_in_session(&self, tokens: &Tokens, client: ClientInfo) {
+        let describe = async {
+            let caller = self.authenticate(&tokens.access_token).await.ok()?;
+            self.records_sessions().await.ok().filter(|is_on| *is_on)?;
+            let key = (caller.tenant, caller.user, caller.token?);
+            let command = RecordSession { key, is_new: false, client, token: None };
+            self.ops.propose_as_node(command).await.ok()
+        };
+        if !matches!(self.world.within(DESCRIBE_TIMEOUT, Box::pin(describe)).await, Ok(Some(()))) {
+            tracing::debug!("the client of a session was not recorded");
+        }
+    }
+
+    /// Records an external provider's tokens in a known session or a new one.
+    pub(super) async fn record_provider_session(
+        &self,
+        mut tokens: Tokens,
+        known: Option<SessionKey>,
+        client: ClientInfo,
+    ) -> Result<Tokens, ApiError> {
+        let key = match known {
+            Some(key) => key,
+            None if !self.records_sessions().await? => return Ok(tokens),
+            None => match Box::pin(self.authenticate(&tokens.access_token)).await {
+                Ok(caller) => (caller.tenant, caller.user, self.world.random().into()),
+                // The client learns why with its first request. A later renewal starts the session.
+                Err(_) => return Ok(tokens),
+            },
+        };
+        let lifetime =
+            tokens.expires_in.map(|it| Duration::from_secs(it.min(LIFETIME_SECONDS_MAX)));
+        let expires_at = self.world.wall().after(lifetime.unwrap_or(LIFETIME_DEFAULT));
+        let token = Some((token_id(&tokens.access_token), expires_at));
+        let command = RecordSession { key, is_new: known.is_none(), client, token };
+        let mut result = self.ops.propose_as_node(command.clone()).await;
+        for _ in 1..RECORD_ATTEMPTS {
+            if matches!(result, Err(OpError::Unknown)) {
+                result = self.ops.propose_as_node(command.clone()).await;
+            }
+        }
+        match result {
+            Ok(()) => {}
+            Err(error @ OpError::Refused(_)) => return Err(error.into()),
+            Err(error) if known.is_none() => return Err(error.into()),
+            // The provider may have replaced the refresh token, which the client must receive. An
+            // access token that could not be revoked is withheld, so the client renews again.
+            Err(_) => {
+                (tokens.access_token, tokens.expires_in, tokens.id_token) =
+                    ("expired".to_owned(), Some(0), None)
+            }
+        }
+        if let Some(token) = &mut tokens.refresh_token {
+            let content = format!("{} {} {} {token}", key.0, key.1, key.2);
+            let sealed =
+                self.tenants.secrets.seal(TenantId::from(0), SEAL_PURPOSE, &content).await?;
+            *token = format!("{SESSION_PREFIX}{}", sealed_text::encode(&sealed));
+        }
+        Ok(tokens)
+    }
+
+    /// Ends the session of an access token. Returns `None` if the token is not a valid access
+    /// token, and `false` if it belongs to no session.
+    pub async fn end_session_of(&self, access_token: &str) -> Result<Option<bool>, ApiError> {
+        let Ok(caller) = Box::pin(self.authenticate(access_token)).await else { return Ok(None) };
+        let Some(id) = caller.token else { return Ok(Some(false)) };
+        if !self.records_sessions().await? {
+            return Ok(Some(false));
+        }
+        self.ops.propose_as_node(SignOut { token: (caller.tenant, caller.user, id) }).await?;
+        let admitted = self.ops.read_linearizable(move |t| query::people::admit(t, &caller));
+        Ok(Some(admitted.await?.is_err()))
+    }
+
+    /// Returns the wipe that was ordered for the device with this access token or app password,
+    /// which may be revoked and expired.
+    pub async fn open_wipe(&self, secret: &str) -> Result<Option<OpenWipe>, ApiError> {
+        let mut id = token_id(secret);
+        if credentials::is_secret(secret) {
+            id = id_of(sha256(secret.as_bytes()));
+        } else if let Some((own, token)) = self.own().zip(Unverified::parse(secret).ok())
+            && let Ok(claims) = Box::pin(own.verify(&self.ops, &token)).await
+        {
+            id = claims.session().unwrap_or(id);
+        }
+        let found = self.ops.read_linearizable(move |t| query::session::open_wipe(t, id)).await?;
+        Ok(found.map(|(key, wipe)| OpenWipe {
+            key,
+            is_pending: matches!(wipe, Wipe::Pending { .. }),
+            may_lose_data: wipe == Wipe::Pending { may_lose_data: true },
+        }))
+    }
+
+    /// Records that a device has carried out its wipe.
+    pub async fn finish_wipe(
+        &self,
+        wipe: OpenWipe,
+        report: Option<WipeReport>,
+    ) -> Result<(), ApiError> {
+        Ok(self.ops.propose_as_node(FinishWipe { key: wipe.key, report }).await?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::token_id;
+
+    #[test]
+    fn rewriting_a_token_does_not_change_its_id() {
+        assert_eq!(token_id("eyA.eyB.signature"), token_id("eyA.eyB.other"));
+        assert_ne!(token_id("eyA.eyB.signature"), token_id("eyA.eyC.signature"));
+        assert_eq!(token_id("sdt.tnt_1.7.sealed"), token_id("sdt.tnt_1.007.sealed"));
+        assert_ne!(token_id("sdt.tnt_1.7.sealed"), token_id("sdt.tnt_1.7.other"));
+    }
+}

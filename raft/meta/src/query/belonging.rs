@@ -1,0 +1,281 @@
+//! Lists what acts with a user's authority, and what an off-boarding does with each.
+
+use std::ops::ControlFlow;
+
+use node_base::{TenantId, Timestamp, UserId};
+
+use super::{Denied, people, session, sign_in};
+use crate::access::Viewer;
+use crate::table;
+use crate::table::backup::BackupSchedules;
+use crate::table::belonging::{
+    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, Sponsors,
+};
+use crate::table::cluster::{JoinToken, JoinTokens};
+use crate::table::connector::Connectors;
+use crate::table::credential::{CredentialKind, Credentials, ServiceAccounts};
+use crate::table::directory_sync::Directories;
+use crate::table::identity::Passwords;
+use crate::table::people::{AdminRole, UserStatus, Users};
+use crate::table::share::{InvitationState, Invitations};
+use crate::table::vectorization::{ProviderKind, Providers};
+use crate::table::webhook::Webhooks;
+use crate::tables::{Reader, TableError};
+
+/// A belonging with the tenant that it is in.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BelongingView {
+    pub tenant: TenantId,
+    pub belonging: Belonging,
+    pub summary: BelongingSummary,
+    /// Whether the viewer may hand it to a successor beforehand.
+    pub is_transferable: bool,
+}
+
+/// Describes a belonging, or returns `None` if it no longer exists. Each kind states here what an
+/// off-boarding does with it.
+pub(crate) fn describe(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    belonging: Belonging,
+) -> Result<Option<BelongingSummary>, TableError> {
+    use Disposition::{End, HandOver, Pause};
+    let user = |id: UserId| {
+        let row = table::get::<Users>(tables, &(tenant, id))?;
+        Ok::<_, TableError>(row.filter(|row| row.status != UserStatus::Deleted))
+    };
+    let described = match belonging {
+        // Only its user's sessions describe it.
+        Belonging::Device(_) => None,
+        Belonging::Invitation(share, id) => {
+            table::get::<Invitations>(tables, &(tenant, share, id))?
+                .filter(|row| row.state == InvitationState::Pending)
+                .map(|row| ("invitation", id.to_string(), row.email, End))
+        }
+        Belonging::Password(id) if !table::has::<Passwords>(tables, &(tenant, id))? => None,
+        Belonging::Password(id) => {
+            user(id)?.map(|row| ("password", id.to_string(), row.email, End))
+        }
+        Belonging::Account(id) => {
+            user(id)?.map(|row| ("account", id.to_string(), row.email, HandOver))
+        }
+        Belonging::ServiceAccount(id) => {
+            user(id)?.map(|row| ("service_account", id.to_string(), row.display_name, HandOver))
+        }
+        Belonging::Credential(account, id) => {
+            let row = table::get::<Credentials>(tables, &(tenant, account, id))?;
+            row.zip(user(account)?).map(|(row, account)| {
+                let (kind, name) = match row.kind {
+                    CredentialKind::External(identity) => ("external_identity", identity.subject),
+                    CredentialKind::ApiKey | CredentialKind::AppPassword => ("api_key", row.name),
+                };
+                (kind, id.to_string(), format!("{name} ({})", account.display_name), End)
+            })
+        }
+        Belonging::JoinToken(secret) => open_join_token(tables, now, secret)?.map(|row| {
+            ("join_token", JoinToken::id(secret), format!("valid until {}", row.expires_at), End)
+        }),
+        Belonging::Webhook(id) => table::get::<Webhooks>(tables, &(tenant, id))?.map(|row| {
+            let kind = if row.kind.is_sink() { "sink" } else { "webhook" };
+            (kind, id.to_string(), format!("{} ({})", row.name, row.host()), Pause)
+        }),
+        Belonging::Connector(id) => table::get::<Connectors>(tables, &(tenant, id))?
+            .map(|row| ("connector", id.to_string(), row.name, Pause)),
+        Belonging::EmbeddingProvider(id) => {
+            table::get::<Providers>(tables, &(tenant, id))?.map(|row| {
+                let disposition = if row.kind == ProviderKind::Local { HandOver } else { Pause };
+                ("embedding_provider", id.to_string(), row.name, disposition)
+            })
+        }
+        // Pausing these would lock users out, keep leavers in, or leave the data unprotected.
+        Belonging::IdentityProvider => sign_in::provider(tables, tenant)?
+            .map(|row| ("identity_provider", tenant.to_string(), row.issuer, HandOver)),
+        Belonging::DirectorySync => table::has::<Directories>(tables, &(tenant,))?
+            .then(|| ("directory_sync", tenant.to_string(), "Directory sync".to_owned(), HandOver)),
+        Belonging::BackupSchedule => table::has::<BackupSchedules>(tables, &())?
+            .then(|| ("backup_schedule", "cluster".to_owned(), "Backups".to_owned(), HandOver)),
+    };
+    Ok(described.map(|(kind, id, name, disposition)| BelongingSummary {
+        kind: kind.to_owned(),
+        id,
+        name,
+        disposition,
+    }))
+}
+
+fn open_join_token(
+    tables: &dyn Reader,
+    now: Timestamp,
+    secret: node_base::Sha256,
+) -> Result<Option<JoinToken>, TableError> {
+    let row = table::get::<JoinTokens>(tables, &(secret,))?;
+    Ok(row.filter(|row| now < row.expires_at && row.uses_left > 0))
+}
+
+/// Returns the users who created or changed a belonging.
+pub(crate) fn sponsors(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    belonging: Belonging,
+) -> Result<Vec<UserId>, TableError> {
+    let row = if belonging.is_of_cluster() {
+        table::get::<ClusterSponsors>(tables, &(belonging,))?
+    } else {
+        table::get::<Sponsors>(tables, &(tenant, belonging))?
+    };
+    Ok(row.unwrap_or_default())
+}
+
+/// Returns what a user has set up, in any tenant. Their own devices are not included.
+pub(crate) fn of_sponsor(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    user: UserId,
+) -> Result<Vec<BelongingView>, TableError> {
+    let (own, mut found) = (viewer.tenant(), Vec::new());
+    for ((belonging,), sponsors) in table::all::<ClusterSponsors>(tables, &())? {
+        found.extend(sponsors.contains(&user).then_some((own, belonging)));
+    }
+    table::scan::<Sponsors>(tables, &(), &mut |key, sponsors| {
+        // An imported tenant's rows may name anyone, but only these are set up across tenants.
+        let is_shared = matches!(
+            key.1,
+            Belonging::Password(_) | Belonging::Account(_) | Belonging::IdentityProvider
+        );
+        let is_possible = !key.1.is_of_cluster() && (key.0 == own || is_shared);
+        found.extend((is_possible && sponsors.contains(&user)).then_some(key));
+        ControlFlow::Continue(())
+    })?;
+    table::scan::<Invitations>(tables, &(own,), &mut |(_, share, id), row| {
+        found.extend((row.invited_by == user).then_some((own, Belonging::Invitation(share, id))));
+        ControlFlow::Continue(())
+    })?;
+    let mut views = Vec::new();
+    for (tenant, belonging) in found {
+        let Some(mut summary) = describe(tables, viewer.now(), tenant, belonging)? else {
+            continue;
+        };
+        let role = match belonging.is_of_cluster() {
+            true => AdminRole::SuperAdmin,
+            false if tenant == own => AdminRole::TenantAdmin,
+            false => AdminRole::PartnerAdmin,
+        };
+        let is_transferable = viewer.admin_role() >= Some(role);
+        if !is_transferable && tenant != own {
+            "in another tenant".clone_into(&mut summary.name);
+        }
+        views.push(BelongingView { tenant, belonging, summary, is_transferable });
+    }
+    Ok(views)
+}
+
+/// Returns the devices on which a user is signed in.
+pub(crate) fn devices(
+    tables: &dyn Reader,
+    now: Timestamp,
+    (tenant, user): (TenantId, UserId),
+) -> Result<Vec<BelongingView>, TableError> {
+    let sessions = session::of_user(tables, now, (tenant, user))?.into_iter();
+    let views = sessions.filter(|(_, row)| row.ended_at.is_none()).map(|(id, row)| {
+        let (kind, name, disposition) =
+            ("device".to_owned(), row.name().to_owned(), Disposition::End);
+        let summary = BelongingSummary { kind, id: id.to_string(), name, disposition };
+        BelongingView { tenant, belonging: Belonging::Device(id), summary, is_transferable: false }
+    });
+    Ok(views.collect())
+}
+
+/// Returns the keys and integrations that have no sponsor: they are from below level 4, or from the
+/// server's command line.
+pub(crate) fn without_sponsor(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+) -> Result<Vec<BelongingView>, TableError> {
+    let (tenant, all) = (viewer.tenant(), usize::MAX);
+    let mut found = vec![Belonging::IdentityProvider, Belonging::DirectorySync];
+    for account in table::some::<ServiceAccounts>(tables, &(tenant,), all)? {
+        let keys = table::some::<Credentials>(tables, &account, all)?.into_iter();
+        found.extend(keys.map(|(_, account, id)| Belonging::Credential(account, id)));
+    }
+    let webhooks = table::some::<Webhooks>(tables, &(tenant,), all)?.into_iter();
+    let connectors = table::some::<Connectors>(tables, &(tenant,), all)?.into_iter();
+    let providers = table::some::<Providers>(tables, &(tenant,), all)?.into_iter();
+    found.extend(webhooks.map(|(_, id)| Belonging::Webhook(id)));
+    found.extend(connectors.map(|(_, id)| Belonging::Connector(id)));
+    found.extend(providers.map(|(_, id)| Belonging::EmbeddingProvider(id)));
+    if viewer.admin_role() == Some(AdminRole::SuperAdmin) {
+        let tokens = table::some::<JoinTokens>(tables, &(), all)?.into_iter();
+        found.extend(tokens.map(|(secret,)| Belonging::JoinToken(secret)));
+        found.push(Belonging::BackupSchedule);
+    }
+    let mut views = Vec::new();
+    for belonging in found {
+        if sponsors(tables, tenant, belonging)?.is_empty()
+            && let Some(summary) = describe(tables, viewer.now(), tenant, belonging)?
+        {
+            let summary = BelongingSummary { disposition: Disposition::Review, ..summary };
+            views.push(BelongingView { tenant, belonging, summary, is_transferable: false });
+        }
+    }
+    Ok(views)
+}
+
+/// Returns all that an off-boarding names. `was_administrator` adds what has no sponsor.
+pub(crate) fn of_leaver(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    leaver: UserId,
+    was_administrator: bool,
+) -> Result<Vec<BelongingView>, TableError> {
+    let mut views = devices(tables, viewer.now(), (viewer.tenant(), leaver))?;
+    if super::level::agreed(tables)? >= BELONGINGS_LEVEL {
+        views.extend(of_sponsor(tables, viewer, leaver)?);
+    }
+    if was_administrator {
+        views.extend(without_sponsor(tables, viewer)?);
+    }
+    Ok(views)
+}
+
+/// A join token that can still admit a node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpenJoinToken {
+    pub id: String,
+    pub row: JoinToken,
+    /// The address of the administrator who created it.
+    pub created_by: Option<String>,
+}
+
+/// Returns the open join tokens, without a permission check.
+pub fn join_tokens(tables: &dyn Reader, now: Timestamp) -> Result<Vec<OpenJoinToken>, TableError> {
+    let tenants = super::directory::tenants(tables)?;
+    let mut tokens = Vec::new();
+    for (secret,) in table::some::<JoinTokens>(tables, &(), usize::MAX)? {
+        let Some(row) = open_join_token(tables, now, secret)? else { continue };
+        let mut created_by = None;
+        let sponsors = table::get::<ClusterSponsors>(tables, &(Belonging::JoinToken(secret),))?;
+        if let Some(user) = sponsors.unwrap_or_default().pop() {
+            for (tenant, _) in &tenants {
+                created_by = created_by.or(people::user(tables, *tenant, user)?.map(|it| it.email));
+            }
+        }
+        tokens.push(OpenJoinToken { id: JoinToken::id(secret), row, created_by });
+    }
+    tokens.sort_by_key(|token| token.row.expires_at);
+    Ok(tokens)
+}
+
+/// Returns what a user's latest off-boarding did with their belongings.
+///
+/// # Errors
+/// If the viewer is no administrator.
+pub fn settled(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    user: UserId,
+) -> Result<Vec<BelongingSummary>, Denied> {
+    super::credential::require_admin(viewer)?;
+    let row = table::get::<table::belonging::SettledBelongings>(tables, &(viewer.tenant(), user))?;
+    Ok(row.unwrap_or_default())
+}
