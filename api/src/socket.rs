@@ -11,6 +11,7 @@
 mod account_links;
 mod backup;
 mod backup_repair;
+mod certificate;
 mod clock;
 mod cluster;
 mod deletion;
@@ -64,6 +65,7 @@ pub use api_types::v1::transfers::{
 pub use api_types::v1::users::AdminRole;
 pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
 pub use backup_repair::LostBatch;
+pub use certificate::{CertificateStatus, IssuedCertificate};
 pub use clock::{ClockChange, ResetClock};
 pub use cluster::{JoinToken, RepairOrder, SeatOrder, TokenWish};
 pub use deletion::DeletionChange;
@@ -147,6 +149,8 @@ fn cluster_routes() -> Routes {
         .serve(endpoints::REVOKE_JOIN_TOKEN, cluster::revoke_join_token)
         .serve(endpoints::CONFIRM_CLOCK, clock::confirm)
         .serve(endpoints::RESET_CLOCK, clock::reset)
+        .serve(endpoints::CERTIFICATE, certificate::show)
+        .serve(endpoints::RENEW_CERTIFICATE, certificate::renew)
         .serve(endpoints::SET_SEAT, cluster::set_seat)
         .serve(endpoints::SET_REPAIR_RATE, cluster::set_repair_rate)
         .serve(endpoints::RESUME, |State(state), JsonBody(body)| async move {

@@ -8,13 +8,29 @@ groups:
         expr: >-
           max by (kind) (scaidrive_problems{severity!="info",
           kind!~"no_leader|node_down|node_full|drive_failing|chunks_lost|key_unavailable",
-          kind!~"backup_failed|connector_failing"}) > 0
+          kind!~"backup_failed|connector_failing|certificate_missing|certificate_renewal_failing"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The cluster is degraded: {{ $labels.kind }}"
           description: The console and `scaidrived status` show the cause and the next step.
           runbook: deploy/manual/admin/monitoring.md#problems
+      - alert: ScaiDriveCertificateRenewalFailing
+        expr: max(scaidrive_problems{kind="certificate_renewal_failing"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The HTTPS certificate was not renewed
+          description: It is still valid. `scaidrived status` shows its expiry and the cause.
+          runbook: deploy/manual/admin/certificates.md#failures
+      - alert: ScaiDriveCertificateMissing
+        expr: max(scaidrive_problems{kind="certificate_missing"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A node has no valid HTTPS certificate
+          description: Clients cannot connect to it. `scaidrived status` shows the cause.
+          runbook: deploy/manual/admin/certificates.md#failures
 
   - name: scaidrive-nodes
     rules:

@@ -84,6 +84,9 @@ Example:
     /// Encrypt stored content, and manage its keys
     #[command(subcommand, after_help = "Example:\n  scaidrived encryption status")]
     Encryption(crate::encryption::EncryptionCommand),
+    /// Show or renew the HTTPS certificate that the cluster orders by ACME
+    #[command(subcommand, after_help = "Example:\n  scaidrived certificate status")]
+    Certificate(crate::acme::CertificateCommand),
     /// Check the settings for outgoing e-mail
     #[command(subcommand, after_help = "Example:\n  scaidrived mail test ann@example.com")]
     Mail(MailCommand),
@@ -161,7 +164,8 @@ Example:
     Backup(crate::backup_schedule::BackupCommand),
     /// Restore a backup into an empty data directory, as the first node of a new cluster
     #[command(after_help = "\
-Connectors, webhooks, forwarding, mail, directory sync, backups and expiry wait for `resume`.
+Connectors, webhooks, forwarding, mail, directory sync, backups, expiry and certificate orders wait
+for `resume`.
 Exit code 8 means that some chunks were missing or corrupt in the backup.
 
 Examples:
@@ -361,6 +365,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Promote(args) => cluster::promote(&args),
         Command::Demote(args) => cluster::demote(&args),
         Command::Encryption(command) => crate::encryption::run(command),
+        Command::Certificate(command) => crate::acme::run(command),
         Command::Resume(args) => crate::resume::run(&args),
         Command::Clock(command) => crate::clock::run(command),
         Command::RepairRate(args) => cluster::repair_rate(&args),

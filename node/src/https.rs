@@ -39,14 +39,6 @@ impl Certificate {
         Ok(Some(Arc::new(Self { cert, key, shown, reload_error: RwLock::default() })))
     }
 
-    /// How connections are encrypted: each with what is shown when it begins.
-    pub(crate) fn config(self: Arc<Self>) -> Arc<rustls::ServerConfig> {
-        let builder = rustls::ServerConfig::builder().with_no_client_auth();
-        let mut config = builder.with_cert_resolver(self);
-        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        Arc::new(config)
-    }
-
     /// Shows what the files hold now. Where that cannot be used, what was shown before stays.
     fn renew(&self) -> Result<(), Failure> {
         let read = read(&self.cert, &self.key);
@@ -68,6 +60,14 @@ impl ResolvesServerCert for Certificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         Some(self.shown.read().unwrap_or_else(PoisonError::into_inner).clone())
     }
+}
+
+/// Returns the TLS settings. Each connection gets the certificate that is current when it starts.
+pub(crate) fn server_config(certificate: Arc<dyn ResolvesServerCert>) -> Arc<rustls::ServerConfig> {
+    let builder = rustls::ServerConfig::builder().with_no_client_auth();
+    let mut config = builder.with_cert_resolver(certificate);
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    Arc::new(config)
 }
 
 fn read(cert: &Path, key: &Path) -> Result<Arc<CertifiedKey>, Failure> {

@@ -6,6 +6,7 @@
 //! Never here: rules of any kind.
 
 mod account_link;
+mod acme;
 mod address;
 mod backup;
 mod backup_files;

@@ -258,13 +258,13 @@ async fn restore(
         Box::pin(backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show))
             .await;
     progress.end();
-    let RestoreReport { summary: restored, damage, encryption } =
+    let RestoreReport { summary: restored, damage, encryption, paused } =
         restored.map_err(|error| restore_failure(&error))?;
     let warnings = warnings(&restored, encryption);
     warnings.iter().for_each(|warning| warn(warning));
     let is_encrypted = matches!(encryption, RestoredEncryption::On | RestoredEncryption::Continued);
     let seconds = world.now().since(started).as_secs_f64();
-    let paused = Integration::ALL.map(Integration::name);
+    let paused = paused.into_iter().map(Integration::name).collect::<Vec<_>>();
     let home = settings.data_dirs.first().cloned().unwrap_or_default();
     if as_json {
         let mut document = report_json(&restored, &damage);

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 use crate::address::{advertised_by, advertised_to, check_known, check_not_sought, keep};
 use crate::cluster::{home, identity, not_joined};
-use crate::https::{Certificate, renew_when_told};
+use crate::https::{Certificate, renew_when_told, server_config};
 use crate::listener::{Private, Tcp};
 use crate::outcome::{Exit, Failure};
 use crate::ready::{FirstSignIn, Ready, SignIn, say_ready};
@@ -232,6 +232,8 @@ struct Sockets {
     public: node_os::Bound,
     public_address: SocketAddr,
     certificate: Option<Arc<Certificate>>,
+    /// For ACME challenges, with the public URL to which it redirects other requests.
+    challenges: Option<(node_os::Bound, String)>,
     metrics: node_os::Listener,
     metrics_address: SocketAddr,
 }
@@ -241,12 +243,20 @@ impl Sockets {
         let certificate = Certificate::open(settings)?;
         let public = node_os::bind(settings.listen);
         let public = public.map_err(|error| listen_failure("listen", &error))?;
+        let challenges = match &settings.public_url {
+            Some(url) if settings.acme.enabled => {
+                let address = SocketAddr::new(settings.listen.ip(), settings.acme.http_port);
+                let bound = node_os::bind(address).map_err(|error| challenge_failure(&error))?;
+                Some((bound, url.clone()))
+            }
+            _ => None,
+        };
         let metrics = bind("metrics_listen", settings.metrics_listen)?;
         let metrics_address = metrics
             .address()
             .map_err(|error| Failure::because("cannot read the metrics address", &error))?;
         let public_address = public.address();
-        Ok(Self { public, public_address, certificate, metrics, metrics_address })
+        Ok(Self { public, public_address, certificate, challenges, metrics, metrics_address })
     }
 
     fn url(&self) -> String {
@@ -255,11 +265,12 @@ impl Sockets {
     }
 
     fn warn_of_eavesdroppers(&self) {
-        if self.certificate.is_none() && !self.public_address.ip().is_loopback() {
+        let has_tls = self.certificate.is_some() || self.challenges.is_some();
+        if !has_tls && !self.public_address.ip().is_loopback() {
             tracing::warn!(
                 listen = %self.public_address,
-                "files and tokens are sent unencrypted: set --tls-cert and --tls-key, or listen on \
-                 loopback behind a TLS proxy"
+                "files and tokens are sent unencrypted: set acme.enabled, or --tls-cert and \
+                 --tls-key, or listen on loopback behind a TLS proxy"
             );
         }
     }
@@ -268,7 +279,7 @@ impl Sockets {
 /// What answers on the sockets.
 struct Serving {
     stop: watch::Sender<bool>,
-    tasks: [Task<()>; 3],
+    tasks: Vec<Task<()>>,
 }
 
 impl Serving {
@@ -291,11 +302,23 @@ impl Serving {
         // The machine's own programs, of which there are few.
         let own =
             ServeSettings { connections_max: http.connections_max.div_ceil(8), ..http.clone() };
-        let tasks = [
+        let tls = match node.acme() {
+            Some(acme) => Some(server_config(acme.served())),
+            None => sockets.certificate.map(|files| server_config(files)),
+        };
+        let mut tasks = Vec::new();
+        if let Some(((bound, url), acme)) = sockets.challenges.zip(node.acme()) {
+            let listener = Tcp(bound.listen().map_err(|error| challenge_failure(&error))?);
+            let routes = crate::acme::challenge_router(acme.clone(), &url);
+            let (inner, own) = (world.clone(), own.clone());
+            let serving = node_assembly::serve(inner, listener, None, routes, own, stopped());
+            tasks.push(world.spawn(serving));
+        }
+        tasks.extend([
             world.spawn(node_assembly::serve(
                 world.clone(),
                 Tcp(public),
-                sockets.certificate.map(Certificate::config),
+                tls,
                 node.router_with_app(app),
                 http.clone(),
                 stopped(),
@@ -316,7 +339,7 @@ impl Serving {
                 own,
                 stopped(),
             )),
-        ];
+        ]);
         Ok(Self { stop, tasks })
     }
 
@@ -388,6 +411,13 @@ fn listen_failure(setting: &str, error: &ListenError) -> Failure {
         .hint("choose another address, or port 0 for a free one")
 }
 
+fn challenge_failure(error: &ListenError) -> Failure {
+    Failure::because("cannot use acme.http_port", error).hint(
+        "the port must be free, and one below 1024 needs CAP_NET_BIND_SERVICE; or forward port 80 \
+         to another port and set that",
+    )
+}
+
 pub(crate) fn start_failure(error: &StartError) -> Failure {
     let failure = Failure::because("cannot start the node", error);
     match error {
@@ -396,7 +426,7 @@ pub(crate) fn start_failure(error: &StartError) -> Failure {
         StartError::JoinKey(_) => Failure::because("cannot join the cluster", error)
             .exit(Exit::Usage)
             .hint("use the [encryption] settings and key of the other nodes; the token is unused"),
-        StartError::Identity(_) => failure.exit(Exit::Usage),
+        StartError::Identity(_) | StartError::Acme(_) => failure.exit(Exit::Usage),
         _ => failure,
     }
 }

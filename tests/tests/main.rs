@@ -12,6 +12,7 @@ mod audit;
 mod backup;
 mod backup_buckets;
 mod backup_schedule;
+mod certificates;
 mod chaos;
 mod check;
 mod client;

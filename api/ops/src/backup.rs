@@ -92,7 +92,8 @@ impl BackupOps<'_> {
     ) -> Result<Vec<Integration>, OpError> {
         let level = self.ops.read_linearizable(raft_meta::query::level::agreed).await?;
         if level < Integration::EXPIRY_LEVEL {
-            integrations.retain(|kind| *kind != Integration::Expiry);
+            integrations
+                .retain(|kind| !matches!(kind, Integration::Expiry | Integration::Certificates));
         }
         let resume = command::cluster::Resume { integrations };
         self.ops.propose_as(authority, resume).await?;

@@ -13,6 +13,7 @@ mod authority;
 mod background;
 mod backup;
 mod call;
+pub mod certificate;
 mod clock;
 mod cluster;
 pub mod compliance;

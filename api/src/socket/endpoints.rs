@@ -15,6 +15,7 @@ use bytes::Bytes;
 use http::{Method, Request};
 use serde::Serialize;
 
+use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
 use super::{
     AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupMatchList,
@@ -71,6 +72,9 @@ endpoints! {
     REVOKE_JOIN_TOKEN: DELETE "/cluster/join-tokens/{id}", Path<String> => Json<()>;
     CONFIRM_CLOCK: POST "/cluster/clock/confirm", () => Json<ClockChange>;
     RESET_CLOCK: POST "/cluster/clock/reset", JsonBody<ResetClock> => Json<ClockChange>;
+    CERTIFICATE: GET "/certificate", () => Json<CertificateStatus>;
+    /// Responds with the status before the renewal.
+    RENEW_CERTIFICATE: POST "/certificate/renew", () => Json<CertificateStatus>;
     SET_SEAT: POST "/cluster/seat", JsonBody<SeatOrder> => Json<SeatOrder>;
     SET_REPAIR_RATE: POST "/cluster/repair-rate", JsonBody<RepairOrder> => Json<RepairOrder>;
     RESUME: POST "/cluster/resume", JsonBody<ResumeIntegrations> => Json<PausedIntegrations>;

@@ -42,6 +42,7 @@ use raft_meta::{Answer, Command, Proposal, TableError};
 use crate::map::Map;
 
 pub use api::{WebApp, socket};
+pub use api_acme::Acme;
 pub use api_http::metrics::ProcessStats;
 pub use api_http::serve::{ServeSettings, serve};
 pub use api_identity::auth::{
@@ -112,6 +113,8 @@ pub enum StartError {
     Password(#[from] api_identity::issuer::password::PasswordError),
     #[error(transparent)]
     KeyFile(#[from] KeyFileError),
+    #[error(transparent)]
+    Acme(#[from] api_acme::SetupError),
     #[error("the cluster is encrypted, and this node cannot get its key")]
     JoinKey(#[source] KeyError),
 }
@@ -125,6 +128,7 @@ pub struct Node {
     care: Task<()>,
     map: Map,
     state: ApiState,
+    acme: Option<Acme>,
     /// Built on first use, because that takes milliseconds.
     router: OnceLock<Router>,
     /// How long it says that it is not ready before it stops.
@@ -248,10 +252,12 @@ impl Node {
         let directory = DirectorySync::new(ops.clone(), secrets.clone(), settings.egress.clone());
         let connectors = Connectors::new(ops.clone(), secrets.clone(), settings.egress.clone());
         let backups = Backups::new(ops.clone(), secrets.clone(), settings.egress.clone());
+        let acme = Acme::start(&ops, &secrets, &settings.acme, settings.public_url.as_deref());
+        let acme = Box::pin(acme).await?;
         let map = Map::start(&ops).await?;
         let mut workers: Vec<Arc<dyn api_ops::jobs::Worker>> =
             vec![connectors.worker(), Arc::new(webhooks.clone()), Arc::new(directory.clone())];
-        workers.extend(backups.workers());
+        workers.extend(backups.workers().into_iter().chain(acme.as_ref().map(Acme::worker)));
         let background = Background::start_with(&ops, settings.upkeep.clone(), workers);
         let store = ops.store().clone();
         let care = world.spawn(async move { store.care().await });
@@ -276,15 +282,22 @@ impl Node {
             trusted_proxies: settings.trusted_proxies.clone(),
             release,
         });
-        let first_sign_in = match (state.identity.own(), cluster.first_tenant) {
-            (Some(own), Some(tenant)) if first::is_first(&ops).await? => {
-                first::administrator(&ops, own, tenant, home).await?
-            }
-            _ => None,
-        };
+        let first_sign_in = first_sign_in(&state, cluster.first_tenant, home).await?;
         let notice = Duration::from_secs(settings.http.leave_seconds);
         let router = OnceLock::new();
-        Ok(Self { world, raft, ops, background, care, map, state, router, notice, first_sign_in })
+        Ok(Self {
+            world,
+            raft,
+            ops,
+            background,
+            care,
+            map,
+            state,
+            acme,
+            router,
+            notice,
+            first_sign_in,
+        })
     }
 
     /// The public HTTP surface.
@@ -326,6 +339,11 @@ impl Node {
         &self.state.connectors
     }
 
+    /// The ACME client, if the settings enable it.
+    pub fn acme(&self) -> Option<&Acme> {
+        self.acme.as_ref()
+    }
+
     /// What the private socket in the data directory serves.
     pub fn socket_router(&self) -> Router {
         api::socket::router(self.state.clone())
@@ -358,7 +376,8 @@ impl Node {
     /// # Errors
     /// When the tables could not be made durable; the log has it all.
     pub async fn stop(self) -> Result<(), TableError> {
-        let Self { world, mut raft, ops, background, mut care, map, state, router, .. } = self;
+        let Self { world, mut raft, ops, background, mut care, map, state, acme, router, .. } =
+            self;
         ops.stop_waiting();
         // Without a quorum, the last second's use of budgets stays uncounted.
         let _ =
@@ -369,7 +388,7 @@ impl Node {
         map.stop();
         care.abort();
         ops.store().close().await;
-        drop((ops, state, router));
+        drop((ops, state, acme, router));
         // Requests that were cut off still hold the operations for a moment.
         for _ in 0..STOP_TRIES {
             match Arc::try_unwrap(raft) {
@@ -473,6 +492,20 @@ async fn open_webhooks(ops: &Ops, settings: &Settings, url: &str) -> Result<Webh
         url,
         api::present::audit::event,
     ))
+}
+
+/// Creates the first administrator, at a cluster's first start with built-in accounts.
+async fn first_sign_in(
+    state: &ApiState,
+    tenant: Option<node_base::TenantId>,
+    home: &Path,
+) -> Result<Option<FirstSignIn>, StartError> {
+    Ok(match (state.identity.own(), tenant) {
+        (Some(own), Some(tenant)) if first::is_first(&state.ops).await? => {
+            first::administrator(&state.ops, own, tenant, home).await?
+        }
+        _ => None,
+    })
 }
 
 /// A node starts without the drives that it cannot open.

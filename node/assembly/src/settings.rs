@@ -36,6 +36,8 @@ pub struct Settings {
     /// The certificate chain and key for HTTPS, in PEM files.
     pub tls_cert: Option<PathBuf>,
     pub tls_key: Option<PathBuf>,
+    /// A certificate from an authority, instead of those files.
+    pub acme: api_acme::AcmeSettings,
     /// The failure domain this node is in.
     pub zone: String,
     /// How a node without data enters a cluster: it joins one, where this is set, and founds one
@@ -79,6 +81,7 @@ impl Default for Settings {
             trusted_proxies: TrustedProxies::default(),
             tls_cert: None,
             tls_key: None,
+            acme: api_acme::AcmeSettings::default(),
             zone: "default".to_owned(),
             join: None,
             log: "info,openraft=off".to_owned(),

@@ -71,6 +71,23 @@ pub(super) const ENTRIES: &[Entry] = &[
         "log",
         "Log filter: a level (error, warn, info, debug, trace) or a list of `target=level`.",
     ),
+    entry(
+        "acme.enabled",
+        "Obtains and renews the HTTPS certificate for the host of public_url, instead of tls_cert. \
+         This accepts the authority's terms of service. Set it on every node.",
+    ),
+    entry("acme.directory_url", "ACME directory of the certificate authority."),
+    optional(
+        "acme.ca_file",
+        "\"/etc/scaidrive/acme-ca.pem\"",
+        "CA certificates for a private authority's directory, in PEM, instead of the system's.",
+    ),
+    optional("acme.email", "\"admin@example.com\"", "Contact address of a new ACME account."),
+    entry(
+        "acme.http_port",
+        "Port for the authority's challenges, on the address of listen. Port 80 of the public name \
+         must lead to it. Other requests are redirected to public_url.",
+    ),
     entry("chunks.pack_bytes", "Size at which a pack file is closed and a new one is started."),
     entry(
         "chunks.reserve_bytes",

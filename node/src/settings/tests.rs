@@ -42,6 +42,23 @@ fn typed_forms_equal_the_clean_form() {
 }
 
 #[test]
+fn acme_settings_that_cannot_work_are_rejected() {
+    let on = "acme.enabled = true\npublic_url = 'https://files.example.com'";
+    assert!(with(on, &[]).acme.enabled);
+    assert!(load("acme.enabled = true", &[]).unwrap_err().contains("requires a public_url"));
+    for (line, expected) in [
+        ("tls_cert = 'a.crt'", "cannot be combined with tls_cert"),
+        ("acme.directory_url = 'http://ca.example.com'", "acme.directory_url must"),
+        ("acme.email = 'ann@example.com, bob@example.com'", "acme.email must"),
+        ("acme.http_port = 0", "acme.http_port must"),
+        ("acme.http_port = 8000", "listen and acme.http_port use the same port"),
+    ] {
+        let error = load(&format!("{on}\n{line}"), &[]).unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
 fn an_error_names_the_setting_and_the_cause() {
     for (file, expected) in [
         ("log = 'warn'\nzoen = 'b'", "line 2: unknown setting zoen; did you mean zone?"),

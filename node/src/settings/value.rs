@@ -61,7 +61,7 @@ fn text(key: &str, written: &str) -> Result<Value, String> {
             input::path(written)?.to_string_lossy().into_owned()
         }
         "advertise" | "public_url" | "join.via" | "join.token" | "log" => written.trim().to_owned(),
-        "mail.password_file" | "mail.ca_file" | "search.libreoffice_dir" => {
+        "acme.ca_file" | "mail.password_file" | "mail.ca_file" | "search.libreoffice_dir" => {
             input::path(written)?.to_string_lossy().into_owned()
         }
         _ if key.starts_with("encryption.") && key.ends_with("_file") => {
@@ -77,6 +77,7 @@ fn text(key: &str, written: &str) -> Result<Value, String> {
                 _ => return Err("expected a name in Vault, of up to 256 bytes".to_owned()),
             }
         }
+        "acme.directory_url" | "acme.email" => written.trim().to_owned(),
         "mail.host" | "mail.from" | "mail.username" => written.trim().to_owned(),
         "wopi.discovery_url" | "wopi.host_url" => match written.trim() {
             url if url.starts_with("https://") || url.starts_with("http://") => url.to_owned(),
@@ -113,16 +114,18 @@ pub(super) fn plain(error: &toml::de::Error) -> String {
 
 /// Returns the names of two listen settings that would take the same port.
 fn port_clash(settings: &Settings) -> Option<[&'static str; 2]> {
+    let challenge_port = if settings.acme.enabled { settings.acme.http_port } else { 0 };
     let all = [
         ("listen", settings.listen),
         ("cluster_listen", settings.cluster_listen),
         ("metrics_listen", settings.metrics_listen),
+        ("acme.http_port", SocketAddr::new(settings.listen.ip(), challenge_port)),
     ];
     let takes = |one: SocketAddr, other: SocketAddr| {
         let is_wide = one.ip().is_unspecified() && (one.is_ipv6() || other.is_ipv4());
         one.port() == other.port() && one.port() != 0 && (one.ip() == other.ip() || is_wide)
     };
-    [(0, 1), (0, 2), (1, 2)].into_iter().find_map(|(one, other)| {
+    [(0, 1), (0, 2), (1, 2), (0, 3), (1, 3), (2, 3)].into_iter().find_map(|(one, other)| {
         let ((first, one), (second, other)) = (all[one], all[other]);
         (takes(one, other) || takes(other, one)).then_some([first, second])
     })
@@ -141,6 +144,10 @@ pub(super) fn check(settings: &Settings) -> Result<(), String> {
         problem
     } else if !settings.advertise.as_deref().is_none_or(has_host_and_port) {
         "advertise must be a host and a port, such as a.lan:8001"
+    } else if let Err(error) = settings.acme.subject(settings.public_url.as_deref()) {
+        &error.to_string()
+    } else if settings.acme.enabled && (settings.tls_cert.is_some() || settings.tls_key.is_some()) {
+        "acme.enabled cannot be combined with tls_cert and tls_key"
     } else if let Some([one, other]) = port_clash(settings) {
         &format!("{one} and {other} use the same port")
     } else if http.connections_max == 0 {

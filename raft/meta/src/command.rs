@@ -10,6 +10,7 @@ pub mod access;
 pub mod audit;
 pub mod backup;
 pub mod budget;
+pub mod certificate;
 pub mod clock;
 pub mod cluster;
 pub mod compliance;
@@ -121,6 +122,7 @@ pub enum Command {
     PartialRestore(partial_restore::PartialRestoreCommand),
     Transfer(transfer::TransferCommand),
     Clock(clock::ClockCommand),
+    Certificate(certificate::CertificateCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -168,6 +170,7 @@ impl Command {
             Self::ContentRule(command) => command.spec(),
             Self::Upkeep(command) => command.spec(),
             Self::Clock(command) => command.spec(),
+            Self::Certificate(command) => command.spec(),
             Self::Cluster(command) => command.spec(),
             Self::Compliance(command) => command.spec(),
             Self::FeedConsumers(retired) => match *retired {},

@@ -137,7 +137,8 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     let restore_id = (founding.cluster ^ (founding.cluster >> 64)) as u64;
     table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
     table::put::<LastBackup>(tables, &(), &founding.backup_at)?;
-    table::put::<PausedIntegrations>(tables, &(), &Integration::ALL.to_vec())?;
+    let paused = Integration::paused_by_restore(crate::query::certificate::is_used(tables)?);
+    table::put::<PausedIntegrations>(tables, &(), &paused)?;
     crate::apply::deletion::restart_grace(tables, cluster.log_time)?;
     let hidden = crate::staging::hidden_tenants(tables)?;
     crate::hidden::write(tables, &hidden, |tables| reset_connectors(tables, cluster.log_time))?;

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 
 use node_base::{Duration, TenantId, Timestamp};
 use raft_meta::command::backup::BACKUP_JOB;
+use raft_meta::command::certificate::CERTIFICATE_JOB;
 use raft_meta::command::compliance::RETENTION_JOB;
 use raft_meta::command::connector::CONNECTOR_JOB;
 use raft_meta::command::conversion::ENCRYPTION_JOB;
@@ -117,7 +118,8 @@ fn finished_jobs(tables: &dyn Reader) -> Problems {
     let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
     for (id, state) in newest_first {
         let Some(job) = job::row(tables, id)? else { continue };
-        let has_own_status = [BACKUP_JOB, CONNECTOR_JOB].contains(&job.kind.as_str());
+        let has_own_status =
+            [BACKUP_JOB, CERTIFICATE_JOB, CONNECTOR_JOB].contains(&job.kind.as_str());
         let is_latest =
             state != JobState::Cancelled && seen.insert((job.kind.clone(), job.tenant, job.owner));
         if is_latest

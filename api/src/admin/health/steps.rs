@@ -116,6 +116,11 @@ const STEPS: &[(&[Kind], &str)] = &[
          scaidrived",
     ),
     (
+        &[Kind::CertificateMissing, Kind::CertificateRenewal],
+        "Fix the cause. The cluster retries by itself, or at once with: scaidrived certificate \
+         renew{flags}",
+    ),
+    (
         &[Kind::EditorFailing],
         "Start the office editor, or correct wopi.discovery_url on {node}. Its log has the cause.",
     ),

@@ -21,6 +21,7 @@ use raft_meta::restore::{
 };
 use raft_meta::table::chunk::ContentChecks;
 use raft_meta::table::keys::RootKey;
+use raft_meta::table::restore::Integration;
 use raft_meta::{TableError, Writer, table};
 
 use super::keys::{RestoredEncryption, choose_encryption, restore_keys};
@@ -41,6 +42,7 @@ pub struct RestoreReport {
     pub summary: Summary,
     pub damage: DamageReport,
     pub encryption: RestoredEncryption,
+    pub paused: Vec<Integration>,
 }
 
 /// Why a backup is not restored.
@@ -103,7 +105,8 @@ pub async fn restore(
         Err(raft::RestoreError::Taken { .. }) => {
             remove_note(world, home).await?;
             let summary = Summary { missing_chunks: backup.absent_chunks, ..backup.summary };
-            return Ok(RestoreReport { summary, damage: DamageReport::default(), encryption });
+            let (damage, paused) = (DamageReport::default(), Integration::paused_by_restore(false));
+            return Ok(RestoreReport { summary, damage, encryption, paused });
         }
         restoring => restoring?,
     };
@@ -138,9 +141,10 @@ pub async fn restore(
         // The cluster must not report itself healthy before it has recorded these losses.
         restoring.change(|tables| table::put::<ContentChecks>(tables, &(), &0)).await?;
     }
+    let paused = restoring.read(raft_meta::query::restore::paused).await?;
     restoring.finish(node, address, backup.commands).await?;
     remove_note(world, home).await?;
-    Ok(RestoreReport { summary: backup.summary, damage, encryption })
+    Ok(RestoreReport { summary: backup.summary, damage, encryption, paused })
 }
 
 /// From here on the data directory is a node's.

@@ -10,6 +10,7 @@ mod audit_trail;
 pub(crate) mod backup;
 mod belonging;
 pub(crate) mod budget;
+mod certificate;
 pub(crate) mod clock;
 pub(crate) mod cluster;
 pub(crate) mod compliance;
@@ -272,6 +273,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Upkeep(command) => upkeep::run(step, command),
         Command::Compliance(command) => compliance::run(step, command),
         Command::Clock(command) => clock::run(step, command),
+        Command::Certificate(command) => certificate::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
         Command::FeedConsumers(retired) => match *retired {},
         Command::Backup(command) => backup::run(step, command),

@@ -9,6 +9,7 @@ pub mod belonging;
 pub mod budget;
 mod cache;
 pub mod catalog;
+pub mod certificate;
 pub mod children;
 pub mod chunk;
 mod cipher;

@@ -13,6 +13,7 @@ const MODULES: &[&[TableInfo]] = &[
     audit::TABLES,
     super::backup::TABLES,
     super::budget::TABLES,
+    super::certificate::TABLES,
     change::TABLES,
     chunk::TABLES,
     super::clock::TABLES,

@@ -16,6 +16,7 @@ pub mod audit;
 pub mod backup;
 pub mod belonging;
 pub mod budget;
+pub mod certificate;
 pub mod change;
 mod check;
 pub mod chunk;

@@ -36,13 +36,15 @@ pub enum Integration {
     Backups,
     /// Deletion by age. Access still ends on time.
     Expiry,
+    /// Orders of HTTPS certificates. Only a cluster that has placed one pauses them.
+    Certificates,
 }
 
 impl Integration {
-    /// Nodes below this feature level cannot decode [`Self::Expiry`].
+    /// Nodes below this feature level cannot decode [`Self::Expiry`] and [`Self::Certificates`].
     pub const EXPIRY_LEVEL: u32 = 4;
 
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Connectors,
         Self::Webhooks,
         Self::Forwarding,
@@ -50,7 +52,14 @@ impl Integration {
         Self::Directory,
         Self::Backups,
         Self::Expiry,
+        Self::Certificates,
     ];
+
+    /// Returns what a restore pauses.
+    pub fn paused_by_restore(orders_certificates: bool) -> Vec<Self> {
+        let is_used = |kind: &Self| *kind != Self::Certificates || orders_certificates;
+        Self::ALL.into_iter().filter(is_used).collect()
+    }
 
     /// The name in the API, on the command line and in metrics.
     pub const fn name(self) -> &'static str {
@@ -62,6 +71,7 @@ impl Integration {
             Self::Directory => "directory",
             Self::Backups => "backups",
             Self::Expiry => "expiry",
+            Self::Certificates => "certificates",
         }
     }
 

@@ -1,0 +1,27 @@
+//! Commands that order and store HTTPS certificates. `name` is a host name.
+
+use super::{JobLease, LeaseStatus, commands};
+use crate::secret::SealedSecret;
+use crate::table::certificate::{Certificate, OrderFailure, PendingOrder};
+
+/// The kind of the job that places one order.
+pub const CERTIFICATE_JOB: &str = "certificate";
+pub const CERTIFICATES_LEVEL: u32 = 4;
+
+commands! {
+    pub enum CertificateCommand in Command::Certificate {
+        /// Makes an order due at once, also during the wait after a failure.
+        RequestRenewal { name: String } -> (), level 4, by Node,
+            delegates Nothing, tenant Unaffected;
+        SetAccountKey { lease: JobLease, name: String, key: SealedSecret }
+            -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;
+        RecordOrder { lease: JobLease, name: String, order: Box<PendingOrder> }
+            -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;
+        /// Ends the order and its job.
+        StoreCertificate { lease: JobLease, name: String, certificate: Box<Certificate> }
+            -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;
+        /// Ends the order and its job, and keeps the current certificate.
+        RecordFailure { lease: JobLease, name: String, failure: Box<OrderFailure> }
+            -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;
+    }
+}
