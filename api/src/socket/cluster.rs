@@ -60,6 +60,7 @@ pub(super) async fn join_token(
 
 pub(super) async fn list_join_tokens(
     State(state): State<ApiState>,
+    (): (),
 ) -> Result<Json<OpenJoinTokenList>, ApiError> {
     Ok(Json(open_join_tokens(&state).await?))
 }
