@@ -9,7 +9,8 @@ use api_identity::config::{auth_config, no_issuer};
 use api_identity::issuer::{self, OAuthError, exchange};
 use api_identity::sign_in_audit::Client;
 use api_types::v1::auth::{
-    AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TokenRefusal, TokenRequest,
+    AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TokenRefusal,
+    TokenRequest, Tokens,
 };
 use api_types::v1::sign_in::SignInChoice;
 use axum::Json;
