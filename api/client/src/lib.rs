@@ -17,6 +17,7 @@ mod compliance;
 mod compress;
 mod connectors;
 mod credentials;
+mod devices;
 mod error;
 mod items;
 mod jobs;

@@ -2,6 +2,7 @@
 
 use api_types::v1::PageQuery;
 use api_types::v1::admin::{User, UserList, UserStatus, UsersQuery};
+use api_types::v1::belongings::TransferBelongings;
 use api_types::v1::offboarding::{
     Offboarding, OffboardingPreview, OffboardingPreviewQuery, StartOffboarding,
 };
@@ -43,6 +44,16 @@ impl Client {
         request: &StartOffboarding,
     ) -> Result<Offboarding, CallError> {
         self.ask(Call::post(&["admin", "users", user_id, "offboarding"]).json(request)?).await
+    }
+
+    /// Makes a successor responsible for belongings, so that an off-boarding does not end them.
+    pub async fn transfer_belongings(
+        &self,
+        user_id: &str,
+        request: &TransferBelongings,
+    ) -> Result<(), CallError> {
+        let call = Call::post(&["admin", "users", user_id, "belongings", "transfer"]);
+        self.tell(call.json(request)?).await
     }
 
     /// Returns a user's latest off-boarding.

@@ -9,3 +9,4 @@ mod guards;
 pub(crate) mod harness;
 mod login_item;
 mod process;
+mod wipe;

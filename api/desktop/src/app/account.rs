@@ -36,6 +36,10 @@ impl App {
     ) -> Result<String, Problem> {
         let mut slot = self.sign_in.lock().await;
         self.abort_sign_in(slot.take()).await;
+        if self.state.borrow().is_expired() {
+            // The new sign-in would hide an order for the rejected one.
+            self.notify_on_error(Box::pin(self.follow_wipe_orders()).await);
+        }
         let pending = Box::pin(self.account.begin_sign_in(request)).await?;
         let (url, app) = (pending.url().to_owned(), self.clone());
         self.state.send_modify(|state| state.sign_in = SignIn::Waiting { url: url.clone() });

@@ -35,7 +35,7 @@ impl App {
                 self.notify_on_error(self.replace_login_items(folder).await);
             }
         }
-        Ok(())
+        self.record_owners().await
     }
 
     async fn adopt(&self, session: &Session, folder: &KnownFolder) -> Result<(), Problem> {

@@ -103,7 +103,7 @@ impl App {
             };
             settings.folders.insert(id.clone(), entry);
         };
-        let saved = self.save(add).await;
+        let saved = self.save(add).await.and(self.record_owners().await);
         self.reconcile(&mut supervisor).await;
         saved.map(|()| id)
     }

@@ -4,6 +4,7 @@ mod account;
 mod adopt;
 mod folders;
 mod supervisor;
+mod wipe;
 
 use std::sync::Arc;
 

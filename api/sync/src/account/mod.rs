@@ -11,6 +11,7 @@ mod session;
 pub(crate) mod sign_in;
 mod sign_out;
 pub(crate) mod store;
+pub(crate) mod wipe;
 
 #[cfg(test)]
 mod tests;
@@ -33,6 +34,7 @@ use self::sign_in::BrowserSignIn;
 pub use self::sign_in::open_browser;
 pub use self::sign_out::RemovedSignIn;
 use self::store::{CERTIFICATES_MAX, Saved, Store};
+pub use self::wipe::{WIPE_CHECK_INTERVAL, WipeOutcome, Wiper};
 use crate::failure::{Exit, Failure, FailureKind};
 
 /// The lowest bandwidth limit, in bytes per second.
@@ -217,12 +219,18 @@ impl Account {
         self.store.clone()?.add_ca_file(self.connector(Some(pem)).encoded_ca_file())
     }
 
+    /// # Errors
+    /// If the user has no home folder.
+    pub fn wiper(&self) -> Result<Wiper, Failure> {
+        Ok(Wiper { store: self.store.clone()?, connector: self.connector(None) })
+    }
+
     /// Removes the saved sign-in, also for the command line. The caller then revokes it.
     ///
     /// # Errors
     /// If the file cannot be removed.
     pub fn sign_out(&self) -> Result<RemovedSignIn, Failure> {
-        let removed = RemovedSignIn::take(&self.store.clone()?, self.connector(None))?;
+        let removed = RemovedSignIn::take(self.wiper()?)?;
         *self.cached_session() = None;
         Ok(removed)
     }
@@ -252,7 +260,7 @@ impl PendingSignIn {
         let tokens = Box::pin(browser.finish(&account.world, &client)).await?;
         (saved.access_token, saved.refresh_token) = (tokens.access_token, tokens.refresh_token);
         Box::pin(sign_in::identify(&connector, &mut saved)).await?;
-        account.store.clone()?.save(&saved)?;
+        Box::pin(account.wiper()?.save_sign_in(&saved)).await?;
         account.open(saved).await
     }
 }

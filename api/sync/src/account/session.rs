@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 use crate::account::store::Saved;
 use crate::account::{address, sign_in};
 use crate::failure::Failure;
+use crate::folder::wipe::Owner;
 
 /// Folders whose sizes are counted at once.
 const SIZE_COUNTS_MAX: usize = 2;
@@ -69,6 +70,11 @@ impl Session {
     /// Whether nobody signed in between the two. A token renewal is no new sign-in.
     pub fn is_same_sign_in(&self, other: &Self) -> bool {
         self.identity == other.identity && self.saved.has_sign_in_of(&other.saved)
+    }
+
+    /// Returns `None` for a sign-in of the first release, which saved no user id.
+    pub fn owner(&self) -> Option<Owner> {
+        self.saved.user_id.clone().map(Owner::User)
     }
 
     pub fn addresses(&self) -> Vec<String> {

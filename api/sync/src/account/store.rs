@@ -146,6 +146,14 @@ impl Store {
         Ok(saved)
     }
 
+    pub(super) fn forget_if(&self, is_meant: impl Fn(&Saved) -> bool) -> Result<(), Failure> {
+        let (_lock, path) = (self.lock_writes().ok(), self.path());
+        if !self.load().is_ok_and(|saved| saved.as_ref().is_some_and(is_meant)) {
+            return Ok(());
+        }
+        host().remove_private(&path).map_err(|error| Failure::file("removing", &path, &error))
+    }
+
     /// Keeps a renewal from undoing a sign-in or sign-out. Unlike the lock for renewals, it is
     /// never held during a request. Some network file systems have no locks.
     fn lock_writes(&self) -> Result<Option<Box<dyn OpenFile>>, Failure> {

@@ -407,6 +407,15 @@ Examples:
         #[command(subcommand)]
         command: crate::cli::app_password_args::AppPasswordCommand,
     },
+    /// List, revoke and wipe signed-in devices
+    #[command(after_help = "\
+Examples:
+  scaidrive devices
+  scaidrive devices wipe laptop --user ann@example.com")]
+    Devices(crate::cli::device_args::DevicesArguments),
+    /// Show or change whether single sign-on is required (administrators)
+    #[command(after_help = "Example:\n  scaidrive sign-in-policy --require-single-sign-on true")]
+    SignInPolicy(crate::cli::device_args::SignInPolicyArguments),
     /// Search, export and verify the audit log (administrators)
     #[command(after_help = "Examples:\n  scaidrive audit list\n  scaidrive audit verify")]
     Audit {

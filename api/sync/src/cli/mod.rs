@@ -7,6 +7,7 @@ pub(crate) mod audit_args;
 pub(crate) mod commands;
 pub(crate) mod compliance_args;
 pub(crate) mod connector_args;
+pub(crate) mod device_args;
 pub(crate) mod input;
 pub(crate) mod link_args;
 pub(crate) mod offboard_args;

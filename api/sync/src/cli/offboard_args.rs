@@ -12,6 +12,9 @@ pub(crate) struct OffboardArguments {
     /// Revoke the user's external links instead of handing them over
     #[arg(long)]
     pub(crate) revoke_links: bool,
+    /// Hand a key, webhook or other belonging to the successor instead of ending it; repeatable
+    #[arg(long, value_name = "KIND:ID")]
+    pub(crate) keep: Vec<String>,
     /// Show what would change, and change nothing
     #[arg(long)]
     pub(crate) dry_run: bool,

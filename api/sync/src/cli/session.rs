@@ -7,9 +7,10 @@ use crate::account::connector::{Connector, read_certificates};
 use crate::account::proxy::SystemProxy;
 pub(crate) use crate::account::store::Saved;
 use crate::account::store::Store;
+use crate::account::wipe::Credential;
 use crate::cli::args::Global;
 use crate::cli::input;
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, FailureKind};
 
 /// Returns the saved sign-in, if there is one.
 pub(crate) fn load() -> Result<Option<Saved>, Failure> {
@@ -22,7 +23,9 @@ pub(crate) fn servers(global: &Global) -> Result<Vec<String>, Failure> {
         return Ok(global.server.clone());
     }
     load()?.map(|saved| saved.addresses).ok_or_else(|| {
-        Failure::new(Exit::NotAllowed, "you are not signed in").hint("run scaidrive login URL")
+        Failure::new(Exit::NotAllowed, "you are not signed in")
+            .hint("run scaidrive login URL")
+            .of_kind(FailureKind::SignInNeeded)
     })
 }
 
@@ -46,6 +49,17 @@ pub(crate) fn client(world: &World, global: &Global) -> Result<Client, Failure> 
         }
     };
     connector.client(addresses, credentials)
+}
+
+/// Returns what [`client`] signs in with.
+pub(crate) fn credential(global: &Global) -> Option<Credential> {
+    let token = global.token.as_deref().map(input::token);
+    match load().ok().flatten() {
+        Some(saved) if token.as_ref().is_none_or(|it| *it == saved.access_token) => {
+            Some(Credential::of_sign_in(saved))
+        }
+        _ => Some(Credential::of_token(servers(global).ok()?, token?)),
+    }
 }
 
 pub(crate) fn connector(world: &World, global: &Global) -> Result<Connector, Failure> {

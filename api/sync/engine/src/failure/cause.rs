@@ -59,6 +59,8 @@ pub enum Cause {
     InUse(PathBuf),
     #[error("the sync state of this folder no longer exists")]
     StateGone,
+    #[error("an earlier release synced this folder, and did not record with which server")]
+    OwnerUnknown,
     #[error("{0} was deleted or moved on the server")]
     RemoteGone(String),
 

@@ -6,6 +6,7 @@ use node_world::World;
 
 use crate::failure::Failure;
 use crate::folder::registry::{Record, Registry, in_use};
+use crate::folder::wipe::Owner;
 use crate::folder::{check, claim};
 use crate::host::Host;
 use crate::state::status;
@@ -21,6 +22,7 @@ pub struct KnownFolder {
     pub servers: Vec<String>,
     /// Its last command used another token than the saved one, perhaps another user's.
     pub has_own_token: bool,
+    pub owners: Vec<Owner>,
     pub share_id: String,
     /// `None` for an entire share, or if an earlier release's state does not show it.
     pub folder_id: Option<String>,
@@ -44,6 +46,7 @@ impl KnownFolder {
             former_paths,
             servers: record.servers.clone(),
             has_own_token: record.has_own_token,
+            owners: record.owners.clone(),
             share_id: record.share_id.clone().unwrap_or_default(),
             folder_id: record.folder_id.clone().filter(|id| !id.is_empty()),
             place: record.place.clone(),

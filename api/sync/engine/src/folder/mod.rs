@@ -18,6 +18,7 @@ pub mod rounds;
 pub mod selection;
 pub mod signals;
 pub mod target;
+pub mod wipe;
 
 pub use self::actions::{Action, Keep};
 pub use self::check::{FolderCheck, check_new_folder};

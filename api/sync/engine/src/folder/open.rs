@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::folder::known::KnownFolder;
 use crate::folder::registry::{Record, Registry, identity, push_latest};
 use crate::folder::target::{self, Target};
-use crate::folder::{check, claim};
+use crate::folder::{check, claim, wipe};
 use crate::host::Host;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::{Memory, Pair, SLICE_ENTRIES};
@@ -118,6 +118,7 @@ impl SyncedFolder {
         target.describe(&mut record);
         let mut notices = check::nesting(registry, &record, &target.filters)?;
         let state = Arc::new(registry.open_state(&record, cache_bytes)?);
+        wipe::unmark(registry, &id)?;
         registry.save(&record)?;
         let status_file = StatusFile::open(host, &registry.file(&id, "redb"), &names(&record))?;
         let moved = |from: &PathBuf| {

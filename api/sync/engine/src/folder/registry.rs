@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::failure::{Cause, Failure};
+use crate::folder::wipe::{self, Owner};
 use crate::host::{Host, OpenFile};
 use crate::local::disk;
 use crate::state::{State, StateError, ledger, peek, status};
@@ -30,6 +31,8 @@ pub struct Record {
     pub(super) identity: Option<String>,
     pub(super) servers: Vec<String>,
     pub(super) has_own_token: bool,
+    /// The credentials that have synced it. Earlier releases stored none.
+    pub(super) owners: Vec<Owner>,
     /// The first release did not store it; `items` then lead to it.
     pub share_id: Option<String>,
     /// Empty for the share's root, and `None` if it is unknown.
@@ -242,16 +245,22 @@ impl Registry {
             .map_err(|error| Failure::file("writing", &spare, &error))
     }
 
+    pub(super) fn remove_ledger(&self, id: &str) -> Result<(), Failure> {
+        let ledger = self.file(id, ledger::EXTENSION);
+        if self.host.files().stat(&ledger).is_err() {
+            return Ok(());
+        }
+        let removed = self.host.files().remove_tree(&ledger);
+        removed.map_err(|error| Failure::file("removing", &ledger, &error))
+    }
+
     /// Deletes states. Their local trash stays.
     pub(super) fn remove(&mut self, is_removed: impl Fn(&Record) -> bool) -> Result<(), Failure> {
         while let Some(at) = self.records.iter().position(&is_removed) {
             let id = self.records.remove(at).id;
-            let ledger = self.file(&id, ledger::EXTENSION);
-            if self.host.files().stat(&ledger).is_ok() {
-                let removed = self.host.files().remove_tree(&ledger);
-                removed.map_err(|error| Failure::file("removing", &ledger, &error))?;
-            }
-            for file in ["redb", "json", "lock", "part", "folder"].map(|it| self.file(&id, it)) {
+            self.remove_ledger(&id)?;
+            let kinds = ["redb", wipe::DETACHED, "json", "lock", "part", "folder", wipe::MARKER];
+            for file in kinds.map(|it| self.file(&id, it)) {
                 self.host
                     .remove_private(&file)
                     .map_err(|it| Failure::file("removing", &file, &it))?;

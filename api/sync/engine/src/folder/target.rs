@@ -10,6 +10,7 @@ use node_world::World;
 
 use crate::failure::{Cause, Failure, item_status};
 use crate::folder::registry::{Record, Registry, first_id, push_latest};
+use crate::folder::wipe::Owner;
 use crate::host::Host;
 use crate::reconcile::pair::FilterChange;
 
@@ -19,6 +20,8 @@ pub struct Target {
     pub servers: Vec<String>,
     /// Recorded together with `servers`.
     pub has_own_token: bool,
+    /// Added to the recorded ones.
+    pub owner: Option<Owner>,
     pub share_id: String,
     /// Empty for the share's root.
     pub folder_id: String,
@@ -54,6 +57,7 @@ impl Target {
         Ok(Self {
             servers: Vec::new(),
             has_own_token: false,
+            owner: None,
             share_id: share.id,
             folder_id: folder_id.to_owned(),
             place,
@@ -84,6 +88,9 @@ impl Target {
         if !self.servers.is_empty() {
             record.servers.clone_from(&self.servers);
             record.has_own_token = self.has_own_token;
+        }
+        if let Some(owner) = &self.owner {
+            push_latest(&mut record.owners, owner.clone());
         }
         if let Some(name) = &self.name {
             push_latest(&mut record.names, name.clone());

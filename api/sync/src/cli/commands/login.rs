@@ -17,8 +17,8 @@ pub(super) use crate::account::sign_in::shown;
 use crate::account::sign_in::{
     BrowserSignIn, SCOPE, identify, open_browser, secret, token_query, unusable, wrong_server,
 };
-use crate::account::store::{Saved, Store};
-use crate::cli::commands::Desk;
+use crate::account::store::Saved;
+use crate::cli::commands::{Desk, wipe};
 use crate::cli::{input, server_url, session};
 use crate::failure::{Exit, Failure};
 
@@ -53,14 +53,18 @@ pub(crate) async fn login(
         }
     };
     let me = identify(&connector, &mut saved).await?;
-    Store::of_user()?.save(&saved)?;
+    Box::pin(wipe::wiper(desk)?.save_sign_in(&saved)).await?;
     desk.output.show(&me, || vec![format!("signed in to {urls} as {}", shown(&me))])
 }
 
 pub(crate) async fn logout(desk: &Desk) -> Result<(), Failure> {
-    let connector = session::connector(&desk.world, &desk.global)?;
-    let removed = RemovedSignIn::take(&Store::of_user()?, connector)?;
+    let removed = RemovedSignIn::take(wipe::wiper(desk)?)?;
     desk.output.message("signed out");
+    if removed.is_supplied_token() {
+        desk.output.message(
+            "the token that you gave to login stays valid; end it with scaidrive devices revoke",
+        );
+    }
     let warn = |cause: &str| {
         desk.output.message(&format!("warning: the sign-in was not revoked: {cause}"));
         desk.output.message(

@@ -8,6 +8,7 @@ mod conflicts;
 mod connectors;
 mod content_rules;
 mod desktop;
+mod devices;
 mod docs;
 mod folders;
 mod get;
@@ -27,10 +28,12 @@ mod retention;
 mod rewind;
 mod search;
 mod shares;
+mod sign_in_policy;
 mod status;
 mod stay;
 mod sync;
 mod webhooks;
+mod wipe;
 
 use api_client::Client;
 use futures_util::{Stream, StreamExt};
@@ -116,7 +119,12 @@ pub(crate) async fn run(world: World, arguments: Arguments, output: Output) -> R
     }
     let desk = Desk { world, global, output };
     let target = target(&command).cloned();
+    let is_sync = matches!(command, Command::Sync(_));
+    Box::pin(wipe::before(&desk, &command)).await;
     match (dispatch(&desk, command).await, target) {
+        (Err(failure), _) if !is_offline && wipe::may_explain(&failure) => {
+            Err(Box::pin(wipe::after(&desk, failure, is_sync)).await)
+        }
         (Err(failure), Some(target)) if needs_permission_hint(&failure) => {
             Err(Box::pin(members::with_role_hint(&desk, &target, failure)).await)
         }
@@ -144,6 +152,8 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
             Box::pin(login::login(desk, urls, device, email, with_password)).await
         }
         Command::AppPassword { command } => Box::pin(app_passwords::run(desk, command)).await,
+        Command::Devices(arguments) => Box::pin(devices::run(desk, arguments)).await,
+        Command::SignInPolicy(arguments) => Box::pin(sign_in_policy::run(desk, arguments)).await,
         Command::Logout => Box::pin(login::logout(desk)).await,
         Command::Whoami => Box::pin(login::whoami(desk)).await,
         Command::Status { folder } => Box::pin(status::status(desk, folder.as_deref())).await,

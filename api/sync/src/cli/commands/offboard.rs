@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal};
 
+use api_types::v1::belongings::{Belonging, BelongingAction, BelongingRef, TransferBelongings};
 use api_types::v1::offboarding::{
     Offboarding, OffboardingCounts, OffboardingPreview, OffboardingShare, StartOffboarding,
 };
@@ -17,14 +18,21 @@ pub(crate) async fn run(desk: &Desk, arguments: OffboardArguments) -> Result<(),
     let client = desk.client()?;
     let leaver = require_user(Principal::find_with_leavers(&client, &arguments.user).await?)?;
     let successor = require_user(Principal::find(&client, &arguments.to).await?)?;
-    let preview = client.preview_offboarding(&leaver.id, &successor.id).await?;
+    let mut preview = client.preview_offboarding(&leaver.id, &successor.id).await?;
+    let belongings = keep(&mut preview.belongings, &arguments.keep)?;
     let mut lines = describe(&preview, arguments.revoke_links);
     lines.insert(0, format!("{} leaves, {} takes over", leaver.shown(), successor.shown()));
     if arguments.dry_run {
         return desk.output.show(&preview, || lines);
     }
     if !arguments.yes {
-        confirm(desk, &lines)?;
+        let refusal = Failure::usage("off-boarding cannot be undone")
+            .hint("preview it with --dry-run, then confirm with --yes");
+        confirm(desk, &lines, refusal)?;
+    }
+    if !belongings.is_empty() {
+        let request = TransferBelongings { successor_id: successor.id.clone(), belongings };
+        client.transfer_belongings(&leaver.id, &request).await?;
     }
     let request =
         StartOffboarding { successor_id: successor.id, revoke_links: arguments.revoke_links };
@@ -40,17 +48,56 @@ pub(crate) async fn run(desk: &Desk, arguments: OffboardArguments) -> Result<(),
     }
 }
 
-fn require_user(found: Principal) -> Result<Principal, Failure> {
+/// Returns the belongings that `--keep` names, and changes their action in the preview.
+fn keep(belongings: &mut [Belonging], names: &[String]) -> Result<Vec<BelongingRef>, Failure> {
+    let hint = "--dry-run shows each KIND:ID that can be kept";
+    let mut kept = Vec::new();
+    for name in names {
+        let found = belongings.iter_mut().find(|it| reference(it) == *name);
+        let missing = || Failure::not_found(format!("the user has no belonging '{name}'"));
+        let found = found.ok_or_else(|| missing().hint(hint))?;
+        if found.action == BelongingAction::HandOver {
+            continue;
+        }
+        if !found.is_transferable {
+            return Err(Failure::usage(format!("'{name}' cannot be handed over")).hint(hint));
+        }
+        found.action = BelongingAction::HandOver;
+        kept.push(BelongingRef { kind: found.kind.clone(), id: found.id.clone() });
+    }
+    Ok(kept)
+}
+
+fn reference(belonging: &Belonging) -> String {
+    format!("{}:{}", belonging.kind, belonging.id)
+}
+
+fn describe_belonging(belonging: &Belonging, is_done: bool) -> String {
+    let (planned, done) = match belonging.action {
+        BelongingAction::End => ("to end", "ended"),
+        BelongingAction::Pause => ("to pause", "paused"),
+        BelongingAction::HandOver => ("to hand over", "handed over"),
+        BelongingAction::Review => ("to review (creator unknown)", "to review (creator unknown)"),
+    };
+    let (action, kind) = (if is_done { done } else { planned }, belonging.kind.replace('_', " "));
+    let line = format!("{action}: {kind} {}", belonging.name);
+    match belonging.is_transferable && belonging.action != BelongingAction::HandOver && !is_done {
+        true => format!("{line} (or --keep {})", reference(belonging)),
+        false => line,
+    }
+}
+
+pub(super) fn require_user(found: Principal) -> Result<Principal, Failure> {
     if matches!(found.principal_type, MemberType::User) {
         return Ok(found);
     }
     Err(Failure::usage(format!("'{}' is a group; name a user", found.shown())))
 }
 
-fn confirm(desk: &Desk, preview: &[String]) -> Result<(), Failure> {
+/// Asks the user, or fails with `refusal` where there is no terminal.
+pub(super) fn confirm(desk: &Desk, preview: &[String], refusal: Failure) -> Result<(), Failure> {
     if desk.output.json || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        return Err(Failure::usage("off-boarding cannot be undone")
-            .hint("preview it with --dry-run, then confirm with --yes"));
+        return Err(refusal);
     }
     for line in preview {
         desk.output.message(line);
@@ -86,6 +133,7 @@ fn describe(preview: &OffboardingPreview, revokes_links: bool) -> Vec<String> {
             "links to hand over: {links} (the user may know their URLs; see --revoke-links)"
         ));
     }
+    lines.extend(preview.belongings.iter().map(|it| describe_belonging(it, false)));
     if !preview.other_shares.is_empty() {
         let names = names(&preview.other_shares);
         lines.push(format!("warning: the successor gets access to the user's items in: {names}"));
@@ -116,6 +164,7 @@ fn summarize(leaver: &str, result: &Offboarding) -> Vec<String> {
     ] {
         lines.extend((count > 0).then(|| format!("{label}: {count}")));
     }
+    lines.extend(result.belongings.iter().map(|it| describe_belonging(it, true)));
     let skipped = result.skipped.iter();
     lines.extend(skipped.map(|one| format!("skipped {}: {}", one.resource_id, one.reason)));
     lines

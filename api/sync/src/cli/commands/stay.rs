@@ -1,9 +1,13 @@
 //! `scaidrive sync` without `--once`: runs the continuous sync and prints what it does.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use api_client::Client;
+use futures_util::future::{Either, select};
 use node_base::backoff;
 
-use crate::cli::commands::{Desk, sync};
+use crate::account::WIPE_CHECK_INTERVAL;
+use crate::cli::commands::{Desk, sync, wipe};
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::sync_report::{Reporter, step_printer};
 use crate::failure::{Exit, Failure, FailureKind};
@@ -24,6 +28,9 @@ pub(super) async fn stay(
     let (mut reporter, mut pause) = (Reporter::default(), RETRY_FIRST);
     let folder = loop {
         match sync::open(desk, client, arguments).await {
+            Err(failure) if failure.is_suspended() && wipe::is_ordered(desk).await => {
+                return Err(failure);
+            }
             // It may be started before the network is there, or while the tenant is being moved.
             Err(failure) if failure.exit == Exit::Unavailable || failure.is_suspended() => {
                 reporter.fail(desk.output, &failure)
@@ -34,6 +41,7 @@ pub(super) async fn stay(
         pause = backoff::next(pause, RETRY_LAST);
     };
     let (id, held) = (folder.id().to_owned(), HeldDeletions::default());
+    let was_suspended = &AtomicBool::new(false);
     let mut terminal = Terminal {
         desk,
         client,
@@ -41,12 +49,32 @@ pub(super) async fn stay(
         reporter,
         is_new: true,
         is_settled: true,
-        was_suspended: false,
+        was_suspended,
         held,
     };
-    let (_controls, inbox) = signals::channel();
+    let (controls, inbox) = signals::channel();
     let filters = folder.pair.filters.clone();
-    rounds::run(&desk.world, &mut terminal, inbox, Some(folder), filters).await
+    let rounds = Box::pin(rounds::run(&desk.world, &mut terminal, inbox, Some(folder), filters));
+    match select(rounds, Box::pin(wipe_order(desk, was_suspended))).await {
+        Either::Left((result, _)) => result,
+        Either::Right(((), rounds)) => {
+            // Without its controls, the folder stops and closes its state.
+            drop(controls);
+            rounds.await?;
+            let failure = Failure::new(Exit::NotAllowed, "this device's access was revoked");
+            Err(failure.of_kind(FailureKind::SignInNeeded))
+        }
+    }
+}
+
+/// Returns when the server orders a wipe during a suspension, which the sync would wait out.
+async fn wipe_order(desk: &Desk, is_suspended: &AtomicBool) {
+    loop {
+        desk.world.sleep(WIPE_CHECK_INTERVAL).await;
+        if is_suspended.load(Ordering::Relaxed) && wipe::is_ordered(desk).await {
+            return;
+        }
+    }
 }
 
 struct Terminal<'a> {
@@ -58,7 +86,7 @@ struct Terminal<'a> {
     is_new: bool,
     is_settled: bool,
     /// No round has ended since the server reported a suspension.
-    was_suspended: bool,
+    was_suspended: &'a AtomicBool,
     /// The held deletions that were last printed.
     held: HeldDeletions,
 }
@@ -84,9 +112,9 @@ impl Frontend for Terminal<'_> {
     }
 
     fn failed(&mut self, failure: Failure) -> Result<(), Failure> {
-        self.was_suspended |= failure.is_suspended();
+        self.was_suspended.fetch_or(failure.is_suspended(), Ordering::Relaxed);
         // The host name may lead to a moving tenant's new cluster before the import has ended.
-        let may_be_moving = self.was_suspended
+        let may_be_moving = self.was_suspended.load(Ordering::Relaxed)
             && failure.kind == FailureKind::SignInNeeded
             && self.desk.global.token.is_none();
         if failure.needs_a_person && !may_be_moving {
@@ -103,7 +131,8 @@ impl Frontend for Terminal<'_> {
 
     fn disconnected(&mut self, failure: Failure) {
         if failure.is_suspended() {
-            (self.was_suspended, self.is_settled) = (true, false);
+            self.was_suspended.store(true, Ordering::Relaxed);
+            self.is_settled = false;
             self.reporter.fail(self.desk.output, &failure);
         }
     }
@@ -115,7 +144,7 @@ impl Frontend for Terminal<'_> {
         outcome: &Outcome,
     ) -> Result<(), Failure> {
         let output = self.desk.output;
-        self.was_suspended = false;
+        self.was_suspended.store(false, Ordering::Relaxed);
         self.reporter.report(output, outcome, None);
         if let Some(failure) = outcome.held.failure().filter(|_| outcome.held != self.held) {
             output.failure(&failure);

@@ -128,7 +128,8 @@ async fn target(
     let saved = session::load()?.map(|saved| saved.access_token);
     let has_own_token =
         desk.global.token.as_ref().is_some_and(|it| Some(input::token(it)) != saved);
-    Ok(Target { servers, has_own_token, name: Some(name), filters, ..found? })
+    let owner = session::credential(&desk.global).map(|credential| credential.owner);
+    Ok(Target { servers, has_own_token, owner, name: Some(name), filters, ..found? })
 }
 
 async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
@@ -143,6 +144,7 @@ async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
     Ok(Target {
         servers: Vec::new(),
         has_own_token: false,
+        owner: None,
         place: place.shown(),
         policy: place.policy(),
         share_id: place.share.id,

@@ -1,0 +1,151 @@
+//! Removes the files of a folder that still have the content that was last synced.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use api_sync_core::{Base, BaseFile};
+use node_base::NamePolicy;
+
+use super::FolderWipe;
+use crate::failure::{Cause, Failure};
+use crate::local::disk::{Entry, Kind, Seen};
+use crate::local::{scan, trash};
+use crate::state::view::View;
+use crate::state::{Chunk, State, StateError};
+use crate::transfer::cutting;
+
+/// How many kept files of a folder are named.
+const KEPT_PATHS_MAX: usize = 100;
+
+/// `live` lists the folders that are still synced, and so must stay as they are. The local trash
+/// stays too, and is reported: it holds discarded conflict copies, and files that the server deleted.
+pub(super) fn remove_synced(
+    state: &State,
+    root: &Path,
+    trash: &Path,
+    live: &[PathBuf],
+) -> Result<FolderWipe, Failure> {
+    if let Some(synced) = live.iter().find(|other| root.starts_with(other)) {
+        return Err(Cause::InsideSynced { path: root.to_owned(), synced: synced.clone() }.into());
+    }
+    let result = FolderWipe { folder: root.display().to_string(), ..FolderWipe::default() };
+    let mut walk = Walk { state, view: state.view()?, result };
+    let own = state.host.own_folders()?;
+    let (mut open, mut synced) = (vec![(root.to_owned(), String::new(), false)], Vec::new());
+    if matches!(state.host.look(trash), Ok(Some(_))) {
+        // Under this name it has no base entries.
+        open.insert(0, (trash.to_owned(), trash::FOLDER.to_owned(), false));
+    }
+    while let Some((folder, path, is_synced)) = open.pop() {
+        if live.contains(&folder) {
+            walk.fail(&Cause::ContainsSynced { path: root.to_owned(), synced: folder }.into());
+        } else if !own.contains(&folder) {
+            open.extend(walk.visit(&folder, &path)?);
+            synced.extend(is_synced.then_some(folder));
+        }
+    }
+    for folder in synced.iter().rev() {
+        // A mount point, for example, stays.
+        drop(state.host.remove_empty(folder));
+    }
+    Ok(walk.result)
+}
+
+struct Walk<'a> {
+    state: &'a State,
+    view: View,
+    result: FolderWipe,
+}
+
+impl Walk<'_> {
+    /// Returns the subfolders, each with its path in the tree and whether it was synced.
+    fn visit(
+        &mut self,
+        folder: &Path,
+        path: &str,
+    ) -> Result<Vec<(PathBuf, String, bool)>, StateError> {
+        let entries = self.list(folder).unwrap_or_else(|error| {
+            self.fail(&Failure::file("listing", folder, &error));
+            Vec::new()
+        });
+        let mut known: BTreeMap<_, _> = self.view.excluded_children(path)?;
+        for (path, base) in self.view.base_children(path)? {
+            let chunks = self.state.chunks(&path)?;
+            known.insert(path, (base, chunks));
+        }
+        let mut subfolders = Vec::new();
+        for Entry { name, shown, kind } in entries {
+            let file = folder.join(&shown);
+            let path = scan::path_of(path, &scan::spelt(&shown, NamePolicy::Any));
+            match (name.and(kind.ok()), known.get(&path)) {
+                (Some(Kind::Folder { .. }), entry) => {
+                    subfolders.push((file, path, entry.is_some_and(|(base, _)| base.is_folder())));
+                }
+                (Some(Kind::File { seen, .. }), Some((Base::File(base), chunks))) => {
+                    match self.server_content(base, chunks.as_deref())? {
+                        Some(chunks) => self.remove_if_equal(&file, seen, &chunks),
+                        None => self.keep(&file),
+                    }
+                }
+                _ => self.keep(&file),
+            }
+        }
+        Ok(subfolders)
+    }
+
+    /// Lists a folder after clearing its parts, which may bring back a displaced file.
+    fn list(&self, folder: &Path) -> io::Result<Vec<Entry>> {
+        let host = &self.state.host;
+        // A link may have taken its place since its parent was listed.
+        if !matches!(host.look(folder)?, Some(Kind::Folder { .. })) {
+            return Err(io::ErrorKind::NotADirectory.into());
+        }
+        let entries = host.list(folder)?;
+        let mut parts = entries.iter().filter(|entry| scan::is_part(&entry.shown)).peekable();
+        if parts.peek().is_none() {
+            return Ok(entries);
+        }
+        // One that stays is reported as kept.
+        parts.for_each(|part| drop(host.clear_part(&folder.join(&part.shown))));
+        host.list(folder)
+    }
+
+    /// Returns the synced content, unless it is unknown or the server has deleted the file.
+    fn server_content(
+        &self,
+        base: &BaseFile,
+        chunks: Option<&[Chunk]>,
+    ) -> Result<Option<Vec<Chunk>>, StateError> {
+        let is_on_server = base.id.is_empty() || self.view.nodes.get(&base.id)?.is_some();
+        let chunks = chunks.or((base.stamp.size == 0).then_some(&[]));
+        Ok(chunks.filter(|_| is_on_server).map(<[Chunk]>::to_vec))
+    }
+
+    fn remove_if_equal(&mut self, file: &Path, seen: Seen, chunks: &[Chunk]) {
+        let host = &self.state.host;
+        let removed = match cutting::consists_of(host, file, chunks) {
+            Ok(true) => host.remove_unchanged(file, seen),
+            other => other,
+        };
+        match removed {
+            Ok(true) => self.result.removed_files += 1,
+            Ok(false) => self.keep(file),
+            Err(error) => {
+                self.fail(&Failure::file("removing", file, &error));
+                self.keep(file);
+            }
+        }
+    }
+
+    fn keep(&mut self, file: &Path) {
+        self.result.kept_files += 1;
+        if self.result.kept_paths.len() < KEPT_PATHS_MAX {
+            self.result.kept_paths.push(file.display().to_string());
+        }
+    }
+
+    fn fail(&mut self, failure: &Failure) {
+        self.result.problem.get_or_insert_with(|| failure.line());
+    }
+}

@@ -1,0 +1,138 @@
+//! `scaidrive devices`.
+
+use api_types::Time;
+use api_types::v1::devices::{DeviceKind, DeviceStatus, RevokeDevice, SignedInDevice, WipeSupport};
+
+use crate::cli::commands::{Desk, offboard};
+use crate::cli::device_args::{DeviceCommand, DevicesArguments};
+use crate::cli::output::Output;
+use crate::cli::principal::Principal;
+use crate::cli::table::Table;
+use crate::failure::Failure;
+
+pub(super) async fn run(desk: &Desk, arguments: DevicesArguments) -> Result<(), Failure> {
+    let (client, output) = (desk.client()?, desk.output);
+    let user_id = match &arguments.user {
+        Some(user) => {
+            Some(offboard::require_user(Principal::find_with_leavers(&client, user).await?)?.id)
+        }
+        None => None,
+    };
+    let devices = client.signed_in_devices(user_id.as_deref()).await?;
+    let (device, request) = match arguments.command.unwrap_or(DeviceCommand::List) {
+        DeviceCommand::List => return list(output, &devices),
+        DeviceCommand::Show { device } => {
+            let device = find(&devices, &device)?;
+            return output.show(device, || describe(output, device));
+        }
+        DeviceCommand::Revoke { device } => (find(&devices, &device)?, RevokeDevice::default()),
+        DeviceCommand::Wipe { device, accept_data_loss, yes } => {
+            let device = find(&devices, &device)?;
+            let warning = wipe_warning(device, accept_data_loss)?;
+            if !yes {
+                let refusal =
+                    Failure::usage("a wipe cannot be undone").hint("confirm it with --yes");
+                offboard::confirm(desk, &[warning], refusal)?;
+            }
+            (device, RevokeDevice { wipe: true, accept_data_loss })
+        }
+    };
+    let device = client.revoke_device(user_id.as_deref(), &device.id, request).await?;
+    let next = match device.status {
+        DeviceStatus::WipePending => "; it is wiped when it next connects",
+        DeviceStatus::Active | DeviceStatus::Revoked | DeviceStatus::Wiped => "",
+    };
+    output.show(&device, || vec![format!("revoked {}{next}", device.name)])
+}
+
+fn wipe_warning(device: &SignedInDevice, accepts_data_loss: bool) -> Result<String, Failure> {
+    let name = &device.name;
+    let loss =
+        format!("a Nextcloud client on {name} also deletes changes that it has not uploaded");
+    match device.wipe_support {
+        WipeSupport::KeepsUnsent => {
+            Ok(format!("{name} removes its synced files, and keeps what the server lacks"))
+        }
+        WipeSupport::DeletesAll if accepts_data_loss => Ok(loss),
+        WipeSupport::DeletesAll => {
+            Err(Failure::usage(loss).hint("to wipe it anyway, add --accept-data-loss"))
+        }
+        WipeSupport::Unsupported => Err(Failure::usage(format!("{name} syncs no folder to wipe"))
+            .hint("end its access with scaidrive devices revoke")),
+    }
+}
+
+fn find<'a>(devices: &'a [SignedInDevice], name: &str) -> Result<&'a SignedInDevice, Failure> {
+    let found: Vec<_> = devices.iter().filter(|it| it.id == name || it.name == name).collect();
+    let hint = "'scaidrive devices list' shows the names and ids";
+    match found.as_slice() {
+        [device] => Ok(device),
+        [] => Err(Failure::not_found(format!("there is no device '{name}'")).hint(hint)),
+        _ => {
+            Err(Failure::usage(format!("several devices are named '{name}'; give an id"))
+                .hint(hint))
+        }
+    }
+}
+
+fn kind(device: &SignedInDevice) -> &'static str {
+    match device.kind {
+        DeviceKind::Session => "session",
+        DeviceKind::AppPassword => "app password",
+        DeviceKind::Token => "token",
+    }
+}
+
+fn status(device: &SignedInDevice) -> &'static str {
+    match device.status {
+        DeviceStatus::Active if device.is_current => "this device",
+        DeviceStatus::Active => "active",
+        DeviceStatus::Revoked => "revoked",
+        DeviceStatus::WipePending => "wipe pending",
+        DeviceStatus::Wiped if device.wipe_report.as_ref().is_some_and(|it| !it.is_complete) => {
+            "partly wiped"
+        }
+        DeviceStatus::Wiped => "wiped",
+    }
+}
+
+fn last_seen(output: Output, time: Option<Time>) -> String {
+    time.map_or_else(|| "never".to_owned(), |at| output.time(at))
+}
+
+fn list(output: Output, devices: &[SignedInDevice]) -> Result<(), Failure> {
+    if output.json {
+        return devices.iter().try_for_each(|device| output.document(device));
+    }
+    let mut table = Table::new(&["NAME", "KIND", "STATUS", "LAST SEEN", "ADDRESS", "ID"]);
+    for device in devices {
+        let (seen, ip) = (last_seen(output, device.last_seen_at), device.ip.as_deref());
+        let name = device.name.as_str();
+        table.row(&[name, kind(device), status(device), &seen, ip.unwrap_or("-"), &device.id]);
+    }
+    output.table(&table, "No devices.")
+}
+
+fn describe(output: Output, device: &SignedInDevice) -> Vec<String> {
+    let report = device.wipe_report.as_ref();
+    let facts = [
+        ("device", Some(format!("{} ({})", device.name, device.id))),
+        ("kind", Some(kind(device).to_owned())),
+        ("status", Some(status(device).to_owned())),
+        ("platform", device.platform.clone()),
+        ("address", device.ip.clone()),
+        ("signed in", Some(output.time(device.created_at))),
+        ("last seen", Some(last_seen(output, device.last_seen_at))),
+        ("revoked", device.revoked_at.map(|at| output.time(at))),
+        ("wiped", device.wiped_at.map(|at| output.time(at))),
+        ("files", report.map(|it| format!("{} removed, {} kept", it.removed_files, it.kept_files))),
+        (
+            "warning",
+            report.filter(|it| !it.is_complete).map(|_| "a folder was not examined".into()),
+        ),
+    ];
+    let kept =
+        report.into_iter().flat_map(|it| &it.kept_paths).map(|it| ("kept", Some(it.clone())));
+    let line = |(label, value): (&str, Option<String>)| Some(format!("{label:<10} {}", value?));
+    facts.into_iter().chain(kept).filter_map(line).collect()
+}

@@ -1,0 +1,85 @@
+//! Follows the server's wipe orders before and after a command.
+
+use crate::account::store::Store;
+use crate::account::wipe::{Credential, WipeOutcome, Wiper};
+use crate::cli::args::Command;
+use crate::cli::commands::Desk;
+use crate::cli::session;
+use crate::control::Connection;
+use crate::failure::{Exit, Failure, FailureKind};
+
+pub(super) fn wiper(desk: &Desk) -> Result<Wiper, Failure> {
+    let connector = session::connector(&desk.world, &desk.global)?;
+    Ok(Wiper { store: Store::of_user()?, connector })
+}
+
+/// Resumes an unfinished wipe. Signing in or out also asks about the sign-in that it replaces.
+pub(super) async fn before(desk: &Desk, command: &Command) {
+    let replaces_sign_in = matches!(command, Command::Login { .. } | Command::Logout);
+    if !replaces_sign_in && !matches!(command, Command::Sync(_)) {
+        return;
+    }
+    let Ok(wiper) = wiper(desk) else { return };
+    let mut current = None;
+    if replaces_sign_in && let Ok(Some(saved)) = session::load() {
+        let credential = Credential::of_sign_in(saved);
+        current = wiper.has_folders(&credential).await.then_some(credential);
+    }
+    Box::pin(follow_orders(desk, &wiper, current)).await;
+}
+
+/// Whether the server may have rejected the command because it wants this device wiped.
+pub(super) fn may_explain(failure: &Failure) -> bool {
+    failure.kind == FailureKind::SignInNeeded || failure.is_suspended()
+}
+
+/// Wipes if that is why the command failed, and returns the failure to show.
+pub(super) async fn after(desk: &Desk, failure: Failure, is_sync: bool) -> Failure {
+    let Ok(wiper) = wiper(desk) else { return failure };
+    let current = session::credential(&desk.global);
+    if Box::pin(follow_orders(desk, &wiper, current)).await {
+        return Failure::new(Exit::NotAllowed, "this device's access was revoked")
+            .hint("to use it again, sign in with scaidrive login URL");
+    }
+    if is_sync && failure.status == Some(401) {
+        desk.output.message(
+            "Sync has stopped: the sign-in was revoked or has expired. Your files and unsynced \
+             changes are kept, and sync continues after you sign in again.",
+        );
+    }
+    failure
+}
+
+pub(super) async fn is_ordered(desk: &Desk) -> bool {
+    match (wiper(desk), session::credential(&desk.global)) {
+        (Ok(wiper), Some(credential)) => Box::pin(wiper.is_ordered(&credential)).await,
+        _ => false,
+    }
+}
+
+/// Returns whether a wipe did anything.
+async fn follow_orders(desk: &Desk, wiper: &Wiper, current: Option<Credential>) -> bool {
+    let follow = async {
+        if !wiper.receive_for(current).await? {
+            return Ok(Vec::new());
+        }
+        // The app closes its folders when it sees that the sign-in is gone. If it does not
+        // respond, the wipe reports them as in use.
+        let world = desk.world.clone();
+        let refresh = move || Connection::open(&world).ok()??.call("POST /api/refresh").ok();
+        desk.world.blocking(refresh).await;
+        wiper.carry_out().await
+    };
+    let outcomes = follow.await.unwrap_or_else(|failure| {
+        desk.output.message(&format!("warning: cannot finish a remote wipe: {}", failure.line()));
+        Vec::new()
+    });
+    outcomes.iter().for_each(|outcome| show(desk, outcome));
+    !outcomes.is_empty()
+}
+
+fn show(desk: &Desk, outcome: &WipeOutcome) {
+    outcome.sentences().iter().for_each(|sentence| desk.output.message(sentence));
+    let kept: Vec<_> = outcome.0.values().flat_map(|folder| &folder.kept_paths).collect();
+    desk.output.some_of(kept.into_iter().map(|path| format!("kept: {path}")));
+}
