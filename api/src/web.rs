@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use api_http::page::Page;
-use axum::Router;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
+use axum::{Extension, Router};
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header};
 use maud::html;
@@ -39,16 +39,19 @@ impl FromIterator<(String, Bytes)> for WebApp {
 impl WebApp {
     /// Adds the app's routes, and its views as the fallback.
     pub(crate) fn attach(self, routes: Router<ApiState>) -> Router<ApiState> {
+        let app = Extension(self);
         routes
-            .route("/", get(index).with_state(self.clone()))
-            .route("/api/docs", get(reference).with_state(self.clone()))
-            .route("/assets/{*path}", get(asset).with_state(self.clone()))
-            .fallback(any(view).with_state(self))
+            .route("/", get(index).layer(app.clone()))
+            .route("/api/docs", get(reference).layer(app.clone()))
+            .route("/assets/{*path}", get(asset).layer(app.clone()))
+            .fallback(any(view).layer(app))
     }
 
-    fn respond(&self, path: &str, request: &HeaderMap) -> Option<Response> {
+    fn respond(&self, path: &str, request: &HeaderMap, state: &ApiState) -> Option<Response> {
+        let is_page = path.ends_with(".html");
         let plain = self.0.get(path)?;
-        let mut codings = CODINGS.iter().filter(|(coding, _)| accepts(request, coding));
+        let plain = &if is_page { with_prefix(plain, state.path_prefix()) } else { plain.clone() };
+        let mut codings = CODINGS.iter().filter(|(coding, _)| !is_page && accepts(request, coding));
         let coded = codings
             .find_map(|(coding, suffix)| Some((*coding, self.0.get(&format!("{path}{suffix}"))?)));
         let body = coded.map_or(plain, |(_, body)| body);
@@ -73,9 +76,16 @@ impl WebApp {
         Some(response)
     }
 
-    fn page(&self, path: &str, request: &HeaderMap) -> Response {
-        self.respond(path, request).unwrap_or_else(missing_app_page)
+    fn page(&self, path: &str, request: &HeaderMap, state: &ApiState) -> Response {
+        self.respond(path, request, state).unwrap_or_else(|| missing_app_page(state.path_prefix()))
     }
+}
+
+/// Makes a page's relative URLs start at the path of the public URL, because the page is served
+/// for views at any depth.
+fn with_prefix(page: &[u8], prefix: &str) -> Bytes {
+    let start = format!("=\"{}/", html! { (prefix) }.into_string());
+    String::from_utf8_lossy(page).replace("=\"./", &start).into()
 }
 
 fn media_type(path: &str) -> String {
@@ -96,40 +106,59 @@ fn accepts(request: &HeaderMap, coding: &str) -> bool {
     })
 }
 
-async fn index(State(app): State<WebApp>, headers: HeaderMap) -> Response {
-    app.page(INDEX, &headers)
+async fn index(
+    State(state): State<ApiState>,
+    Extension(app): Extension<WebApp>,
+    headers: HeaderMap,
+) -> Response {
+    app.page(INDEX, &headers, &state)
 }
 
-async fn reference(State(app): State<WebApp>, headers: HeaderMap) -> Response {
-    app.page("api-docs.html", &headers)
+async fn reference(
+    State(state): State<ApiState>,
+    Extension(app): Extension<WebApp>,
+    headers: HeaderMap,
+) -> Response {
+    app.page("api-docs.html", &headers, &state)
 }
 
-async fn asset(State(app): State<WebApp>, uri: Uri, headers: HeaderMap) -> Response {
-    let response = app.respond(uri.path().trim_start_matches('/'), &headers);
+async fn asset(
+    State(state): State<ApiState>,
+    Extension(app): Extension<WebApp>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
+    let response = app.respond(uri.path().trim_start_matches('/'), &headers, &state);
     response.unwrap_or_else(|| StatusCode::NOT_FOUND.into_response())
 }
 
 /// A browser gets the app for every URL that may be one of its views. Programs get a 404.
-async fn view(State(app): State<WebApp>, method: Method, uri: Uri, headers: HeaderMap) -> Response {
+async fn view(
+    State(state): State<ApiState>,
+    Extension(app): Extension<WebApp>,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+) -> Response {
     let path = uri.path().trim_start_matches('/');
     let is_reserved = RESERVED.contains(&path.split('/').next().unwrap_or_default());
     let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
     let wants_page = accepted.is_some_and(|accepted| accepted.contains("text/html"));
     let mut response = None;
     if matches!(method, Method::GET | Method::HEAD) && !is_reserved {
-        response = app.respond(path, &headers);
-        response = response.or_else(|| wants_page.then(|| app.respond(INDEX, &headers))?);
+        response = app.respond(path, &headers, &state);
+        response = response.or_else(|| wants_page.then(|| app.respond(INDEX, &headers, &state))?);
     }
     response.unwrap_or_else(|| StatusCode::NOT_FOUND.into_response())
 }
 
-fn missing_app_page() -> Response {
+fn missing_app_page(prefix: &str) -> Response {
     let content = html! {
         h1 { "ScaiDrive" }
         p {
             "This server was built without the web app. Use it with the " code { "scaidrive" }
             " command-line client, or with the HTTP API that the "
-            a href="/api/v1/openapi.json" { "OpenAPI document" } " describes."
+            a href={ (prefix) "/api/v1/openapi.json" } { "OpenAPI document" } " describes."
         }
     };
     Page { title: "ScaiDrive", ..Page::default() }.respond(StatusCode::OK, &content)

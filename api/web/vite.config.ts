@@ -54,6 +54,8 @@ function desktopPage(): Plugin {
 
 export default defineConfig({
   plugins: [react(), translateMessages(), pdfData(), precompress(), desktopPage()],
+  // The server puts the path of its public URL in place of this in the pages.
+  base: './',
   cacheDir: '.cache/vite',
   build: {
     target: 'es2022',

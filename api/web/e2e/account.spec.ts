@@ -1,5 +1,5 @@
 import { checkScreen, expect, test } from './support/fixtures';
-import { button, choose, dialog, fill, row, submit } from './support/forms';
+import { button, dialog, fill, row, submit } from './support/forms';
 
 test('storage, devices and password', async ({ page, node, user, newPage, consoleErrors }) => {
   await node.command(['quota', 'set', 'user', user.email, '1MiB']);
@@ -20,12 +20,17 @@ test('storage, devices and password', async ({ page, node, user, newPage, consol
     'Trash 100 KiB',
     'Free 624 KiB',
   ]);
-  await choose(page, 'Laptop', 'Rename');
+  const clients = page.getByRole('region', { name: 'Sync clients' });
+  const act = async (name: string, action: string) => {
+    await button(clients, `Actions for ${name}`).click();
+    await page.getByRole('menuitem', { name: action }).click();
+  };
+  await act('Laptop', 'Rename');
   await submit(dialog(page, 'Rename device'), 'Save', { Name: 'Work laptop' });
-  await expect(row(page, 'Work laptop')).toContainText('linux');
+  await expect(row(clients, 'Work laptop')).toContainText('linux');
   await storage.scrollIntoViewIfNeeded();
   await checkScreen(page, 'account');
-  await choose(page, 'Work laptop', 'Remove');
+  await act('Work laptop', 'Remove');
   await submit(dialog(page, 'Work laptop'), 'Remove');
   await expect(page.getByText('No devices')).toBeVisible();
 

@@ -14,10 +14,11 @@ import { Facts, InlineForm, Section } from '../forms/Forms';
 import { LanguageForm } from '../forms/LanguageForm';
 import { StorageChart, UsageMeter } from '../forms/Usage';
 import { formOptional } from '../forms/values';
-import { accountText as text, formsText, languageText } from '../messages';
+import { accountText as text, devicesText, formsText, languageText } from '../messages';
 import { AppPasswords } from './Credentials';
 import { Devices } from './Devices';
 import { CodeField, SecondFactor } from './SecondFactor';
+import { SignedInDevices } from './SignedInDevices';
 
 function Storage({ userId }: { userId: string }) {
   const limit = useQuery(myQuotaQuery).data?.quota_bytes;
@@ -141,6 +142,9 @@ export default function AccountPage() {
         <Password email={me.email ?? ''} />
         <SecondFactor />
         <AppPasswords />
+        <Section card title={devicesText.title} description={devicesText.hint}>
+          <SignedInDevices />
+        </Section>
         <Devices />
       </div>
     </Page>

@@ -2,6 +2,7 @@ import { useMutation } from '@tanstack/react-query';
 import { KeyRound } from 'lucide-react';
 import { useSearchParams } from 'wouter';
 
+import { BASE } from '../api/base';
 import { api, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
@@ -52,7 +53,7 @@ function AppPassword({ platform }: { platform: Platform }) {
 
 function Instructions({ platform }: { platform: Platform }) {
   const { email } = useMe();
-  const server = location.origin;
+  const server = location.origin + BASE;
   const isPhone = platform === 'phone';
   // GNOME's file manager takes dav:// and davs:// for http:// and https://.
   const webdav = `${platform === 'linux' ? server.replace(/^http/, 'dav') : server}/dav/`;

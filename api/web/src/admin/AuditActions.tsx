@@ -3,6 +3,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { Download, Settings2, ShieldCheck } from 'lucide-react';
 
+import { BASE } from '../api/base';
 import { api, type Schemas, unwrap } from '../api/client';
 import { Button, IconButton } from '../components/Button';
 import { Checkbox } from '../components/Field';
@@ -62,7 +63,7 @@ export function AuditActions({ filter, dialogs }: AuditActionsProps) {
   const exports = Object.entries(text.formats).map(([format, label]) => {
     const query = new URLSearchParams({ format });
     for (const [name, value] of Object.entries(filter)) if (value) query.set(name, value);
-    return { label, onSelect: () => download(`/api/v1/enterprise/audit/events?${query}`) };
+    return { label, onSelect: () => download(`${BASE}/api/v1/enterprise/audit/events?${query}`) };
   });
   const configure = () =>
     void runAction([], unwrap(api.GET(SETTINGS)), (settings) =>

@@ -8,6 +8,7 @@ import { formatBytes } from '../format';
 import { Facts, Section, useDialogs } from '../forms/Forms';
 import { UsageMeter } from '../forms/Usage';
 import { clusterText as text, formsText } from '../messages';
+import { JoinTokens } from './JoinTokens';
 import { LostFiles } from './LostFiles';
 import { addNode, NodeCard } from './Nodes';
 import { AddButton } from './parts';
@@ -143,6 +144,7 @@ export function Cluster() {
           )}
         </Loaded>
       </Section>
+      <JoinTokens dialogs={dialogs} />
       <div className="columns columns-wide">
         <Repair dialogs={dialogs} />
         <Scrub />

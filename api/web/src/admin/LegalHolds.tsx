@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download, FileArchive, LockOpen, Pencil, Plus, Scale, Trash2, X } from 'lucide-react';
 
+import { BASE } from '../api/base';
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { Button, IconButton } from '../components/Button';
 import { formText, TextField } from '../components/Field';
@@ -150,7 +151,7 @@ function ExportActions({ row: { id, parts }, isActive }: { row: Export; isActive
         <Button
           key={part}
           icon={Download}
-          onClick={() => download(`${EXPORTS}/${id}/content?part=${part}`)}
+          onClick={() => download(`${BASE}${EXPORTS}/${id}/content?part=${part}`)}
         >
           {text.download(part, parts)}
         </Button>

@@ -47,7 +47,7 @@ export function addNode(dialogs: Dialogs): void {
     <EditDialog
       title={text.addNode}
       submitLabel={text.createToken}
-      refreshes={[]}
+      refreshes={refreshes}
       onSubmit={createToken}
       onClose={onClose}
     >

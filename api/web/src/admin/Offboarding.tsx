@@ -16,11 +16,13 @@ import { type Dialogs, Facts, refresh } from '../forms/Forms';
 import { Name } from '../forms/Identity';
 import { type Choice, Picker } from '../forms/Picker';
 import { commonText, formsText, offboardingText as text } from '../messages';
+import { Belongings, keyOf } from './Belongings';
 
 type Offboarding = Schemas['Offboarding'];
 type User = Schemas['User'];
 
 const PATH = '/api/v1/admin/users/{id}/offboarding';
+const TRANSFER = '/api/v1/admin/users/{id}/belongings/transfer';
 const POLL_MS = 500;
 
 const isRunning = (latest?: Offboarding | null) => !!latest?.job && !latest.job.finished_at;
@@ -77,6 +79,7 @@ function Result({ latest }: { latest: Offboarding }) {
         {isComplete ? text.done(successor) : text.stopped} {job?.error?.message}
       </p>
       <Facts facts={factsOf(text.counts, counts)} />
+      <Belongings belongings={latest.belongings ?? []} />
       {skipped.length > 0 && (
         <Table
           label={text.counts.skipped}
@@ -110,7 +113,15 @@ function useOffboarding(id: string, successorId: string, onStarted: () => void) 
     gcTime: 0,
   });
   const start = useMutation({
-    mutationFn: async (revokes: boolean) => {
+    mutationFn: async ({ revokes, kept }: { revokes: boolean; kept: string[] }) => {
+      const belongings = (preview.data?.belongings ?? [])
+        .filter((one) => kept.includes(keyOf(one)))
+        .map(({ kind, id }) => ({ kind, id }));
+      if (belongings.length > 0) {
+        await api.POST(TRANSFER, { params: { path }, body: { ...query, belongings } });
+        // If the next request fails, another attempt must not transfer them again.
+        await preview.refetch();
+      }
       await api.POST(PATH, { params: { path }, body: { ...query, revoke_links: revokes } });
       await Promise.all([latest.refetch(), refresh(['users'])]);
       onStarted();
@@ -123,6 +134,7 @@ function useOffboarding(id: string, successorId: string, onStarted: () => void) 
 function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void }) {
   const [successor, setSuccessor] = useState<Choice | null>(null);
   const [revokes, setRevokes] = useState(false);
+  const [kept, setKept] = useState<string[]>([]);
   const [repeats, setRepeats] = useState(false);
   const { latest, preview, start, error } = useOffboarding(user.id, successor?.id ?? '', () => {
     setSuccessor(null);
@@ -144,7 +156,7 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
           variant="danger"
           busy={start.isPending}
           disabled={!preview.data}
-          onClick={() => start.mutate(revokes)}
+          onClick={() => start.mutate({ revokes, kept })}
         >
           {text.action}
         </Button>
@@ -167,6 +179,10 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
               onChange={(event) => setRevokes(event.target.checked)}
             />
             {preview.data && <Preview preview={preview.data} />}
+            <Belongings
+              belongings={preview.data?.belongings ?? []}
+              choice={{ kept, onChange: setKept }}
+            />
           </>
         )}
         {(latest.isLoading || preview.isLoading) && <Loading />}

@@ -7,10 +7,17 @@ import { Checkbox, formText, Select, TextArea, TextField } from '../components/F
 import { Page } from '../components/Page';
 import { Loaded } from '../components/States';
 import { CopyField, optionsOf } from '../forms/Fields';
-import { type Dialogs, EditDialog, Facts, Section, useDialogs } from '../forms/Forms';
+import {
+  type Dialogs,
+  EditDialog,
+  Facts,
+  Section,
+  useDialogs,
+  useOptimisticValue,
+} from '../forms/Forms';
 import { useFilter } from '../forms/PagedTable';
 import { formList, formNumber, formOptional } from '../forms/values';
-import { formsText, singleSignOnText as text } from '../messages';
+import { formsText, signInPolicyText, singleSignOnText as text } from '../messages';
 import { AddButton } from './parts';
 import { useActsAs } from './roles';
 
@@ -21,6 +28,7 @@ interface Props {
 }
 
 const PATH = '/api/v1/admin/tenants/{id}/identity-provider';
+const POLICY = '/api/v1/admin/tenants/{id}/sign-in-policy';
 const DEFAULT_SCOPE = 'openid profile email offline_access';
 const PAIRS = ['claims', 'required_claims', 'authorization_params'] as const;
 const refreshes = ['single-sign-on'];
@@ -210,6 +218,38 @@ function Domains({ params, settings: { domains }, dialogs }: Props) {
   );
 }
 
+function Policy({ params }: Pick<Props, 'params'>) {
+  const query = useQuery({
+    queryKey: [...refreshes, params.path.id, 'policy'],
+    queryFn: () => unwrap(api.GET(POLICY, { params })),
+  });
+  const [policy, save] = useOptimisticValue(query.data, refreshes, (body = {}) =>
+    api.PUT(POLICY, { params, body }),
+  );
+  return (
+    <Section card title={signInPolicyText.title}>
+      <Loaded query={query}>
+        {() => (
+          <>
+            <Checkbox
+              label={signInPolicyText.require}
+              hint={signInPolicyText.requireHint}
+              checked={!!policy?.require_single_sign_on}
+              onChange={({ target }) => save({ ...policy, require_single_sign_on: target.checked })}
+            />
+            <Checkbox
+              label={signInPolicyText.signOut}
+              hint={signInPolicyText.signOutHint}
+              checked={!policy?.local_sign_out}
+              onChange={({ target }) => save({ ...policy, local_sign_out: !target.checked })}
+            />
+          </>
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
 export function SingleSignOn() {
   const dialogs = useDialogs();
   const own = useMe().tenant_id;
@@ -232,6 +272,7 @@ export function SingleSignOn() {
           <>
             <Provider {...{ params, settings, dialogs }} />
             <Domains {...{ params, settings, dialogs }} />
+            <Policy params={params} />
             <Section card title={text.redirects}>
               <CopyField label={text.web} value={settings.redirect_uri} />
               <CopyField label={text.desktop} value={settings.desktop_callback_url} />

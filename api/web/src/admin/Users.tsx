@@ -1,8 +1,18 @@
 import { useQuery } from '@tanstack/react-query';
-import { KeyRound, Pause, Pencil, Play, ShieldCheck, Smartphone, Trash2 } from 'lucide-react';
+import {
+  KeyRound,
+  Laptop,
+  Pause,
+  Pencil,
+  Play,
+  ShieldCheck,
+  Smartphone,
+  Trash2,
+} from 'lucide-react';
 
 import { UserAppPasswords } from '../account/Credentials';
 import { UserSecondFactor } from '../account/SecondFactor';
+import { UserDevices } from '../account/SignedInDevices';
 import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { sessionQuery } from '../api/session';
@@ -24,7 +34,14 @@ import { Identity } from '../forms/Identity';
 import { PagedTable, useFilter } from '../forms/PagedTable';
 import { useDebounced } from '../forms/Picker';
 import { changedFields, formBytes, formOptional } from '../forms/values';
-import { adminText, commonText, credentialsText, formsText, secondFactorText } from '../messages';
+import {
+  adminText,
+  commonText,
+  credentialsText,
+  devicesText,
+  formsText,
+  secondFactorText,
+} from '../messages';
 import { LinkAllButton, useLinkItem } from './AccountLinks';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
@@ -111,8 +128,13 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
   const name = nameOf(user);
   const linkItem = useLinkItem(user.id, name, dialogs);
   const offboard = offboardingItem(user, dialogs);
+  const devices = {
+    label: devicesText.title,
+    icon: Laptop,
+    onSelect: () => dialogs.open((onClose) => <UserDevices id={user.id} {...{ name, onClose }} />),
+  };
   if (rankOf(user.admin_role) > rankOf(me.admin_role)) return null;
-  if (user.status === 'deleted') return <RowMenu name={name} items={[offboard]} />;
+  if (user.status === 'deleted') return <RowMenu name={name} items={[devices, offboard]} />;
   const params = { path: { id: user.id } };
   const edit = () => dialogs.open((onClose) => <UserDialog {...{ user, dialogs, onClose }} />);
   const activate = () => void runAction(refreshes, api.POST(`${PATH}/activate`, { params }));
@@ -167,6 +189,7 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
           onSelect: () =>
             dialogs.open((onClose) => <UserAppPasswords id={user.id} {...{ name, onClose }} />),
         },
+        devices,
         linkItem,
         isOther && !isSuspended && { label: adminText.suspend, icon: Pause, onSelect: suspend },
         isSuspended && { label: adminText.activate, icon: Play, onSelect: activate },

@@ -1,5 +1,14 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
-import { List, Pause, Pencil, Play, RotateCw, Trash2, Webhook as WebhookIcon } from 'lucide-react';
+import {
+  Archive,
+  List,
+  Pause,
+  Pencil,
+  Play,
+  RotateCw,
+  Trash2,
+  Webhook as WebhookIcon,
+} from 'lucide-react';
 import { useState } from 'react';
 
 import { api, fetchAll, randomId, type Schemas, unwrap } from '../api/client';
@@ -23,8 +32,9 @@ import {
 } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
 import { formList, formOptional } from '../forms/values';
-import { adminText, commonText, formsText, webhooksText as text } from '../messages';
+import { adminText, commonText, formsText, setAsideText, webhooksText as text } from '../messages';
 import { AddButton } from './parts';
+import { SetAsideDialog } from './SetAsideEvents';
 
 type Webhook = Schemas['Webhook'];
 type Delivery = Schemas['WebhookDelivery'];
@@ -190,6 +200,11 @@ function Actions({ webhook, dialogs }: { webhook: Webhook; dialogs: Dialogs }) {
         name={name}
         items={[
           { label: text.log, icon: List, onSelect: showLog },
+          (webhook.set_aside > 0 || webhook.unlisted_from_number != null) && {
+            label: setAsideText.title,
+            icon: Archive,
+            onSelect: () => dialogs.open((onClose) => <SetAsideDialog {...{ webhook, onClose }} />),
+          },
           canRetry && { label: text.retry, icon: RotateCw, onSelect: retry },
           { label: formsText.edit, icon: Pencil, onSelect: edit },
           enabled
@@ -202,12 +217,13 @@ function Actions({ webhook, dialogs }: { webhook: Webhook; dialogs: Dialogs }) {
   );
 }
 
-function Status({ webhook: { status, last_error, retrying } }: { webhook: Webhook }) {
+function Status({ webhook: { status, last_error, retrying, set_aside } }: { webhook: Webhook }) {
   return (
     <>
       <span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span>
       {last_error && <p className="small danger wrap-anywhere">{last_error}</p>}
       {retrying > 0 && <p className="small muted">{text.retrying(retrying)}</p>}
+      {set_aside > 0 && <p className="small danger">{setAsideText.count(set_aside)}</p>}
     </>
   );
 }

@@ -8,6 +8,7 @@ import type { SwaggerRequest, SwaggerUIBundle as SwaggerUI } from 'swagger-ui-di
 // Copied as it is: bundling it again would double the time of the build.
 import bundleUrl from 'swagger-ui-dist/swagger-ui-bundle.js?url';
 
+import { BASE } from '../api/base';
 import { apiDocsText as text } from '../messages';
 
 declare const SwaggerUIBundle: SwaggerUI;
@@ -23,17 +24,20 @@ function element<Tag extends keyof HTMLElementTagNameMap>(
 
 /** The server also renews the session's cookies in this request. */
 async function isSignedIn(): Promise<boolean> {
-  const response = await fetch('/api/v1/auth/session').catch(() => undefined);
+  const response = await fetch(`${BASE}/api/v1/auth/session`).catch(() => undefined);
   return response?.ok === true && ((await response.json()) as { signed_in: boolean }).signed_in;
 }
 
 interface Call extends SwaggerRequest {
+  url: string;
   headers: Record<string, string>;
   loadSpec?: boolean;
 }
 
 /** A pasted token is used alone. Without one, the call uses the session of the web app. */
 async function authenticate(call: Call): Promise<Call> {
+  // The document's paths start at the root of the host.
+  if (!call.loadSpec) call.url = call.url.replace(location.origin, location.origin + BASE);
   if ('Authorization' in call.headers) call.credentials = 'omit';
   else if (!call.loadSpec && (await isSignedIn())) call.headers['X-Requested-With'] = 'ScaiDrive';
   return call;
@@ -41,7 +45,7 @@ async function authenticate(call: Call): Promise<Call> {
 
 function showReference(): void {
   SwaggerUIBundle({
-    url: '/api/v1/openapi.json',
+    url: `${BASE}/api/v1/openapi.json`,
     dom_id: '#reference',
     docExpansion: 'none',
     defaultModelsExpandDepth: -1,
@@ -90,8 +94,11 @@ document.head.append(element('script', { src: bundleUrl, onload: showReference, 
 
 void isSignedIn().then((signedIn) => {
   const link = signedIn
-    ? { href: '/', textContent: text.backToApp }
-    : { href: '/api/v1/auth/session/start?return_to=/api/docs', textContent: text.signIn };
+    ? { href: `${BASE}/`, textContent: text.backToApp }
+    : {
+        href: `${BASE}/api/v1/auth/session/start?return_to=${BASE}/api/docs`,
+        textContent: text.signIn,
+      };
   const textContent = signedIn ? text.signedIn : text.signedOut;
   header?.append(element('p', { textContent }), element('a', link));
 });

@@ -2,12 +2,13 @@ import createClient from 'openapi-fetch';
 
 import { toHex } from '../hex';
 import { createStore } from '../store';
+import { BASE } from './base';
 import { ApiError } from './errors';
 import type { components, paths } from '../../generated/schema';
 
 export type Schemas = components['schemas'];
 
-const SESSION = '/api/v1/auth/session';
+const SESSION = `${BASE}/api/v1/auth/session`;
 /** The server refuses cookie-authenticated writes without this header. Other sites cannot set it. */
 export const CSRF_HEADER = { 'X-Requested-With': 'ScaiDrive' };
 
@@ -56,7 +57,7 @@ export async function request(input: Request | string, init: RequestInit = {}): 
 }
 
 /** The typed client. Wrap calls in `unwrap`: `await unwrap(api.GET('/api/v1/users/me'))`. */
-export const api = createClient<paths>({ fetch: (input) => request(input) });
+export const api = createClient<paths>({ baseUrl: BASE, fetch: (input) => request(input) });
 
 /** Returns the body of a response. Failures have already been thrown by `request`. */
 export async function unwrap<T>(pending: Promise<{ data?: T }>): Promise<T> {

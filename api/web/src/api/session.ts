@@ -1,5 +1,6 @@
 import { queryOptions } from '@tanstack/react-query';
 
+import { BASE } from './base';
 import { api, inTurn, unwrap } from './client';
 
 export function fetchSession() {
@@ -9,11 +10,11 @@ export function fetchSession() {
 export const sessionQuery = queryOptions({ queryKey: ['session'], queryFn: fetchSession });
 
 export function signInUrl(returnTo = location.pathname + location.search): string {
-  return `/api/v1/auth/session/start?return_to=${encodeURIComponent(returnTo)}`;
+  return `${BASE}/api/v1/auth/session/start?return_to=${encodeURIComponent(returnTo)}`;
 }
 
 export async function signOut(): Promise<void> {
   // A renewal in another tab would restore the cookies.
   const { response } = await inTurn(() => api.DELETE('/api/v1/auth/session'));
-  location.assign(response.headers.get('Location') ?? '/signed-out');
+  location.assign(response.headers.get('Location') ?? `${BASE}/signed-out`);
 }

@@ -1,3 +1,4 @@
+import { BASE } from '../api/base';
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { type FileItem, isFile, type Item, parentOf } from '../files/items';
 import { contentUrl } from '../files/paths';
@@ -71,7 +72,7 @@ export function otherContentUrl({
   client_version: version,
 }: Conflict): string | undefined {
   if (copy) return contentUrl(copy.id, copy.version);
-  return version ? `/api/v1/sync/conflicts/${id}/content` : undefined;
+  return version ? `${BASE}/api/v1/sync/conflicts/${id}/content` : undefined;
 }
 
 /** Makes the copy's content the newest version of the file. No content is transferred. */

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Check, Info, Link2, Minus, UserPlus, X } from 'lucide-react';
 import { type ReactNode, Suspense, useState } from 'react';
 
+import { BASE } from '../api/base';
 import { Button, IconButton } from '../components/Button';
 import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
@@ -63,7 +64,7 @@ function Facts({ item }: { item: Item }) {
 }
 
 async function copyAddress(item: Item): Promise<void> {
-  const url = location.origin + itemUrl(item.type, item.id);
+  const url = location.origin + BASE + itemUrl(item.type, item.id);
   try {
     await navigator.clipboard.writeText(url);
     toast(detailsText.addressCopied);

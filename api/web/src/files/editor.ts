@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { FilePen } from 'lucide-react';
 
+import { BASE } from '../api/base';
 import { api, unwrap } from '../api/client';
 import type { MenuAction } from '../components/Menu';
 import { locksText } from '../messages';
@@ -21,6 +22,6 @@ export function useEditorAction(
   return {
     label: locksText.openInEditor,
     icon: FilePen,
-    onSelect: () => void window.open(`/wopi/edit/${file.id}`, '_blank', 'noopener'),
+    onSelect: () => void window.open(`${BASE}/wopi/edit/${file.id}`, '_blank', 'noopener'),
   };
 }

@@ -1,3 +1,4 @@
+import { BASE } from '../api/base';
 import { type FileItem, type Item, parentOf, type Place, placeOf, ROOT } from './items';
 
 export function folderUrl({ shareId, folderId }: Place): string {
@@ -19,15 +20,15 @@ export function revealUrl(item: Item): string {
 }
 
 export function contentUrl(id: string, version?: number): string {
-  return `/api/v1/files/${id}/content${version === undefined ? '' : `?version=${version}`}`;
+  return `${BASE}/api/v1/files/${id}/content${version === undefined ? '' : `?version=${version}`}`;
 }
 
 /** The version keeps the browser from showing a cached picture of older content. */
 export function thumbnailUrl(file: FileItem): string {
-  return `/api/v1/files/${file.id}/thumbnail?size=256&v=${file.version_id}`;
+  return `${BASE}/api/v1/files/${file.id}/thumbnail?size=256&v=${file.version_id}`;
 }
 
 export function zipUrl({ shareId, folderId }: Place, ids: string[] = []): string {
   const selection = ids.length > 0 ? `&ids=${ids.join(',')}` : '';
-  return `/api/v1/folders/${folderId}/content?share_id=${shareId}${selection}`;
+  return `${BASE}/api/v1/folders/${folderId}/content?share_id=${shareId}${selection}`;
 }

@@ -25,7 +25,7 @@ export function translateMessages(): Plugin {
       return [
         {
           tag: 'link',
-          attrs: { rel: 'modulepreload', href: `/${app.fileName}` },
+          attrs: { rel: 'modulepreload', href: `./${app.fileName}` },
           injectTo: 'head',
         },
       ];

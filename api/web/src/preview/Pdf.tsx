@@ -3,6 +3,7 @@ import libraryUrl from 'pdfjs-dist/legacy/build/pdf.min.mjs?url';
 import workerUrl from 'pdfjs-dist/legacy/build/pdf.worker.min.mjs?url';
 import { useEffect, useRef, useState } from 'react';
 
+import { BASE } from '../api/base';
 import { Loading } from '../components/States';
 import { previewText } from '../messages';
 import { NoPreview } from './Viewer';
@@ -76,7 +77,7 @@ export default function Pdf({ url, downloadUrl = url }: { url: string; downloadU
   const [pdf, setPdf] = useState<PdfJs.PDFDocumentProxy | 'locked' | 'failed'>();
   useEffect(() => {
     const task = loadLibrary().then(({ getDocument, GlobalWorkerOptions, version }) => {
-      const data = `/assets/pdf-${version}`;
+      const data = `${BASE}/assets/pdf-${version}`;
       GlobalWorkerOptions.workerSrc = workerUrl;
       return getDocument({
         url,

@@ -1,3 +1,4 @@
+import { BASE } from '../api/base';
 import { extensionOf, kindOf } from '../files/kinds';
 
 export type ViewerKind = 'image' | 'pdf' | 'audio' | 'video' | 'markdown' | 'text' | 'none';
@@ -24,5 +25,5 @@ const RENDERED = (
 
 /** Whether the server renders the content at `url`. It does so only for versions of files. */
 export function hasRendition(name: string, url: string): boolean {
-  return RENDERED.includes(extensionOf(name)) && url.startsWith('/api/v1/files/');
+  return RENDERED.includes(extensionOf(name)) && url.startsWith(`${BASE}/api/v1/files/`);
 }

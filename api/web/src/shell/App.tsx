@@ -3,8 +3,9 @@ import './shell.css';
 import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, LogOut } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { Route, Switch } from 'wouter';
+import { Route, Router, Switch } from 'wouter';
 
+import { BASE } from '../api/base';
 import { adoptLanguage } from '../api/language';
 import { meQuery, queryClient } from '../api/queries';
 import { sessionQuery, signInUrl, signOut } from '../api/session';
@@ -72,12 +73,12 @@ function SignedIn() {
 
 export function App() {
   return (
-    <>
+    <Router base={BASE}>
       <Switch>
         <Route path="/signed-out">
           <Standalone>
             <EmptyState icon={LogOut} title={shellText.signedOut} hint={shellText.signedOutHint}>
-              <a className="button button-primary" href={signInUrl('/')}>
+              <a className="button button-primary" href={signInUrl(`${BASE}/`)}>
                 {shellText.signIn}
               </a>
             </EmptyState>
@@ -98,6 +99,6 @@ export function App() {
       </Switch>
       <SourceWarningDialog />
       <Toaster />
-    </>
+    </Router>
   );
 }

@@ -1,6 +1,7 @@
 import { Suspense } from 'react';
 import { useLocation } from 'wouter';
 
+import { BASE } from '../api/base';
 import { sessionExpired } from '../api/client';
 import { signInUrl } from '../api/session';
 import { Loading } from '../components/States';
@@ -26,7 +27,7 @@ function Banner() {
       {!isOffline && (
         <a
           className="button button-primary"
-          href={signInUrl('/signed-in')}
+          href={signInUrl(`${BASE}/signed-in`)}
           target="_blank"
           rel="noreferrer"
         >

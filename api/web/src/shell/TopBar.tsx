@@ -10,6 +10,7 @@ import {
 import { Fragment, useEffect, useRef, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
 
+import { BASE } from '../api/base';
 import { useMe } from '../api/queries';
 import { signOut } from '../api/session';
 import { Avatar } from '../components/Avatar';
@@ -126,7 +127,11 @@ export function TopBar() {
           { label: shellText.account, icon: UserRound, onSelect: () => navigate('/account') },
           { label: shellText.connect, icon: Laptop, onSelect: () => navigate('/connect') },
           { label: shellText.shortcuts, icon: Keyboard, onSelect: () => setDialog('shortcuts') },
-          { label: shellText.apiReference, icon: BookOpen, onSelect: () => open('/api/docs') },
+          {
+            label: shellText.apiReference,
+            icon: BookOpen,
+            onSelect: () => open(`${BASE}/api/docs`),
+          },
           'separator',
           {
             label: shellText.signOut,

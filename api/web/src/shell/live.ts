@@ -1,4 +1,5 @@
 // Keeps what is on screen current, and the sign-in alive.
+import { BASE } from '../api/base';
 import { renewSession, type Schemas, sessionExpired } from '../api/client';
 import { queryClient } from '../api/queries';
 import { fetchSession } from '../api/session';
@@ -43,7 +44,7 @@ function listen(): void {
   events?.close();
   // Browsers allow few connections to a host, so hidden tabs give theirs up.
   if (document.hidden) return;
-  events = new EventSource('/api/v1/sync/events');
+  events = new EventSource(`${BASE}/api/v1/sync/events`);
   events.onopen = () => void refresh(EVERYTHING);
   events.addEventListener('force_sync', () => void refresh(EVERYTHING));
   events.addEventListener('change', ({ data }: MessageEvent<string>) => {

@@ -1,5 +1,7 @@
 import { useLocation } from 'wouter';
 
+import { BASE } from '../api/base';
+
 /** Returns a function that changes some query parameters. An empty value removes one. */
 export function useSetParams() {
   const [, navigate] = useLocation();
@@ -9,6 +11,6 @@ export function useSetParams() {
       if (value) params.set(name, value);
       else params.delete(name);
     }
-    navigate(location.pathname + (params.size > 0 ? `?${params}` : ''), options);
+    navigate(location.pathname.slice(BASE.length) + (params.size > 0 ? `?${params}` : ''), options);
   };
 }

@@ -1,5 +1,6 @@
 // Uploads a file in chunks. A worker reads, cuts and hashes groups of chunks while earlier groups
 // are sent, and request bodies are slices of the file, so memory does not grow with its size.
+import { BASE } from '../api/base';
 import { api, randomId, type Schemas, unwrap } from '../api/client';
 import { ApiError, describeError, UserError } from '../api/errors';
 import { splitPath } from '../files/items';
@@ -126,7 +127,7 @@ async function sendFrames(entry: Entry, session: Session, frames: Frame[], signa
   const { results } = await persist(signal, async () => {
     try {
       return await send<Schemas['ChunkResults']>(
-        `/api/v1/uploads/${session.id}/chunks/batch`,
+        `${BASE}/api/v1/uploads/${session.id}/chunks/batch`,
         body,
         options,
       );

@@ -1,3 +1,4 @@
+import { BASE } from '../api/base';
 import { randomId, type Schemas } from '../api/client';
 import { describeError, errorMessage } from '../api/errors';
 import type { Place } from '../files/items';
@@ -35,7 +36,7 @@ export async function sendSmallFiles(
     onProgress: (fraction: number) =>
       readable.forEach(({ entry }) => (entry.sent = entry.size * fraction)),
   };
-  const url = `/api/v1/files/batch?share_id=${place.shareId}`;
+  const url = `${BASE}/api/v1/files/batch?share_id=${place.shareId}`;
   const { results } = await persist(signal, () =>
     send<Schemas['BatchResults']>(url, form, options),
   );

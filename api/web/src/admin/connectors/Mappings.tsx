@@ -4,6 +4,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
 import { useState } from 'react';
 
+import { BASE } from '../../api/base';
 import { api, request, type Schemas, unwrap } from '../../api/client';
 import { Button } from '../../components/Button';
 import { TextField } from '../../components/Field';
@@ -86,7 +87,7 @@ function MappingTable({ saved, targets, onChange }: TableProps) {
 export function MappingsDialog(props: { connector: Connector; onClose: () => void }) {
   const { connector, onClose } = props;
   const { path, params } = routeOf(connector);
-  const url = `${path.replace('{id}', connector.id)}/identity-mappings`;
+  const url = `${BASE}${path.replace('{id}', connector.id)}/identity-mappings`;
   const query = useQuery({
     queryKey: ['connectors', connector.id, 'mappings'],
     queryFn: async () =>

@@ -23,7 +23,7 @@ export const accountText = {
   changePassword: 'Passwort ändern',
   passwordChanged: 'Ihr Passwort wurde geändert.',
   externalPassword: 'Der Identitätsanbieter Ihrer Organisation verwaltet Ihr Passwort.',
-  devices: 'Geräte',
+  devices: 'Sync-Clients',
   devicesHint: 'Computer, die Ihre Bereiche synchronisieren.',
   noDevices: 'Keine Geräte',
   noDevicesHint: 'Führen Sie „scaidrive sync“ auf einem Computer aus, dann erscheint er hier.',
@@ -37,6 +37,6 @@ export const accountText = {
   renameDevice: 'Gerät umbenennen',
   removeDevice: (name: string) => `„${name}“ entfernen?`,
   removeWarning:
-    'Der Server verwirft Sync-Stand und Einstellungen des Geräts. Es behält seine Dateien ' +
-    'und bleibt angemeldet.',
+    'Der Server verwirft Sync-Stand und Einstellungen des Geräts und meldet es ab. Es behält ' +
+    'seine Dateien.',
 };

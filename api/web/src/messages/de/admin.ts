@@ -288,6 +288,7 @@ export const adminText = {
       offboarding: 'Benutzer-Offboarding',
       retention: 'Aufbewahrungsrichtlinien anwenden',
       encryption: 'Vorhandene Inhalte verschlüsseln',
+      certificate: 'HTTPS-Zertifikat bestellen',
       tenant_export: 'Mandant exportieren',
       tenant_import: 'Mandant importieren',
       tenant_purge: 'Gelöschte Mandanten entfernen',

@@ -14,6 +14,7 @@ export const clusterText = {
       mail: 'E-Mail',
       directory: 'Verzeichnisabgleich',
       backups: 'Sicherungen',
+      certificates: 'Zertifikatsbestellungen',
       expiry: 'Löschfristen',
     },
     summary: (kinds: string[]) =>
@@ -120,4 +121,15 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} von ${total} in diesem Zyklus gelesen`,
   cycles: 'Abgeschlossene Zyklen',
   corrupt: 'Beschädigte Shards',
+};
+
+export const joinTokensText = {
+  title: 'Beitrittstoken',
+  hint: 'Wer eines davon hat, kann dem Cluster einen Knoten hinzufügen.',
+  createdBy: 'Erstellt von',
+  commandLine: 'Befehlszeile',
+  expires: 'Läuft ab',
+  usesLeft: 'Verbleibende Nutzungen',
+  revokeTitle: 'Dieses Beitrittstoken widerrufen?',
+  revokeWarning: 'Es lässt keine Knoten mehr zu. Bereits beigetretene Knoten bleiben.',
 };

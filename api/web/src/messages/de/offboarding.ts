@@ -50,3 +50,42 @@ export const offboardingText = {
     limit_reached: 'Zu viele Berechtigungseinträge oder Links',
   },
 };
+
+export const belongingsText = {
+  title: 'Vom Benutzer eingerichtet',
+  action: 'Ergebnis',
+  keep: 'Behalten',
+  keepName: (name: string) => `Behalten: ${name}`,
+  keepHint:
+    'Was Sie behalten, funktioniert für den Nachfolger weiter. Der ausscheidende Benutzer ' +
+    'kennt womöglich noch das Geheimnis.',
+  planned: {
+    end: 'Wird beendet',
+    pause: 'Wird pausiert',
+    hand_over: 'Geht an den Nachfolger',
+    review: 'Ersteller unbekannt: bitte prüfen',
+  },
+  taken: {
+    end: 'Beendet',
+    pause: 'Pausiert',
+    hand_over: 'Übergeben',
+    review: 'Ersteller unbekannt: bitte prüfen',
+  },
+  kinds: {
+    device: 'Gerät',
+    invitation: 'Einladung',
+    password: 'Für einen anderen Benutzer gesetztes Passwort',
+    account: 'Konto',
+    service_account: 'Dienstkonto',
+    external_identity: 'Externe Identität',
+    api_key: 'API-Schlüssel',
+    join_token: 'Beitrittstoken',
+    webhook: 'Webhook',
+    sink: 'Audit-Weiterleitung',
+    connector: 'Konnektor',
+    embedding_provider: 'Embedding-Anbieter',
+    identity_provider: 'Identitätsanbieter',
+    directory_sync: 'Verzeichnisabgleich',
+    backup_schedule: 'Sicherungszeitplan',
+  },
+};

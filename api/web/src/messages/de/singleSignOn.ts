@@ -57,3 +57,13 @@ export const singleSignOnText = {
   web: 'Web-App',
   desktop: 'Befehlszeilen-Client',
 };
+
+export const signInPolicyText = {
+  title: 'Anmelderichtlinie',
+  require: 'Single Sign-on vorschreiben',
+  requireHint:
+    'Nur Administratoren können sich für Notfälle noch mit einem Passwort anmelden. ' +
+    'App-Passwörter funktionieren weiter.',
+  signOut: 'Auch beim Identitätsanbieter abmelden',
+  signOutHint: 'Sonst beendet das Abmelden nur die Sitzung hier.',
+};

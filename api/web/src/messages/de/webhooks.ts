@@ -120,3 +120,20 @@ export const contentRulesText = {
     'Der Link wurde erstellt, aber die Datei fällt unter eine Inhaltsregel: ' +
     `${rules.join(', ')}. Prüfen Sie, ob sie geteilt werden darf.`,
 };
+
+export const setAsideText = {
+  title: 'Zurückgestellte Ereignisse',
+  titleOf: (name: string) => `Zurückgestellte Ereignisse für ${name}`,
+  count: (count: number) => plural(count, 'Ereignis zurückgestellt', 'Ereignisse zurückgestellt'),
+  none: 'Keine Ereignisse sind zurückgestellt.',
+  resend: 'Erneut senden',
+  resendAll: 'Alle erneut senden',
+  sending: 'Das Senden hat begonnen.',
+  dismiss: 'Alle verwerfen',
+  dismissWarning:
+    'Diese Ereignisse werden nicht an dieses Ziel gesendet. Sie bleiben im Audit-Protokoll.',
+  unlisted:
+    'Ältere Ereignisse passen nicht mehr in diese Liste. Eine Wiederholung sendet alle ' +
+    'Ereignisse seitdem erneut.',
+  replay: 'Wiederholen',
+};

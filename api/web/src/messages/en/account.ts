@@ -21,7 +21,7 @@ export const accountText = {
   changePassword: 'Change password',
   passwordChanged: 'Your password was changed.',
   externalPassword: 'Your organization’s identity provider manages your password.',
-  devices: 'Devices',
+  devices: 'Sync clients',
   devicesHint: 'Computers that sync your shares.',
   noDevices: 'No devices',
   noDevicesHint: 'Run “scaidrive sync” on a computer, and it appears here.',
@@ -35,6 +35,5 @@ export const accountText = {
   renameDevice: 'Rename device',
   removeDevice: (name: string) => `Remove “${name}”?`,
   removeWarning:
-    'The server forgets its sync position and settings. Its files stay on it, and it is not ' +
-    'signed out.',
+    'The server forgets its sync position and settings, and signs it out. Its files stay on it.',
 };

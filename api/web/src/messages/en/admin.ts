@@ -264,6 +264,7 @@ export const adminText = {
       offboarding: 'Off-board a user',
       retention: 'Apply retention policies',
       encryption: 'Encrypt existing content',
+      certificate: 'Order the HTTPS certificate',
       tenant_export: 'Export a tenant',
       tenant_import: 'Import a tenant',
       tenant_purge: 'Purge deleted tenants',

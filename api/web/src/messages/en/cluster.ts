@@ -13,6 +13,7 @@ export const clusterText = {
       mail: 'mail',
       directory: 'directory sync',
       backups: 'backups',
+      certificates: 'certificate orders',
       expiry: 'expiry',
     } as Record<string, string>,
     summary: (kinds: string[]) =>
@@ -110,4 +111,15 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} of ${total} read in this cycle`,
   cycles: 'Cycles completed',
   corrupt: 'Corrupt shards',
+};
+
+export const joinTokensText = {
+  title: 'Join tokens',
+  hint: 'Anyone who has one of these can add a node to the cluster.',
+  createdBy: 'Created by',
+  commandLine: 'Command line',
+  expires: 'Expires',
+  usesLeft: 'Uses left',
+  revokeTitle: 'Revoke this join token?',
+  revokeWarning: 'It admits no more nodes. Nodes that have joined with it stay.',
 };

@@ -44,3 +44,42 @@ export const offboardingText = {
     limit_reached: 'Too many permission entries or links',
   } as Record<string, string>,
 };
+
+export const belongingsText = {
+  title: 'Set up by the user',
+  action: 'Outcome',
+  keep: 'Keep',
+  keepName: (name: string) => `Keep ${name}`,
+  keepHint:
+    'What you keep goes on working for the successor. The user who leaves may still know its ' +
+    'secret.',
+  planned: {
+    end: 'Will end',
+    pause: 'Will be paused',
+    hand_over: 'Goes to the successor',
+    review: 'Creator unknown: review it',
+  },
+  taken: {
+    end: 'Ended',
+    pause: 'Paused',
+    hand_over: 'Handed over',
+    review: 'Creator unknown: review it',
+  },
+  kinds: {
+    device: 'Device',
+    invitation: 'Invitation',
+    password: 'Password set for another user',
+    account: 'Account',
+    service_account: 'Service account',
+    external_identity: 'External identity',
+    api_key: 'API key',
+    join_token: 'Join token',
+    webhook: 'Webhook',
+    sink: 'Audit forwarding',
+    connector: 'Connector',
+    embedding_provider: 'Embedding provider',
+    identity_provider: 'Identity provider',
+    directory_sync: 'Directory sync',
+    backup_schedule: 'Backup schedule',
+  },
+};

@@ -47,3 +47,13 @@ export const singleSignOnText = {
   web: 'Web app',
   desktop: 'Command-line client',
 };
+
+export const signInPolicyText = {
+  title: 'Sign-in policy',
+  require: 'Require single sign-on',
+  requireHint:
+    'Only administrators can still sign in with a password, for emergencies. App passwords ' +
+    'keep working.',
+  signOut: 'Sign out at the identity provider too',
+  signOutHint: 'Otherwise, signing out ends only the session here.',
+};

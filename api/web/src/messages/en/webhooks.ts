@@ -111,3 +111,17 @@ export const contentRulesText = {
     `The link was created, but the file matches a content rule: ${rules.join(', ')}. ` +
     'Check that it may be shared.',
 };
+
+export const setAsideText = {
+  title: 'Set-aside events',
+  titleOf: (name: string) => `Events set aside for ${name}`,
+  count: (count: number) => `${plural(count, 'event')} set aside`,
+  none: 'No events are set aside.',
+  resend: 'Resend',
+  resendAll: 'Resend all',
+  sending: 'Sending has started.',
+  dismiss: 'Dismiss all',
+  dismissWarning: 'These events will not be sent to this destination. They stay in the audit log.',
+  unlisted: 'Older events no longer fit in this list. A replay sends all events since then again.',
+  replay: 'Replay',
+};

@@ -23,7 +23,7 @@ export const accountText = {
   changePassword: 'Cambiar contraseña',
   passwordChanged: 'Se cambió tu contraseña.',
   externalPassword: 'El proveedor de identidad de tu organización gestiona tu contraseña.',
-  devices: 'Dispositivos',
+  devices: 'Clientes de sincronización',
   devicesHint: 'Equipos que sincronizan tus espacios.',
   noDevices: 'No hay dispositivos',
   noDevicesHint: 'Ejecuta «scaidrive sync» en un equipo y aparecerá aquí.',
@@ -37,6 +37,6 @@ export const accountText = {
   renameDevice: 'Renombrar dispositivo',
   removeDevice: (name: string) => `¿Quitar «${name}»?`,
   removeWarning:
-    'El servidor olvidará su estado de sincronización y sus ajustes. El dispositivo ' +
-    'conserva sus archivos y su sesión.',
+    'El servidor olvidará su estado de sincronización y sus ajustes, y cerrará su sesión. El ' +
+    'dispositivo conserva sus archivos.',
 };

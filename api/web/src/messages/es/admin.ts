@@ -286,6 +286,7 @@ export const adminText = {
       offboarding: 'Dar de baja a un usuario',
       retention: 'Aplicar políticas de conservación',
       encryption: 'Cifrar el contenido existente',
+      certificate: 'Solicitar el certificado HTTPS',
       tenant_export: 'Exportar una organización',
       tenant_import: 'Importar una organización',
       tenant_purge: 'Purgar organizaciones eliminadas',

@@ -14,6 +14,7 @@ export const clusterText = {
       mail: 'correo',
       directory: 'sincronización del directorio',
       backups: 'copias de seguridad',
+      certificates: 'solicitudes de certificado',
       expiry: 'caducidad',
     },
     summary: (kinds: string[]) =>
@@ -119,4 +120,15 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} de ${total} leídos en este ciclo`,
   cycles: 'Ciclos completados',
   corrupt: 'Fragmentos dañados',
+};
+
+export const joinTokensText = {
+  title: 'Tokens de unión',
+  hint: 'Quien tenga uno puede añadir un nodo al clúster.',
+  createdBy: 'Creado por',
+  commandLine: 'Línea de comandos',
+  expires: 'Caduca',
+  usesLeft: 'Usos restantes',
+  revokeTitle: '¿Revocar este token de unión?',
+  revokeWarning: 'No admitirá más nodos. Los que ya se unieron permanecen.',
 };

@@ -45,3 +45,42 @@ export const offboardingText = {
     limit_reached: 'Demasiadas entradas de permiso o enlaces',
   },
 };
+
+export const belongingsText = {
+  title: 'Creado por el usuario',
+  action: 'Resultado',
+  keep: 'Conservar',
+  keepName: (name: string) => `Conservar ${name}`,
+  keepHint:
+    'Lo que conserves seguirá funcionando para el sucesor. Quien se va puede conocer aún su ' +
+    'secreto.',
+  planned: {
+    end: 'Finalizará',
+    pause: 'Se pausará',
+    hand_over: 'Pasará al sucesor',
+    review: 'Autor desconocido: revísalo',
+  },
+  taken: {
+    end: 'Finalizado',
+    pause: 'En pausa',
+    hand_over: 'Traspasado',
+    review: 'Autor desconocido: revísalo',
+  },
+  kinds: {
+    device: 'Dispositivo',
+    invitation: 'Invitación',
+    password: 'Contraseña asignada a otro usuario',
+    account: 'Cuenta',
+    service_account: 'Cuenta de servicio',
+    external_identity: 'Identidad externa',
+    api_key: 'Clave de API',
+    join_token: 'Token de unión',
+    webhook: 'Webhook',
+    sink: 'Reenvío de auditoría',
+    connector: 'Conector',
+    embedding_provider: 'Proveedor de embeddings',
+    identity_provider: 'Proveedor de identidad',
+    directory_sync: 'Sincronización de directorio',
+    backup_schedule: 'Programación de copias',
+  },
+};

@@ -57,3 +57,13 @@ export const singleSignOnText = {
   web: 'App web',
   desktop: 'Cliente de línea de comandos',
 };
+
+export const signInPolicyText = {
+  title: 'Política de inicio de sesión',
+  require: 'Exigir el inicio de sesión único',
+  requireHint:
+    'Solo los administradores podrán iniciar sesión con contraseña, para emergencias. Las ' +
+    'contraseñas de aplicación siguen funcionando.',
+  signOut: 'Cerrar sesión también en el proveedor de identidad',
+  signOutHint: 'Si no, solo se cierra la sesión aquí.',
+};

@@ -123,3 +123,20 @@ export const contentRulesText = {
     'Se creó el enlace, pero el archivo coincide con una regla de contenido: ' +
     `${rules.join(', ')}. Comprueba que se puede compartir.`,
 };
+
+export const setAsideText = {
+  title: 'Eventos apartados',
+  titleOf: (name: string) => `Eventos apartados de ${name}`,
+  count: (count: number) => plural(count, 'evento apartado', 'eventos apartados'),
+  none: 'No hay eventos apartados.',
+  resend: 'Reenviar',
+  resendAll: 'Reenviar todos',
+  sending: 'El envío ha comenzado.',
+  dismiss: 'Descartar todos',
+  dismissWarning:
+    'Estos eventos no se enviarán a este destino. Permanecen en el registro de auditoría.',
+  unlisted:
+    'Los eventos más antiguos ya no caben en esta lista. Al repetir se reenvían todos los ' +
+    'eventos desde entonces.',
+  replay: 'Repetir',
+};

@@ -22,7 +22,7 @@ export const accountText = {
   changePassword: 'Changer le mot de passe',
   passwordChanged: 'Votre mot de passe a été modifié.',
   externalPassword: 'Le fournisseur d’identité de votre organisation gère votre mot de passe.',
-  devices: 'Appareils',
+  devices: 'Clients de synchronisation',
   devicesHint: 'Les ordinateurs qui synchronisent vos espaces.',
   noDevices: 'Aucun appareil',
   noDevicesHint: 'Lancez «\u00a0scaidrive sync\u00a0» sur un ordinateur pour le voir ici.',
@@ -36,6 +36,6 @@ export const accountText = {
   renameDevice: 'Renommer l’appareil',
   removeDevice: (name: string) => `Retirer «\u00a0${name}\u00a0»\u00a0?`,
   removeWarning:
-    'Le serveur oublie son état de synchronisation et ses paramètres. L’appareil garde ses ' +
-    'fichiers et reste connecté.',
+    'Le serveur oublie son état de synchronisation et ses paramètres, et le déconnecte. ' +
+    'L’appareil garde ses fichiers.',
 };

@@ -291,6 +291,7 @@ export const adminText = {
       offboarding: 'Gérer un départ',
       retention: 'Appliquer les règles de rétention',
       encryption: 'Chiffrer le contenu existant',
+      certificate: 'Demander le certificat HTTPS',
       tenant_export: 'Exporter une organisation',
       tenant_import: 'Importer une organisation',
       tenant_purge: 'Purger les organisations supprimées',

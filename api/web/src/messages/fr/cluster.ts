@@ -14,6 +14,7 @@ export const clusterText = {
       mail: 'e-mails',
       directory: 'synchro de l’annuaire',
       backups: 'sauvegardes',
+      certificates: 'demandes de certificat',
       expiry: 'expiration',
     },
     summary: (kinds: string[]) =>
@@ -121,4 +122,15 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} lus sur ${total} dans ce cycle`,
   cycles: 'Cycles terminés',
   corrupt: 'Fragments corrompus',
+};
+
+export const joinTokensText = {
+  title: 'Jetons d’ajout',
+  hint: 'Toute personne qui en détient un peut ajouter un nœud au cluster.',
+  createdBy: 'Créé par',
+  commandLine: 'Ligne de commande',
+  expires: 'Expiration',
+  usesLeft: 'Utilisations restantes',
+  revokeTitle: 'Révoquer ce jeton d’ajout\u00a0?',
+  revokeWarning: 'Il n’admettra plus aucun nœud. Les nœuds déjà ajoutés restent.',
 };

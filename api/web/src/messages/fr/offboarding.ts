@@ -47,3 +47,42 @@ export const offboardingText = {
     limit_reached: 'Trop d’entrées d’autorisation ou de liens',
   },
 };
+
+export const belongingsText = {
+  title: 'Créé par l’utilisateur',
+  action: 'Résultat',
+  keep: 'Conserver',
+  keepName: (name: string) => `Conserver ${name}`,
+  keepHint:
+    'Ce que vous conservez continue de fonctionner pour le successeur. La personne qui part ' +
+    'peut encore en connaître le secret.',
+  planned: {
+    end: 'Prendra fin',
+    pause: 'Sera suspendu',
+    hand_over: 'Ira au successeur',
+    review: 'Auteur inconnu\u00a0: à vérifier',
+  },
+  taken: {
+    end: 'Terminé',
+    pause: 'Suspendu',
+    hand_over: 'Transmis',
+    review: 'Auteur inconnu\u00a0: à vérifier',
+  },
+  kinds: {
+    device: 'Appareil',
+    invitation: 'Invitation',
+    password: 'Mot de passe défini pour un autre utilisateur',
+    account: 'Compte',
+    service_account: 'Compte de service',
+    external_identity: 'Identité externe',
+    api_key: 'Clé d’API',
+    join_token: 'Jeton d’ajout',
+    webhook: 'Webhook',
+    sink: 'Transfert de l’audit',
+    connector: 'Connecteur',
+    embedding_provider: 'Fournisseur d’embeddings',
+    identity_provider: 'Fournisseur d’identité',
+    directory_sync: 'Synchronisation d’annuaire',
+    backup_schedule: 'Planification des sauvegardes',
+  },
+};

@@ -58,3 +58,13 @@ export const singleSignOnText = {
   web: 'Application web',
   desktop: 'Client en ligne de commande',
 };
+
+export const signInPolicyText = {
+  title: 'Règles de connexion',
+  require: 'Exiger l’authentification unique',
+  requireHint:
+    'Seuls les administrateurs peuvent encore se connecter par mot de passe, en cas ' +
+    'd’urgence. Les mots de passe d’application restent valables.',
+  signOut: 'Déconnecter aussi du fournisseur d’identité',
+  signOutHint: 'Sinon, la déconnexion ne ferme que la session ici.',
+};

@@ -126,3 +126,21 @@ export const contentRulesText = {
     'Le lien a été créé, mais le fichier déclenche une règle de contenu\u00a0: ' +
     `${rules.join(', ')}. Vérifiez qu’il peut être partagé.`,
 };
+
+export const setAsideText = {
+  title: 'Événements mis de côté',
+  titleOf: (name: string) => `Événements mis de côté pour ${name}`,
+  count: (count: number) => plural(count, 'événement mis de côté', 'événements mis de côté'),
+  none: 'Aucun événement n’est mis de côté.',
+  resend: 'Renvoyer',
+  resendAll: 'Tout renvoyer',
+  sending: 'L’envoi a commencé.',
+  dismiss: 'Tout abandonner',
+  dismissWarning:
+    'Ces événements ne seront pas envoyés à cette destination. Ils restent dans le journal ' +
+    'd’audit.',
+  unlisted:
+    'Les événements plus anciens ne tiennent plus dans cette liste. Rejouer renvoie tous les ' +
+    'événements depuis lors.',
+  replay: 'Rejouer',
+};

@@ -23,7 +23,7 @@ export const accountText = {
   changePassword: 'Wachtwoord wijzigen',
   passwordChanged: 'Je wachtwoord is gewijzigd.',
   externalPassword: 'De identiteitsprovider van je organisatie beheert je wachtwoord.',
-  devices: 'Apparaten',
+  devices: 'Syncclients',
   devicesHint: 'Computers die je ruimtes synchroniseren.',
   noDevices: 'Geen apparaten',
   noDevicesHint: 'Voer ‘scaidrive sync’ uit op een computer, dan verschijnt die hier.',
@@ -37,6 +37,6 @@ export const accountText = {
   renameDevice: 'Apparaat hernoemen',
   removeDevice: (name: string) => `‘${name}’ verwijderen?`,
   removeWarning:
-    'De server vergeet de syncpositie en instellingen van het apparaat. Het houdt zijn ' +
-    'bestanden en blijft ingelogd.',
+    'De server vergeet de syncpositie en instellingen van het apparaat en logt het uit. Het ' +
+    'houdt zijn bestanden.',
 };

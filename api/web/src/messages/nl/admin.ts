@@ -285,6 +285,7 @@ export const adminText = {
       offboarding: 'Gebruiker offboarden',
       retention: 'Bewaarbeleid toepassen',
       encryption: 'Bestaande inhoud versleutelen',
+      certificate: 'HTTPS-certificaat aanvragen',
       tenant_export: 'Organisatie exporteren',
       tenant_import: 'Organisatie importeren',
       tenant_purge: 'Verwijderde organisaties opruimen',

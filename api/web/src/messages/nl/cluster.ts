@@ -14,6 +14,7 @@ export const clusterText = {
       mail: 'E-mail',
       directory: 'Directorysync',
       backups: 'back-ups',
+      certificates: 'certificaataanvragen',
       expiry: 'Bewaartermijnen',
     },
     summary: (kinds: string[]) =>
@@ -116,4 +117,15 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} van ${total} gelezen in deze cyclus`,
   cycles: 'Voltooide cycli',
   corrupt: 'Beschadigde shards',
+};
+
+export const joinTokensText = {
+  title: 'Koppeltokens',
+  hint: 'Wie er een heeft, kan een node aan het cluster toevoegen.',
+  createdBy: 'Gemaakt door',
+  commandLine: 'Opdrachtregel',
+  expires: 'Verloopt',
+  usesLeft: 'Resterend gebruik',
+  revokeTitle: 'Dit koppeltoken intrekken?',
+  revokeWarning: 'Het laat geen nodes meer toe. Al gekoppelde nodes blijven.',
 };

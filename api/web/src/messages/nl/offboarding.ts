@@ -48,3 +48,42 @@ export const offboardingText = {
     limit_reached: 'Te veel rechtenregels of links',
   },
 };
+
+export const belongingsText = {
+  title: 'Ingesteld door de gebruiker',
+  action: 'Resultaat',
+  keep: 'Behouden',
+  keepName: (name: string) => `Behouden: ${name}`,
+  keepHint:
+    'Wat je behoudt, blijft werken voor de opvolger. De vertrekkende gebruiker kent het ' +
+    'geheim mogelijk nog.',
+  planned: {
+    end: 'Wordt beëindigd',
+    pause: 'Wordt gepauzeerd',
+    hand_over: 'Gaat naar de opvolger',
+    review: 'Maker onbekend: controleer dit',
+  },
+  taken: {
+    end: 'Beëindigd',
+    pause: 'Gepauzeerd',
+    hand_over: 'Overgedragen',
+    review: 'Maker onbekend: controleer dit',
+  },
+  kinds: {
+    device: 'Apparaat',
+    invitation: 'Uitnodiging',
+    password: 'Wachtwoord ingesteld voor een andere gebruiker',
+    account: 'Account',
+    service_account: 'Serviceaccount',
+    external_identity: 'Externe identiteit',
+    api_key: 'API-sleutel',
+    join_token: 'Koppeltoken',
+    webhook: 'Webhook',
+    sink: 'Audit doorsturen',
+    connector: 'Connector',
+    embedding_provider: 'Embeddingprovider',
+    identity_provider: 'Identiteitsprovider',
+    directory_sync: 'Directorysynchronisatie',
+    backup_schedule: 'Back-upschema',
+  },
+};

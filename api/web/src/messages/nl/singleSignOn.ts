@@ -57,3 +57,13 @@ export const singleSignOnText = {
   web: 'Webapp',
   desktop: 'Opdrachtregelclient',
 };
+
+export const signInPolicyText = {
+  title: 'Inlogbeleid',
+  require: 'Single sign-on verplichten',
+  requireHint:
+    'Alleen beheerders kunnen voor noodgevallen nog met een wachtwoord inloggen. ' +
+    'App-wachtwoorden blijven werken.',
+  signOut: 'Ook uitloggen bij de identiteitsprovider',
+  signOutHint: 'Anders beëindigt uitloggen alleen de sessie hier.',
+};

@@ -127,3 +127,20 @@ export const contentRulesText = {
     'De link is gemaakt, maar het bestand valt onder een inhoudsregel: ' +
     `${rules.join(', ')}. Controleer of het gedeeld mag worden.`,
 };
+
+export const setAsideText = {
+  title: 'Apart gezette gebeurtenissen',
+  titleOf: (name: string) => `Apart gezet voor ${name}`,
+  count: (count: number) => plural(count, 'gebeurtenis apart gezet', 'gebeurtenissen apart gezet'),
+  none: 'Er zijn geen gebeurtenissen apart gezet.',
+  resend: 'Opnieuw sturen',
+  resendAll: 'Alles opnieuw sturen',
+  sending: 'Het versturen is gestart.',
+  dismiss: 'Alles negeren',
+  dismissWarning:
+    'Deze gebeurtenissen gaan niet naar deze bestemming. Ze blijven in het auditlogboek.',
+  unlisted:
+    'Oudere gebeurtenissen passen niet meer in deze lijst. Herhalen stuurt alles sindsdien ' +
+    'opnieuw.',
+  replay: 'Herhalen',
+};

@@ -1,0 +1,39 @@
+export const devicesText = {
+  title: 'Devices',
+  titleOf: (name: string) => `Devices of ${name}`,
+  hint: 'Everywhere you are signed in. If you lose a device, revoke or wipe it here.',
+  none: 'No device is signed in.',
+  kinds: {
+    session: 'Session',
+    app_password: 'App password',
+    token: 'Access token',
+  },
+  statuses: {
+    active: 'Active',
+    revoked: 'Revoked',
+    wipe_pending: 'Wipe pending',
+    wiped: 'Wiped',
+  },
+  current: 'This device',
+  partlyWiped: 'Partly wiped',
+  revoke: 'Revoke',
+  revokeTitle: (name: string) => `Revoke “${name}”?`,
+  revokeWarning: 'The device loses access at once. Its files stay on it, and it can sign in again.',
+  revokeCurrent: 'This is the browser that you are using. You will be signed out.',
+  wipe: 'Wipe',
+  wipeTitle: (name: string) => `Wipe “${name}”?`,
+  wipeWarning:
+    'The device loses access at once, and removes its synced files when it next connects. ' +
+    'Nothing is deleted on the server.',
+  keepsUnsent:
+    'Files that the server does not have stay on the device, and are listed in the report.',
+  deletesAll:
+    'A Nextcloud client also deletes changes that it has not uploaded. Other programs ignore ' +
+    'the wipe.',
+  acceptLoss: 'I accept that unsent changes are lost',
+  report: 'Wipe report',
+  reportTitle: (name: string) => `Wipe of “${name}”`,
+  removed: 'Files removed',
+  kept: 'Files kept',
+  incomplete: 'A synced folder could not be examined, so more files may remain on the device.',
+};

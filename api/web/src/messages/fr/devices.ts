@@ -1,0 +1,42 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const devicesText = {
+  title: 'Appareils',
+  titleOf: (name: string) => `Appareils de ${name}`,
+  hint: 'Tous vos appareils connectés. Si vous en perdez un, révoquez-le ou effacez-le ici.',
+  none: 'Aucun appareil n’est connecté.',
+  kinds: {
+    session: 'Session',
+    app_password: 'Mot de passe d’application',
+    token: 'Jeton d’accès',
+  },
+  statuses: {
+    active: 'Actif',
+    revoked: 'Révoqué',
+    wipe_pending: 'Effacement en attente',
+    wiped: 'Effacé',
+  },
+  current: 'Cet appareil',
+  partlyWiped: 'Effacé en partie',
+  revoke: 'Révoquer',
+  revokeTitle: (name: string) => `Révoquer «\u00a0${name}\u00a0»\u00a0?`,
+  revokeWarning: 'L’appareil perd aussitôt l’accès. Il garde ses fichiers et peut se reconnecter.',
+  revokeCurrent: 'Il s’agit du navigateur que vous utilisez. Votre session sera fermée.',
+  wipe: 'Effacer',
+  wipeTitle: (name: string) => `Effacer «\u00a0${name}\u00a0»\u00a0?`,
+  wipeWarning:
+    'L’appareil perd aussitôt l’accès et supprime ses fichiers synchronisés à sa prochaine ' +
+    'connexion. Rien n’est supprimé sur le serveur.',
+  keepsUnsent:
+    'Les fichiers absents du serveur restent sur l’appareil et figurent dans le rapport.',
+  deletesAll:
+    'Un client Nextcloud supprime aussi les modifications non envoyées. Les autres programmes ' +
+    'ignorent l’effacement.',
+  acceptLoss: 'J’accepte la perte des modifications non envoyées',
+  report: 'Rapport d’effacement',
+  reportTitle: (name: string) => `Effacement de «\u00a0${name}\u00a0»`,
+  removed: 'Fichiers supprimés',
+  kept: 'Fichiers conservés',
+  incomplete:
+    'Un dossier synchronisé n’a pas pu être examiné. D’autres fichiers peuvent rester sur ' +
+    'l’appareil.',
+};

@@ -1,0 +1,43 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const devicesText = {
+  title: 'Apparaten',
+  titleOf: (name: string) => `Apparaten van ${name}`,
+  hint: 'Overal waar je bent ingelogd. Raak je een apparaat kwijt, trek het dan hier in of wis het.',
+  none: 'Er is geen apparaat ingelogd.',
+  kinds: {
+    session: 'Sessie',
+    app_password: 'App-wachtwoord',
+    token: 'Toegangstoken',
+  },
+  statuses: {
+    active: 'Actief',
+    revoked: 'Ingetrokken',
+    wipe_pending: 'Wacht op wissen',
+    wiped: 'Gewist',
+  },
+  current: 'Dit apparaat',
+  partlyWiped: 'Deels gewist',
+  revoke: 'Intrekken',
+  revokeTitle: (name: string) => `‘${name}’ intrekken?`,
+  revokeWarning:
+    'Het apparaat verliest direct de toegang. Het houdt zijn bestanden en kan opnieuw inloggen.',
+  revokeCurrent: 'Dit is de browser die je nu gebruikt. Je wordt uitgelogd.',
+  wipe: 'Wissen',
+  wipeTitle: (name: string) => `‘${name}’ wissen?`,
+  wipeWarning:
+    'Het apparaat verliest direct de toegang en verwijdert zijn gesynchroniseerde bestanden ' +
+    'bij de volgende verbinding. Op de server wordt niets verwijderd.',
+  keepsUnsent:
+    'Bestanden die de server niet heeft, blijven op het apparaat en staan in het rapport.',
+  deletesAll:
+    'Een Nextcloud-client verwijdert ook wijzigingen die nog niet zijn geüpload. Andere ' +
+    'programma’s negeren het wissen.',
+  acceptLoss: 'Ik accepteer dat niet-verzonden wijzigingen verloren gaan',
+  report: 'Wisrapport',
+  reportTitle: (name: string) => `Wissen van ‘${name}’`,
+  removed: 'Verwijderde bestanden',
+  kept: 'Bewaarde bestanden',
+  incomplete:
+    'Een gesynchroniseerde map kon niet worden onderzocht, dus er kunnen meer bestanden op ' +
+    'het apparaat staan.',
+};
