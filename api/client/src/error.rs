@@ -80,6 +80,9 @@ pub enum CallError {
     Malformed(&'static str),
     #[error("cannot encode the request {call}")]
     Unwritable { call: String, source: serde_json::Error },
+    /// The call succeeded, as in a drop folder, and the server returned only the item's id.
+    #[error("the change was made, but you have no permission to read {id}")]
+    Hidden { id: String },
 }
 
 impl CallError {
@@ -93,6 +96,7 @@ impl CallError {
             | Self::Interrupted(_)
             | Self::Elsewhere { .. }
             | Self::Unreadable { .. }
+            | Self::Hidden { .. }
             | Self::Truncated { .. }
             | Self::Malformed(_)
             | Self::Unwritable { .. } => None,
@@ -109,6 +113,7 @@ impl CallError {
             | Self::Interrupted(_)
             | Self::Elsewhere { .. }
             | Self::Unreadable { .. }
+            | Self::Hidden { .. }
             | Self::Truncated { .. }
             | Self::Malformed(_)
             | Self::Unwritable { .. } => None,
@@ -146,6 +151,7 @@ impl CallError {
             | Self::Truncated { .. } => true,
             Self::Elsewhere { .. }
             | Self::Unreadable { .. }
+            | Self::Hidden { .. }
             | Self::Malformed(_)
             | Self::Unwritable { .. } => false,
         }

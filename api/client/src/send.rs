@@ -43,6 +43,13 @@ struct Sending {
     may_compress: bool,
 }
 
+/// What the server returns in place of an item that the caller may write and not read.
+#[derive(serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+struct IdOnly {
+    id: String,
+}
+
 impl Client {
     /// Sends a call and reads its answer.
     ///
@@ -51,7 +58,10 @@ impl Client {
     pub async fn ask<T: DeserializeOwned>(&self, call: Call) -> Result<T, CallError> {
         let name = call.name();
         let body = self.whole(&mut self.begin(call.accepting_zstd())).await?;
-        serde_json::from_slice(&body).map_err(|source| CallError::Unreadable { call: name, source })
+        serde_json::from_slice(&body).map_err(|source| match serde_json::from_slice(&body) {
+            Ok(IdOnly { id }) => CallError::Hidden { id },
+            Err(_) => CallError::Unreadable { call: name, source },
+        })
     }
 
     /// Sends a call whose answer has no body.

@@ -1,10 +1,11 @@
 //! Changing the tree.
 
-use api_client::{Client, Started};
+use api_client::{CallError, Client, Started};
 use api_types::Patch;
 use api_types::v1::files::PatchFile;
 use api_types::v1::folders::{CreateFolder, Folder, FolderQuery, PatchFolder, ROOT, Target};
 use api_types::v1::{Item, ItemType};
+use serde_json::json;
 
 use crate::cli::commands::{Desk, jobs};
 use crate::cli::place::{Found, Place};
@@ -32,17 +33,29 @@ pub(crate) async fn mkdir(desk: &Desk, text: &str, parents: bool) -> Result<(), 
         Exit::NotFound => failure.hint("add -p to create missing parent folders"),
         _ => failure,
     })?;
-    let folder = make(&client, &place, &parent, name).await?;
+    let (id, folder) = make(&client, &place, &parent, name).await?;
     let line = format!("{} {}", desk.output.created(), place.shown());
-    desk.output.show(&Item::Folder(folder), || vec![line])
+    match folder {
+        Some(folder) => desk.output.show(&Item::Folder(folder), || vec![line]),
+        None => desk.output.show(&json!({ "id": id }), || vec![line]),
+    }
 }
 
-/// Creates the folder at `place`, which is `name` in `parent`.
-async fn make(client: &Client, place: &Place, parent: &str, name: &str) -> Result<Folder, Failure> {
+/// Creates the folder at `place`, which is `name` in `parent`. Returns its id, and the folder if the
+/// user may read it.
+async fn make(
+    client: &Client,
+    place: &Place,
+    parent: &str,
+    name: &str,
+) -> Result<(String, Option<Folder>), Failure> {
     let (name, share_id) = (name.to_owned(), place.share.id.clone());
     let parent_id = Some(parent.to_owned()).filter(|id| id != ROOT);
-    let created = client.create_folder(&CreateFolder { name, share_id, parent_id }).await;
-    created.map_err(|error| Failure::from(error).about(&format!("cannot create {}", place.shown())))
+    match client.create_folder(&CreateFolder { name, share_id, parent_id }).await {
+        Ok(folder) => Ok((folder.id.clone(), Some(folder))),
+        Err(CallError::Hidden { id }) => Ok((id, None)),
+        Err(error) => Err(Failure::from(error).about(&format!("cannot create {}", place.shown()))),
+    }
 }
 
 /// Returns the id of the folder at `place`, creating it and its parents where they are missing.
@@ -58,7 +71,7 @@ pub(crate) async fn make_all(client: &Client, place: &Place) -> Result<String, F
     for name in &place.names[at.names.len()..] {
         at = at.join(name);
         id = match make(client, &at, &id, name).await {
-            Ok(folder) => folder.id,
+            Ok((id, _)) => id,
             // Another client may have created it in the meantime.
             Err(failure) if failure.exit == Exit::Conflict => {
                 at.folder_id(&at.look(client).await?.ok_or(failure)?)?
@@ -177,14 +190,22 @@ pub(crate) async fn mv(desk: &Desk, from: &str, to: &str, yes: bool) -> Result<(
         .await?;
     let started = client.start_move(kind(&item), item.id(), &goal.target(item.name())).await;
     let about = format!("cannot move {} to {}", source.shown(), target.shown());
-    complete(desk, &client, started.map_err(|error| Failure::from(error).about(&about))?).await
+    complete(desk, &client, started, &about).await
 }
 
-/// Waits for a copy or move that became a job. `--json` prints the resulting item either way.
-async fn complete(desk: &Desk, client: &Client, started: Started<Item>) -> Result<(), Failure> {
+/// Waits for a copy or move that became a job. `--json` prints the resulting item either way, or
+/// its id if the user may not read it.
+async fn complete(
+    desk: &Desk,
+    client: &Client,
+    started: Result<Started<Item>, CallError>,
+    about: &str,
+) -> Result<(), Failure> {
     let item = match started {
-        Started::Done(item) => item,
-        Started::Job(job) => {
+        Err(CallError::Hidden { id }) => return desk.output.show(&json!({ "id": id }), Vec::new),
+        Err(error) => return Err(Failure::from(error).about(about)),
+        Ok(Started::Done(item)) => item,
+        Ok(Started::Job(job)) => {
             let result = jobs::wait(desk, client, *job).await?.result;
             let Some(result) = result.filter(|_| desk.output.json) else { return Ok(()) };
             let id = &result.resource_id;
@@ -226,5 +247,5 @@ pub(crate) async fn cp(desk: &Desk, from: &str, to: &str) -> Result<(), Failure>
     let goal = goal(&client, &target, item.name()).await?;
     let started = client.start_copy(kind(&item), item.id(), &goal.target(item.name())).await;
     let about = format!("cannot copy {} to {}", source.shown(), target.shown());
-    complete(desk, &client, started.map_err(|error| Failure::from(error).about(&about))?).await
+    complete(desk, &client, started, &about).await
 }
