@@ -445,6 +445,12 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
             "A connector imports this item's permissions and would undo the change. Change them \
              on the file server or in SharePoint.",
         ),
+        Refusal::RestrictionAboveMirror => (
+            Code::PermissionDenied,
+            "A connector imports the permissions of items below this, so the restriction would not \
+             reach them. Remove the member or lower their role, change the permissions on the file \
+             server or in SharePoint, or restrict the other folders one by one.",
+        ),
         Refusal::MoveChangesMirroredPermissions => (
             Code::PermissionDenied,
             "The destination has other permissions, and a connector would restore the item's old \

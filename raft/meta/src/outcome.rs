@@ -342,6 +342,8 @@ pub enum Refusal {
     IdentityOffboarded,
     #[error("the token is from before the deletion of an account with its address")]
     TokenPredatesDeletion,
+    #[error("a connector imports permissions below it, which the restriction would not reach")]
+    RestrictionAboveMirror,
 }
 
 /// How full a quota is, for who may know: what others use is not told.

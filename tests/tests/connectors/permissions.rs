@@ -1,5 +1,6 @@
 //! Imported permissions against what Samba itself allows. `SCAIDRIVE_TEST_ACL_TREES` sets the size.
 
+mod authors;
 mod cases;
 mod random;
 
@@ -9,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tests::Server;
+use tests::{Client, Server};
 use tests_remote::{Ace, Samba, SmbUser};
 
 use super::{Admin, Connector, SMB, list, merged, node, route_of, size, text};
@@ -115,7 +116,8 @@ struct Site {
     connector: Connector,
     users: Vec<String>,
     tokens: [String; 3],
-    _node: (Server, TempDir),
+    server: Server,
+    _home: TempDir,
 }
 
 impl Site {
@@ -127,7 +129,7 @@ impl Site {
         let connector = admin.connect(SMB, samba.connector(), settings);
         let users = map_accounts(&admin, &connector);
         let tokens = Samba::USERS.map(|name| server.token(&format!("{name}@example.org")));
-        Self { samba, admin, connector, users, tokens, _node: (server, home) }
+        Self { samba, admin, connector, users, tokens, server, _home: home }
     }
 
     fn sync(&self) -> Value {
@@ -136,6 +138,10 @@ impl Site {
 
     fn items(&self) -> BTreeMap<String, Value> {
         self.admin.items(&self.connector)
+    }
+
+    fn client(&self, user: usize) -> Client {
+        Client::new(&self.server, &format!("{}@example.org", Samba::USERS[user]))
     }
 
     fn get_as(&self, user: usize, path: &str) -> (u16, String) {

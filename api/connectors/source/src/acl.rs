@@ -16,6 +16,8 @@ impl Rights {
     pub const SHARE: u8 = 16;
     pub const MANAGE_PERMISSIONS: u8 = 32;
     pub const ALL: u8 = 63;
+    /// All but passing access on to others.
+    pub const EDIT: u8 = Self::READ | Self::WRITE | Self::DELETE | Self::CREATE;
     /// Passing through a folder of an SMB share. We have no such permission.
     pub const TRAVERSE: u8 = 64;
 }
@@ -60,6 +62,15 @@ pub struct Acl<P = Principal> {
     pub entries: Vec<AclEntry<P>>,
     /// Inheritance is switched off at the source.
     pub protected: bool,
+}
+
+/// What an item's owner may do because it is the owner, and another user who had created the item
+/// could therefore do too.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OwnerGrant {
+    /// As in [`Principal::id`].
+    pub owner: String,
+    pub rights: Rights,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

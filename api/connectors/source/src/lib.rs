@@ -17,7 +17,9 @@ mod source;
 #[cfg(test)]
 mod tests;
 
-pub use acl::{Acl, AclEntry, AppliesTo, ItemAcl, ItemAclEntry, Principal, PrincipalKind, Rights};
+pub use acl::{
+    Acl, AclEntry, AppliesTo, ItemAcl, ItemAclEntry, OwnerGrant, Principal, PrincipalKind, Rights,
+};
 pub use config::{Secret, SharePointConfig, SmbConfig};
 pub use error::{ErrorKind, SourceError};
 pub use graph::{Drive, SharePointSource, Site};

@@ -25,7 +25,7 @@ use self::accounts::Accounts;
 use self::descriptor::Descriptor;
 use self::handle::SHARE_ALL;
 use self::share::Share;
-use crate::acl::Acl;
+use crate::acl::{Acl, OwnerGrant};
 use crate::config::SmbConfig;
 use crate::error::{ErrorKind, SourceError};
 use crate::source::{ByteStream, Entry, Hints, Listing, Source, SourceFuture, Upload, Version};
@@ -151,6 +151,18 @@ impl Source for SmbSource {
 
     fn permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl> {
         Box::pin(async move { self.acl(self.share().await?, &entry.path).await })
+    }
+
+    fn owner_grant<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Option<OwnerGrant>> {
+        Box::pin(async move {
+            let share = self.share().await?;
+            let item = Descriptor::parse(&share.descriptor(&entry.path).await?.1)?;
+            if item.unix_owner().is_some() || item.protected {
+                return item.owner_grant(None);
+            }
+            let folder = share.descriptor(crate::source::split_path(&entry.path).0).await?.1;
+            item.owner_grant(Some(&Descriptor::parse(&folder)?))
+        })
     }
 
     fn permissions_above(&self) -> SourceFuture<'_, Vec<Acl>> {

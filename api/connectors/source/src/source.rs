@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 
-use crate::acl::Acl;
+use crate::acl::{Acl, OwnerGrant};
 use crate::error::SourceError;
 
 pub type SourceFuture<'a, T> = BoxFuture<'a, Result<T, SourceError>>;
@@ -149,6 +149,11 @@ pub trait Source: Send + Sync {
     fn delete<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, ()>;
 
     fn permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl>;
+
+    /// Returns the rights that come with owning an item, if the source has such rights.
+    fn owner_grant<'a>(&'a self, _entry: &'a Entry) -> SourceFuture<'a, Option<OwnerGrant>> {
+        Box::pin(async { Ok(None) })
+    }
 
     /// Returns the ACLs of the folders above the base folder, topmost first, if users must pass
     /// through them.

@@ -61,7 +61,10 @@ impl Pass<'_> {
         records: &BTreeMap<ItemId, &SyncRecord>,
     ) -> Result<(), Failure> {
         match step {
-            Step::MakeLocalFolder { path, .. } => self.create_at_source(path).await?,
+            Step::MakeLocalFolder { path, .. } => {
+                let authored = self.create_at_source(path).await?;
+                self.run.commit_all(authored.into_iter().map(Into::into).collect()).await?;
+            }
             Step::MakeRemoteFolder { path } => {
                 let name = split(path).1.to_owned();
                 let action = ChangeAction::CreateFolder { parent: self.parent(path)?, name };

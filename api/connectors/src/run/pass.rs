@@ -103,8 +103,9 @@ impl<'a> Pass<'a> {
         let change = match step {
             Step::MakeRemoteFolder { path } => Some(Box::pin(self.import_folder(path)).await?),
             Step::MakeLocalFolder { path, .. } => {
-                self.create_at_source(path).await?;
-                Some(self.adopt_folder(path)?)
+                let (authored, change) =
+                    (self.create_at_source(path).await?, self.adopt_folder(path)?);
+                Some(ConnectorChange { action: authored.unwrap_or(change.action), ..change })
             }
             Step::Adopt { path } if !self.is_transfer(step) => Some(self.adopt_folder(path)?),
             Step::Adopt { path } if is_export => Some(Box::pin(self.overwrite(path)).await?),
@@ -211,11 +212,15 @@ impl<'a> Pass<'a> {
         Some(ConnectorChange { counts, ..ChangeAction::Forget(*id).into() })
     }
 
-    pub(super) async fn create_at_source(&self, path: &str) -> Result<(), Failure> {
+    /// Returns the action that records the folder's author, if it has one.
+    pub(super) async fn create_at_source(
+        &self,
+        path: &str,
+    ) -> Result<Option<ChangeAction>, Failure> {
         Box::pin(self.check_publishable(path, None)).await?;
         let entry = self.run.source.create_folder(&self.source_path(path)?).await?;
-        lock(&self.run.tree).entries.insert(path.to_owned(), entry);
-        Ok(())
+        lock(&self.run.tree).entries.insert(path.to_owned(), entry.clone());
+        Ok(Box::pin(self.keep_authored(path, &entry)).await)
     }
 
     pub(super) async fn rename_at_source(&self, from: &str, to: &str) -> Result<(), Failure> {

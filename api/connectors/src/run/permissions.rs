@@ -4,6 +4,7 @@
 //! gets a complete ACL of its own, which is exact whatever is above it.
 
 mod audience;
+mod authors;
 mod closing;
 mod publishing;
 mod stored;
@@ -16,6 +17,7 @@ use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind, Rights};
 use api_ops::meta::command::connector::{
     ChangeAction, ConnectorChange, ImportedAcl, PRINCIPALS_MAX,
 };
+use api_ops::meta::query::connector::Author;
 use api_ops::meta::table::acl::Trustee;
 use api_ops::meta::table::connector::{ConnectorKind, RunMode, SourcePrincipal, SyncRecord};
 use api_ops::meta::table::item::ItemId;
@@ -59,6 +61,8 @@ struct State {
     /// The items whose ACL this run has replaced.
     replaced: BTreeSet<ItemId>,
     principals: BTreeMap<String, SourcePrincipal>,
+    /// By path, as of the last pass without moves.
+    authors: BTreeMap<String, Author>,
 }
 
 impl Permissions {
@@ -77,6 +81,7 @@ impl Permissions {
         state.checked.clear();
         state.verified.clear();
         state.gates.clear();
+        state.authors.clear();
     }
 
     /// Returns the principals at the source, risks first, if all ACLs were read.
@@ -108,7 +113,7 @@ impl Permissions {
     }
 }
 
-impl Run {
+impl Pass<'_> {
     /// Returns what the item at `path` should store. For a folder, the caller then stores it.
     fn wanted(
         &self,
@@ -120,14 +125,17 @@ impl Run {
         let Some(acl) = acl else { return CLOSED };
         let is_folder = entry.kind == EntryKind::Folder;
         let parent = lock(&permissions.state).verified.get(split(path).0).cloned();
-        let parent = parent.filter(|_| !path.is_empty());
-        let own = to_imported(&acl.relative_to(parent.as_deref(), is_folder));
+        let parent = parent.filter(|_| !path.is_empty() && self.may_inherit(permissions, path));
+        let mut own = to_imported(&acl.relative_to(parent.as_deref(), is_folder));
+        if is_folder && self.snapshot.has_authors && authors::needs_creator_entry(&acl) {
+            authors::add_creator_entry(&mut own);
+        }
         if own.entries.len() > ACL_ENTRIES_MAX {
             let message = format!(
                 "It is closed in ScaiDrive, because its permissions need more than \
                  {ACL_ENTRIES_MAX} entries. Use the same groups on it as on its folders."
             );
-            lock(&self.errors).insert(path.to_owned(), message);
+            lock(&self.run.errors).insert(path.to_owned(), message);
             return CLOSED;
         }
         if is_folder {
@@ -136,6 +144,18 @@ impl Run {
         own
     }
 
+    /// A user's item must not inherit an entry for `creator_owner` once the source decides on it.
+    fn may_inherit(&self, permissions: &Permissions, path: &str) -> bool {
+        let is_of_user = self.snapshot.items.get(path).is_some_and(|item| !item.is_imported);
+        let state = lock(&permissions.state);
+        let mut above = upwards(split(path).0).chain([""]).filter_map(|at| state.verified.get(at));
+        !(is_of_user
+            && self.snapshot.has_authors
+            && above.any(|folder| authors::needs_creator_entry(folder)))
+    }
+}
+
+impl Run {
     /// Returns `None`, and notes the error, if the ACL cannot be read.
     pub(super) async fn read_acl(&self, path: &str, entry: &Entry) -> Result<Option<Acl>, Failure> {
         match self.source.permissions(entry).await {
@@ -186,7 +206,7 @@ impl Pass<'_> {
         let Some(permissions) = &self.run.permissions else { return Ok(None) };
         let acl = Box::pin(self.run.effective_acl(permissions, path, entry)).await?;
         lock(&permissions.state).checked.insert(path.to_owned());
-        Ok(Some(self.run.wanted(permissions, path, entry, acl)))
+        Ok(Some(self.wanted(permissions, path, entry, acl)))
     }
 
     /// Returns an ACL without inheritance for the item that a move puts at `path`. The next pass
@@ -198,6 +218,7 @@ impl Pass<'_> {
     ) -> Result<Option<ImportedAcl>, Failure> {
         let Some(permissions) = &self.run.permissions else { return Ok(None) };
         lock(&permissions.state).touch(path);
+        lock(&permissions.state).authors.clear();
         let entry = self.entry(path).ok();
         let entry = entry.filter(|entry| source_id.is_none_or(|id| id == stamp(entry).id));
         let Some(entry) = entry else { return Ok(Some(CLOSED)) };
@@ -217,6 +238,8 @@ impl Pass<'_> {
     /// closes those that the source no longer lists.
     pub(super) async fn import_permissions(&self, steps: &[Step]) -> Result<(), Stop> {
         let Some(permissions) = &self.run.permissions else { return Ok(()) };
+        let authors = self.authors();
+        lock(&permissions.state).authors = authors;
         let is_small = self.run.view.row.source.kind() == ConnectorKind::Smb
             && lock(&self.run.tree).entries.len() <= SMALL_TREE_MAX;
         if is_small || self.run.planner.mode != RunMode::Change {
@@ -326,7 +349,7 @@ impl Pass<'_> {
                 return Ok(());
             }
         }
-        let wanted = self.run.wanted(permissions, &path, &entry, acl);
+        let wanted = self.wanted(permissions, &path, &entry, acl);
         let is_sealed = item.acl.as_ref().is_some_and(stored::is_sealed);
         if is_sealed || local.is_some() || stored::own_acl(item).unwrap_or(INHERITED) != wanted {
             lock(found).push((path, wanted));

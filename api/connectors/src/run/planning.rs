@@ -7,7 +7,7 @@ use api_connectors_source::EntryKind;
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
 use api_ops::meta::query::connector::{TargetItem, TargetTree};
 use api_ops::meta::query::departure::DepartedItems;
-use api_ops::meta::table::connector::{ActionKind, Direction, RunMode, SyncRecord};
+use api_ops::meta::table::connector::{ActionKind, DeletedFiles, Direction, RunMode, SyncRecord};
 use api_ops::meta::table::item::{Checksum, ItemId, Parent};
 use api_ops::meta::table::save::SaveSign;
 use api_sync_core::{
@@ -21,7 +21,8 @@ use super::records::{self, Records};
 use super::source_tree::{SourceTree, planner_entry, planner_stamp, stamp, unmatched_stamp};
 use crate::filter::Filter;
 
-/// The most files that a pass deletes at the source without confirmation. It may have no trash.
+/// The most files that are deleted at the source without confirmation within the guard's period.
+/// It may have no trash.
 const SOURCE_DELETIONS_MAX: usize = 20;
 
 /// Returns why the source cannot store a path, if it cannot.
@@ -51,6 +52,10 @@ pub(super) struct Snapshot {
     pub(super) follows_saves: bool,
     /// For the files that the pass deletes in the share.
     pub(super) save_signs: BTreeMap<String, SaveSign>,
+    /// By earlier passes and runs. In a run that confirms deletions, only by that run.
+    recently_deleted: DeletedFiles,
+    /// Whether the cluster's feature level has the rules for authors.
+    pub(super) has_authors: bool,
 }
 
 impl Snapshot {
@@ -119,6 +124,8 @@ impl Planner {
             records,
             follows_saves: departed.is_some(),
             save_signs: BTreeMap::new(),
+            recently_deleted: target.recently_deleted,
+            has_authors: target.has_authors,
         };
         let excluded = self.excluded(&snapshot, source);
         detach_links(&mut snapshot.records, source);
@@ -141,7 +148,7 @@ impl Planner {
         let mut trees = trees(&snapshot, source);
         trees.leave_out(|path| is_within(&out, path));
         decision.skipped.extend(source.problems.clone());
-        let options = self.options(policy, stuck, &trees);
+        let options = self.options(policy, stuck);
         let skipped = leave_out_names(&mut trees, &options);
         self.note_skipped(skipped, &snapshot, &mut decision);
         let mut returns = self.find_returns(departed, &snapshot, source, &mut trees);
@@ -211,8 +218,7 @@ impl Planner {
         returns
     }
 
-    fn options(&self, policy: NamePolicy, stuck: BTreeSet<String>, trees: &Trees) -> Options {
-        let all = trees.base.values().map(|base| base.id().to_owned());
+    fn options(&self, policy: NamePolicy, stuck: BTreeSet<String>) -> Options {
         Options {
             policy,
             // Under the other policy, the share cannot have two such names anyway.
@@ -225,7 +231,7 @@ impl Planner {
             accept_deletions: false,
             // Servers do not keep the ids of folders stable, so a new id is no sign of a lost disk.
             last_scan: Some(i64::MIN),
-            held: if self.has_held_deletions { all.collect() } else { BTreeSet::new() },
+            held: BTreeSet::new(),
             refused: BTreeSet::new(),
             stuck,
         }
@@ -342,18 +348,30 @@ impl Planner {
         }
     }
 
-    fn plan(&self, trees: Trees, options: Options, snapshot: &Snapshot, decision: &mut Decision) {
+    fn plan(
+        &self,
+        trees: Trees,
+        mut options: Options,
+        snapshot: &Snapshot,
+        decision: &mut Decision,
+    ) {
+        let DeletedFiles { at_source, in_share } = snapshot.recently_deleted;
+        if self.has_held_deletions || continues_mass_deletion(&trees, in_share) {
+            options.held = trees.base.values().map(|base| base.id().to_owned()).collect();
+        }
         let synced = trees.base.values().filter(|base| !base.is_folder()).count();
         let is_share_empty = trees.remote.values().all(Remote::is_folder);
         let confirmed = match self.mode {
-            RunMode::ConfirmDeletions(files) => Some((files, trees.clone())),
+            RunMode::ConfirmDeletions(files) => {
+                Some((files.saturating_sub(at_source.saturating_add(in_share)), trees.clone()))
+            }
             _ => None,
         };
         let mut plan = api_sync_core::plan(trees, &options);
         let is_file_deletion = |step: &&Step| matches!(step, Step::DeleteLocalFile { .. });
         let doomed = plan.steps.iter().filter(is_file_deletion).count();
-        let is_suspect = doomed > 0 && self.has_held_deletions
-            || doomed > SOURCE_DELETIONS_MAX
+        let is_too_many = doomed.saturating_add(at_source as usize) > SOURCE_DELETIONS_MAX;
+        let is_suspect = doomed > 0 && (self.has_held_deletions || is_too_many)
             || is_mass_deletion(doomed, synced.saturating_sub(doomed), is_share_empty);
         let mut held = (plan.held_files + if is_suspect { doomed } else { 0 }) as u64;
         // A confirmation covers what the administrator was shown, and no more.
@@ -417,6 +435,22 @@ impl Planner {
             Step::MarkRemote { .. } | Step::MarkLocal { .. } => false,
         }
     }
+}
+
+/// Returns whether the files that the source lacks now are a mass deletion together with those that
+/// it has lost `earlier` in the guard's period.
+fn continues_mass_deletion(trees: &Trees, earlier: u64) -> bool {
+    if earlier == 0 {
+        return false;
+    }
+    let (mut lost, mut kept) = (0_usize, 0);
+    for (path, _) in trees.base.iter().filter(|(_, base)| !base.is_folder()) {
+        match trees.local.get(path) {
+            Some(Local::File(_)) => kept += 1,
+            _ => lost += usize::from(trees.remote.contains_key(path)),
+        }
+    }
+    lost > 0 && is_mass_deletion(lost.saturating_add(earlier as usize), kept, false)
 }
 
 /// Takes out the returns whose folder is in the share, or returns before them.

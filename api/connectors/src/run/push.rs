@@ -76,6 +76,12 @@ impl Pass<'_> {
         lock(&self.run.tree).entries.insert(path.to_owned(), entry.clone());
         let counts = RunCounts { pushed: 1, bytes: file.size, ..RunCounts::default() };
         let mut change = self.synchronized(path, &entry, counts)?;
+        if !replaces
+            && original.is_none()
+            && let Some(action) = Box::pin(self.keep_authored(path, &entry)).await
+        {
+            change.action = action;
+        }
         // A conflict copy has its permissions at the source from now on.
         if let Some(record) = change.record.as_mut().filter(|_| self.run.permissions.is_some()) {
             record.is_exported &= original.is_none();

@@ -121,8 +121,12 @@ fn normalized(path: &str, policy: NamePolicy) -> String {
     path.split('/').map(name).collect::<Vec<_>>().join("/")
 }
 
+/// Returns the hash under which an id or a tag of the source is stored. It is never 0.
+pub(super) fn hash(text: &str) -> u64 {
+    (XxHash3_128::oneshot(text.as_bytes()) as u64).max(1)
+}
+
 pub(super) fn stamp(entry: &Entry) -> SourceStamp {
-    let hash = |text: &str| (XxHash3_128::oneshot(text.as_bytes()) as u64).max(1);
     let (id, tag) = (hash(&entry.id), hash(&entry.content_tag));
     match entry.kind {
         EntryKind::File => {

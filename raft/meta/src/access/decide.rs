@@ -81,6 +81,7 @@ pub(super) fn decide(
     level: Level,
 ) -> Decision {
     let mut decision = Decision::default();
+    decision.note(footing.withheld, Effect::Deny);
     for entry in entries.iter().filter(|entry| bears(entry, viewer, level)) {
         decision.note(names(entry, footing), entry.effect);
     }

@@ -37,7 +37,7 @@ pub enum Reason {
     Administrator,
     /// The token's scopes leave no more.
     Scope,
-    /// No entry names it: it is denied.
+    /// No entry names it, or none counts without a role that gives it: it is denied.
     Nothing,
 }
 
@@ -89,7 +89,8 @@ fn decided(
 
 /// Everything that bears on the viewer, nearest first.
 fn links(lists: &Lists<'_>, footing: &Footing, chain: &Chain) -> Result<Vec<Link>, TableError> {
-    let mut links = Vec::new();
+    let mut links =
+        vec![Link { permissions: footing.withheld, effect: Effect::Deny, reason: Reason::Nothing }];
     let is_owner = chain.item().is_some_and(|item| item.owner == lists.viewer.user());
     let mut level = Level::Own;
     for (id, item) in &chain.items {

@@ -218,11 +218,19 @@ impl<'v> FolderFilter<'v> {
     /// except for the ACLs and owners of the items there.
     pub(crate) fn fingerprint(&self) -> Result<[u8; 32], TableError> {
         let (viewer, Handed { footing, decisions, in_reach }) = (self.viewer, &self.handed);
-        let Footing { share, memberships, is_public, manages } = &**footing;
+        let Footing { share, memberships, is_public, manages, withheld } = &**footing;
         let link = viewer.link().map(|visitor| visitor.root);
         let inputs = (
             (viewer.user(), &viewer.groups, viewer.passes_all(), viewer.cap(), link),
-            (share, memberships, is_public, manages, decisions.map(Decision::bits), in_reach),
+            (
+                share,
+                memberships,
+                is_public,
+                manages,
+                withheld,
+                decisions.map(Decision::bits),
+                in_reach,
+            ),
         );
         let bytes = postcard::to_extend(&inputs, Vec::new())
             .map_err(|_| TableError::Invariant("a viewer's permissions cannot be encoded"))?;

@@ -7,7 +7,8 @@
 //! folder's answer for its children is computed once, and each child adds its own list to it
 //! ([`FolderFilter`]). A few rules stand outside the lists: the share's owner and administrators,
 //! and an item's owner who is a member, may always change lists, administrators of the tenant pass
-//! everywhere, a token's scopes cap it all.
+//! everywhere, a token's scopes cap it all. Where a connector imports the lists, nobody can edit
+//! them, so the roles cap them for a user whose membership was reduced ([`RoleLimits`]).
 //!
 //! Who was removed from a share, or whose membership expired, is found out here, at each question:
 //! nothing is rewritten when rights change.
@@ -27,8 +28,9 @@ use crate::actor::{Actor, LinkVisitor};
 use crate::caller::{Scope, Scopes, UserCaller};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
-use crate::table::acl::{Membership, Target};
+use crate::table::acl::{Membership, Target, Trustee};
 use crate::table::change::ListBefore;
+use crate::table::connector::RoleLimits;
 use crate::table::people::{AdminRole, Principal, UserGroups, Users};
 use crate::table::share::{Member, Members, Share};
 use crate::table::{self};
@@ -258,6 +260,15 @@ pub fn roles(
     Ok(roles)
 }
 
+/// Returns the permissions that no ACL in the chain's share can give the viewer.
+pub(crate) fn withheld(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+) -> Result<PermissionSet, TableError> {
+    Ok(Footing::of(&Lists::now(tables, viewer), chain.share_id, &chain.share)?.withheld)
+}
+
 /// How a viewer stands to a share, beside what lists say.
 #[derive(Debug, Clone)]
 struct Footing {
@@ -266,6 +277,8 @@ struct Footing {
     memberships: Vec<(Principal, PermissionSet)>,
     is_public: bool,
     manages: bool,
+    /// What no entry can allow, because of a row in [`RoleLimits`].
+    withheld: PermissionSet,
 }
 
 impl Footing {
@@ -278,6 +291,7 @@ impl Footing {
             memberships: Vec::new(),
             is_public: share.is_public,
             manages: viewer.is(share.owner),
+            withheld: PermissionSet::NONE,
         };
         for (principal, role) in roles(lists.tables, viewer, share_id)? {
             footing.manages |= role >= Role::Admin;
@@ -296,6 +310,13 @@ impl Footing {
                 }
                 _ => {}
             }
+        }
+        let is_limited =
+            |trustee| table::has::<RoleLimits>(lists.tables, &(viewer.tenant(), share_id, trustee));
+        if is_limited(Trustee::User(viewer.user()))?
+            || !footing.is_member() && is_limited(Trustee::Everyone)?
+        {
+            footing.withheld = PermissionSet::ALL & !decide::decide_membership(&footing).allowed;
         }
         Ok(footing)
     }

@@ -127,6 +127,12 @@ pub enum ChangeAction {
     },
     /// The item can no longer return. Needs level 3.
     ForgetDeparture(ItemId),
+    /// Like `Keep`, for a user's item that the connector has just created at the source. See
+    /// [`AuthoredItem`](crate::table::connector::AuthoredItem). Needs level 4.
+    KeepAuthored {
+        item: ItemId,
+        source_owner: u64,
+    },
 }
 
 /// The complete ACL of an item.

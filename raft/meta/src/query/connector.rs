@@ -4,7 +4,7 @@ pub mod reach;
 
 use std::collections::BTreeSet;
 
-use node_base::{ConnectorId, JobId, Name, NamePolicy, ShareId, TenantId};
+use node_base::{ConnectorId, JobId, Name, NamePolicy, ShareId, TenantId, UserId};
 
 use super::departure::{self, DepartedItems};
 use super::page::{Page, Pager};
@@ -20,9 +20,10 @@ use crate::table::acl::{Lists, Target};
 use crate::table::change::ShareFeeds;
 use crate::table::conflict::Conflicts;
 use crate::table::connector::{
-    Connector, ConnectorKind, ConnectorRuns, ConnectorState, ConnectorStates, Connectors,
-    IdentityMapping, IdentityMappings, PathList, Run, RunPaths, RunStatus, SourcePrincipal,
-    SourcePrincipals, StaleRecords, SyncRecord, SyncRecords,
+    AUTHORS_LEVEL, AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState,
+    ConnectorStates, Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList,
+    RecentDeletions, Run, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals, StaleRecords,
+    SyncRecord, SyncRecords,
 };
 use crate::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
 use crate::table::job::ActiveJobs;
@@ -220,6 +221,16 @@ pub struct TargetItem {
     pub is_imported: bool,
     /// `None` if it only inherits.
     pub acl: Option<ImportedAcl>,
+    /// Only if the connector created it at the source for a user.
+    pub author: Option<Author>,
+}
+
+/// The user whom the connector's account stands in for as an item's owner at the source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Author {
+    pub user: UserId,
+    /// A hash of that account's id at the source.
+    pub source_owner: u64,
 }
 
 /// One consistent view of the share's side of a connector.
@@ -238,6 +249,20 @@ pub struct TargetTree {
     pub conflicted: BTreeSet<ItemId>,
     /// `None` below feature level 3.
     pub departed: Option<DepartedItems>,
+    pub recently_deleted: DeletedFiles,
+    /// Whether the cluster's feature level records [authors](Author).
+    pub has_authors: bool,
+}
+
+/// Returns how many files the connector has deleted within the deletion guard's period.
+pub(crate) fn recently_deleted(
+    tables: &dyn Reader,
+    key: (TenantId, ConnectorId),
+) -> Result<DeletedFiles, TableError> {
+    let (now, mut sum) = (super::log_time(tables)?, DeletedFiles::default());
+    let counts = table::get::<RecentDeletions>(tables, &key)?.unwrap_or_default();
+    counts.iter().filter(|count| count.is_recent(now)).for_each(|count| sum.include(count.files));
+    Ok(sum)
 }
 
 /// Reads everything below the target folder, regardless of permissions. Returns `None` if the share
@@ -261,6 +286,8 @@ pub fn target_tree(
         records: records.into_iter().map(|(key, record)| (key.3, record)).collect(),
         conflicted: BTreeSet::new(),
         departed: departure::read(tables, (tenant, view.id), &view.state)?,
+        recently_deleted: recently_deleted(tables, (tenant, view.id))?,
+        has_authors: super::level::agreed(tables)? >= AUTHORS_LEVEL,
     };
     for (item, record) in &tree.records {
         let Some(conflict) = record.conflict else { continue };
@@ -338,5 +365,11 @@ fn target_item(
     };
     let modified = file.as_ref().and_then(|file| file.client_modified_at);
     let modified_ms = modified.unwrap_or(item.modified_at).millis();
-    Ok(TargetItem { id, file, modified_ms, is_imported: item.owner == view.state.account, acl })
+    let is_imported = item.owner == view.state.account;
+    let authored =
+        if is_imported { None } else { table::get::<AuthoredItems>(tables, &(view.tenant, id))? };
+    let author = authored
+        .filter(|row| (row.connector, row.generation) == (view.id, view.state.generation))
+        .map(|row| Author { user: item.owner, source_owner: row.source_owner });
+    Ok(TargetItem { id, file, modified_ms, is_imported, acl, author })
 }

@@ -1,13 +1,15 @@
 //! Connectors, their runs, and what each has synchronized.
 
 use node_base::{
-    ConflictId, ConnectorId, JobId, Sha256, ShareId, TenantId, Timestamp, UserId, VersionId,
+    ConflictId, ConnectorId, Duration, JobId, Sha256, ShareId, TenantId, Timestamp, UserId,
+    VersionId,
 };
 use serde::{Deserialize, Serialize};
 
-use super::item::{ItemId, Parent};
+use super::acl::Trustee;
+use super::item::{ItemId, Items, Parent};
 use super::people::Principal;
-use super::share::ConflictStrategy;
+use super::share::{ConflictStrategy, Shares};
 use super::tables;
 use crate::secret::SealedSecret;
 
@@ -34,6 +36,64 @@ tables! {
     RunPaths(315, "connector_run_paths"): (TenantId, ConnectorId, u64) => Vec<PathList>,
         owner Tenant, archive Carried,
         where deleted_with Connectors[0, 1], child_of ConnectorRuns[0, 1, 2];
+    /// What the deletion guard remembers, oldest first.
+    RecentDeletions(660, "connector_deletions"): (TenantId, ConnectorId) => Vec<DeletionCount>,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
+    /// The users whose membership ended or was reduced while a connector imported permissions into
+    /// the share. Its ACLs give them no more than their roles do. `Everyone` stands for all who are
+    /// not members, once the share has stopped being public.
+    RoleLimits(661, "role_limits"): (TenantId, ShareId, Trustee) => (),
+        owner Tenant, archive Carried, where deleted_with Shares[0, 1];
+    /// The items that a user created in the share, and a connector then created at its source.
+    AuthoredItems(662, "connector_authored_items"): (TenantId, ItemId) => AuthoredItem,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
+}
+
+/// The feature level of [`RecentDeletions`].
+pub const DELETION_COUNTS_LEVEL: u32 = 4;
+/// The feature level of [`RoleLimits`], and of refusing restrictions above a target folder.
+pub const ROLE_LIMITS_LEVEL: u32 = 4;
+/// The feature level of [`AuthoredItems`].
+pub const AUTHORS_LEVEL: u32 = 4;
+/// How long the deletion guard counts a deletion.
+pub const DELETION_PERIOD: Duration = Duration::from_secs(3_600);
+
+/// The files that a connector deleted in about one minute.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletionCount {
+    /// The time of the last of them.
+    pub at: Timestamp,
+    pub files: DeletedFiles,
+}
+
+impl DeletionCount {
+    /// A count from the future, left by a wrong clock, is not recent.
+    pub(crate) fn is_recent(&self, now: Timestamp) -> bool {
+        self.at <= now && now.since(self.at) < DELETION_PERIOD
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedFiles {
+    pub at_source: u64,
+    pub in_share: u64,
+}
+
+impl DeletedFiles {
+    pub(crate) fn include(&mut self, more: Self) {
+        self.at_source = self.at_source.saturating_add(more.at_source);
+        self.in_share = self.in_share.saturating_add(more.in_share);
+    }
+}
+
+/// At the source, the connector's account owns the item in place of the user who owns it here.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuthoredItem {
+    pub connector: ConnectorId,
+    pub generation: u32,
+    /// A hash of the id of the owner that the source gave it.
+    pub source_owner: u64,
 }
 
 /// What an administrator configures.

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tests_remote::{Ace, Graph, Samba};
 
 use super::{Site, acl_route, deny_read, rights};
-use crate::connectors::{Admin, assert_error, assert_run, node, route_of};
+use crate::connectors::{Admin, assert_error, assert_run, node, route_of, text};
 
 const BOB: usize = 1;
 
@@ -117,6 +117,28 @@ fn a_change_that_a_run_would_undo_is_refused() {
     admin.write(connector, "in/other/a.txt", "secret");
     assert_error(&site.sync(), "other/a.txt", "kept back");
     assert_eq!(owner.read("base/other/a.txt").unwrap(), b"x");
+}
+
+#[test]
+fn a_removed_member_loses_imported_access_and_a_deny_above_it_is_refused() {
+    let settings = json!({ "base_path": "base", "target_path": "top/in" });
+    let site = Site::new(server_with(&["a.txt"]), settings);
+    site.sync();
+    let (Site { admin, connector, users, .. }, items) = (&site, site.items());
+    for route in [format!("/shares/{}", connector.share), route_of(&items["top"])] {
+        let response = admin.call(403, "POST", &acl_route(&route), deny_read(&users[BOB]));
+        assert!(response.to_string().contains("Remove the member"), "{response}");
+    }
+    let file = &items["top/in/a.txt"];
+    let member = format!("/shares/{}/members/{}", connector.share, users[BOB]);
+    assert_eq!(rights(admin, file, &users[BOB]), (true, true));
+    admin.call(200, "PATCH", &member, json!({ "role": "reader" }));
+    assert_eq!(rights(admin, file, &users[BOB]), (true, false));
+    admin.call(204, "DELETE", &member, Value::Null);
+    assert_run(&site.sync(), "succeeded", &[]);
+    assert_eq!([0, BOB].map(|user| site.downloads(user, file)), [true, false]);
+    let (status, shared) = site.get_as(BOB, "/users/me/shared-items");
+    assert!(status == 200 && !shared.contains(text(&items["top/in"]["id"])), "{shared}");
 }
 
 #[test]

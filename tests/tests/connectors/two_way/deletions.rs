@@ -1,9 +1,11 @@
-//! What a deletion in the share does at the source.
+//! What a deletion on one side does on the other.
 
 use serde_json::{Value, json};
-use tests_remote::Samba;
+use tests_remote::{Graph, Samba};
 
-use crate::connectors::{Admin, SMB, assert_error, assert_run, local_tree, node, put};
+use crate::connectors::{
+    ADMIN, Admin, SMB, assert_error, assert_run, local_tree, node, put, route_of,
+};
 
 #[test]
 fn large_deletions_wait_and_folders_with_excluded_files_stay_deleted() {
@@ -44,4 +46,53 @@ fn large_deletions_wait_and_folders_with_excluded_files_stay_deleted() {
     assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 1)]);
     let paths = admin.tree(&connector).into_keys().filter(|path| path.starts_with("t/few"));
     assert_eq!(paths.collect::<Vec<_>>(), ["t/few", "t/few/sub", "t/few/sub/new"]);
+}
+
+/// Deletes 26 files in steps that are each too small for the guard, and restarts the node between
+/// them. `delete_there` is `None` to delete them in the share.
+fn check_small_steps(routes: &str, source: Value, delete_there: Option<&dyn Fn(&str)>) {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = node(home.path());
+    let mut admin = Admin::new(&server);
+    let connector = admin.connect(routes, source, json!({}));
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 30)]);
+    let items = admin.items(&connector);
+    let delete = |admin: &Admin, numbers: std::ops::Range<u32>| {
+        for path in numbers.map(|number| number.to_string()) {
+            match delete_there {
+                Some(delete) => delete(&path),
+                None => drop(admin.call(204, "DELETE", &route_of(&items[&path]), Value::Null)),
+            }
+        }
+        admin.sync(&connector)
+    };
+    assert_run(&delete(&admin, 0..10), "succeeded", &[("deleted", 10)]);
+    assert_run(&delete(&admin, 10..20), "succeeded", &[("deleted", 10)]);
+    let server = server.kill().ready();
+    admin.token = server.token(ADMIN);
+    admin.turn_to(&server);
+    for numbers in [20..21, 21..25] {
+        let run = delete(&admin, numbers);
+        assert_run(&run, "partial", &[]);
+        assert_error(&run, "20", "waits for confirmation");
+    }
+    let run = admin.run(&connector, "deletions", json!({ "decision": "confirm" }));
+    assert_run(&run, "succeeded", &[("deleted", 5)]);
+    assert_run(&delete(&admin, 25..26), "succeeded", &[("deleted", 1)]);
+}
+
+#[test]
+fn small_deletions_add_up_on_either_side_and_across_a_restart() {
+    for is_at_source in [false, true] {
+        let (samba, graph) = (Samba::start(), Graph::start());
+        for path in (0..30).map(|number| number.to_string()) {
+            put(&samba.path(), &path, &path);
+            graph.write(&path, path.as_bytes());
+        }
+        let on_samba = |path: &str| std::fs::remove_file(samba.path().join(path)).unwrap();
+        let on_graph = |path: &str| graph.delete(path);
+        check_small_steps(SMB, samba.connector(), is_at_source.then_some(&on_samba));
+        let routes = "/sharepoint-connectors";
+        check_small_steps(routes, graph.connector(), is_at_source.then_some(&on_graph));
+    }
 }

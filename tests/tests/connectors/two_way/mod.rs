@@ -225,6 +225,12 @@ fn both_sides_converge_and_lose_no_edit_despite_kills() {
     }
     let mut run = Value::Null;
     wait("a run has nothing left to do", || {
+        // A long test deletes more than the guard lets through.
+        if admin.get(&connector.path)["held_deletions"] != 0 {
+            let path = format!("{}/deletions", connector.path);
+            admin.try_call("POST", &path, json!({ "decision": "confirm" }));
+            return false;
+        }
         run = admin.sync(&connector);
         let counts = ["pulled", "pushed", "moved", "deleted"];
         !release_copies(&admin, &connector, &run)

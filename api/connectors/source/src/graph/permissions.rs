@@ -10,8 +10,6 @@ use serde::de::IgnoredAny;
 use super::types::parse_time;
 use crate::acl::{Acl, AclEntry, Principal, PrincipalKind, Rights};
 
-const EDIT: u8 = Rights::READ | Rights::WRITE | Rights::DELETE | Rights::CREATE;
-
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Permission {
@@ -69,7 +67,7 @@ pub(super) fn next_expiry(permissions: &[Permission], now_ms: i64) -> Duration {
 fn role_rights(role: &str) -> u8 {
     match role {
         "read" => Rights::READ,
-        "write" => EDIT,
+        "write" => Rights::EDIT,
         "owner" | "sp.full control" => Rights::ALL,
         _ => 0,
     }

@@ -9,7 +9,7 @@
 
 use std::fmt;
 
-use crate::acl::Rights;
+use crate::acl::{OwnerGrant, Rights};
 use crate::error::SourceError;
 
 const DACL_PRESENT: u16 = 0x0004;
@@ -153,6 +153,35 @@ impl Descriptor {
         Ok(rules)
     }
 
+    /// Returns the owner's part of a Unix mode, or what the owner has through a `CREATOR OWNER` entry
+    /// of the `folder` that the item inherits from.
+    pub(super) fn owner_grant(
+        &self,
+        folder: Option<&Self>,
+    ) -> Result<Option<OwnerGrant>, SourceError> {
+        let Some(owner) = &self.owner else { return Ok(None) };
+        let own = self.rules()?.into_iter().filter(|it| it.sid == *owner && it.allow && it.this);
+        let mut rights = own.fold(0, |sum, rule| sum | rule.rights.0);
+        if self.unix_owner().is_none() {
+            rights &= folder.map_or(0, Self::creator_owner_rights);
+        } else if rights & Rights::WRITE != 0 {
+            // Even a folder with the sticky bit lets an owner delete.
+            rights |= Rights::DELETE;
+        }
+        let rights = Rights(rights & (Rights::EDIT | Rights::TRAVERSE));
+        Ok((rights.0 != 0).then(|| OwnerGrant { owner: owner.to_string(), rights }))
+    }
+
+    fn creator_owner_rights(&self) -> u8 {
+        let creator_owner = Sid::well_known(3, 0);
+        let allows = self.dacl.iter().flatten().filter(|ace| ace.kind == 0);
+        let inherited = allows.filter(|ace| ace.flags & (OBJECT_INHERIT | CONTAINER_INHERIT) != 0);
+        inherited
+            .filter_map(|ace| ace.body.split_first_chunk::<4>())
+            .filter(|(_, sid)| *sid == creator_owner.as_bytes())
+            .fold(0, |sum, (mask, _)| sum | to_rights(u32::from_le_bytes(*mask)))
+    }
+
     fn rule(&self, ace: &Ace) -> Result<Option<Rule>, SourceError> {
         let allow = match ace.kind {
             0 => true,
@@ -164,8 +193,7 @@ impl Descriptor {
         };
         let (mask, sid) = ace.body.split_first_chunk::<4>().ok_or_else(malformed)?;
         let (mask, mut sid) = (u32::from_le_bytes(*mask), Sid::parse(sid).ok_or_else(malformed)?);
-        let named = RIGHTS.iter().filter(|(theirs, _)| mask & theirs != 0);
-        let mut rights = named.fold(0, |sum, (_, ours)| sum | ours);
+        let mut rights = to_rights(mask);
         if !allow && mask & ADD_SUBDIRECTORY != 0 {
             rights |= Rights::CREATE;
         }
@@ -185,6 +213,10 @@ impl Descriptor {
         let rule = Rule { sid, allow, rights: Rights(rights), this, children };
         Ok((this || children).then_some(rule))
     }
+}
+
+fn to_rights(mask: u32) -> u8 {
+    RIGHTS.iter().filter(|(theirs, _)| mask & theirs != 0).fold(0, |sum, (_, ours)| sum | ours)
 }
 
 fn malformed() -> SourceError {

@@ -39,6 +39,10 @@ impl Memberships {
         Ok(Self { users, groups })
     }
 
+    pub(super) fn has_user(&self, user: UserId) -> bool {
+        self.users.contains(&Some(user))
+    }
+
     fn includes(&self, trustee: Trustee, user: User) -> bool {
         match trustee {
             Trustee::User(id) => user == Some(id),

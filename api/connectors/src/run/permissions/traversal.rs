@@ -46,7 +46,7 @@ impl Run {
             _ => self.gate(permissions, split(path).0).await?,
         };
         let Some(acl) = self.read_acl(path, entry).await? else { return Ok(None) };
-        let acl = permissions.identities.translate(&acl);
+        let acl = self.translate(permissions, (path, entry), &acl).await?;
         if entry.kind == EntryKind::Folder && self.checks_traversal() {
             gate = gate.enter(&acl, users);
             self.note_gate(permissions, path, &gate);
@@ -62,7 +62,8 @@ impl Run {
     ) -> Result<Option<Acl<Trustee>>, Failure> {
         let entry = lock(&self.tree).entries.get(path).cloned();
         let Some(entry) = entry else { return Ok(None) };
-        Ok(self.read_acl(path, &entry).await?.map(|acl| permissions.identities.translate(&acl)))
+        let Some(acl) = self.read_acl(path, &entry).await? else { return Ok(None) };
+        self.translate(permissions, (path, &entry), &acl).await.map(Some)
     }
 
     /// Returns who reaches the contents of a folder. No user passes an unknown one.

@@ -4,7 +4,7 @@
 
 use node_base::{ConflictId, Generation, Sha256, TenantId};
 
-use super::runs;
+use super::{deletions, runs};
 use crate::apply::save::departure;
 use crate::apply::{self, Step, Stop, permission};
 use crate::caller::Caller;
@@ -16,7 +16,10 @@ use crate::command::{Command, Computed, ItemCommand, SyncCommand, UploadCommand}
 use crate::outcome::{Answer, Invalid, Refusal};
 use crate::query::connector::actor;
 use crate::table;
-use crate::table::connector::{ConnectorRuns, ConnectorStates, RunCounts, SyncRecord, SyncRecords};
+use crate::table::connector::{
+    AUTHORS_LEVEL, AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles,
+    RunCounts, SyncRecord, SyncRecords,
+};
 use crate::table::item::{Body, Children, ItemId, Items};
 use crate::table::save::{Departures, SaveSign};
 use crate::table::share::ConflictStrategy;
@@ -60,6 +63,7 @@ pub(super) fn apply_all(
     crate::query::people::admit_actor(step.reader(), step.now, &account)??;
     let (account, before) = (Caller::from(account), run.counts);
     let mut output = ChangeResults { results: Vec::new(), redundant: Vec::new() };
+    let mut deleted = DeletedFiles::default();
     let mut inner = Step {
         tables: &mut *step.tables,
         index: step.index,
@@ -74,6 +78,7 @@ pub(super) fn apply_all(
         let result = inner.attempt(|step| apply_one(step, &scope, change))?;
         output.results.push(result.map(|(applied, redundant)| {
             output.redundant.extend(redundant);
+            deleted.include(deletions::of_change(change));
             run.counts.include(change.counts);
             run.counts.include(RunCounts {
                 conflicts: u64::from(applied.conflict.is_some()),
@@ -83,6 +88,7 @@ pub(super) fn apply_all(
         }));
     }
     step.ids_given = inner.ids_given;
+    deletions::add(step, (lease.tenant, lease.connector), deleted)?;
     let files = run.counts.pulled + run.counts.pushed - before.pulled - before.pushed;
     state.files_synced = state.files_synced.saturating_add(files);
     state.bytes_synced = state.bytes_synced.saturating_add(run.counts.bytes - before.bytes);
@@ -159,6 +165,10 @@ fn act(
             return Ok((item, None, Vec::new()));
         }
         ChangeAction::Keep(item) => return Ok((item, None, Vec::new())),
+        ChangeAction::KeepAuthored { item, source_owner } => {
+            note_authored(step, scope, item, source_owner)?;
+            return Ok((item, None, Vec::new()));
+        }
         ChangeAction::Forget(item) => {
             table::delete::<SyncRecords>(step.tables, &scope.key(item))?;
             return Ok((item, None, Vec::new()));
@@ -172,6 +182,22 @@ fn act(
         }
         _ => Err(TableError::Invariant("a connector's change returned no item").into()),
     }
+}
+
+/// An item that was purged during the run gets no row.
+fn note_authored(
+    step: &mut Step<'_>,
+    scope: &Scope,
+    item: ItemId,
+    source_owner: u64,
+) -> Result<(), TableError> {
+    let key = (scope.lease.tenant, item);
+    if step.level()? < AUTHORS_LEVEL || !table::has::<Items>(step.reader(), &key)? {
+        return Ok(());
+    }
+    let (connector, generation) = (scope.lease.connector, scope.generation);
+    let row = AuthoredItem { connector, generation, source_owner };
+    table::put::<AuthoredItems>(step.tables, &key, &row)
 }
 
 /// Moves an item to the trash, and turns its and its descendants' records into departures. Fails if

@@ -1,6 +1,7 @@
 //! The rules for connectors. Only a tenant's administrators configure them.
 
 mod change;
+mod deletions;
 mod runs;
 mod settings;
 #[cfg(test)]
@@ -78,6 +79,7 @@ fn create(step: &mut Step<'_>, new: &Connector) -> Result<ConnectorId, Stop> {
     let key: Key = (step.who()?.0, step.new_id());
     settings::check_share(step, key.0, new)?;
     settings::check(step, key, new)?;
+    permission::mirrored::check_new_target(step, key.0, new)?;
     if table::some::<Connectors>(step.reader(), &(key.0,), CONNECTORS_MAX)?.len() >= CONNECTORS_MAX
     {
         let rule = format!("a tenant can have at most {CONNECTORS_MAX} connectors; delete one");
@@ -117,6 +119,9 @@ fn update(step: &mut Step<'_>, id: ConnectorId, base: u64, new: &Connector) -> R
         );
     }
     settings::check(step, key, new)?;
+    if !old.rules.permissions || old.target_path != new.target_path {
+        permission::mirrored::check_new_target(step, key.0, new)?;
+    }
     let row = Connector { created_at: old.created_at, updated_at: step.now, ..new.clone() };
     let has_moved = settings::location(&row) != settings::location(&old);
     if has_moved || row.rules != old.rules || row.source != old.source || row.secret != old.secret {
@@ -125,6 +130,7 @@ fn update(step: &mut Step<'_>, id: ConnectorId, base: u64, new: &Connector) -> R
     if has_moved {
         table::put::<StaleRecords>(step.tables, &(key.0, id, state.generation), &())?;
         (state.generation, state.held_deletions) = (state.generation.wrapping_add(1), 0);
+        deletions::reset(step, key)?;
     }
     if row.interval_minutes != old.interval_minutes && !state.is_paused {
         state.next_sync_at = runs::next_time(step, &row);

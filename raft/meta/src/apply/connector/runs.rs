@@ -2,7 +2,7 @@
 
 use node_base::{Duration, JobId, Timestamp};
 
-use super::{Key, load, record};
+use super::{Key, deletions, load, record};
 use crate::access;
 use crate::apply::people::field;
 use crate::apply::{Step, Stop, job};
@@ -56,6 +56,10 @@ pub(super) fn start(step: &mut Step<'_>, key: Key, mode: RunMode) -> Result<JobI
             return Err(field::rule("id", "no deletions are waiting for a decision").into());
         }
         record(step, key, action, vec![("files", files.to_string())])?;
+    }
+    // During the run, the count says how much of the confirmation is used up.
+    if matches!(mode, RunMode::ConfirmDeletions(_)) {
+        deletions::reset(step, key)?;
     }
     close_interrupted(step, key, &mut state, INTERRUPTED)?;
     let job = job::create(step, CONNECTOR_JOB, Some(key.0), None, key.1.to_bytes().to_vec())?;
@@ -159,6 +163,9 @@ pub(super) fn report(
     }
     job::run(step, &JobCommand::Report { lease: lease.lease, report: job_report })?;
     state.job = None;
+    if matches!(run.mode, RunMode::ConfirmDeletions(_)) {
+        deletions::reset(step, key)?;
+    }
     if run.mode != RunMode::DryRun {
         note_result(step, &row, &mut state, &run, end);
         if end.failure.is_none() {

@@ -1,3 +1,6 @@
+mod deletions;
+mod restrictions;
+
 use node_base::{ConnectorId, JobId};
 
 use crate::command::connector::{
@@ -56,6 +59,23 @@ fn as_node<C: TypedCommand>(fixture: &mut Fixture, command: C) -> Result<C::Outp
 fn claim(fixture: &mut Fixture, connector: ConnectorId, job: JobId) -> RunLease {
     let fence = as_node(fixture, Claim { job, stalled_at: None }).unwrap();
     RunLease { tenant: fixture.tenant, connector, lease: JobLease { job, fence } }
+}
+
+fn connect(fixture: &mut Fixture, row: Box<Connector>) -> Result<ConnectorId, Refusal> {
+    let answer = fixture.run(fixture.root, Create { row }.into_command())?;
+    Ok(ConnectorId::from_answer(answer).unwrap())
+}
+
+fn start_run(fixture: &mut Fixture, id: ConnectorId, mode: RunMode) -> RunLease {
+    let tenant = fixture.tenant;
+    let job = as_node(fixture, StartRun { tenant, id, mode }).unwrap();
+    claim(fixture, id, job)
+}
+
+fn at_level(level: u32) -> Fixture {
+    let mut fixture = Fixture::new();
+    table::put::<table::cluster::AgreedLevels>(&mut fixture.tables, &(), &level).unwrap();
+    fixture
 }
 
 fn apply(fixture: &mut Fixture, run: RunLease, change: ConnectorChange) -> Result<ItemId, Refusal> {

@@ -302,6 +302,10 @@ pub(crate) fn tell_grouping(
     // The membership may be gone when this is read: what it gave is written down.
     let principal = Principal::Group(grouping.group);
     let gave = gives(step, tenant, share, Membership { share, principal: Some(principal) })?;
+    if grouping.was_in {
+        let user = Principal::User(grouping.user);
+        super::role_limit::after_membership_change(step, (tenant, share), user, gave)?;
+    }
     let before = membership_before(step.reader(), tenant, &chain, Some(principal), gave)?;
     tell(step, tenant, &chain, ListBefore { grouping: Some(grouping), ..before })
 }

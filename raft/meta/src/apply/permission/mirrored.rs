@@ -1,17 +1,21 @@
-//! Refuses the changes that a connector which imports permissions would undo in its next run.
+//! Refuses the changes that a connector which imports permissions would undo or get around.
 
 use std::collections::BTreeSet;
 
 use node_base::{Name, Permission, PermissionSet, TenantId};
 
+use crate::apply::people::field;
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::query::children;
 use crate::query::connector::{self, ConnectorView};
 use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Lists, Target, Trustee};
-use crate::table::connector::{ConnectorKind, Connectors, Direction, SyncRecord, SyncRecords};
+use crate::table::acl::{AppliesTo, Effect, Entry, Lists, Target, Trustee};
+use crate::table::connector::{
+    AUTHORS_LEVEL, Connector, ConnectorKind, Connectors, Direction, ROLE_LIMITS_LEVEL, SyncRecord,
+    SyncRecords,
+};
 use crate::table::item::{Item, ItemId};
 use crate::tables::{Reader, TableError};
 
@@ -86,6 +90,64 @@ pub(super) fn check_edit(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Returns the folders above a connector's target folder that exist, from the share's root down.
+/// The root counts even if it is the target, because its ACL is never imported.
+fn folders_above(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    row: &Connector,
+) -> Result<Vec<Target>, TableError> {
+    let Some(Chain { share, .. }) = Chain::root(tables, tenant, row.share)? else {
+        return Ok(Vec::new());
+    };
+    let (mut folders, mut parent) = (vec![Target::Share(row.share)], None);
+    let path = row.target_path.rsplit_once('/').map_or("", |(above, _)| above);
+    for text in path.split('/').filter(|text| !text.is_empty()) {
+        let Ok(name) = Name::new(text, share.settings.name_policy) else { break };
+        let found = children::find(tables, (tenant, row.share, parent), &name, &share, None)?;
+        let Some(ItemId::Folder(folder)) = found else { break };
+        folders.push(Target::Item(ItemId::Folder(folder)));
+        parent = Some(folder);
+    }
+    Ok(folders)
+}
+
+/// Checks a restriction of all that is below the chain's bottom. Imported items do not inherit it.
+pub(super) fn check_restriction(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
+    let (tables, (tenant, _)) = (step.reader(), step.who()?);
+    for (_, row) in table::all::<Connectors>(tables, &(tenant,))? {
+        if row.share == chain.share_id
+            && row.rules.permissions
+            && step.level()? >= ROLE_LIMITS_LEVEL
+            && folders_above(tables, tenant, &row)?.contains(&chain.target())
+        {
+            return Err(Refusal::RestrictionAboveMirror.into());
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to start importing permissions below a deny entry, which would stop applying there.
+pub(crate) fn check_new_target(
+    step: &Step<'_>,
+    tenant: TenantId,
+    row: &Connector,
+) -> Result<(), Stop> {
+    if !row.rules.permissions || step.level()? < ROLE_LIMITS_LEVEL {
+        return Ok(());
+    }
+    let denies = |it: &Entry| it.effect == Effect::Deny && it.applies_to != AppliesTo::ThisOnly;
+    for folder in folders_above(step.reader(), tenant, row)? {
+        if table::get::<Lists>(step.reader(), &(tenant, folder))?.iter().flatten().any(denies) {
+            let rule = "would override a deny entry on the share or on a folder above target_path; \
+                        remove the entry and restrict the files at the source, or choose another \
+                        target";
+            return Err(field::rule("sync_permissions", rule).into());
+        }
+    }
+    Ok(())
+}
+
 /// Checks a move of the chain's bottom into the folder `to`. At the source, a moved item keeps its
 /// permissions, unless it is in SharePoint and only inherits.
 pub(crate) fn check_move(step: &Step<'_>, chain: &Chain, to: &Chain) -> Result<(), Stop> {
@@ -104,8 +166,10 @@ pub(crate) fn check_move(step: &Step<'_>, chain: &Chain, to: &Chain) -> Result<(
     for (id, folder) in to.items[..mirror.depth].iter().filter(|(_, it)| it.has_own_acl()) {
         is_kept_back |= !mirror.manages(tables, *id, folder)?;
     }
-    let inherited = |folder| rules(tables, tenant, folder, AppliesTo::ThisOnly);
-    let own = |chain| rules(tables, tenant, chain, AppliesTo::ChildrenOnly);
+    // A connector's entry for `creator_owner` applies to no item that it has synchronized.
+    let ignored = (step.level()? >= AUTHORS_LEVEL).then_some(Trustee::CreatorOwner);
+    let inherited = |folder| rules(tables, tenant, folder, AppliesTo::ThisOnly, ignored);
+    let own = |chain| rules(tables, tenant, chain, AppliesTo::ChildrenOnly, ignored);
     let holds = if item.inherits {
         let follows_folder = row.source.kind() == ConnectorKind::SharePoint
             && row.rules.direction == Direction::Both
@@ -130,11 +194,13 @@ fn rules(
     tenant: TenantId,
     chain: &Chain,
     mut skipped: AppliesTo,
+    ignored: Option<Trustee>,
 ) -> Result<Option<Rules>, TableError> {
     let mut rules = Rules::new();
     for (id, item) in chain.items.iter().filter(|(_, item)| item.has_own_acl()) {
         let entries = table::get::<Lists>(tables, &(tenant, Target::Item(*id)))?;
         let entries = entries.into_iter().flatten().filter(|entry| entry.applies_to != skipped);
+        let entries = entries.filter(|entry| Some(entry.trustee) != ignored);
         rules.extend(entries.map(|entry| (entry.effect, entry.trustee, entry.permissions)));
         if !item.inherits {
             return Ok(Some(rules));

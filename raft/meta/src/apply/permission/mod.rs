@@ -12,6 +12,7 @@ pub(crate) mod mirrored;
 pub(crate) mod owner;
 pub(crate) mod restored;
 pub(crate) mod restrict;
+pub(crate) mod role_limit;
 pub(crate) mod succession;
 #[cfg(test)]
 mod tests;
@@ -214,6 +215,15 @@ fn add_entry(step: &mut Step<'_>, target: Target, wanted: Wanted) -> Result<Answ
         Trustee::Group(group) => require_known(step.reader(), tenant, Principal::Group(group))?,
         Trustee::Everyone | Trustee::CreatorOwner => {}
     }
+    match (wanted.effect, wanted.trustee) {
+        (Effect::Deny, _) if wanted.applies_to != AppliesTo::ThisOnly => {
+            mirrored::check_restriction(step, &chain)?;
+        }
+        (Effect::Allow, Trustee::User(user)) => {
+            role_limit::check_grant(step, &chain, user, wanted.permissions)?;
+        }
+        _ => {}
+    }
     let mut rights = rights(step.reader(), tenant, &chain)?;
     let old = rights.entries.iter().find(|entry| wanted.is_same_as(entry));
     let old = old.map(|entry| ("old_permissions", entry.permissions.bits().to_string()));
@@ -276,6 +286,9 @@ fn set_inheritance(
     }
     if rights.inherits == inherit {
         return Ok(Answer::Done);
+    }
+    if !inherit {
+        mirrored::check_restriction(step, &chain)?;
     }
     rights.inherits = inherit;
     if !inherit && keep.inherited {

@@ -233,6 +233,9 @@ pub(super) fn update(
     tell(step, tenant, share, kind)?;
     if is_public != was_public {
         permission::name_public(step, tenant, share, is_public)?;
+        if was_public {
+            permission::role_limit::after_public_access_ends(step, tenant, share)?;
+        }
         let gave = if was_public { PermissionSet::READ } else { PermissionSet::NONE };
         let tables = step.reader();
         let before = permission::membership_before(tables, tenant, &chain, None, gave)?;

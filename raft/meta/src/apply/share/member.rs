@@ -214,8 +214,10 @@ pub(super) fn tell(
     principal: Principal,
     before: Option<Role>,
 ) -> Result<(), Stop> {
-    let (tables, gave) = (step.reader(), permission::given(before));
-    let before = permission::membership_before(tables, tenant, chain, Some(principal), gave)?;
+    let (share, gave) = ((tenant, chain.share_id), permission::given(before));
+    permission::role_limit::after_membership_change(step, share, principal, gave)?;
+    let before =
+        permission::membership_before(step.reader(), tenant, chain, Some(principal), gave)?;
     permission::tell(step, tenant, chain, before)
 }
 
