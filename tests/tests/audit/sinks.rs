@@ -195,7 +195,7 @@ fn set_aside_events_outlast_a_restart_and_are_resent_or_dismissed() {
     let cli = Client::new(&server, ADMIN);
     let id = sink.trim_start_matches("/webhooks/");
     let table = cli.run(&["webhook", "log", id, "--set-aside"]).output;
-    let reasons: Vec<_> = table.lines().filter_map(|it| it.split_once(" failed ")).collect();
+    let reasons: Vec<_> = table.lines().filter_map(|it| it.split_once("\tfailed\t")).collect();
     let reason = "the server responded with 400 Bad Request: unwanted";
     let expected = [reason.to_owned(), format!("only a reduced copy was accepted: {reason}")];
     assert_eq!(reasons.iter().map(|it| it.1.trim()).collect::<Vec<_>>(), expected);
