@@ -94,6 +94,8 @@ fn a_revoked_device_keeps_its_work_and_continues_after_a_new_sign_in() {
     let ran = laptop.sync("team");
     assert!(ran.code == Some(3) && ran.errors.contains("unsynced changes are kept"), "{ran:?}");
     laptop.sign_in();
+    let device = setup.client.json(&["devices", "show", &laptop.device()]);
+    assert_eq!(device["wipe_support"], "keeps_unsent");
     assert_eq!(laptop.sync("team").code, Some(0));
     assert_eq!(setup.client.run(&["cat", "Team:/a.txt"]).output, "edited");
     laptop.assert_on_server(&["a.txt", "b.txt", "sub"]);

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_client::{CallError, Client, Credentials};
+use api_sync_engine::remote::device::Device;
 use api_types::v1::devices::WipeReport;
 use node_base::{Duration, sha256};
 use serde::{Deserialize, Serialize};
@@ -253,6 +254,7 @@ impl Wiper {
     pub(crate) async fn save_sign_in(&self, saved: &Saved) -> Result<(), Failure> {
         let previous = self.store.load().ok().flatten();
         self.store.save(saved)?;
+        Box::pin(self.register(saved)).await;
         let saved = saved.clone();
         let is_other = move |it: &Saved| {
             it.user_id != saved.user_id || !it.addresses.iter().any(|url| saved.is_for(url))
@@ -270,6 +272,23 @@ impl Wiper {
             })
         })
         .await
+    }
+
+    /// Tells the server that a sign-in has folders to wipe. Otherwise it would learn that only with
+    /// the next change.
+    async fn register(&self, saved: &Saved) {
+        let credential = Credential::of_sign_in(saved.clone());
+        if !self.has_folders(&credential).await {
+            return;
+        }
+        let access_token = Some(saved.access_token.clone());
+        let credentials = Credentials { access_token, ..Credentials::default() };
+        let Some(client) = self.client(&credential, credentials) else { return };
+        let (name, platform) = (host().device().to_owned(), host().platform());
+        let device = Device { name, platform, share_id: String::new() };
+        if let Err(error) = self.limited(device.register(&client)).await {
+            tracing::debug!(%error, "cannot register this device");
+        }
     }
 
     /// Remembers a sign-in that leaves synced files behind, for a later order. A token that still

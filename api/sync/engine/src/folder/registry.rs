@@ -32,7 +32,7 @@ pub struct Record {
     pub(super) servers: Vec<String>,
     pub(super) has_own_token: bool,
     /// The credentials that have synced it. Earlier releases stored none.
-    pub(super) owners: Vec<Owner>,
+    pub owners: Vec<Owner>,
     /// The first release did not store it; `items` then lead to it.
     pub share_id: Option<String>,
     /// Empty for the share's root, and `None` if it is unknown.

@@ -66,6 +66,8 @@ pub(super) async fn open(
         .map_err(|error| Failure::usage(format!("--exclude: {error}")))?;
     let id = if target.folder_id.is_empty() { &target.share_id } else { &target.folder_id };
     warn_about_contents(output, client, (id, &target.place)).await?;
+    let has_new_owner =
+        known.zip(target.owner.as_ref()).is_some_and(|(it, owner)| !it.owners.contains(owner));
     let mut folder = match check::root(host(), &arguments.folder) {
         Ok(root) => {
             Box::pin(SyncedFolder::open_with(world, host(), client, root, target, CACHE_BYTES))
@@ -84,6 +86,10 @@ pub(super) async fn open(
                 .await?
         }
     };
+    // The server can wipe only the credentials that it knows a device by.
+    if has_new_owner && let Err(error) = Box::pin(folder.pair.device.register(client)).await {
+        tracing::debug!(%error, "cannot register this device");
+    }
     crate::control::AppFiles::locate()?.record_mode(folder.id(), !arguments.once);
     folder.notices.drain(..).for_each(|notice| output.message(&notice));
     let pair = &mut folder.pair;
