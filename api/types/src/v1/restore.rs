@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PausedIntegrations {
     /// Any of `connectors`, `webhooks`, `forwarding` (to SIEM sinks), `mail`, `directory`,
-    /// `backups` and `expiry` (deletion by age). Later versions may add names.
+    /// `backups`, `certificates` and `expiry` (deletion by age). Later versions may add names.
     pub paused: Vec<String>,
     /// In the response to resuming `backups`: why the schedule cannot work, and what to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -18,8 +18,8 @@ pub struct PausedIntegrations {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ResumeIntegrations {
-    /// Any of `connectors`, `webhooks`, `forwarding`, `mail`, `directory`, `backups` and `expiry`,
-    /// or `all`.
+    /// Any of `connectors`, `webhooks`, `forwarding`, `mail`, `directory`, `backups`,
+    /// `certificates` and `expiry`, or `all`.
     #[schema(min_items = 1, max_items = 16)]
     pub integrations: Vec<String>,
 }

@@ -78,7 +78,7 @@ fn rows_do_not_pile_up() {
 }
 
 #[test]
-fn a_open_wipe_outlives_its_user() {
+fn a_pending_wipe_outlives_its_user() {
     let mut fixture = Fixture::new();
     record(&mut fixture, 1, 100, true).unwrap();
     assert!(matches!(revoke(&mut fixture, 1, true), Err(Refusal::Invalid { .. })));
@@ -86,7 +86,7 @@ fn a_open_wipe_outlives_its_user() {
     revoke(&mut fixture, 1, true).unwrap();
     fixture.run(fixture.root, DeleteUser { user: fixture.ann }.into_command()).unwrap();
     fixture.pass(HOUR * 24 * 400);
-    let pending = query::session::pending_wipe(&fixture.tables, 100.into()).unwrap();
+    let pending = query::session::open_wipe(&fixture.tables, 100.into()).unwrap();
     assert_eq!(
         pending,
         Some(((fixture.tenant, fixture.ann, 1.into()), Wipe::Pending { may_lose_data: false }))
