@@ -190,7 +190,7 @@ fn a_refresh_token_is_replaced_and_used_twice_ends_its_family() {
             .await
             .expect(400);
         let access = tokens["access_token"].as_str().expect("one");
-        fixture.get(access, "/users/me").await.expect(200);
+        fixture.get(access, "/users/me").await.expect(401);
     });
 }
 

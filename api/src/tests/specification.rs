@@ -172,6 +172,7 @@ fn without_a_token_nothing_answers_but_what_is_for_anybody() {
                     // Without what they ask for, these have nothing to say to anybody.
                     path.ends_with("/auth/callback") || path.ends_with("/auth/token")
                         || path.ends_with("/auth/device") || path.ends_with("/auth/revoke")
+                        || path.contains("/auth/wipe/")
                         // No identity provider has a webhook secret.
                         || path.ends_with("/webhooks/scaikey")
                         // No link has this token.

@@ -162,7 +162,8 @@ async fn get_offboarding(
 /// Transfer a user's belongings
 ///
 /// Makes the successor responsible for chosen belongings from the preview, so that an off-boarding
-/// leaves them working. The user may still know their secrets. Requires the scope `files:write` too.
+/// leaves them working. The user may still know their secrets. Requires the scope `files:write`
+/// too.
 #[utoipa::path(post, path = "/admin/users/{id}/belongings/transfer", tag = "people",
     params(("id" = String, Path)), request_body = TransferBelongings,
     responses((status = 204, description = "The belongings were transferred.")))]

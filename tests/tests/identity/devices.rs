@@ -73,7 +73,8 @@ fn a_revoked_device_is_rejected_on_every_node_and_the_others_continue() {
             && !must_wipe(nodes[1], &kept_token)
             && !must_wipe(first, &id)
     );
-    let report = json!({"removed_files": 3, "kept_files": 1, "kept_paths": ["new.txt"], "is_complete": true});
+    let report =
+        json!({"removed_files": 3, "kept_files": 1, "kept_paths": ["a"], "is_complete": true});
     call(
         nodes[2],
         "",
@@ -149,8 +150,8 @@ fn a_tenant_that_requires_single_sign_on_leaves_passwords_to_administrators() {
     let (server, root) = (&platform.server, &platform.root);
     let me = platform.me(root, 200);
     set_password(server, root, "ann@example.com");
-    server.command(&["user", "role", "boss@example.com", "tenant_admin"]);
     set_password(server, root, "boss@example.com");
+    server.command(&["user", "role", "boss@example.com", "tenant_admin"]);
     let tokens = sign_in_for_tokens(server, "ann@example.com", PASSWORD);
     let policy = format!("PUT /admin/tenants/{}/sign-in-policy", text(&me["tenant_id"]));
     let required = json!({"require_single_sign_on": true});

@@ -65,14 +65,16 @@ fn set_up(platform: &Platform, token: &str, port: u16) -> Estate {
     let connector = post(
         "/smb-connectors",
         json!({
-            "name": "Files", "target_share_id": share, "server_host": "127.0.0.1", "server_port": port,
-            "share_name": "data", "username": "a", "password": "b", "sync_interval_minutes": 0,
+            "name": "Files", "target_share_id": share, "server_host": "127.0.0.1",
+            "server_port": port, "share_name": "data", "username": "a", "password": "b",
+            "sync_interval_minutes": 0,
         }),
     );
     post(
         "/vectorization/providers",
         json!({
-            "name": "Mine", "kind": "openai_compatible", "endpoint": url, "model": "m", "dimension": 8,
+            "name": "Mine", "kind": "openai_compatible", "endpoint": url, "model": "m",
+            "dimension": 8,
         }),
     );
     put(
@@ -84,7 +86,10 @@ fn set_up(platform: &Platform, token: &str, port: u16) -> Estate {
     );
     let backups = platform.site.home.path().join("backups");
     std::fs::create_dir(&backups).expect("a writable folder");
-    put("/cluster/backups/schedule", json!({"target": {"location": backups}}));
+    let new_key = call(server, token, "POST /cluster/backups/recovery-key", &Value::Null, 200);
+    let schedule =
+        json!({"target": {"location": backups}, "recovery_key": new_key["recovery_key"]});
+    put("/cluster/backups/schedule", schedule);
     platform.set(
         token,
         &platform.tenant("a"),

@@ -35,7 +35,8 @@ commands! {
         } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Loaded;
         CreateUser { user: NewUser } -> UserId, level 1, by User | Node,
             delegates Administrator if user.admin_role.is_some(),
-            leaves NewUser(user.tenant, user.password.is_some(), user.admin_role.is_some()), tenant Loaded;
+            leaves NewUser(user.tenant, user.password.is_some(), user.admin_role.is_some()),
+            tenant Loaded;
         /// First sight of a subject in a token: makes the user and the personal share, or answers
         /// the user that is there and notes the sign-in. The address must be verified: it is
         /// believed.
@@ -54,7 +55,8 @@ commands! {
             admin_role: Option<Option<AdminRole>>,
         } -> UserId, level 1, by User | Node,
             delegates UserChange(Some(*user), email.as_deref(), admin_role.flatten()),
-            leaves Changed(Belonging::Account(*user)) if admin_role.flatten().is_some(), tenant Loaded;
+            leaves Changed(Belonging::Account(*user)) if admin_role.flatten().is_some(),
+            tenant Loaded;
         SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node,
             delegates Nothing, tenant Loaded;
         DeleteUser { user: UserId } -> (), level 1, by User | Node,
