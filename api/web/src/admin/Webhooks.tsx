@@ -200,7 +200,7 @@ function Actions({ webhook, dialogs }: { webhook: Webhook; dialogs: Dialogs }) {
         name={name}
         items={[
           { label: text.log, icon: List, onSelect: showLog },
-          (webhook.set_aside > 0 || webhook.unlisted_from_number != null) && {
+          (!!webhook.set_aside || webhook.unlisted_from_number != null) && {
             label: setAsideText.title,
             icon: Archive,
             onSelect: () => dialogs.open((onClose) => <SetAsideDialog {...{ webhook, onClose }} />),
@@ -217,7 +217,11 @@ function Actions({ webhook, dialogs }: { webhook: Webhook; dialogs: Dialogs }) {
   );
 }
 
-function Status({ webhook: { status, last_error, retrying, set_aside } }: { webhook: Webhook }) {
+function Status({
+  webhook: { status, last_error, retrying, set_aside = 0 },
+}: {
+  webhook: Webhook;
+}) {
   return (
     <>
       <span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span>

@@ -19,7 +19,7 @@ use crate::transfer::cutting;
 const KEPT_PATHS_MAX: usize = 100;
 
 /// `live` lists the folders that are still synced, and so must stay as they are. The local trash
-/// stays too, and is reported: it holds discarded conflict copies, and files that the server deleted.
+/// stays too, and is reported: it holds discarded conflict copies and files deleted on the server.
 pub(super) fn remove_synced(
     state: &State,
     root: &Path,
