@@ -153,8 +153,8 @@ impl Descriptor {
         Ok(rules)
     }
 
-    /// Returns the owner's part of a Unix mode, or what the owner has through a `CREATOR OWNER` entry
-    /// of the `folder` that the item inherits from.
+    /// Returns the owner's part of a Unix mode, or what the owner has through a `CREATOR OWNER`
+    /// entry of the `folder` that the item inherits from.
     pub(super) fn owner_grant(
         &self,
         folder: Option<&Self>,

@@ -20,7 +20,7 @@ use crate::run::error::Failure;
 use crate::run::pass::Pass;
 use crate::run::source_tree::hash;
 
-/// Returns whether a user can create an item in the folder that would inherit too little to be used.
+/// Returns whether an item that a user creates in the folder may inherit too little to be used.
 pub(super) fn needs_creator_entry(folder: &Acl<Trustee>) -> bool {
     const USE: u8 = Rights::READ | Rights::WRITE;
     let creates =
@@ -81,8 +81,8 @@ impl Pass<'_> {
         authored.collect()
     }
 
-    /// Returns the action that records the author of an item which this pass has just created at the
-    /// source. An item that merely has the same name there never gets one.
+    /// Returns the action that records the author of an item which this pass has just created at
+    /// the source. An item that merely has the same name there never gets one.
     pub(in crate::run) async fn keep_authored(
         &self,
         path: &str,

@@ -41,8 +41,8 @@ pub(crate) async fn mkdir(desk: &Desk, text: &str, parents: bool) -> Result<(), 
     }
 }
 
-/// Creates the folder at `place`, which is `name` in `parent`. Returns its id, and the folder if the
-/// user may read it.
+/// Creates the folder at `place`, which is `name` in `parent`. Returns its id, and the folder if
+/// the user may read it.
 async fn make(
     client: &Client,
     place: &Place,

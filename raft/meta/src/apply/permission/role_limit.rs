@@ -75,6 +75,6 @@ pub(super) fn check_grant(
         return Ok(());
     }
     let rule = "exceed this user's role, which limits their access since it was reduced in this \
-                share with imported permissions; make them a member with a role that includes these";
+                share with imported permissions; make them a member with a role that has these";
     Err(field::rule("permissions", rule).into())
 }
