@@ -104,8 +104,7 @@ def run_step(node, step):
     if verb == "scaidrived":
         return node.site.run(f"{step} --data-dir data")
     if verb == "scaidrive":
-        output = node.cli(rest)
-        return json.loads(output) if "--json" in rest else output
+        return node.cli(rest)
     if verb == "GET":
         header = f"-H 'Authorization: Bearer {node.token}'"
         return node.site.run(f"curl -fsS -o download {header} {node.url}/api/v1{rest}")
@@ -154,6 +153,7 @@ def cause_events(node):
         code = authenticator_code(values.get("setup_secret", ""))
         response = run_step(node, Template(step).substitute(values, now=now, home=home, code=code))
         if name:
+            response = json.loads(response) if isinstance(response, str) else response
             values |= dict(flatten(name, response)) | {name: response.get("id")}
 
 
