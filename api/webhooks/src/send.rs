@@ -4,9 +4,9 @@ use std::sync::PoisonError;
 
 use api_egress::header::{HeaderMap, HeaderValue, LOCATION};
 use api_egress::{ClientIdentity, EgressClient, Method, Request, Response, TrustedRoots, Url};
-use api_ops::meta::query::restore;
+use api_ops::meta::query::{level, restore};
 use api_ops::meta::table::audit::Event;
-use api_ops::meta::table::webhook::{Attempt, Webhook, WebhookKey, WebhookKind};
+use api_ops::meta::table::webhook::{Attempt, SET_ASIDE_LEVEL, Webhook, WebhookKey, WebhookKind};
 use api_ops::problems::{Problem, ProblemKind};
 use node_base::{Duration, TenantId};
 use serde_json::json;
@@ -168,7 +168,7 @@ impl Webhooks {
     }
 
     /// Names the event of a failed attempt that will not be repeated.
-    pub(crate) fn report_set_aside(
+    pub(crate) async fn report_set_aside(
         &self,
         key: WebhookKey,
         row: &Webhook,
@@ -180,6 +180,10 @@ impl Webhooks {
         // The receiver's error can quote file names, which are for the tenant alone.
         let status = attempt.response_status;
         tracing::warn!(%tenant, %webhook, number, %action, ?status, "set an audit event aside");
+        // From this level on, the status has it from the stored list.
+        if self.0.ops.read_local(level::agreed).await.is_ok_and(|it| it >= SET_ASIDE_LEVEL) {
+            return;
+        }
         let message = format!(
             "the {noun} '{}' ({webhook}) of tenant {tenant} {result} event {number} ({action})",
             row.name

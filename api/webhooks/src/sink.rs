@@ -122,7 +122,7 @@ impl Batch<'_> {
         if !is_rejected || has_crashed(&repeated) && !has_crashed(&rejected) {
             return (repeated, None);
         }
-        self.webhooks.report_set_aside(self.key, self.row, &repeated, result);
+        self.webhooks.report_set_aside(self.key, self.row, &repeated, result).await;
         if !self.can_set_aside {
             return (reduced, None);
         }

@@ -154,7 +154,7 @@ impl Webhooks {
             it == Retry::FINAL || Cursor::default().retry_due_at(next).is_none()
         });
         if is_last && attempt.error.is_some() {
-            self.report_set_aside(key, row, &attempt, "never accepted");
+            self.report_set_aside(key, row, &attempt, "never accepted").await;
         }
         (attempt, earlier)
     }

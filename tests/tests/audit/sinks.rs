@@ -152,7 +152,7 @@ fn a_rejected_event_blocks_no_other_and_a_refusing_sink_loses_none() {
     let resent = &requests.last().unwrap().lines()[1];
     assert_eq!(resent["payload_json"], bad["payload"].to_string());
     assert_eq!(resent["payload"]["path"], bad["payload"]["path"]);
-    let expected = format!("only a reduced copy of event {} (file.created)", bad["number"]);
+    let expected = format!("the newest is event {} (file.created)", bad["number"]);
     wait("the status names the event", || server.status().to_string().contains(&expected));
 }
 
@@ -192,6 +192,7 @@ fn set_aside_events_outlast_a_restart_and_are_resent_or_dismissed() {
 
     let server = server.kill().ready();
     admin.turn_to(&server);
+    wait("the status names the sink", || server.problem("audit_event_set_aside").is_some());
     let cli = Client::new(&server, ADMIN);
     let id = sink.trim_start_matches("/webhooks/");
     let table = cli.run(&["webhook", "log", id, "--set-aside"]).output;
@@ -215,6 +216,7 @@ fn set_aside_events_outlast_a_restart_and_are_resent_or_dismissed() {
     assert_eq!(receiver.accepted().pop().unwrap().lines(), [events[1].clone()]);
     cli.run(&["webhook", "dismiss", id]);
     assert_eq!(admin.get(&format!("{sink}/deliveries?set_aside=true"))["total"], 0);
+    wait("the status is clear", || server.problem("audit_event_set_aside").is_none());
     let dismissal = &admin.events("action=webhook.events_dismissed")[0];
     assert_eq!(dismissal["payload"]["first_number"], number(3).to_string());
 }

@@ -17,7 +17,7 @@ use raft_meta::table::connector::{ConnectorRuns, RunMode, RunStatus};
 use raft_meta::table::directory_sync::{DirectoryStates, Problem as EntryProblem};
 use raft_meta::table::job::{Job, JobFailure, JobState, JobsByExpiry};
 use raft_meta::table::people::{Standing, Tenants};
-use raft_meta::table::webhook::{WebhookCursors, Webhooks};
+use raft_meta::table::webhook::{SetAsideEvents, WebhookCursors, WebhookKey, Webhooks};
 use raft_meta::{Reader, TableError, table};
 
 use super::{Problem, ProblemKind};
@@ -145,6 +145,7 @@ fn active_name(tables: &dyn Reader, tenant: TenantId) -> Result<Option<String>, 
 fn webhooks(tables: &dyn Reader) -> Problems {
     let mut found = Vec::new();
     for (key, cursor) in table::all::<WebhookCursors>(tables, &())? {
+        found.extend(set_aside(tables, key)?);
         if cursor.failures > 0
             && let Some(row) = table::get::<Webhooks>(tables, &key)?.filter(|row| row.is_enabled)
             && let Some(tenant) = active_name(tables, key.0)?
@@ -158,6 +159,25 @@ fn webhooks(tables: &dyn Reader) -> Problems {
         }
     }
     Ok(found)
+}
+
+/// Names a destination's newest set-aside event. The reason can quote file names, which are for
+/// the tenant alone.
+fn set_aside(tables: &dyn Reader, key: WebhookKey) -> Result<Option<Problem>, TableError> {
+    let mut newest = None;
+    table::scan_back::<SetAsideEvents>(tables, &key, &mut |_, row| {
+        newest = Some(row.attempt);
+        ControlFlow::Break(())
+    })?;
+    let Some(newest) = newest else { return Ok(None) };
+    let row = table::get::<Webhooks>(tables, &key)?;
+    Ok(row.zip(active_name(tables, key.0)?).map(|(row, tenant)| {
+        let noun = if row.kind.is_sink() { "SIEM sink" } else { "webhook" };
+        let (name, id) = (row.name, key.1);
+        let message = format!("the {noun} '{name}' ({id}) of tenant {tenant} has set-aside events");
+        let cause = format!("the newest is event {} ({})", newest.number, newest.action);
+        Problem::new(ProblemKind::EventSetAside, message).because(cause)
+    }))
 }
 
 fn directories(tables: &dyn Reader) -> Problems {

@@ -73,8 +73,8 @@ const STEPS: &[(&[Kind], &str)] = &[
     ),
     (
         &[Kind::EventSetAside],
-        "Have the tenant's administrator fix the receiver and run `scaidrive webhook retry ID \
-         --from NUMBER`. This is listed for a day; the log of {node} names every such event.",
+        "Have the tenant's administrator read `scaidrive webhook log ID --set-aside`, fix the \
+         receiver, and run `scaidrive webhook resend ID` or `dismiss ID`.",
     ),
     (
         &[Kind::MailDropped],
