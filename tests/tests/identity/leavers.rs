@@ -86,7 +86,7 @@ fn set_up(platform: &Platform, token: &str, port: u16) -> Estate {
     );
     let backups = platform.site.home.path().join("backups");
     std::fs::create_dir(&backups).expect("a writable folder");
-    let new_key = call(server, token, "POST /cluster/backups/recovery-key", &Value::Null, 200);
+    let new_key = get(server, token, "/cluster/backups/new-recovery-key", 200);
     let schedule =
         json!({"target": {"location": backups}, "recovery_key": new_key["recovery_key"]});
     put("/cluster/backups/schedule", schedule);
