@@ -13,8 +13,15 @@ test('the app works below the path of the public URL', async ({ page, startNode,
   const proxy = createServer((incoming, response) => {
     const { url = '', method, headers } = incoming;
     if (!url.startsWith('/drive/')) outside.push(url);
-    const forwarded = request(node.url + url.replace('/drive', ''), { method, headers }, (reply) =>
-      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers)),
+    const forwarded = request(
+      node.url + url.replace('/drive', ''),
+      { method, headers },
+      (reply) => {
+        // Like nginx's `proxy_redirect`, for the redirects of the built-in sign-in.
+        const { location } = reply.headers;
+        if (location) reply.headers.location = location.replace(/^\/(oidc|api)\//, '/drive$&');
+        reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers));
+      },
     );
     incoming.pipe(forwarded.on('error', () => response.destroy()));
   });
@@ -34,8 +41,8 @@ test('the app works below the path of the public URL', async ({ page, startNode,
     await page.reload();
     await expect(page.getByText('Below a path')).toBeVisible();
     expect(outside.filter((url) => url !== '/favicon.ico')).toEqual([]);
-    await page.close();
   } finally {
+    await page.close();
     proxy.close().closeAllConnections();
   }
 });

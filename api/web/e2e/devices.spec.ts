@@ -2,7 +2,7 @@ import { checkScreen, expect, test } from './support/fixtures';
 import { choose, dialog, row, submit } from './support/forms';
 
 test('an administrator wipes a device and reads its report', async ({ page, user, createUser }) => {
-  const admin = await createUser({ name: 'Site Admin', role: 'tenant_admin' });
+  const admin = await createUser({ name: 'Device Admin', role: 'tenant_admin' });
   const device = { device_id: 'lost', device_name: 'Lost laptop', platform: 'linux' };
   await user.api('POST', '/sync/devices', device);
   const openDevices = async () => {
