@@ -313,6 +313,7 @@ impl Serving {
             let (inner, own) = (world.clone(), own.clone());
             let serving = node_assembly::serve(inner, listener, None, routes, own, stopped());
             tasks.push(world.spawn(serving));
+            acme.enable_orders();
         }
         tasks.extend([
             world.spawn(node_assembly::serve(

@@ -17,6 +17,7 @@ mod tests;
 mod x509;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_egress::EgressClient;
 use api_ops::certificate::CertificateSubject;
@@ -39,6 +40,7 @@ pub struct Acme {
     subject: CertificateSubject,
     email: Option<String>,
     served: Arc<ServedCertificate>,
+    is_listening: Arc<AtomicBool>,
 }
 
 impl Acme {
@@ -61,7 +63,8 @@ impl Acme {
         let served = Arc::new(ServedCertificate::placeholder(&subject.name)?);
         let (sealer, email) = (KeySealer(secrets.clone()), settings.email.clone());
         ops.certificate().set_subject(subject.clone());
-        let acme = Self { ops: ops.clone(), sealer, http, subject, email, served };
+        let is_listening = Arc::default();
+        let acme = Self { ops: ops.clone(), sealer, http, subject, email, served, is_listening };
         Box::pin(served::follow(acme.clone())).await;
         Ok(Some(acme))
     }
@@ -69,6 +72,12 @@ impl Acme {
     /// The worker of the job that places orders.
     pub fn worker(&self) -> Arc<dyn Worker> {
         Arc::new(self.clone())
+    }
+
+    /// Lets this node place orders. Call it once the port for challenges listens: an authority
+    /// that finds it closed fails the order.
+    pub fn enable_orders(&self) {
+        self.is_listening.store(true, Ordering::Relaxed);
     }
 
     /// The certificate for the public listener.

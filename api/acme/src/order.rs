@@ -1,6 +1,7 @@
 //! The job that places one order, or continues that of the previous holder.
 
 use std::pin::Pin;
+use std::sync::atomic::Ordering;
 
 use api_ops::OpError;
 use api_ops::certificate::CertificateSubject;
@@ -43,6 +44,10 @@ fn due_site(
 impl Worker for Acme {
     fn kind(&self) -> &'static str {
         CERTIFICATE_JOB
+    }
+
+    fn runs_here(&self, is_leader: bool) -> bool {
+        is_leader && self.is_listening.load(Ordering::Relaxed) && !self.ops.is_leaving()
     }
 
     /// The site records the backoff, which the operator can end.

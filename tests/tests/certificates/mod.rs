@@ -217,6 +217,7 @@ fn a_short_certificate_is_renewed_unasked_except_after_a_restore() {
     pebble.add_name(NAME);
     let start = |folder: &str| Start {
         environment: pebble.settings(NAME),
+        cluster_listen: format!("{HOST}:{}", free_port(HOST)),
         ..Start::at(&home.path().join(folder))
     };
     let wait_for_renewal = |server: &Server, old: &str| {
