@@ -1,7 +1,8 @@
 //! A user's sign-ins, their revocation and remote wipe, and a tenant's sign-in policy.
 
 use api_types::v1::devices::{
-    ReportWipe, RevokeDevice, SignedInDevice, SignedInDeviceList, WipeCheck, WipeOrder, WipeReport,
+    ReportWipe, RevokeDevice, SignedInDevice, SignedInDeviceList, StoredVersions, SyncedVersion,
+    WipeCandidates, WipeCheck, WipeOrder, WipeReport,
 };
 use api_types::v1::sign_in::SignInPolicy;
 
@@ -43,6 +44,17 @@ impl Client {
         let call = Call::post(&["auth", "wipe", "check"]).open().unkeyed().briefly();
         let order: WipeOrder = self.ask(call.json(&WipeCheck { token: token.to_owned() })?).await?;
         Ok(order.wipe)
+    }
+
+    /// Returns for each version whether the server has it. Takes the token of the check.
+    pub async fn stored_versions(
+        &self,
+        token: &str,
+        versions: &[SyncedVersion],
+    ) -> Result<Vec<bool>, CallError> {
+        let request = WipeCandidates { token: token.to_owned(), versions: versions.to_vec() };
+        let call = Call::post(&["auth", "wipe", "versions"]).open().unkeyed().briefly();
+        Ok(self.ask::<StoredVersions>(call.json(&request)?).await?.stored)
     }
 
     /// Reports a wipe, with the token of [`Client::check_wipe`].

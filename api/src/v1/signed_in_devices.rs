@@ -13,7 +13,7 @@ use api_ops::meta::table::session::{self as rows, Session, SessionKind, Wipe};
 use api_types::Time;
 use api_types::v1::devices::{
     DeviceKind, DeviceStatus, ReportWipe, RevokeDevice, SignedInDevice, SignedInDeviceList,
-    WipeCheck, WipeOrder, WipeReport, WipeSupport,
+    StoredVersions, WipeCandidates, WipeCheck, WipeOrder, WipeReport, WipeSupport,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -32,11 +32,12 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(Cost::LIST.of_api(routes!(list_user_devices)))
         .routes(routes!(revoke_user_device))
         .routes(routes!(check_wipe))
+        .routes(routes!(find_stored_versions))
         .routes(routes!(report_wipe))
 }
 
 fn present(id: SessionId, row: Session, is_current: bool) -> SignedInDevice {
-    let name = row.name().to_owned();
+    let name = row.name();
     let wipe_support = match (&row.device, row.is_wipeable()) {
         (Some(_), _) => WipeSupport::KeepsUnsent,
         (None, true) => WipeSupport::DeletesAll,
@@ -182,6 +183,31 @@ async fn check_wipe(
     Ok(Json(WipeOrder {
         wipe: state.identity.open_wipe(&check.token).await?.is_some_and(|wipe| wipe.is_pending),
     }))
+}
+
+/// Check which versions a wipe may remove
+///
+/// A device keeps a file whose version the server lacks, as after a purge or a restore. Responds
+/// with 404 unless the token has an unfinished wipe.
+#[utoipa::path(post, path = "/auth/wipe/versions", tag = "sign-in", security(()),
+    request_body = WipeCandidates,
+    responses((status = 200, description = "Which of them exist.", body = StoredVersions)))]
+async fn find_stored_versions(
+    State(state): State<ApiState>,
+    JsonBody(WipeCandidates { token, versions }): JsonBody<WipeCandidates>,
+) -> Result<Json<StoredVersions>, ApiError> {
+    if versions.len() > WipeCandidates::VERSIONS_MAX {
+        let message = format!("can have at most {} entries", WipeCandidates::VERSIONS_MAX);
+        return Err(ApiError::invalid("body", &["versions"], message));
+    }
+    let wipe = state.identity.open_wipe(&token).await?;
+    let tenant = wipe.ok_or_else(|| ApiError::not_found(Noun::Device))?.tenant();
+    let stored = state.ops.read_linearizable(move |tables| {
+        let ids = versions.iter().map(|it| it.file_id.parse().ok().zip(it.version_id.parse().ok()));
+        ids.map(|ids| ids.map_or(Ok(false), |ids| query::has_version(tables, tenant, ids)))
+            .collect()
+    });
+    Ok(Json(StoredVersions { stored: stored.await? }))
 }
 
 /// Report a wipe

@@ -17,9 +17,6 @@ test('the app works below the path of the public URL', async ({ page, startNode,
       node.url + url.replace('/drive', ''),
       { method, headers },
       (reply) => {
-        // Like nginx's `proxy_redirect`, for the redirects of the built-in sign-in.
-        const { location } = reply.headers;
-        if (location) reply.headers.location = location.replace(/^\/(oidc|api)\//, '/drive$&');
         reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers));
       },
     );

@@ -199,3 +199,22 @@ fn the_running_app_wipes_its_folders() {
     laptop.assert_on_server(&["a.txt", "b.txt", "sub"]);
     app.stop();
 }
+
+#[test]
+fn a_wipe_keeps_what_the_server_has_purged_also_in_a_copy_of_the_folder() {
+    let setup = Setup::shared();
+    let laptop = Laptop::new(&setup);
+    setup.client.run(&["rm", "Team:/a.txt"]);
+    setup.client.run(&["trash", "Team", "--purge", "/a.txt", "--yes"]);
+    fs::rename(laptop.path("team"), laptop.path("old")).expect("renamed");
+    for (name, content) in [("a.txt", "first"), ("b.txt", "second")] {
+        laptop.write(&format!("team/{name}"), content);
+    }
+    fs::remove_dir_all(laptop.path("old")).expect("removed");
+    let id = laptop.device();
+    laptop.order_wipe(&id);
+    assert_eq!(laptop.run(&["whoami"]).code, Some(3));
+    assert_eq!(laptop.names("team"), ["a.txt"]);
+    let report = laptop.report(&id);
+    assert_eq!([&report["removed_files"], &report["kept_files"]], [1, 1], "{report}");
+}

@@ -52,6 +52,12 @@ pub struct OpenWipe {
     pub may_lose_data: bool,
 }
 
+impl OpenWipe {
+    pub const fn tenant(&self) -> TenantId {
+        self.key.0
+    }
+}
+
 impl Authenticator {
     async fn records_sessions(&self) -> Result<bool, OpError> {
         Ok(self.ops.read_local(|tables| query::level::agreed(tables)).await? >= SESSIONS_LEVEL)
@@ -167,7 +173,7 @@ impl Authenticator {
         Ok(found.map(|(key, wipe)| OpenWipe {
             key,
             is_pending: matches!(wipe, Wipe::Pending { .. }),
-            may_lose_data: wipe == Wipe::Pending { may_lose_data: true },
+            may_lose_data: matches!(wipe, Wipe::Pending { may_lose_data: true, .. }),
         }))
     }
 

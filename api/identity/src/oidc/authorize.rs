@@ -141,7 +141,10 @@ impl Request {
         let pairs: Vec<(&str, &str)> = pairs.iter().copied().chain(state).chain(own).collect();
         let query = serde_urlencoded::to_string(pairs).unwrap_or_default();
         let join = if self.redirect_uri.contains('?') { '&' } else { '?' };
-        let Ok(location) = HeaderValue::from_str(&format!("{}{join}{query}", self.redirect_uri))
+        let is_path = self.redirect_uri == CALLBACK_PATH;
+        let prefix = if is_path { api_http::proxy::path_prefix(&issuer.public_url) } else { "" };
+        let Ok(location) =
+            HeaderValue::from_str(&format!("{prefix}{}{join}{query}", self.redirect_uri))
         else {
             return wrong(StatusCode::BAD_REQUEST, tr("The redirect_uri is not a valid URL."));
         };

@@ -35,7 +35,8 @@ pub(super) async fn sign_in_url(
     if state.identity.outside().is_none() && !state.identity.has_tenant_providers().await? {
         return Ok(None);
     }
-    let back = format!("/oidc/authorize?{}", request.query().unwrap_or_default());
+    let back =
+        format!("{}/oidc/authorize?{}", state.path_prefix(), request.query().unwrap_or_default());
     let query = serde_urlencoded::to_string([("return_to", back)]).unwrap_or_default();
     Ok(Some(format!("{}/api/v1/auth/session/start?{query}", state.path_prefix())))
 }

@@ -93,7 +93,8 @@ pub(super) async fn start(
     ];
     let hint = choice.email.as_deref().map(|email| ("login_hint", email.trim()));
     let fields: Vec<(&str, &str)> = fields.into_iter().chain(hint).collect();
-    let url = method.provider().map_or("/oidc/authorize", |_| &config.authorize_url);
+    let own = format!("{}/oidc/authorize", state.path_prefix());
+    let url = method.provider().map_or(&own, |_| &config.authorize_url);
     let mut response = redirect(&authorization_request(url, &verifier, &fields))?;
     if known.is_none() {
         cookies.store_binding(&binding, &mut response);

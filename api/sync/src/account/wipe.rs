@@ -8,9 +8,10 @@ use std::path::PathBuf;
 
 use api_client::{CallError, Client, Credentials};
 use api_sync_engine::remote::device::Device;
-use api_types::v1::devices::WipeReport;
+use api_types::v1::devices::{SyncedVersion, WipeReport};
 use node_base::{Duration, sha256};
 use serde::{Deserialize, Serialize};
+use tokio::runtime::Handle;
 
 use crate::account::connector::Connector;
 use crate::account::store::{CERTIFICATES_MAX, Saved, Store};
@@ -186,8 +187,10 @@ impl Wiper {
     /// # Errors
     /// The client's own files cannot be written.
     pub async fn carry_out(&self) -> Result<Vec<WipeOutcome>, Failure> {
-        let mut news = Vec::new();
-        for Entry { credential, order } in self.blocking(Self::wipe_folders).await? {
+        let (mut news, runtime) = (Vec::new(), Handle::current());
+        for Entry { credential, order } in
+            self.blocking(move |wiper| wiper.wipe_folders(&runtime)).await?
+        {
             let Some(Order { outcome, reported, .. }) = order else { continue };
             if reported.as_ref() != Some(&outcome) {
                 news.push(outcome.clone());
@@ -200,12 +203,16 @@ impl Wiper {
         Ok(news)
     }
 
-    fn wipe_folders(&self) -> Result<Vec<Entry>, Failure> {
+    fn wipe_folders(&self, runtime: &Handle) -> Result<Vec<Entry>, Failure> {
         self.update(|entries| {
             for at in 0..entries.len() {
                 let Some(mut order) = entries[at].order.clone() else { continue };
                 let ids = order.pending.clone();
-                let unfinished = wipe::run(host(), &ids, |id, result| {
+                let credential = entries[at].credential.clone();
+                let are_stored = |versions: &[SyncedVersion]| {
+                    runtime.block_on(Box::pin(self.stored_versions(&credential, versions)))
+                };
+                let unfinished = wipe::run(host(), &ids, &are_stored, |id, result| {
                     if result.problem.is_none() {
                         AppFiles::locate()?.record_mode(id, false);
                     }
@@ -223,6 +230,15 @@ impl Wiper {
             }
             Ok(entries.clone())
         })
+    }
+
+    async fn stored_versions(
+        &self,
+        credential: &Credential,
+        versions: &[SyncedVersion],
+    ) -> Result<Vec<bool>, Failure> {
+        let client = self.client(credential, Credentials::default()).ok_or(CallError::Silent)?;
+        Ok(self.limited(client.stored_versions(&credential.saved.access_token, versions)).await?)
     }
 
     /// Returns `false` if the report should be sent again later.

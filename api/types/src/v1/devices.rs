@@ -118,3 +118,31 @@ pub struct ReportWipe {
     pub token: String,
     pub report: WipeReport,
 }
+
+/// The versions that a device is about to remove.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WipeCandidates {
+    /// The token of the check.
+    pub token: String,
+    /// At most 1,000.
+    pub versions: Vec<SyncedVersion>,
+}
+
+impl WipeCandidates {
+    /// The most versions in one request.
+    pub const VERSIONS_MAX: usize = 1_000;
+}
+
+/// A version of which a device has a copy.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SyncedVersion {
+    pub file_id: String,
+    pub version_id: String,
+}
+
+/// Which versions the server has.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct StoredVersions {
+    /// In the order of the request.
+    pub stored: Vec<bool>,
+}

@@ -55,7 +55,8 @@ commands! {
             admin_role: Option<Option<AdminRole>>,
         } -> UserId, level 1, by User | Node,
             delegates UserChange(Some(*user), email.as_deref(), admin_role.flatten()),
-            leaves Changed(Belonging::Account(*user)) if admin_role.flatten().is_some(),
+            leaves Changed(Belonging::Account(*user))
+                if email.is_some() || admin_role.flatten().is_some(),
             tenant Loaded;
         SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node,
             delegates Nothing, tenant Loaded;

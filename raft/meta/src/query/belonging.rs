@@ -178,8 +178,7 @@ pub(crate) fn devices(
 ) -> Result<Vec<BelongingView>, TableError> {
     let sessions = session::of_user(tables, now, (tenant, user))?.into_iter();
     let views = sessions.filter(|(_, row)| row.ended_at.is_none()).map(|(id, row)| {
-        let (kind, name, disposition) =
-            ("device".to_owned(), row.name().to_owned(), Disposition::End);
+        let (kind, name, disposition) = ("device".to_owned(), row.name(), Disposition::End);
         let summary = BelongingSummary { kind, id: id.to_string(), name, disposition };
         BelongingView { tenant, belonging: Belonging::Device(id), summary, is_transferable: false }
     });

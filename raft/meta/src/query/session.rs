@@ -1,8 +1,9 @@
 //! Reads the sessions of a user, and pending wipes.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 
-use node_base::{Duration, SessionId, TenantId, Timestamp, UserId};
+use node_base::{Duration, FileId, SessionId, TenantId, Timestamp, UserId, VersionId};
 
 use super::Denied;
 use super::credential::{require_admin, require_sign_in};
@@ -15,6 +16,7 @@ use crate::table::credential::{
 };
 use crate::table::device::Devices;
 use crate::table::identity::Grants;
+use crate::table::item::Versions;
 use crate::table::people::{Tenants, Users};
 use crate::table::session::{
     DeviceSessions, OpenWipes, Session, SessionKey, SessionKind, Sessions, Wipe, id_of,
@@ -158,4 +160,19 @@ pub fn open_wipe(
         }
     }
     Ok(None)
+}
+
+/// Returns whether a version still exists, also as an old one or in the trash. A device removes its
+/// copy only then: a purge or a restored backup may have left it with the last one.
+pub fn has_version(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    (file, version): (FileId, VersionId),
+) -> Result<bool, TableError> {
+    let mut is_found = false;
+    table::scan_back::<Versions>(tables, &(tenant, file), &mut |_, row| {
+        is_found = row.id == version;
+        if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    })?;
+    Ok(is_found)
 }

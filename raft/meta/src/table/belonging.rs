@@ -32,7 +32,7 @@ pub enum Belonging {
     Invitation(ShareId, InvitationId),
     /// Another user's password, until that user changes it.
     Password(UserId),
-    /// Another user's role, or their link to an identity provider.
+    /// Another user's role or address, or their link to an identity provider.
     Account(UserId),
     ServiceAccount(UserId),
     /// A service account's key or external identity.

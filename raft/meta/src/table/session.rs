@@ -40,6 +40,8 @@ pub struct Session {
     pub client: ClientInfo,
     /// The sync client that uses it.
     pub device: Option<DeviceLabel>,
+    /// The names of other computers that have used the same token or app password.
+    pub other_devices: Vec<String>,
     /// An external provider's latest access tokens with their expiry, oldest first.
     pub tokens: Vec<(SessionId, Timestamp)>,
     pub ended_at: Option<Timestamp>,
@@ -54,6 +56,7 @@ impl Session {
             last_seen_at: None,
             client: ClientInfo::default(),
             device: None,
+            other_devices: Vec::new(),
             tokens: Vec::new(),
             ended_at: None,
             wipe: None,
@@ -61,12 +64,13 @@ impl Session {
     }
 
     /// Returns the name under which people know it.
-    pub fn name(&self) -> &str {
-        match (&self.device, &self.kind) {
+    pub fn name(&self) -> String {
+        let name = match (&self.device, &self.kind) {
             (Some(device), _) => &device.name,
             (None, SessionKind::AppPassword { name, .. }) => name,
             (None, _) => self.client.user_agent.as_deref().unwrap_or("Unknown client"),
-        }
+        };
+        self.other_devices.iter().fold(name.to_owned(), |names, other| names + ", " + other)
     }
 
     /// Returns whether its client may act on a wipe.
@@ -96,9 +100,11 @@ pub struct DeviceLabel {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Wipe {
-    /// `may_lose_data` also admits clients that delete unsent changes.
     Pending {
+        /// Also admits clients that delete unsent changes.
         may_lose_data: bool,
+        /// Of the computers that are done, while others that share the secret are not.
+        reports: Vec<WipeReport>,
     },
     Done {
         at: Timestamp,

@@ -48,7 +48,7 @@ pub(super) async fn run(desk: &Desk, arguments: DevicesArguments) -> Result<(), 
 fn wipe_warning(device: &SignedInDevice, accepts_data_loss: bool) -> Result<String, Failure> {
     let name = &device.name;
     let loss =
-        format!("a Nextcloud client on {name} also deletes changes that it has not uploaded");
+        format!("if a Nextcloud client uses {name}, it also deletes changes that are not uploaded");
     match device.wipe_support {
         WipeSupport::KeepsUnsent => {
             Ok(format!("{name} removes its synced files, and keeps what the server lacks"))

@@ -34,6 +34,7 @@ pub(super) use wipe::finish as finish_wipe;
 const SESSIONS_MAX: usize = 1_000;
 /// The access tokens that a session remembers. An older one that is still valid is revoked.
 const TOKENS_MAX: usize = 16;
+const OTHER_DEVICES_MAX: usize = 16;
 /// Added to a token's expiry. It covers the hour that the built-in issuer's tokens last, and the
 /// difference between clocks.
 const REVOCATION_MARGIN: Duration = Duration::from_secs(3 * 3_600);
@@ -146,10 +147,10 @@ pub(super) fn bind_device(
     let key = (tenant, user, query::of_token(step.reader(), (tenant, user, token))?);
     let stored = table::get::<Sessions>(step.reader(), &key)?;
     let is_stored = stored.is_some();
-    let row = stored.or(app_password).unwrap_or_else(|| Session::new(SessionKind::Token, step.now));
-    let Device { name, platform, client_version, .. } = device.clone();
+    let mut row =
+        stored.or(app_password).unwrap_or_else(|| Session::new(SessionKind::Token, step.now));
+    label(&mut row, device);
     let row = Session {
-        device: Some(DeviceLabel { name, platform, client_version }),
         client: ClientInfo { ip: caller.ip, user_agent: caller.user_agent },
         last_seen_at: Some(step.now),
         ..row
@@ -164,6 +165,24 @@ pub(super) fn bind_device(
         drop_replaced_token(step, (tenant, user, old))?;
     }
     Ok(())
+}
+
+/// Names a session after a device. One without a platform is a program, not a computer.
+fn label(row: &mut Session, device: &Device) {
+    if row.device.is_some() && device.platform.is_empty() {
+        return;
+    }
+    let Device { name, platform, client_version, .. } = device.clone();
+    row.other_devices.retain(|other| *other != name);
+    let may_be_shared = matches!(row.kind, SessionKind::Token | SessionKind::AppPassword { .. });
+    if let Some(old) = row.device.replace(DeviceLabel { name, platform, client_version })
+        && may_be_shared
+        && !old.platform.is_empty()
+        && old.name != device.name
+        && row.other_devices.len() < OTHER_DEVICES_MAX
+    {
+        row.other_devices.push(old.name);
+    }
 }
 
 /// A program that renews its tokens elsewhere would otherwise leave a row for each of them.
@@ -235,7 +254,7 @@ fn note(
     row: &Session,
     mut payload: Vec<(&'static str, String)>,
 ) -> Result<(), Stop> {
-    payload.extend([("user_id", user.to_string()), ("name", row.name().to_owned())]);
+    payload.extend([("user_id", user.to_string()), ("name", row.name())]);
     audit::record(step, tenant, Draft::warning(Category::Security, action, id, payload))
 }
 

@@ -4,12 +4,12 @@ use super::{SESSIONS_MAX, TOKENS_MAX};
 use crate::caller::UserCaller;
 use crate::command::TypedCommand;
 use crate::command::audit::ClientInfo;
-use crate::command::identity::{RecordSession, RevokeSession};
+use crate::command::identity::{FinishWipe, RecordSession, RevokeSession};
 use crate::command::people::DeleteUser;
 use crate::command::sync::RegisterDevice;
 use crate::fixture::Fixture;
 use crate::outcome::{Outcome, Refusal};
-use crate::table::session::{RevokedTokens, Sessions, Wipe};
+use crate::table::session::{RevokedTokens, Sessions, Wipe, WipeReport};
 use crate::{Caller, query, table};
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -89,6 +89,32 @@ fn a_pending_wipe_outlives_its_user() {
     let pending = query::session::open_wipe(&fixture.tables, 100.into()).unwrap();
     assert_eq!(
         pending,
-        Some(((fixture.tenant, fixture.ann, 1.into()), Wipe::Pending { may_lose_data: false }))
+        Some((
+            (fixture.tenant, fixture.ann, 1.into()),
+            Wipe::Pending { may_lose_data: false, reports: Vec::new() }
+        ))
     );
+}
+
+#[test]
+fn a_shared_token_is_wiped_once_every_computer_has_reported() {
+    let mut fixture = Fixture::new();
+    for (name, platform) in [("a", "linux"), ("b", "linux"), ("put", "")] {
+        let (device, client_version) = (format!("dev_{name}").parse().unwrap(), String::new());
+        let (name, platform) = (name.to_owned(), platform.to_owned());
+        let command = RegisterDevice { device, name, platform, client_version };
+        fixture.run_as(Caller::User(with_token(&fixture, 1)), command.into_command()).unwrap();
+    }
+    revoke(&mut fixture, 1, true).unwrap();
+    let key = (fixture.tenant, fixture.ann, 1.into());
+    let report =
+        WipeReport { removed_files: 2, kept_files: 0, kept_paths: vec![], is_complete: true };
+    for is_open in [true, false] {
+        fixture.run_node(FinishWipe { key, report: Some(report.clone()) }.into_command()).unwrap();
+        let open = query::session::open_wipe(&fixture.tables, key.2).unwrap();
+        assert_eq!(open.is_some(), is_open);
+    }
+    let row = table::get::<Sessions>(&fixture.tables, &key).unwrap().unwrap();
+    assert_eq!(row.name(), "b, a");
+    assert!(matches!(row.wipe, Some(Wipe::Done { report: Some(it), .. }) if it.removed_files == 4));
 }

@@ -34,7 +34,7 @@ fn token_ids(key: SessionKey, row: &Session) -> Vec<SessionId> {
 pub(super) fn order(step: &mut Step<'_>, key: SessionKey, may_lose_data: bool) -> Result<(), Stop> {
     let row =
         table::get::<Sessions>(step.reader(), &key)?.ok_or(Refusal::NotFound(Noun::Device))?;
-    let row = Session { wipe: Some(Wipe::Pending { may_lose_data }), ..row };
+    let row = Session { wipe: Some(Wipe::Pending { may_lose_data, reports: Vec::new() }), ..row };
     for token in token_ids(key, &row) {
         table::put::<OpenWipes>(step.tables, &(key.0, token), &(key.1, key.2))?;
     }
@@ -79,9 +79,35 @@ pub(in crate::apply) fn finish(
     if matches!(&row.wipe, Some(Wipe::Done { report: old, .. }) if *old == report) {
         return Ok(());
     }
-    if !row.wipe.insert(Wipe::Done { at: step.now, report }).is_open() {
+    let is_outstanding = !row.other_devices.is_empty()
+        && match (&mut row.wipe, &mut report) {
+            (Some(Wipe::Pending { reports, .. }), Some(report)) => {
+                add_report(reports, report, row.other_devices.len() + 1)
+            }
+            _ => false,
+        };
+    if !is_outstanding && !row.wipe.insert(Wipe::Done { at: step.now, report }).is_open() {
         unindex(step, key, &row)?;
     }
     table::put::<Sessions>(step.tables, &key, &row)?;
     note(step, "device.wiped", key, &row, payload)
+}
+
+/// Counts the report of one of several computers. Returns `false` for the last one, whose report
+/// then covers all of them.
+fn add_report(earlier: &mut Vec<WipeReport>, report: &mut WipeReport, computers: usize) -> bool {
+    if !report.is_complete {
+        return true;
+    }
+    if earlier.len() + 1 < computers {
+        earlier.push(report.clone());
+        return true;
+    }
+    for other in earlier {
+        report.removed_files = report.removed_files.saturating_add(other.removed_files);
+        report.kept_files = report.kept_files.saturating_add(other.kept_files);
+        report.kept_paths.append(&mut other.kept_paths);
+    }
+    report.kept_paths.truncate(PATHS_MAX);
+    false
 }

@@ -5,9 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use api_sync_core::{Base, BaseFile};
+use api_types::v1::devices::{SyncedVersion, WipeCandidates};
 use node_base::NamePolicy;
 
-use super::FolderWipe;
+use super::{FolderWipe, VersionCheck};
 use crate::failure::{Cause, Failure};
 use crate::local::disk::{Entry, Kind, Seen};
 use crate::local::{scan, trash};
@@ -25,12 +26,13 @@ pub(super) fn remove_synced(
     root: &Path,
     trash: &Path,
     live: &[PathBuf],
+    are_stored: &VersionCheck<'_>,
 ) -> Result<FolderWipe, Failure> {
     if let Some(synced) = live.iter().find(|other| root.starts_with(other)) {
         return Err(Cause::InsideSynced { path: root.to_owned(), synced: synced.clone() }.into());
     }
     let result = FolderWipe { folder: root.display().to_string(), ..FolderWipe::default() };
-    let mut walk = Walk { state, view: state.view()?, result };
+    let mut walk = Walk { state, view: state.view()?, candidates: Vec::new(), result };
     let own = state.host.own_folders()?;
     let (mut open, mut synced) = (vec![(root.to_owned(), String::new(), false)], Vec::new());
     if matches!(state.host.look(trash), Ok(Some(_))) {
@@ -42,9 +44,11 @@ pub(super) fn remove_synced(
             walk.fail(&Cause::ContainsSynced { path: root.to_owned(), synced: folder }.into());
         } else if !own.contains(&folder) {
             open.extend(walk.visit(&folder, &path)?);
+            walk.remove_stored(WipeCandidates::VERSIONS_MAX, are_stored)?;
             synced.extend(is_synced.then_some(folder));
         }
     }
+    walk.remove_stored(1, are_stored)?;
     for folder in synced.iter().rev() {
         // A mount point, for example, stays.
         drop(state.host.remove_empty(folder));
@@ -55,6 +59,8 @@ pub(super) fn remove_synced(
 struct Walk<'a> {
     state: &'a State,
     view: View,
+    /// Synced files, with their content. Each goes once the server confirms its version.
+    candidates: Vec<(SyncedVersion, PathBuf, Seen, Vec<Chunk>)>,
     result: FolderWipe,
 }
 
@@ -84,7 +90,15 @@ impl Walk<'_> {
                 }
                 (Some(Kind::File { seen, .. }), Some((Base::File(base), chunks))) => {
                     match self.server_content(base, chunks.as_deref())? {
-                        Some(chunks) => self.remove_if_equal(&file, seen, &chunks),
+                        Some(chunks) => {
+                            let (file_id, version_id) = (base.id.clone(), base.version_id.clone());
+                            self.candidates.push((
+                                SyncedVersion { file_id, version_id },
+                                file,
+                                seen,
+                                chunks,
+                            ));
+                        }
                         None => self.keep(&file),
                     }
                 }
@@ -120,6 +134,28 @@ impl Walk<'_> {
         let is_on_server = base.id.is_empty() || self.view.nodes.get(&base.id)?.is_some();
         let chunks = chunks.or((base.stamp.size == 0).then_some(&[]));
         Ok(chunks.filter(|_| is_on_server).map(<[Chunk]>::to_vec))
+    }
+
+    /// Deals with the candidates once there are at least `count_min`.
+    fn remove_stored(
+        &mut self,
+        count_min: usize,
+        are_stored: &VersionCheck<'_>,
+    ) -> Result<(), Failure> {
+        if self.candidates.len() < count_min {
+            return Ok(());
+        }
+        for batch in std::mem::take(&mut self.candidates).chunks(WipeCandidates::VERSIONS_MAX) {
+            let versions: Vec<_> = batch.iter().map(|(version, ..)| version.clone()).collect();
+            let mut stored = are_stored(&versions)?.into_iter();
+            for (_, file, seen, chunks) in batch {
+                match stored.next() {
+                    Some(true) => self.remove_if_equal(file, *seen, chunks),
+                    _ => self.keep(file),
+                }
+            }
+        }
+        Ok(())
     }
 
     fn remove_if_equal(&mut self, file: &Path, seen: Seen, chunks: &[Chunk]) {

@@ -10,6 +10,7 @@ mod files;
 
 use std::path::{Path, PathBuf};
 
+use api_types::v1::devices::SyncedVersion;
 use serde::{Deserialize, Serialize};
 
 use crate::failure::{Cause, Failure};
@@ -20,6 +21,9 @@ use crate::state::{SMALL_CACHE_BYTES, State};
 
 pub(super) const MARKER: &str = "wipe";
 pub(super) const DETACHED: &str = "wiping";
+
+/// Asks the server which of these versions it has.
+pub type VersionCheck<'a> = dyn Fn(&[SyncedVersion]) -> Result<Vec<bool>, Failure> + 'a;
 
 /// The credentials that sync a folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -109,6 +113,7 @@ pub(super) fn unmark(registry: &Registry, id: &str) -> Result<(), Failure> {
 pub fn run(
     host: &Host,
     ids: &[String],
+    are_stored: &VersionCheck<'_>,
     mut save: impl FnMut(&str, FolderWipe) -> Result<(), Failure>,
 ) -> Result<Vec<String>, Failure> {
     let mut registry = Registry::lock(host)?;
@@ -121,9 +126,16 @@ pub fn run(
     let (live, mut unfinished) = (live_roots(&registry), Vec::new());
     for (record, root) in detached {
         let database = registry.file(&record.id, DETACHED);
-        let result = root.and_then(|root| {
+        let result = root.and_then(|(root, is_original)| {
             let state = State::open_with(host, &database, SMALL_CACHE_BYTES)?;
-            files::remove_synced(&state, &root, &registry.trash(&record.id), &live)
+            let trash = registry.trash(&record.id);
+            let result = files::remove_synced(&state, &root, &trash, &live, are_stored)?;
+            // Another folder at the same path is a copy if it has synced files, and may otherwise
+            // be the mount point of the missing disk.
+            match is_original || result.removed_files > 0 {
+                true => Ok(result),
+                false => Err(Failure::missing_folder(&root)),
+            }
         });
         let result = result.unwrap_or_else(|failure| FolderWipe {
             folder: record
@@ -147,12 +159,15 @@ fn exists(host: &Host, path: &Path) -> bool {
     !matches!(host.look(path), Ok(None))
 }
 
-/// Puts a folder's state out of reach of every sync, and returns where the folder is.
-fn detach(registry: &mut Registry, record: &Record) -> Result<PathBuf, Failure> {
+/// Puts a folder's state out of reach of every sync, and returns where the folder is, and whether
+/// that is the same directory as before.
+fn detach(registry: &mut Registry, record: &Record) -> Result<(PathBuf, bool), Failure> {
     let (host, id) = (&registry.host.clone(), record.id.as_str());
     let recorded = record.root().filter(|_| !record.servers.is_empty());
     let recorded = recorded.ok_or(Cause::OwnerUnknown)?;
-    let root = claim::original(host, record, recorded);
+    let has_content = || host.list(recorded).is_ok_and(|entries| !entries.is_empty());
+    let root = claim::original(host, record, recorded).map(|root| (root, true));
+    let root = root.or_else(|| has_content().then(|| (recorded.to_owned(), false)));
     let root = root.ok_or_else(|| Failure::missing_folder(recorded))?;
     let is_copy = |it: &Record| it.spare_of.as_deref() == Some(id) || record.supersedes(host, it);
     if registry.records.iter().any(|it| (it.id == id || is_copy(it)) && registry.is_running(&it.id))
