@@ -205,7 +205,7 @@ fn a_wipe_keeps_what_the_server_has_purged_also_in_a_copy_of_the_folder() {
     let setup = Setup::shared();
     let laptop = Laptop::new(&setup);
     setup.client.run(&["rm", "Team:/a.txt"]);
-    setup.client.run(&["trash", "Team", "--purge", "/a.txt", "--yes"]);
+    setup.client.run(&["trash", "Team", "--purge", "/a.txt"]);
     fs::rename(laptop.path("team"), laptop.path("old")).expect("renamed");
     for (name, content) in [("a.txt", "first"), ("b.txt", "second")] {
         laptop.write(&format!("team/{name}"), content);
