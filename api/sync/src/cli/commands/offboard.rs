@@ -134,6 +134,9 @@ fn describe(preview: &OffboardingPreview, revokes_links: bool) -> Vec<String> {
         ));
     }
     lines.extend(preview.belongings.iter().map(|it| describe_belonging(it, false)));
+    if *devices > 0 {
+        lines.push("synced files stay on the devices; see `scaidrive devices wipe`".to_owned());
+    }
     if !preview.other_shares.is_empty() {
         let names = names(&preview.other_shares);
         lines.push(format!("warning: the successor gets access to the user's items in: {names}"));

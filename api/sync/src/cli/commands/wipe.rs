@@ -80,6 +80,9 @@ async fn follow_orders(desk: &Desk, wiper: &Wiper, current: Option<Credential>) 
 
 fn show(desk: &Desk, outcome: &WipeOutcome) {
     outcome.sentences().iter().for_each(|sentence| desk.output.message(sentence));
-    let kept: Vec<_> = outcome.0.values().flat_map(|folder| &folder.kept_paths).collect();
-    desk.output.some_of(kept.into_iter().map(|path| format!("kept: {path}")));
+    let count: u64 = outcome.0.values().map(|folder| folder.kept_files).sum();
+    // Only the first paths are stored, which are more than are shown.
+    let mut paths = outcome.0.values().flat_map(|folder| &folder.kept_paths);
+    let line = |_| format!("kept: {}", paths.next().map_or("", String::as_str));
+    desk.output.some_of((0..count as usize).map(line));
 }

@@ -69,7 +69,8 @@ export const adminText = {
     deleteWarning:
       'Der Benutzer wird abgemeldet und aus allen Gruppen und Bereichen entfernt. Dateien, ' +
       'die er in anderen Bereichen abgelegt hat, bleiben erhalten. Um den Zugriff nur ' +
-      'vorübergehend zu sperren, deaktivieren Sie ihn.',
+      'vorübergehend zu sperren, deaktivieren Sie ihn. ' +
+      'Seine Schlüssel und Webhooks laufen weiter: Starten Sie zuerst das Offboarding und die Fernlöschung.',
   },
   groups: {
     title: 'Gruppen',

@@ -6,7 +6,8 @@ export const offboardingText = {
   hint:
     'Der Benutzer wird überall abgemeldet und verliert alle Zugangsdaten. Der Nachfolger ' +
     'übernimmt seine Bereiche, Dateien, privaten Ordner und Links. Das lässt sich nicht ' +
-    'rückgängig machen.',
+    'rückgängig machen. ' +
+    'Synchronisierte Dateien bleiben ohne Fernlöschung auf seinen Geräten.',
   successor: 'Nachfolger',
   revokeLinks: 'Externe Links des Benutzers widerrufen',
   revokeLinksHint: 'Sonst funktionieren die Links weiter, auch für den ausscheidenden Benutzer.',

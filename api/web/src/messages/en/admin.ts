@@ -60,7 +60,8 @@ export const adminText = {
     passwordHint: 'It is shown only once. The user can change it under Account.',
     deleteWarning:
       'The user is signed out and removed from all groups and shares. Files that they added to ' +
-      'other shares are kept. To block access temporarily, suspend the user instead.',
+      'other shares are kept. To block access temporarily, suspend the user instead. ' +
+      'Their keys and webhooks keep working: off-board the user and wipe their devices first.',
   },
   groups: {
     title: 'Groups',

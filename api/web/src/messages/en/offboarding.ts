@@ -4,7 +4,8 @@ export const offboardingText = {
   title: (name: string) => `Off-board ${name}`,
   hint:
     'The user is signed out everywhere and loses all credentials. The successor takes over their ' +
-    'shares, files, private folders and links. This cannot be undone.',
+    'shares, files, private folders and links. This cannot be undone. ' +
+    'Synced files stay on their devices unless you wipe those.',
   successor: 'Successor',
   revokeLinks: 'Revoke their external links',
   revokeLinksHint: 'Otherwise the links keep working, also for the user who leaves.',

@@ -69,7 +69,8 @@ export const adminText = {
     deleteWarning:
       'Se cerrará la sesión del usuario y se le quitará de todos los grupos y espacios. Los ' +
       'archivos que añadió a otros espacios se conservan. Para bloquear su acceso ' +
-      'temporalmente, suspéndelo.',
+      'temporalmente, suspéndelo. ' +
+      'Sus claves y webhooks seguirán funcionando: antes, dale de baja y borra sus dispositivos.',
   },
   groups: {
     title: 'Grupos',

@@ -5,7 +5,8 @@ export const offboardingText = {
   title: (name: string) => `Dar de baja a ${name}`,
   hint:
     'El usuario perderá todas sus sesiones y credenciales. El sucesor recibirá sus ' +
-    'espacios, archivos, carpetas privadas y enlaces. No se puede deshacer.',
+    'espacios, archivos, carpetas privadas y enlaces. No se puede deshacer. ' +
+    'Los archivos sincronizados seguirán en sus dispositivos si no los borras.',
   successor: 'Sucesor',
   revokeLinks: 'Revocar sus enlaces externos',
   revokeLinksHint: 'Si no, los enlaces seguirán funcionando, también para quien se va.',

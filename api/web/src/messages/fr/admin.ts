@@ -69,7 +69,8 @@ export const adminText = {
     deleteWarning:
       'L’utilisateur sera déconnecté et retiré de tous les groupes et espaces. Les fichiers ' +
       'qu’il a ajoutés à d’autres espaces sont conservés. Pour bloquer temporairement son ' +
-      'accès, suspendez-le plutôt.',
+      'accès, suspendez-le plutôt. ' +
+      'Ses clés et webhooks restent actifs. Gérez d’abord son départ et effacez ses appareils.',
   },
   groups: {
     title: 'Groupes',

@@ -6,7 +6,8 @@ export const offboardingText = {
   hint:
     'L’utilisateur sera déconnecté partout et perdra tous ses identifiants. Le successeur ' +
     'reprend ses espaces, fichiers, dossiers privés et liens. Cette action est ' +
-    'irréversible.',
+    'irréversible. ' +
+    'Les fichiers synchronisés restent sur ses appareils, sauf si vous les effacez.',
   successor: 'Successeur',
   revokeLinks: 'Révoquer ses liens externes',
   revokeLinksHint: 'Sinon, les liens restent valables, y compris pour la personne qui part.',

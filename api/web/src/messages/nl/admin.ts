@@ -68,7 +68,8 @@ export const adminText = {
     deleteWarning:
       'De gebruiker wordt uitgelogd en uit alle groepen en ruimtes verwijderd. Bestanden die ' +
       'aan andere ruimtes zijn toegevoegd, blijven bewaard. Wil je de toegang tijdelijk ' +
-      'stoppen, blokkeer de gebruiker dan.',
+      'stoppen, blokkeer de gebruiker dan. ' +
+      'Sleutels en webhooks blijven werken: offboard de gebruiker en wis de apparaten eerst.',
   },
   groups: {
     title: 'Groepen',

@@ -5,7 +5,8 @@ export const offboardingText = {
   title: (name: string) => `${name} offboarden`,
   hint:
     'De gebruiker wordt overal uitgelogd en verliest alle inloggegevens. De opvolger neemt ' +
-    'de ruimtes, bestanden, privémappen en links over. Dit kun je niet ongedaan maken.',
+    'de ruimtes, bestanden, privémappen en links over. Dit kun je niet ongedaan maken. ' +
+    'Gesynchroniseerde bestanden blijven op de apparaten, tenzij je die wist.',
   successor: 'Opvolger',
   revokeLinks: 'Externe links van de gebruiker intrekken',
   revokeLinksHint: 'Anders blijven de links werken, ook voor de vertrekkende gebruiker.',
