@@ -190,9 +190,10 @@ fn nothing_of_a_leaver_signs_in_and_the_successor_reads_everything() {
     let mut preview = admin.json(&["offboard", ANN, "--to", CLEO, "--dry-run"]);
     assert_eq!(preview["shares"].take()[1]["name"], "Team");
     assert_eq!(preview["other_shares"].take()[0]["name"], "Other");
+    assert_eq!(preview["belongings"].take().as_array().map(Vec::len), Some(3));
     let expected = json!({"sessions": 1, "devices": 1, "app_passwords": 1, "locks": 2, "links": 1,
         "files": 6, "folders": 3, "used_bytes": used, "excess_bytes": used - 1, "shares": null,
-        "other_shares": null, "is_complete": true});
+        "other_shares": null, "belongings": null, "is_complete": true});
     assert_eq!(preview, expected);
     assert_eq!(try_credentials(), [200, 200, 207, 200, 204, 200]);
 
