@@ -12,6 +12,7 @@ import { formatNumber } from '../format';
 import { actionsColumn, EditDialog, Facts, RowMenu, useDialogs } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { accountText, devicesText as text, formsText } from '../messages';
+import { browserName } from './browserName';
 
 type Device = Schemas['SignedInDevice'];
 type Revoke = (body: Schemas['RevokeDevice']) => Promise<unknown>;
@@ -125,7 +126,7 @@ export function SignedInDevices({ userId: id }: { userId?: string }) {
           ) : (
             <Table
               label={text.title}
-              rows={devices}
+              rows={devices.map((device) => ({ ...device, name: browserName(device.name) }))}
               rowKey={(device) => device.id}
               columns={[
                 {
