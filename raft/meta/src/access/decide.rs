@@ -63,6 +63,11 @@ pub(super) fn bears(entry: &Entry, viewer: &Viewer, level: Level) -> bool {
         && match entry.trustee {
             Trustee::User(user) => user == viewer.user(),
             Trustee::Group(group) => viewer.groups.binary_search(&group).is_ok(),
+            Trustee::Everyone | Trustee::CreatorOwner
+                if viewer.is_guest && entry.effect == Effect::Allow =>
+            {
+                false
+            }
             Trustee::Everyone => true,
             Trustee::CreatorOwner => level == Level::Above { is_owner: true },
         }

@@ -10,6 +10,9 @@
 //! everywhere, a token's scopes cap it all. Where a connector imports the lists, nobody can edit
 //! them, so the roles cap them for a user whose membership was reduced ([`RoleLimits`]).
 //!
+//! A guest has only what names it: no allow entry for everyone or for an item's owner applies, nor
+//! does a public share, and it never has more than [`GUEST_PERMISSIONS`].
+//!
 //! Who was removed from a share, or whose membership expired, is found out here, at each question:
 //! nothing is rewritten when rights change.
 
@@ -49,6 +52,9 @@ pub(crate) use require::{
 use filter::Lists;
 use pass::Passes;
 
+/// The most that a guest can have. It can neither share nor manage permissions.
+pub const GUEST_PERMISSIONS: PermissionSet = Role::Contributor.permissions();
+
 /// A caller with everything the evaluator needs to know of it, looked up once.
 #[derive(Debug, Clone)]
 pub struct Viewer {
@@ -56,6 +62,7 @@ pub struct Viewer {
     /// In the order of their ids.
     groups: Vec<GroupId>,
     admin_role: Option<AdminRole>,
+    is_guest: bool,
     now: Timestamp,
     passes: Passes,
 }
@@ -74,16 +81,18 @@ impl Viewer {
     pub fn of_actor(tables: &dyn Reader, now: Timestamp, actor: Actor) -> Result<Self, TableError> {
         let key = (actor.tenant(), actor.user());
         let groups = table::all::<UserGroups>(tables, &key)?;
-        let admin_role = match actor {
+        let account = match actor {
             Actor::User(_) | Actor::Connector(_) => {
-                table::get_part::<Users, _>(tables, &key, |user| user.admin_role)?.flatten()
+                table::get_part::<Users, _>(tables, &key, |it| (it.admin_role, it.is_guest()))?
             }
             Actor::Link(_) | Actor::System(_) => None,
         };
+        let (admin_role, is_guest) = account.unwrap_or_default();
         Ok(Self {
             actor,
             groups: groups.into_iter().map(|((_, _, group), ())| group).collect(),
             admin_role,
+            is_guest,
             now,
             passes: Passes::default(),
         })
@@ -130,6 +139,10 @@ impl Viewer {
 
     pub fn admin_role(&self) -> Option<AdminRole> {
         self.admin_role
+    }
+
+    pub fn is_guest(&self) -> bool {
+        self.is_guest
     }
 
     /// Whether the viewer bypasses all ACLs in the tenant: by role, or as a service or connector.
@@ -277,7 +290,8 @@ struct Footing {
     memberships: Vec<(Principal, PermissionSet)>,
     is_public: bool,
     manages: bool,
-    /// What no entry can allow, because of a row in [`RoleLimits`].
+    is_guest: bool,
+    /// What no entry can allow, because of a row in [`RoleLimits`] or because of being a guest.
     withheld: PermissionSet,
 }
 
@@ -291,6 +305,7 @@ impl Footing {
             memberships: Vec::new(),
             is_public: share.is_public,
             manages: viewer.is(share.owner),
+            is_guest: viewer.is_guest,
             withheld: PermissionSet::NONE,
         };
         for (principal, role) in roles(lists.tables, viewer, share_id)? {
@@ -311,12 +326,18 @@ impl Footing {
                 _ => {}
             }
         }
+        if viewer.is_guest {
+            (footing.is_public, footing.manages) = (false, false);
+            footing.memberships.iter_mut().for_each(|it| it.1 = it.1 & GUEST_PERMISSIONS);
+        }
         let is_limited =
             |trustee| table::has::<RoleLimits>(lists.tables, &(viewer.tenant(), share_id, trustee));
         if is_limited(Trustee::User(viewer.user()))?
-            || !footing.is_member() && is_limited(Trustee::Everyone)?
+            || footing.memberships.is_empty() && is_limited(Trustee::Everyone)?
         {
             footing.withheld = PermissionSet::ALL & !decide::decide_membership(&footing).allowed;
+        } else if viewer.is_guest {
+            footing.withheld = PermissionSet::ALL & !GUEST_PERMISSIONS;
         }
         Ok(footing)
     }
@@ -334,8 +355,9 @@ impl Footing {
         }
     }
 
+    /// Whether the viewer has a member's privileges, such as managing the items that it owns.
     fn is_member(&self) -> bool {
-        !self.memberships.is_empty()
+        !self.memberships.is_empty() && !self.is_guest
     }
 }
 

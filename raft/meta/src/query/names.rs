@@ -2,7 +2,7 @@
 
 use node_base::{FileId, FolderId, GroupId, ShareId, UserId};
 
-use super::{Denied, item, people, share, sync};
+use super::{Denied, guest, item, people, share, sync};
 use crate::access::Viewer;
 use crate::table::conflict::ItemConflicts;
 use crate::table::item::ItemId;
@@ -12,13 +12,18 @@ use crate::tables::{Reader, TableError};
 
 /// Returns the name of a user or group of the viewer's tenant, or of a share or item that the
 /// viewer may see. Deleted users keep their name, because what they created still refers to them.
+/// A guest gets no group's name, and only those of the people that it works with.
 pub fn name(tables: &dyn Reader, viewer: &Viewer, id: &str) -> Result<Option<String>, TableError> {
     let tenant = viewer.tenant();
     if let Ok(user) = id.parse::<UserId>() {
+        if !guest::may_see_name(tables, viewer, user)? {
+            return Ok(None);
+        }
         return Ok(table::get::<Users>(tables, &(tenant, user))?.map(|row| row.display_name));
     }
     if let Ok(group) = id.parse::<GroupId>() {
-        return Ok(people::group(tables, tenant, group)?.map(|row| row.name));
+        let row = people::group(tables, tenant, group)?.filter(|_| !viewer.is_guest());
+        return Ok(row.map(|row| row.name));
     }
     if let Ok(id) = id.parse::<ShareId>() {
         return Ok(share::share(tables, viewer, id)?.map(|view| view.share.name.to_string()));

@@ -3,6 +3,7 @@
 //! Lists of people are for administrators, whom the caller of these functions has checked with
 //! [`Viewer::require_role`]; what everybody may ask takes a viewer and judges for itself.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{GroupId, PartnerId, Permission, TenantId, Timestamp, UserId};
@@ -18,6 +19,7 @@ use crate::table::account_link::AccountLinks;
 use crate::table::acl::Target;
 use crate::table::budget::{Budgets, TenantRateLimits};
 use crate::table::credential::{Credentials, ExternalIdentity, ServiceAccounts};
+use crate::table::guest::{GuestRefusal, Guests};
 use crate::table::identity::{PasswordEpochs, SigningKeys};
 use crate::table::people::{
     AdminRole, Favorites, Group, GroupMembers, Groups, Partner, Partners, Standing, Tenant,
@@ -34,7 +36,10 @@ pub fn admit(tables: &dyn Reader, caller: &UserCaller) -> Reply<()> {
     if let Some(epoch) = caller.password_epoch
         && epoch < super::identity::password_epoch(tables, caller.tenant, caller.user)?
     {
-        return Ok(Err(Refusal::PasswordChanged));
+        return Ok(match admit_user(tables, caller.tenant, caller.user)? {
+            Err(refusal @ Refusal::Guest(_)) => Err(refusal),
+            _ => Err(Refusal::PasswordChanged),
+        });
     }
     let admitted = admit_user(tables, caller.tenant, caller.user)?;
     if admitted.is_ok()
@@ -73,19 +78,28 @@ pub fn admit_actor(tables: &dyn Reader, now: Timestamp, actor: &Actor) -> Reply<
     }
 }
 
-fn admit_user(tables: &dyn Reader, tenant: TenantId, user: UserId) -> Reply<()> {
-    let Some(status) = table::get_part::<Users, _>(tables, &(tenant, user), |it| it.status)? else {
-        return Ok(Err(Refusal::NotFound(Noun::User)));
-    };
+/// Checks that a user, the tenant and the partner are active. A guest also needs external sharing.
+pub fn admit_user(tables: &dyn Reader, tenant: TenantId, user: UserId) -> Reply<()> {
+    let user =
+        table::get_part::<Users, _>(tables, &(tenant, user), |it| (it.status, it.is_guest()));
+    let Some((status, is_guest)) = user? else { return Ok(Err(Refusal::NotFound(Noun::User))) };
     match status {
         UserStatus::Active => {}
+        UserStatus::Inactive if is_guest => return Ok(Err(Refusal::Guest(GuestRefusal::Expired))),
         UserStatus::Pending | UserStatus::Suspended | UserStatus::Inactive => {
             return Ok(Err(Refusal::Suspended));
         }
         UserStatus::Deleted => return Ok(Err(Refusal::NotFound(Noun::User))),
     }
-    let tenant = table::get_part::<Tenants, _>(tables, &(tenant,), |it| (it.standing, it.partner))?;
-    let Some((standing, partner)) = tenant else { return Ok(Err(Refusal::NotFound(Noun::Tenant))) };
+    let tenant = table::get_part::<Tenants, _>(tables, &(tenant,), |it| {
+        (it.standing, it.partner, it.settings.external_sharing)
+    })?;
+    let Some((standing, partner, external_sharing)) = tenant else {
+        return Ok(Err(Refusal::NotFound(Noun::Tenant)));
+    };
+    if is_guest && !external_sharing {
+        return Ok(Err(Refusal::Guest(GuestRefusal::SharingOff)));
+    }
     let partner = table::get_part::<Partners, _>(tables, &(partner,), |it| it.standing)?;
     let stands = standing == Standing::Active && partner == Some(Standing::Active);
     Ok(if stands { Ok(()) } else { Err(Refusal::Suspended) })
@@ -241,7 +255,7 @@ impl UserFilter {
     }
 }
 
-fn is_found(search: &str, row: &User) -> bool {
+pub(super) fn is_found(search: &str, row: &User) -> bool {
     [&row.email, &row.name, &row.display_name].iter().any(|text| folded(text).contains(search))
 }
 
@@ -345,12 +359,13 @@ pub fn favorites(
 /// Somebody whom a share can be shared with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
-    User { id: UserId, email: String, display_name: String },
+    User { id: UserId, email: String, display_name: String, is_guest: bool },
     Group { id: GroupId, name: String },
 }
 
 /// Returns up to `limit` active users and `limit` groups whose e-mail address or name contains
-/// `search`, or the user whose id it is. For members of any share, and administrators.
+/// `search`, or the user whose id it is. For members of any share, and administrators, but not for
+/// guests. Only its sponsor and administrators find a guest by a part of its address or name.
 pub fn search_principals(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -358,6 +373,9 @@ pub fn search_principals(
     (users, groups): (bool, bool),
     limit: u32,
 ) -> Reply<Vec<Found>> {
+    if let Err(refusal) = super::guest::refuse(viewer) {
+        return Ok(Err(refusal));
+    }
     if !viewer.administers() && !super::share::is_member_anywhere(tables, viewer)? {
         return Ok(Err(Refusal::PermissionDenied));
     }
@@ -365,10 +383,20 @@ pub fn search_principals(
     let (search, limit) = (folded(search), limit as usize);
     let mut found = Vec::new();
     if users && limit > 0 {
+        let mut known = BTreeSet::new();
+        table::scan::<Guests>(tables, &(viewer.tenant(),), &mut |(_, id), guest| {
+            known.extend((guest.sponsor == viewer.user() || viewer.administers()).then_some(id));
+            ControlFlow::Continue(())
+        })?;
         table::scan::<Users>(tables, &(viewer.tenant(),), &mut |(_, id), row| {
-            if row.status == UserStatus::Active && (named == Some(id) || is_found(&search, &row)) {
+            let is_guest = row.is_guest();
+            let is_match = match is_guest && !known.contains(&id) {
+                true => folded(&row.email) == search,
+                false => is_found(&search, &row),
+            };
+            if row.status == UserStatus::Active && (named == Some(id) || is_match) {
                 let User { email, display_name, .. } = row;
-                found.push(Found::User { id, email, display_name });
+                found.push(Found::User { id, email, display_name, is_guest });
             }
             if found.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;

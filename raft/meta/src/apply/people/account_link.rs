@@ -134,6 +134,9 @@ pub(super) fn link(
         let rule = "is a service account; set its external identity instead";
         return Err(field::rule("user_id", rule).into());
     }
+    if row.is_guest() {
+        return Err(field::rule("user_id", "is a guest; convert it to a user first").into());
+    }
     if row.admin_role > Some(role_max) {
         let rule = "is the tenant's own provider, which cannot sign in a role above tenant_admin";
         return Err(field::rule("issuer", rule).into());

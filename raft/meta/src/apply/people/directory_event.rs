@@ -151,8 +151,8 @@ fn link_user(
     field::email("email", email)?;
     let user = match query::people::user_by_email(step.reader(), origin.tenant, email)? {
         Some((user, row)) if row.is_awaited() && !row.is_service_account => user,
-        Some(_) => return Err(Refusal::AlreadyExists.into()),
-        None => provisioning::create_user(step, origin.tenant, email, name)?,
+        Some((_, row)) if !row.is_guest() => return Err(Refusal::AlreadyExists.into()),
+        _ => provisioning::create_user(step, origin.tenant, email, name)?,
     };
     if table::has::<AccountLinks>(step.reader(), &(origin.tenant, user))? {
         return Err(Refusal::AlreadyExists.into());

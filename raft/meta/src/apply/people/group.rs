@@ -168,6 +168,12 @@ pub(crate) fn join(
     user: UserId,
 ) -> Result<Answer, Stop> {
     match table::get::<Users>(step.reader(), &(tenant, user))? {
+        // A group gains access without anyone deciding to show it to an outsider.
+        Some(row) if row.status != UserStatus::Deleted && row.is_guest() => {
+            let rule = "is a guest, who cannot join a group; share with the guest directly, or \
+                        convert it to a user";
+            return Err(field::rule("user_id", rule).into());
+        }
         Some(row) if row.status != UserStatus::Deleted => {}
         _ => return Err(Refusal::invalid("user_id", Invalid::UnknownPrincipal).into()),
     }

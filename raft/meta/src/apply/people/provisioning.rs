@@ -218,7 +218,7 @@ pub(super) fn set_membership(
     is_member: bool,
 ) -> Result<(), Stop> {
     let row = query::people::user(step.reader(), tenant, user)?;
-    if row.is_none_or(|row| row.status == UserStatus::Deleted)
+    if row.is_none_or(|row| row.status == UserStatus::Deleted || row.is_guest())
         || table::has::<GroupMembers>(step.reader(), &(tenant, group, user))? == is_member
     {
         return Ok(());

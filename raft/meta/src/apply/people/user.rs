@@ -5,7 +5,7 @@ use node_base::{ShareId, TenantId, UserId, limits};
 use super::field;
 use crate::access;
 use crate::apply::audit::{self, Draft, PayloadText};
-use crate::apply::{Step, Stop, belonging, credential, identity, session, share};
+use crate::apply::{Step, Stop, belonging, credential, guest, identity, session, share};
 use crate::caller::Caller;
 use crate::chain::Chain;
 use crate::command::NewUser;
@@ -77,6 +77,11 @@ pub(super) fn create_administrator(
 }
 
 fn insert(step: &mut Step<'_>, new: &NewUser) -> Result<Answer, Stop> {
+    if new.source == ProvisioningSource::Guest {
+        return Err(
+            field::rule("source", "cannot be guest; share something with the address").into()
+        );
+    }
     if let Some(phc) = &new.password {
         check_phc(phc)?;
     }
@@ -126,6 +131,7 @@ pub(crate) fn check_subject((issuer, subject): (&str, &str)) -> Result<(), Refus
     field::line("subject", subject, limits::SUBJECT_MAX)
 }
 
+/// Creates a user. If a guest has the address, the user takes its id and its grants.
 pub(crate) fn add(
     step: &mut Step<'_>,
     tenant: TenantId,
@@ -137,7 +143,17 @@ pub(crate) fn add(
     }
     field::display_name("name", &row.name)?;
     field::display_name("display_name", &row.display_name)?;
-    let user: UserId = step.new_id();
+    let user: UserId = match guest::convert(step, tenant, &row)? {
+        Some((user, old)) => {
+            row.created_at = old.created_at;
+            if old.status == UserStatus::Suspended {
+                row.status = old.status;
+            }
+            user
+        }
+        None if row.is_guest() => table::guest::tag_id(step.new_id()),
+        None => step.new_id(),
+    };
     take_email(step, tenant, user, &row.email)?;
     if let Some((issuer, subject)) = subject {
         check_subject((issuer, subject))?;
@@ -149,7 +165,7 @@ pub(crate) fn add(
     }
     // The row comes first: the share's owner must be there.
     table::put::<Users>(step.tables, &(tenant, user), &row)?;
-    if !row.is_service_account {
+    if !row.is_service_account && !row.is_guest() {
         let personal: ShareId = share::make_personal(step, tenant, user, &row.display_name)?;
         row.personal_share = Some(personal);
         table::put::<Users>(step.tables, &(tenant, user), &row)?;
@@ -282,7 +298,7 @@ fn load_for_provisioner(step: &Step<'_>, user: UserId) -> Result<(TenantId, User
     };
     access::require_provisioner(step)?;
     let row = load(step, caller.tenant, user)?;
-    if row.is_service_account {
+    if row.is_service_account || row.is_guest() {
         access::require_admin(step)?;
     }
     let mine = load(step, caller.tenant, caller.user)?.admin_role;
@@ -316,11 +332,16 @@ pub(super) fn update(
                 table::delete::<UsersByEmail>(step.tables, &old)?;
             }
             credential::keep_user_name(step, (tenant, user), &row.email)?;
+            crate::apply::account_code::note_new_address(step, (tenant, user))?;
         }
         email.clone_into(&mut row.email);
         payload.push(("email", email.to_owned()));
     }
     if let Some(role) = admin_role {
+        if role.is_some() && row.is_guest() {
+            let rule = "cannot be given to a guest; convert the guest to a user first";
+            return Err(field::rule("admin_role", rule).into());
+        }
         if matches!(step.caller, Caller::User(_)) && role != row.admin_role {
             require_may_give(role)?;
         }
@@ -347,6 +368,9 @@ pub(super) fn set_suspended(
     // Only an administrator's explicit activation ends an off-boarding.
     if !suspended && query::offboarding::is_offboarded(step.reader(), tenant, user)? {
         return Ok(Answer::User { user, created: false });
+    }
+    if !suspended && row.is_guest() {
+        guest::restart(step, (tenant, user))?;
     }
     row.status = if suspended { UserStatus::Suspended } else { UserStatus::Active };
     row.revision = step.index;
@@ -387,6 +411,7 @@ pub(crate) fn delete(step: &mut Step<'_>, user: UserId) -> Result<Answer, Stop> 
     access::require_revision(step, row.revision)?;
     require_other(step, user)?;
     table::delete::<UsersByEmail>(step.tables, &(tenant, field::folded(&row.email)))?;
+    guest::forget(step, (tenant, user))?;
     table::delete_children::<Users>(step.tables, &(tenant, user))?;
     for ((_, _, group), ()) in table::all::<UserGroups>(step.reader(), &(tenant, user))? {
         super::group::unlink(step, tenant, group, user)?;

@@ -14,7 +14,7 @@ use crate::table::directory_sync::{
     DirectoryGroups, DirectorySettings, DirectoryUsers, EntryIds, Problem, SIDS_MAX, SyncMode,
     SyncReport, UserLink,
 };
-use crate::table::people::{AdminRole, GroupsByName, User, UserStatus, Users, UsersByEmail};
+use crate::table::people::{AdminRole, GroupsByName, User, UserStatus, Users};
 use crate::table::provisioning::GroupProfiles;
 use crate::tables::TableError;
 
@@ -113,8 +113,11 @@ fn link_user(
     (email, name): (&str, &str),
 ) -> Result<UserId, Stop> {
     field::email("email", email)?;
-    let find =
-        |email: &str| table::get::<UsersByEmail>(step.reader(), &(tenant, field::folded(email)));
+    // A guest is not linked but converted, by creating the user.
+    let find = |email: &str| -> Result<Option<UserId>, TableError> {
+        let user = crate::query::people::user_by_email(step.reader(), tenant, email)?;
+        Ok(user.filter(|(_, row)| !row.is_guest()).map(|(user, _)| user))
+    };
     let user = match find(email)?.or(ids.sign_in_name.as_deref().map_or(Ok(None), find)?) {
         // A newcomer with a leaver's address must not get the leaver's files.
         Some(user) if table::has::<DirectoryUsers>(step.reader(), &(tenant, user))? => {

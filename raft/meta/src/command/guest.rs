@@ -1,0 +1,22 @@
+//! Commands for guests. Sharing creates them, and `DeleteUser` removes one.
+
+use node_base::{TenantId, UserId};
+
+use super::commands;
+use crate::table::guest::GuestPolicy;
+
+commands! {
+    pub enum GuestCommand in Command::Guest {
+        SetGuestPolicy { policy: GuestPolicy } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+        /// Also moves the guest's usage, even if that exceeds the new sponsor's quota.
+        SetSponsor { guest: UserId, sponsor: UserId } -> (), level 4, by User | Node,
+            delegates Nothing, tenant Loaded;
+        /// Makes a guest a full user with the same id and grants.
+        ConvertGuest { guest: UserId } -> (), level 4, by User | Node,
+            delegates Nothing, tenant Loaded;
+        /// Restarts a guest's idle period.
+        RecordGuestUse { tenant: TenantId, guest: UserId } -> (), level 4, by Node,
+            delegates Nothing, tenant Loaded;
+    }
+}
