@@ -16,6 +16,7 @@ mod clock;
 mod cluster;
 mod deletion;
 pub mod endpoints;
+mod guests;
 mod identity;
 mod keys;
 mod order;
@@ -53,6 +54,7 @@ pub use api_types::v1::backups::{
 };
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
+pub use api_types::v1::guests::{Guest, GuestList};
 pub use api_types::v1::jobs::{Job, JobStatus};
 pub use api_types::v1::lost_files::{LostFile, LostFileList, LostFilesQuery};
 pub use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
@@ -69,6 +71,7 @@ pub use certificate::{CertificateStatus, IssuedCertificate};
 pub use clock::{ClockChange, ResetClock};
 pub use cluster::{JoinToken, RepairOrder, SeatOrder, TokenWish};
 pub use deletion::DeletionChange;
+pub use guests::{GuestAction, GuestChange};
 pub use keys::{KeyCheck, KeyRequest};
 pub use order::{Rotation, Token, TokenOrder};
 pub use people::{
@@ -117,6 +120,8 @@ fn directory_routes() -> Routes {
         .serve(endpoints::SET_PASSWORD, people::set_password)
         .serve(endpoints::RESET_SECOND_FACTOR, people::reset_second_factor)
         .serve(endpoints::SET_ROLE, people::set_role)
+        .serve(endpoints::LIST_GUESTS, guests::list)
+        .serve(endpoints::CHANGE_GUEST, guests::change)
         .serve(endpoints::LINK_ACCOUNT, account_links::link)
         .serve(endpoints::LINK_ALL_ACCOUNTS, account_links::link_all)
         .serve(endpoints::CHECK_IDENTITY, identity::check_account)

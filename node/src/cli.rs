@@ -72,6 +72,9 @@ Example:
     /// Manage users and their passwords and roles
     #[command(subcommand, after_help = "Example:\n  scaidrived user add bob@example.com")]
     User(directory::UserCommand),
+    /// Manage guests: outsiders with whom users have shared something
+    #[command(subcommand, after_help = "Example:\n  scaidrived guest list")]
+    Guest(crate::guest::GuestCommand),
     /// Manage tenants: organizations with separate users and files
     #[command(subcommand, after_help = "Example:\n  scaidrived tenant add blue")]
     Tenant(directory::TenantCommand),
@@ -348,6 +351,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Token(args) => directory::token(&args),
         Command::RotateKeys(args) => directory::rotate_keys(&args),
         Command::User(command) => directory::user(&command),
+        Command::Guest(command) => crate::guest::run(&command),
         Command::Tenant(command) => directory::tenant(&command),
         Command::Partner(command) => directory::partner(&command),
         Command::Quota(command) => quota::run(&command),

@@ -19,6 +19,7 @@ mod clock;
 mod cluster;
 mod directory;
 mod encryption;
+mod guest;
 mod host;
 mod https;
 mod identity;

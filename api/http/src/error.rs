@@ -7,8 +7,9 @@
 //! A message names the thing, the cause and the next step. Clients branch on the code, never on
 //! the message.
 
+pub mod guest;
 mod limits;
-pub mod link;
+mod link;
 
 use api_ops::OpError;
 use api_ops::meta::Refusal;
@@ -215,6 +216,7 @@ pub const fn noun_name(noun: Noun) -> &'static str {
         Noun::RetentionPolicy => "retention policy",
         Noun::Export => "export",
         Noun::JoinToken => "join token",
+        Noun::Guest => "guest",
         Noun::Grant => "grant",
         Noun::Node => "node",
         Noun::Path => "file or folder",
@@ -456,6 +458,7 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
             "The destination has other permissions, and a connector would restore the item's old \
              ones from the file server or SharePoint. Copy the item and delete the original.",
         ),
+        Refusal::Guest(refusal) => guest::sentence(*refusal),
         Refusal::SignInRequired => (
             Code::PermissionDenied,
             "An API key or app password cannot be used for this. Sign in as a user instead.",

@@ -76,11 +76,14 @@ impl Ops {
         file: FileId,
         which: Which,
     ) -> Result<OpenContent, OpError> {
-        let numbered = self
-            .query(call, move |tables, viewer| version::get(tables, viewer, file, which))
-            .await?;
+        let found = self.query(call, move |tables, viewer| {
+            Ok((version::get(tables, viewer, file, which)?, viewer.is_guest()))
+        });
+        let (numbered, is_guest) = found.await?;
         if matches!(call.actor, Actor::Link(_)) {
             Box::pin(self.content_rules().enforce_content_rules(call, (file, &numbered))).await?;
+        } else if is_guest {
+            Box::pin(self.content_rules().enforce_for_guest(call, (file, &numbered))).await?;
         }
         Ok(self.opened(call, file, numbered))
     }

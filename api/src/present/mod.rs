@@ -8,6 +8,7 @@ pub mod change;
 pub mod cluster;
 pub(crate) mod directory_sync;
 pub mod encryption;
+pub(crate) mod guest;
 pub(crate) mod job;
 pub mod link;
 pub mod people;

@@ -124,14 +124,16 @@ pub fn user(tenant: TenantId, id: UserId, row: &rows::User, quota_bytes: Option<
         admin_role: row.admin_role.map(admin_role),
         quota_bytes,
         provisioning_source: match row.source {
-            rows::ProvisioningSource::BuiltIn | rows::ProvisioningSource::Admin => {
-                ProvisioningSource::Manual
-            }
+            // Released clients fail on a source that they do not know.
+            rows::ProvisioningSource::BuiltIn
+            | rows::ProvisioningSource::Admin
+            | rows::ProvisioningSource::Guest => ProvisioningSource::Manual,
             rows::ProvisioningSource::Token => ProvisioningSource::Jit,
             rows::ProvisioningSource::Scim => ProvisioningSource::Scim,
             rows::ProvisioningSource::Webhook => ProvisioningSource::Webhook,
         },
         last_login_at: row.last_login_at.map(Time),
+        is_guest: row.is_guest(),
     }
 }
 

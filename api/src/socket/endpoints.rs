@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
 use api_types::v1::cluster::OpenJoinTokenList;
+use api_types::v1::guests::GuestList;
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use axum::Json;
 use axum::body::Body;
@@ -17,6 +18,7 @@ use serde::Serialize;
 
 use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
+use super::guests::GuestChange;
 use super::{
     AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupMatchList,
     BackupMatchesQuery, BackupRestore, BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus,
@@ -46,6 +48,8 @@ endpoints! {
     SET_PASSWORD: POST "/users/passwd", JsonBody<NewPassword> => Json<SetPassword>;
     RESET_SECOND_FACTOR: POST "/users/reset-second-factor", JsonBody<NamedUser> => Json<Person>;
     SET_ROLE: POST "/users/role", JsonBody<NewRole> => Json<Person>;
+    LIST_GUESTS: GET "/guests", Query<InTenant> => Json<GuestList>;
+    CHANGE_GUEST: POST "/guests", JsonBody<GuestChange> => Json<Made>;
     LINK_ACCOUNT: POST "/users/link", JsonBody<LinkRequest> => Json<AccountLink>;
     LINK_ALL_ACCOUNTS: POST "/users/link-all", JsonBody<LinkAllRequest> => Json<LinkedAccounts>;
     CHECK_IDENTITY: POST "/identity/check", JsonBody<TrialIdentity> => Json<Findings>;

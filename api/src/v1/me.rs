@@ -75,6 +75,7 @@ async fn get_me(
             groups: groups.collect(),
             scopes: scopes.iter().map(Scope::name).map(str::to_owned).collect(),
             is_admin: user.admin_role.is_some(),
+            is_guest: user.is_guest(),
             admin_role: user.admin_role.map(present::people::admin_role),
         }),
     ))

@@ -26,6 +26,7 @@ mod entry;
 pub mod files;
 pub mod folders;
 pub mod groups;
+mod guests;
 pub mod invitations;
 mod jobs;
 mod language;
@@ -99,6 +100,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(users::routes())
         .merge(account_links::routes())
         .merge(groups::routes())
+        .merge(guests::routes())
         .merge(shares::routes())
         .merge(invitations::routes())
         .merge(permissions::routes())

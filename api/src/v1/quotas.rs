@@ -81,6 +81,7 @@ pub(super) fn require_sight(
         }
         QuotaTarget::Share(_, id) => {
             let view = share::share(tables, viewer, id)?.ok_or(Refusal::NotFound(Noun::Share))?;
+            api_ops::meta::query::guest::refuse(viewer)?;
             if !view.mask.contains(Permission::Read) && administers.is_err() {
                 return Err(Refusal::PermissionDenied.into());
             }

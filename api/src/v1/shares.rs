@@ -360,10 +360,11 @@ async fn search_principals(
     let mut principals = Principals { users: Vec::new(), groups: Vec::new() };
     for found in found {
         match found {
-            Found::User { id, email, display_name } => principals.users.push(FoundUser {
+            Found::User { id, email, display_name, is_guest } => principals.users.push(FoundUser {
                 id: id.to_string(),
                 email: present::filled(&email),
                 display_name: present::filled(&display_name),
+                is_guest,
             }),
             Found::Group { id, name } => {
                 principals.groups.push(FoundGroup { id: id.to_string(), name });

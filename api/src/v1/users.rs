@@ -78,7 +78,11 @@ async fn row(state: &ApiState, call: &Call, id: UserId) -> Result<(Row, Option<Q
         .await
 }
 
-async fn shown(state: &ApiState, call: &Call, id: UserId) -> Result<Tagged<Json<User>>, OpError> {
+pub(super) async fn shown(
+    state: &ApiState,
+    call: &Call,
+    id: UserId,
+) -> Result<Tagged<Json<User>>, OpError> {
     let (row, limit) = row(state, call, id).await?;
     let limit = limit.map(|limit| limit.limit_bytes);
     let user = present::people::user(call.tenant(), id, &row, limit);
@@ -123,7 +127,7 @@ async fn set_limit(
 
 /// Create a user
 ///
-/// Also creates the user's personal share.
+/// Also creates the user's personal share. If a guest has the address, it becomes this user.
 #[utoipa::path(post, path = "/admin/users", tag = "people", request_body = CreateUser,
     responses((status = 201, description = "The new user.", body = User)))]
 async fn create_user(

@@ -23,6 +23,7 @@ pub mod deletion;
 pub mod derived;
 pub mod directory_sync;
 pub mod editor;
+pub mod guest;
 pub mod identity;
 pub mod item;
 pub mod job;
@@ -123,6 +124,7 @@ pub enum Command {
     Transfer(transfer::TransferCommand),
     Clock(clock::ClockCommand),
     Certificate(certificate::CertificateCommand),
+    Guest(guest::GuestCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -153,6 +155,7 @@ impl Command {
             Self::Quota(command) => command.spec(),
             Self::Budget(command) => command.spec(),
             Self::Mail(command) => command.spec(),
+            Self::Guest(command) => command.spec(),
             Self::Identity(command) => command.spec(),
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),

@@ -13,7 +13,9 @@ use crate::actor::{Actor, LinkVisitor};
 use crate::apply::apply;
 use crate::apply::clock::STEP_MAX;
 use crate::caller::{Caller, Proposal, Scopes, UserCaller};
-use crate::command::{Command, NewUser, People, ShareCommand, ShareSettingsChange, Upkeep};
+use crate::command::{
+    Command, NewUser, People, ShareCommand, ShareSettingsChange, TypedCommand, Upkeep, sharing,
+};
 use crate::outcome::{Answer, Outcome};
 use crate::table::acl::Target;
 use crate::table::cluster::{AgreedLevels, Clusters};
@@ -109,6 +111,21 @@ impl Fixture {
             Ok(Answer::User { user, .. }) => user,
             other => panic!("a user, not {other:?}"),
         }
+    }
+
+    /// A new guest, `NAME@example.net`, without any grant.
+    pub(crate) fn guest(&mut self, sponsor: UserId, name: &str) -> UserId {
+        let (share, role) = (self.project(sponsor, name), Role::Reader);
+        let recipients = vec![sharing::Recipient::Address(format!("{name}@example.net"))];
+        let (target, message, expires_at) = (Target::Share(share), None, None);
+        let grant = sharing::ShareWith { target, recipients, role, message, expires_at };
+        self.run(sponsor, grant.into_command()).expect("it is shared");
+        let key = (self.tenant, format!("{name}@example.net"));
+        let guest = table::get::<table::people::UsersByEmail>(&self.tables, &key);
+        let guest = guest.expect("memory never fails").expect("it was invited");
+        let remove = ShareCommand::RemoveMember { share, principal: Principal::User(guest) };
+        self.run(sponsor, Command::Share(remove)).expect("it is a member");
+        guest
     }
 
     /// Makes a user a person. The fixture creates service accounts, which have no password.

@@ -228,6 +228,7 @@ pub enum Noun {
     RetentionPolicy,
     Export,
     JoinToken,
+    Guest,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -344,6 +345,8 @@ pub enum Refusal {
     TokenPredatesDeletion,
     #[error("a connector imports permissions below it, which the restriction would not reach")]
     RestrictionAboveMirror,
+    #[error(transparent)]
+    Guest(crate::table::guest::GuestRefusal),
 }
 
 /// How full a quota is, for who may know: what others use is not told.

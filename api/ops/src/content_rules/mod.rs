@@ -1,8 +1,9 @@
-//! Content rules: patterns in a file's text that warn about or block external links.
+//! Content rules: patterns in a file's text that warn about or block external links and guests.
 //!
 //! A version is checked when a link to it is created and before a link delivers it, never ahead of
 //! time. No upload, move or new rule therefore leaves a moment in which a file is unchecked.
 
+mod guests;
 mod pattern;
 
 use std::collections::BTreeMap;
@@ -200,17 +201,21 @@ impl ContentRuleOps<'_> {
         call: &Call,
         version: (FileId, &Numbered),
     ) -> Result<(), OpError> {
+        match self.is_blocked(call, version).await? {
+            true => Err(Refusal::Link(LinkRefusal::ContentBlocked).into()),
+            false => Ok(()),
+        }
+    }
+
+    async fn is_blocked(self, call: &Call, version: (FileId, &Numbered)) -> Result<bool, OpError> {
         let tenant = call.tenant();
         let rules =
             self.ops.read_local(move |tables| content_rule::enabled(tables, tenant)).await?;
         if rules.is_empty() {
-            return Ok(());
+            return Ok(false);
         }
         let matches = self.apply_rules(call, version, rules).await?;
-        if matches.iter().any(|found| found.action == RuleAction::BlockExternal) {
-            return Err(Refusal::Link(LinkRefusal::ContentBlocked).into());
-        }
-        Ok(())
+        Ok(matches.iter().any(|found| found.action == RuleAction::BlockExternal))
     }
 
     async fn apply_rules(

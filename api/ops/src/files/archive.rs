@@ -149,7 +149,8 @@ fn unless_gone<T>(result: Result<T, OpError>) -> Result<Option<T>, OpError> {
             Refusal::NotFound(_)
             | Refusal::Trashed
             | Refusal::PermissionDenied
-            | Refusal::Link(LinkRefusal::ContentBlocked),
+            | Refusal::Link(LinkRefusal::ContentBlocked)
+            | Refusal::Guest(raft_meta::table::guest::GuestRefusal::ContentBlocked),
         )) => Ok(None),
         other => other.map(Some),
     }

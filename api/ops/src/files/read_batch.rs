@@ -58,12 +58,12 @@ impl Files<'_> {
                 };
                 pending.push_back((file, located));
             }
-            Ok(pending)
+            Ok((pending, viewer.is_guest()))
         });
-        let pending = self.run(Operation::Open, located).await?;
+        let (pending, is_guest) = self.run(Operation::Open, located).await?;
         let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
         let (ops, call) = (self.ops.clone(), Box::new(call));
-        let reader = BatchReader { ops, call, admission, pending, is_first: true };
+        let reader = BatchReader { ops, call, admission, pending, is_first: true, is_guest };
         Ok(stream::try_unfold(reader, |reader| Box::pin(reader.next_group())).boxed())
     }
 }
@@ -113,6 +113,7 @@ struct BatchReader {
     pending: Pending<LocatedVersion>,
     /// The request itself has paid the `api_units` of one file.
     is_first: bool,
+    is_guest: bool,
 }
 
 impl BatchReader {
@@ -175,6 +176,8 @@ impl BatchReader {
         let (ops, call) = (&self.ops, &*self.call);
         if matches!(call.actor, Actor::Link(_)) {
             Box::pin(ops.content_rules().enforce_content_rules(call, (file, numbered))).await?;
+        } else if self.is_guest {
+            Box::pin(ops.content_rules().enforce_for_guest(call, (file, numbered))).await?;
         }
         if call.actor.as_user().is_some() && !is_paid {
             let (tenant, user) = (call.tenant(), Some(call.user()));

@@ -29,9 +29,14 @@ impl Files<'_> {
             Ok((
                 file,
                 Numbered { number: 0, version, file_name: row.item_name.as_str().to_owned() },
+                viewer.is_guest(),
             ))
         });
-        let (file, numbered) = self.run(Operation::Open, found).await?;
+        let (file, numbered, is_guest) = self.run(Operation::Open, found).await?;
+        if is_guest {
+            Box::pin(self.ops.content_rules().enforce_for_guest(self.call, (file, &numbered)))
+                .await?;
+        }
         Ok(self.ops.opened(self.call, file, numbered))
     }
 

@@ -7,9 +7,10 @@ use node_base::{Duration, TenantId, Timestamp, UserId};
 use node_world::Instant;
 use raft::Consistency;
 use raft_meta::Reader;
-use raft_meta::query::{self, budget, people};
+use raft_meta::query::{self, budget, guest, people};
 use raft_meta::table::budget::BudgetKind;
 
+use super::guest_use::GuestUse;
 use super::ledger::CounterKey;
 use super::rate::TenantLimits;
 use super::{LimitOps, lock};
@@ -25,6 +26,8 @@ const KEPT: Duration = Duration::from_secs(600);
 /// The limits of one user, or of a tenant's own work.
 pub(super) struct Account {
     pub(super) is_admin: bool,
+    /// Only for a guest.
+    pub(super) guest_use: Option<GuestUse>,
     pub(super) rate: TenantLimits,
     /// Lowest level first.
     counters: Vec<CounterKey>,
@@ -91,9 +94,11 @@ impl LimitOps<'_> {
             let row = user.map(|user| people::user(tables, tenant, user)).transpose()?.flatten();
             let is_admin = row.is_some_and(|row| row.admin_role.is_some());
             let states = budget::applicable(tables, tenant, user, now)?;
-            Ok((is_admin, budget::rate_limits(tables, tenant)?, states))
+            let guest = user.map(|user| guest::row(tables, tenant, user)).transpose()?.flatten();
+            Ok((is_admin, guest, budget::rate_limits(tables, tenant)?, states))
         });
-        let (is_admin, rate, states) = read.await?;
+        let (is_admin, guest, rate, states) = read.await?;
+        let guest_use = guest.map(|guest| GuestUse::new(guest.used_at));
         let period_end = states.iter().map(|state| state.key.2.end(state.period_start)).min();
         let mut ledger = lock(&self.ops.state::<Limits>().ledger);
         let observe =
@@ -101,8 +106,15 @@ impl LimitOps<'_> {
         let counters = states.iter().map(observe).collect();
         drop(ledger);
         let rate = TenantLimits::overridden_by(rate);
-        let account =
-            Arc::new(Account { is_admin, rate, counters, admission, loaded_at, period_end });
+        let account = Arc::new(Account {
+            is_admin,
+            guest_use,
+            rate,
+            counters,
+            admission,
+            loaded_at,
+            period_end,
+        });
         lock(&self.ops.state::<Limits>().accounts.0).insert((tenant, user), Arc::clone(&account));
         Ok(account)
     }

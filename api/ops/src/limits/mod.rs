@@ -6,6 +6,7 @@
 
 mod account;
 mod budget;
+mod guest_use;
 mod ledger;
 mod rate;
 mod window;
@@ -125,6 +126,9 @@ impl LimitOps<'_> {
             let key = RateKey::Visitor(tenant, address.map_or(0, rate::network));
             report(self.limit_rate(&[(key, account.rate.visitor)], cost.units).await?);
             return Ok(());
+        }
+        if let Some(guest_use) = &account.guest_use {
+            guest_use.note(self.ops, tenant, user);
         }
         let exemption = if account.is_admin { cost.exemption } else { AdminExemption::None };
         let keys = [

@@ -101,11 +101,16 @@ impl FileContent {
     ) -> Result<(Option<Self>, Numbered), OpError> {
         // Content that is not converted yet could be read without the key.
         ops.keys().check_available().await?;
-        ops.query(call, move |tables, viewer| {
+        let found = ops.query(call, move |tables, viewer| {
             let numbered = version::get(tables, viewer, file, Which::Current)?;
-            Ok((Self::find(tables, viewer.tenant(), ItemId::File(file))?, numbered))
-        })
-        .await
+            let content = Self::find(tables, viewer.tenant(), ItemId::File(file))?;
+            Ok((content, numbered, viewer.is_guest()))
+        });
+        let (content, numbered, is_guest) = found.await?;
+        if is_guest {
+            Box::pin(ops.content_rules().enforce_for_guest(call, (file, &numbered))).await?;
+        }
+        Ok((content, numbered))
     }
 
     /// Changes whenever the extracted text may. It is never 0.

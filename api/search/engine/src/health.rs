@@ -42,9 +42,22 @@ impl Scope<'_> {
             Some(ProviderStatus { id, name: plan.providers.get(&id)?.name.clone(), error })
         });
         let error = self.engine.shared.error().or_else(|| vectors.error.clone());
+        // The tenant's totals would count files that the caller may not see.
+        let is_partial = !self.viewer.passes_all() && self.keys.len() < state.catalog.items().len();
+        if is_partial {
+            let (own, open) = (self.keys.len(), vectors.collections.values());
+            stats.documents = stats.documents.min(own);
+            stats.keyword_pending = stats.keyword_pending.min(own);
+            stats.vector_pending = stats.vector_pending.min(own);
+            stats.vectors = open.map(|it| it.ready.intersection_len(&self.keys)).sum();
+        }
         drop(state);
         let query = UnreadableQuery { cause: None, offset: 0, limit: FAILURES_MAX };
-        let failures = self.unreadable(query)?.files.into_iter();
+        let unreadable = self.unreadable(query)?;
+        if is_partial {
+            stats.failed = stats.failed.min(unreadable.total);
+        }
+        let failures = unreadable.files.into_iter();
         Ok(Health {
             keyword_pending: stats.keyword_pending,
             vector_pending: stats.vector_pending,
@@ -52,7 +65,7 @@ impl Scope<'_> {
             failures: failures.map(|(found, _, reason)| (found, reason)).collect(),
             documents: stats.documents,
             vectors: stats.vectors,
-            provider,
+            provider: provider.filter(|_| !self.viewer.is_guest()),
             error: error.map(|error| redact(error, "the index cannot be written")),
         })
     }

@@ -29,6 +29,7 @@ mod text_record;
 mod text_source;
 mod thumbnail;
 mod vectors;
+mod withheld;
 mod worker;
 
 pub use service::start;

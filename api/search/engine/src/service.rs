@@ -29,6 +29,7 @@ use crate::storage::Storage;
 use crate::text_source::ExtractedText;
 use crate::thumbnail::Thumbnails;
 use crate::vectors;
+use crate::withheld::{clear_excerpts, drop_passages};
 
 /// How long a query waits for the index to open.
 const OPEN_WAIT: Duration = Duration::from_secs(10);
@@ -168,19 +169,32 @@ impl Service {
 
 impl Search for Service {
     fn keyword<'a>(&'a self, call: &'a Call, query: Query) -> Pending<'a, ItemHits> {
-        Box::pin(async move { self.engine().await?.keyword(call, query).await })
+        Box::pin(async move {
+            let found = self.engine().await?.keyword(call, query).await?;
+            clear_excerpts(&self.shared.contents.ops, call, found).await
+        })
     }
 
     fn semantic<'a>(&'a self, call: &'a Call, query: Query) -> Pending<'a, Vec<PassageHit>> {
-        Box::pin(async move { self.engine().await?.semantic(call, query).await })
+        Box::pin(async move {
+            let found = self.engine().await?.semantic(call, query).await?;
+            drop_passages(&self.shared.contents.ops, call, found).await
+        })
     }
 
     fn hybrid<'a>(&'a self, call: &'a Call, query: Query, alpha: f32) -> Pending<'a, ItemHits> {
-        Box::pin(async move { self.engine().await?.hybrid(call, query, alpha).await })
+        Box::pin(async move {
+            let found = self.engine().await?.hybrid(call, query, alpha).await?;
+            clear_excerpts(&self.shared.contents.ops, call, found).await
+        })
     }
 
     fn context<'a>(&'a self, call: &'a Call, query: Query) -> Pending<'a, Context> {
-        Box::pin(async move { self.engine().await?.context(call, query).await })
+        Box::pin(async move {
+            let found = self.engine().await?.context(call, query).await?;
+            let passages = drop_passages(&self.shared.contents.ops, call, found.passages).await?;
+            Ok(Context { passages, ..found })
+        })
     }
 
     fn health<'a>(&'a self, call: &'a Call) -> Pending<'a, Health> {

@@ -113,7 +113,7 @@ pub enum UserStatus {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProvisioningSource {
-    /// Created by an administrator.
+    /// Created by an administrator, or by the invitation of a guest.
     Manual,
     /// Created automatically at the first sign-in through an identity provider.
     Jit,
@@ -137,6 +137,9 @@ pub struct User {
     pub quota_bytes: Option<u64>,
     pub provisioning_source: ProvisioningSource,
     pub last_login_at: Option<Time>,
+    /// Whether the user is a guest: an outsider who sees only what was shared with them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guest: bool,
 }
 
 /// Filters and paging for the list of users.

@@ -30,6 +30,7 @@ pub mod files;
 pub mod folders;
 #[cfg(test)]
 mod golden;
+pub mod guests;
 pub mod jobs;
 pub mod language;
 pub mod links;

@@ -283,6 +283,9 @@ pub struct FoundUser {
     pub id: String,
     pub email: Option<String>,
     pub display_name: Option<String>,
+    /// Whether the user is a guest: an outsider who sees only what was shared with them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guest: bool,
 }
 
 /// A group that matches a search.

@@ -37,6 +37,9 @@ pub struct Me {
     pub scopes: Vec<String>,
     pub is_admin: bool,
     pub admin_role: Option<AdminRole>,
+    /// Whether the user is a guest: an outsider who sees only what was shared with them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guest: bool,
 }
 
 /// A share that the caller is a member of.

@@ -218,7 +218,7 @@ impl<'v> FolderFilter<'v> {
     /// except for the ACLs and owners of the items there.
     pub(crate) fn fingerprint(&self) -> Result<[u8; 32], TableError> {
         let (viewer, Handed { footing, decisions, in_reach }) = (self.viewer, &self.handed);
-        let Footing { share, memberships, is_public, manages, withheld } = &**footing;
+        let Footing { share, memberships, is_public, manages, is_guest, withheld } = &**footing;
         let link = viewer.link().map(|visitor| visitor.root);
         let inputs = (
             (viewer.user(), &viewer.groups, viewer.passes_all(), viewer.cap(), link),
@@ -227,6 +227,7 @@ impl<'v> FolderFilter<'v> {
                 memberships,
                 is_public,
                 manages,
+                is_guest,
                 withheld,
                 decisions.map(Decision::bits),
                 in_reach,

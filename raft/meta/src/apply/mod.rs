@@ -24,6 +24,7 @@ pub(crate) mod deletion;
 pub(crate) mod derived;
 mod editor;
 pub(crate) mod feed;
+pub(crate) mod guest;
 pub(crate) mod identity;
 pub(crate) mod item;
 pub(crate) mod job;
@@ -217,6 +218,7 @@ fn apply_to(
         levels::require(step, proposal.level())?;
         deletion::require_tenant(step, &proposal.command)?;
         credential::delegation::check(step, &proposal.command)?;
+        guest::check_command(step, &proposal.command)?;
         let answer = run(step, &proposal.command)?;
         belonging::record(step, &proposal.command, &answer)?;
         Ok(answer)
@@ -255,6 +257,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Quota(command) => quota::run(step, command),
         Command::Budget(command) => budget::run(step, command),
         Command::Mail(command) => mail::run(step, command),
+        Command::Guest(command) => guest::run(step, command),
         Command::Identity(command) => identity::run(step, command),
         Command::Connector(command) => connector::run(step, command),
         Command::Credential(command) => credential::run(step, command),

@@ -83,6 +83,14 @@ pub(super) fn check_values(
         row.provider.iter().all(|provider| crate::apply::sign_in::check_provider(provider).is_ok())
     })?;
     require::<Users>(tables, &|_, row| are_keys([&row.email, &row.name, &row.display_name]))?;
+    require::<Users>(tables, &|(tenant, id), row| {
+        let has_row = crate::query::guest::is_guest(tables, tenant, id).unwrap_or(false);
+        has_row == (row.is_guest() && row.status != table::people::UserStatus::Deleted)
+            && (!row.is_guest() || row.admin_role.is_none())
+    })?;
+    require::<table::guest::GuestPolicies>(tables, &|_, row| {
+        crate::apply::guest::check_policy(row).is_ok()
+    })?;
     require::<Groups>(tables, &|_, row| are_keys([&row.name]))?;
     require::<Invitations>(tables, &|_, row| are_keys([&row.email]))?;
     require::<account_link::SignInNames>(tables, &|_, name| are_keys([&name]))?;

@@ -77,7 +77,13 @@ pub fn resolve(
         return Ok(Resolution::Linked(user));
     }
     let address = folded(email);
-    let holders = holders(tables, tenant, &address)?;
+    let mut holders = holders(tables, tenant, &address)?;
+    // The account that the sign-in creates takes a guest's place.
+    for user in holders.clone() {
+        if super::guest::is_guest(tables, tenant, user)? {
+            holders.remove(&user);
+        }
+    }
     if let Some(&user) = holders.first().filter(|_| holders.len() == 1)
         && may_claim(tables, (tenant, user), &identity.issuer, &address)?
     {
@@ -296,7 +302,7 @@ pub fn statuses(
     };
     let mut statuses = Vec::new();
     for (key, row) in users {
-        if row.status == UserStatus::Deleted || row.is_service_account {
+        if row.status == UserStatus::Deleted || row.is_service_account || row.is_guest() {
             continue;
         }
         let link = table::get::<AccountLinks>(tables, &key)?;

@@ -60,6 +60,7 @@ pub(crate) fn describe(
         Belonging::Account(id) => {
             user(id)?.map(|row| ("account", id.to_string(), row.email, HandOver))
         }
+        Belonging::Guest(id) => user(id)?.map(|row| ("guest", id.to_string(), row.email, HandOver)),
         Belonging::ServiceAccount(id) => {
             user(id)?.map(|row| ("service_account", id.to_string(), row.display_name, HandOver))
         }
@@ -149,6 +150,10 @@ pub(crate) fn of_sponsor(
     })?;
     table::scan::<Invitations>(tables, &(own,), &mut |(_, share, id), row| {
         found.extend((row.invited_by == user).then_some((own, Belonging::Invitation(share, id))));
+        ControlFlow::Continue(())
+    })?;
+    table::scan::<table::guest::Guests>(tables, &(own,), &mut |(_, id), row| {
+        found.extend((row.sponsor == user).then_some((own, Belonging::Guest(id))));
         ControlFlow::Continue(())
     })?;
     let mut views = Vec::new();

@@ -65,7 +65,8 @@ pub fn applicable(
         return Ok(Vec::new());
     }
     let mut targets = Vec::new();
-    if let Some(user) = user {
+    let payers = user.map(|user| super::guest::payers(tables, tenant, user)).transpose()?;
+    for user in payers.into_iter().flatten() {
         targets.push(QuotaTarget::User(tenant, user));
         let groups = table::all::<UserGroups>(tables, &(tenant, user))?;
         targets.extend(groups.iter().map(|(key, ())| QuotaTarget::Group(tenant, key.2)));

@@ -186,9 +186,10 @@ pub struct DirectoryEntry {
     pub email: Option<String>,
 }
 
-/// Returns a tenant's users and groups.
+/// Returns a tenant's users and groups. A source's permissions give a guest nothing.
 pub fn directory(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<DirectoryEntry>, TableError> {
-    let users = super::directory::users(tables, tenant)?.into_iter().map(|(id, user)| {
+    let users = super::directory::users(tables, tenant)?.into_iter();
+    let users = users.filter(|(_, user)| !user.is_guest()).map(|(id, user)| {
         let principal = Principal::User(id);
         DirectoryEntry { principal, name: user.display_name, email: Some(user.email) }
     });

@@ -119,7 +119,8 @@ fn has_unlinked_user(
     tenant: TenantId,
     email: &str,
 ) -> Result<bool, TableError> {
-    let Some((user, _)) = people::user_by_email(tables, tenant, email)? else { return Ok(false) };
+    let user = people::user_by_email(tables, tenant, email)?.filter(|(_, row)| !row.is_guest());
+    let Some((user, _)) = user else { return Ok(false) };
     Ok(!table::has::<DirectoryUsers>(tables, &(tenant, user))?)
 }
 

@@ -29,6 +29,7 @@ pub mod directory_sync;
 pub mod editor;
 pub mod feed;
 pub mod folder_size;
+pub mod guest;
 pub mod item;
 pub mod job;
 pub mod keys;

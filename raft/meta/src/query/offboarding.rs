@@ -92,10 +92,11 @@ pub(crate) fn require_successor(
     successor: (TenantId, UserId),
 ) -> Result<(), Denied> {
     let row = table::get::<Users>(tables, &successor)?;
-    if row.is_some_and(|row| row.status == UserStatus::Active && !row.is_service_account) {
+    let row = row.filter(|row| !row.is_service_account && !row.is_guest());
+    if row.is_some_and(|row| row.status == UserStatus::Active) {
         return Ok(());
     }
-    let rule = "must be an active user of this tenant, and not a service account";
+    let rule = "must be an active user of this tenant, and not a service account or a guest";
     Err(field::rule("successor_id", rule).into())
 }
 

@@ -40,9 +40,10 @@ pub enum Lookup {
     ExternalId(String),
 }
 
-/// Providers manage people, so service accounts are hidden from them.
+/// Providers manage people, so service accounts are hidden from them. So are guests: creating a
+/// user with a guest's address converts it.
 fn is_visible(account: &User) -> bool {
-    account.status != UserStatus::Deleted && !account.is_service_account
+    account.status != UserStatus::Deleted && !account.is_service_account && !account.is_guest()
 }
 
 pub fn user(
@@ -67,7 +68,8 @@ pub fn user_by_name(
         return Ok(Some(id));
     }
     let Some(id) = table::get::<UsersByEmail>(tables, &key)? else { return Ok(None) };
-    Ok((!table::has::<UserProfiles>(tables, &(tenant, id))?).then_some(id))
+    let is_hidden = super::guest::is_guest(tables, tenant, id)?;
+    Ok((!is_hidden && !table::has::<UserProfiles>(tables, &(tenant, id))?).then_some(id))
 }
 
 /// Returns the ids of the users that a lookup selects, oldest first.

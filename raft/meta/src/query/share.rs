@@ -41,13 +41,20 @@ impl ShareView {
     fn of(tables: &dyn Reader, viewer: &Viewer, chain: Chain) -> Result<Self, TableError> {
         let target = QuotaTarget::Share(viewer.tenant(), chain.share_id);
         let roles = access::roles(tables, viewer, chain.share_id)?;
+        // The usage includes what a guest may not see.
+        let (usage, quota) = match viewer.is_guest() {
+            true => (None, None),
+            false => (
+                table::get::<Usages>(tables, &(target,))?,
+                table::get::<Quotas>(tables, &(target,))?,
+            ),
+        };
         Ok(Self {
             id: chain.share_id,
             role: roles.into_iter().map(|(_, role)| role).max(),
             mask: viewer.mask(tables, &chain)?,
-            used_bytes: table::get::<Usages>(tables, &(target,))?
-                .map_or(0, |usage| usage.used_bytes),
-            quota_bytes: table::get::<Quotas>(tables, &(target,))?.map(|quota| quota.limit_bytes),
+            used_bytes: usage.map_or(0, |usage| usage.used_bytes),
+            quota_bytes: quota.map(|quota| quota.limit_bytes),
             share: chain.share,
         })
     }
@@ -247,6 +254,9 @@ pub fn members(
         Some(view) => view,
         None => return Ok(Err(Refusal::NotFound(Noun::Share))),
     };
+    if let Err(refusal) = super::guest::refuse(viewer) {
+        return Ok(Err(refusal));
+    }
     let manages = view.mask.contains(Permission::ManagePermissions);
     if view.role.is_none() && !manages && !viewer.administers() {
         return Ok(Err(Refusal::PermissionDenied));

@@ -62,7 +62,7 @@ impl Part for Target {
 pub enum Trustee {
     User(node_base::UserId),
     Group(node_base::GroupId),
-    /// Every user of the tenant.
+    /// Every user of the tenant. An allow entry leaves out guests.
     Everyone,
     /// The owner of whatever inherits the entry.
     CreatorOwner,

@@ -45,6 +45,8 @@ pub enum Belonging {
     IdentityProvider,
     DirectorySync,
     BackupSchedule,
+    /// Has no sponsor row: the guest's row names its sponsor.
+    Guest(UserId),
 }
 
 impl Belonging {

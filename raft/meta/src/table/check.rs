@@ -28,6 +28,7 @@ const MODULES: &[&[TableInfo]] = &[
     derived::TABLES,
     device::TABLES,
     super::directory_sync::TABLES,
+    super::guest::TABLES,
     identity::TABLES,
     item::TABLES,
     super::link::TABLES,

@@ -33,6 +33,7 @@ pub mod deletion;
 pub mod derived;
 pub mod device;
 pub mod directory_sync;
+pub mod guest;
 pub mod identity;
 pub mod item;
 pub mod job;

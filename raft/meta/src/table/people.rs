@@ -135,6 +135,8 @@ pub enum ProvisioningSource {
     Scim,
     /// Linked to a subject by an identity provider's webhook. Needs feature level 2.
     Webhook,
+    /// A guest, created by its invitation. Needs feature level 4.
+    Guest,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -155,6 +157,10 @@ pub struct User {
 }
 
 impl User {
+    pub fn is_guest(&self) -> bool {
+        self.source == ProvisioningSource::Guest
+    }
+
     /// Whether an administrator has entered it by its address, and nobody has signed in as it yet.
     pub(crate) fn is_awaited(&self) -> bool {
         matches!(self.source, ProvisioningSource::Admin | ProvisioningSource::Scim)

@@ -19,7 +19,7 @@ use crate::lock;
 type User = Option<UserId>;
 type Entry = AclEntry<Trustee>;
 
-/// A tenant's users, and the members of each group that has any.
+/// A tenant's users without its guests, and the members of each group that has any.
 pub(super) struct Memberships {
     users: BTreeSet<User>,
     groups: BTreeMap<GroupId, BTreeSet<User>>,
@@ -28,7 +28,7 @@ pub(super) struct Memberships {
 impl Memberships {
     pub(super) fn read(tables: &dyn Reader, tenant: TenantId) -> Result<Self, TableError> {
         let rows = directory::users(tables, tenant)?.into_iter();
-        let rows = rows.filter(|(_, user)| user.status != UserStatus::Deleted);
+        let rows = rows.filter(|(_, user)| user.status != UserStatus::Deleted && !user.is_guest());
         let users: BTreeSet<User> = rows.map(|(id, _)| Some(id)).chain([None]).collect();
         let mut groups: BTreeMap<GroupId, BTreeSet<User>> = BTreeMap::new();
         for ((_, group, user), ()) in table::all::<GroupMembers>(tables, &(tenant,))? {

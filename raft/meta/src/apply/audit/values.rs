@@ -15,6 +15,7 @@ use crate::table::connector::{
 };
 use crate::table::content_rule::{ContentRule, PatternKind};
 use crate::table::directory_sync::{Directory, DirectoryKind};
+use crate::table::guest::GuestPolicy;
 use crate::table::item::{File, Item};
 use crate::table::link::{LinkPolicy, LinkSettings};
 use crate::table::people::{AdminRole, DedupScope, Group, Partner, Standing, Tenant, User};
@@ -173,6 +174,7 @@ audited! { row =>
         secret password
     }
     Member { role: row.role.name(), expires_at }
+    GuestPolicy { idle_days, invitations_per_sponsor, invitations_per_tenant }
     Partner { display_name, status: row.standing }
     Policy {
         name, provider_id: row.provider, share_ids: row.shares, path_prefixes, mime_types, exclude,

@@ -169,12 +169,19 @@ fn replace_sponsor(
     view: &BelongingView,
     leaver: UserId,
     successor: Option<UserId>,
-) -> Result<(), TableError> {
+) -> Result<(), Stop> {
+    if let (Belonging::Guest(guest), Some(successor)) = (view.belonging, successor) {
+        return super::guest::set_sponsor(step, (view.tenant, guest), successor);
+    }
     if let Belonging::Invitation(share, id) = view.belonging {
         let key = (view.tenant, share, id);
         let row = table::get::<Invitations>(step.reader(), &key)?;
         let Some((row, invited_by)) = row.zip(successor) else { return Ok(()) };
-        return table::put::<Invitations>(step.tables, &key, &Invitation { invited_by, ..row });
+        return Ok(table::put::<Invitations>(
+            step.tables,
+            &key,
+            &Invitation { invited_by, ..row },
+        )?);
     }
     let mut sponsors = query::sponsors(step.reader(), view.tenant, view.belonging)?;
     sponsors.retain(|sponsor| *sponsor != leaver && Some(*sponsor) != successor);
@@ -183,7 +190,7 @@ fn replace_sponsor(
     if query::describe(step.reader(), step.now, view.tenant, view.belonging)?.is_none() {
         sponsors.clear();
     }
-    store(step, view.tenant, view.belonging, &sponsors)
+    Ok(store(step, view.tenant, view.belonging, &sponsors)?)
 }
 
 /// Lists the leaver's devices, and what has no sponsor. Call this before their sessions end.
@@ -234,7 +241,7 @@ pub(super) fn settle(
     let mut views = query::of_sponsor(step.reader(), &step.viewer()?, leaver.1)?;
     // What gives the most access goes first.
     views.sort_by_key(|view| match view.belonging {
-        Belonging::Invitation(..) | Belonging::Account(_) => 2,
+        Belonging::Invitation(..) | Belonging::Account(_) | Belonging::Guest(_) => 2,
         Belonging::Password(_) => 1,
         _ => 0,
     });
@@ -281,6 +288,7 @@ fn disable(step: &mut Step<'_>, tenant: TenantId, belonging: Belonging) -> Resul
         Belonging::EmbeddingProvider(_) => vectorization::set_enabled(step, tenant, false),
         Belonging::Device(_)
         | Belonging::Account(_)
+        | Belonging::Guest(_)
         | Belonging::ServiceAccount(_)
         | Belonging::IdentityProvider
         | Belonging::DirectorySync

@@ -78,6 +78,15 @@ pub(super) const PASSES: &[Pass] = &[
     |scan| scan.visit::<Locks>(correct_lock),
     |scan| scan.edit::<CredentialUses>(Correction::clamp),
     |scan| {
+        scan.edit::<table::guest::Guests>(|fix, row| {
+            fix.clamp(&mut row.renewed_at)
+                | fix.clamp_some(&mut row.used_at)
+                | fix.clamp_some(&mut row.abandoned_at)
+        })
+    },
+    |scan| scan.edit::<table::guest::SponsorInvitations>(|fix, row| fix.clamp(&mut row.since)),
+    |scan| scan.edit::<table::guest::TenantInvitations>(|fix, row| fix.clamp(&mut row.since)),
+    |scan| {
         scan.edit::<LinkUsages>(|fix, row| {
             row.notified_at.iter_mut().fold(false, |changed, at| changed | fix.clamp_some(at))
         })

@@ -103,6 +103,9 @@ pub(super) fn reinstate(step: &mut Step<'_>, id: UserId) -> Result<(), Stop> {
     require_idle(step, (tenant, id))?;
     table::delete::<SettledBelongings>(step.tables, &(tenant, id))?;
     table::delete::<Offboardings>(step.tables, &(tenant, id))?;
+    if row.is_guest() {
+        return Ok(());
+    }
     let personal = row.personal_share.map(|share| Chain::root(step.reader(), tenant, share));
     if personal.transpose()?.flatten().is_none_or(|root| root.share.owner != Principal::User(id)) {
         let personal_share = Some(share::make_personal(step, tenant, id, &row.display_name)?);

@@ -16,6 +16,7 @@ use crate::caller::Caller;
 use crate::chain::Chain;
 use crate::command::QuotaCommand;
 use crate::outcome::{Answer, Filled, Invalid, Noun, QuotaLevel, Refusal};
+use crate::query::guest;
 use crate::table::audit::{Category, Severity};
 use crate::table::cluster::Clusters;
 use crate::table::mail::MailContent;
@@ -41,6 +42,16 @@ pub(crate) struct Delta {
 }
 
 impl Delta {
+    fn of(usage: &Usage) -> Self {
+        let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
+        Self {
+            bytes: count(usage.used_bytes),
+            files: count(usage.file_count),
+            folders: count(usage.folder_count),
+            version_bytes: count(usage.version_bytes),
+        }
+    }
+
     fn plus(self, other: Self) -> Self {
         Self {
             bytes: self.bytes.saturating_add(other.bytes),
@@ -112,8 +123,24 @@ pub(crate) fn reassign(
     (from, to): (UserId, UserId),
     delta: Delta,
 ) -> Result<(), Stop> {
+    for (owner, delta) in [(from, delta.negated()), (to, delta)] {
+        for user in guest::payers(step.reader(), tenant, owner)? {
+            count_one(step, tenant, QuotaTarget::User(tenant, user), delta, None)?;
+        }
+    }
+    Ok(())
+}
+
+/// Moves what a guest owns from its sponsor's usage to another's, even beyond their quota.
+pub(crate) fn change_sponsor(
+    step: &mut Step<'_>,
+    (tenant, guest): (TenantId, UserId),
+    from: UserId,
+    to: Option<UserId>,
+) -> Result<(), Stop> {
+    let delta = Delta::of(&usage_of(step.reader(), QuotaTarget::User(tenant, guest))?);
     count_one(step, tenant, QuotaTarget::User(tenant, from), delta.negated(), None)?;
-    count_one(step, tenant, QuotaTarget::User(tenant, to), delta, None)
+    to.map_or(Ok(()), |to| count_one(step, tenant, QuotaTarget::User(tenant, to), delta, None))
 }
 
 /// Counts all that is in a share for its new owner, where groups own or owned it. To be called
@@ -125,14 +152,7 @@ pub(crate) fn change_share_owner(
     from: Principal,
     to: Principal,
 ) -> Result<(), Stop> {
-    let usage = usage_of(step.reader(), QuotaTarget::Share(tenant, share))?;
-    let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
-    let delta = Delta {
-        bytes: count(usage.used_bytes),
-        files: count(usage.file_count),
-        folders: count(usage.folder_count),
-        version_bytes: count(usage.version_bytes),
-    };
+    let delta = Delta::of(&usage_of(step.reader(), QuotaTarget::Share(tenant, share))?);
     let mut changes = Changes::default();
     for (owner, delta) in [(from, delta.negated()), (to, delta)] {
         if let Principal::Group(group) = owner {
@@ -257,7 +277,9 @@ pub(crate) fn targets(
     let share_owner = table::get_part::<Shares, _>(tables, &(tenant, share), |row| row.owner)?;
     let share_owner = share_owner.ok_or(TableError::Invariant("an item's share is not there"))?;
     let mut targets = Vec::with_capacity(5);
-    targets.extend([QuotaTarget::Share(tenant, share), QuotaTarget::User(tenant, owner)]);
+    targets.push(QuotaTarget::Share(tenant, share));
+    targets
+        .extend(guest::payers(tables, tenant, owner)?.map(|user| QuotaTarget::User(tenant, user)));
     if let Principal::Group(group) = share_owner {
         targets.push(QuotaTarget::Group(tenant, group));
     }
@@ -363,7 +385,7 @@ fn may_know(step: &Step<'_>, target: QuotaTarget) -> Result<bool, Stop> {
         QuotaTarget::Share(tenant, share) => {
             let Some(chain) = Chain::root(step.reader(), tenant, share)? else { return Ok(false) };
             let viewer = Viewer::of(step.reader(), step.now, caller)?;
-            Ok(viewer.mask(step.reader(), &chain)?.contains(Permission::Read))
+            Ok(!viewer.is_guest() && viewer.mask(step.reader(), &chain)?.contains(Permission::Read))
         }
         QuotaTarget::Group(..) | QuotaTarget::Tenant(_) | QuotaTarget::Partner(_) => Ok(false),
     }

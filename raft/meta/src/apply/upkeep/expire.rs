@@ -33,6 +33,7 @@ pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
 fn delete_by_age(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     let mut worked = job::expire(step, limit)?;
     worked += crate::apply::compliance::expire(step, limit)?;
+    worked += crate::apply::guest::expiry::sweep(step, limit)?;
     worked += item::expire_trash(step, limit)?;
     worked += item::version::prune_expired(step, limit)?;
     worked += feed::trim(step, limit)?;

@@ -24,6 +24,8 @@ use crate::tables::{Reader, TableError};
 struct Account {
     tenant: TenantId,
     owners: BTreeMap<ShareId, Principal>,
+    /// By guest.
+    sponsors: BTreeMap<UserId, UserId>,
 }
 
 impl Account {
@@ -37,6 +39,7 @@ impl Account {
         if let Some(Principal::Group(group)) = self.owners.get(&share) {
             targets.push(QuotaTarget::Group(tenant, *group));
         }
+        targets.extend(self.sponsors.get(&owner).map(|user| QuotaTarget::User(tenant, *user)));
         for target in targets {
             books.usage(target, usage, Books::counted);
         }
@@ -51,7 +54,9 @@ pub(super) fn contents(
 ) -> Result<(), TableError> {
     let shares = table::all::<Shares>(tables, &(tenant,))?;
     let owners = shares.into_iter().map(|((_, id), share)| (id, share.owner)).collect();
-    let account = Account { tenant, owners };
+    let guests = table::all::<table::guest::Guests>(tables, &(tenant,))?;
+    let sponsors = guests.into_iter().map(|((_, id), guest)| (id, guest.sponsor)).collect();
+    let account = Account { tenant, owners, sponsors };
     table::scan::<Items>(tables, &(tenant,), &mut |(_, id), item| {
         let mut usage = Usage::default();
         match (&item.body, id) {

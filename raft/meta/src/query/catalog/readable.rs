@@ -40,6 +40,7 @@ pub(super) struct Cache {
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Identity {
     principals: Vec<Principal>,
+    is_guest: bool,
     /// Memberships that have not expired. Every role includes READ.
     memberships: Vec<(Principal, ShareId)>,
 }
@@ -224,7 +225,11 @@ fn identity(tables: &dyn Reader, viewer: &Viewer) -> Result<Identity, TableError
             }
         }
     }
-    Ok(Identity { principals: viewer.principals().collect(), memberships })
+    Ok(Identity {
+        principals: viewer.principals().collect(),
+        is_guest: viewer.is_guest(),
+        memberships,
+    })
 }
 
 /// An item that may be shown to a viewer.

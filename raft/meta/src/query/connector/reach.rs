@@ -39,7 +39,7 @@ pub fn affected_sources(
     let tenant = viewer.tenant();
     let mut connectors = table::all::<Connectors>(tables, &(tenant,))?;
     connectors.retain(|(_, row)| row.rules.direction != Direction::Import);
-    if connectors.is_empty() {
+    if connectors.is_empty() || viewer.is_guest() {
         return Ok(Vec::new());
     }
     let mut chains = Vec::new();
