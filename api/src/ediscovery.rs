@@ -1,13 +1,15 @@
-//! Lays out the archive of an eDiscovery export: every version, then a manifest and checksums.
+//! Lays out the archive of an eDiscovery export: versions and comments, a manifest and checksums.
 //!
 //! The hashes are computed from the bytes that are sent, not copied from the metadata.
 
 use api_ops::OpError;
 use api_ops::compliance::{ExportPart, ExportParts};
 use api_ops::files::{Archive, ArchiveEntry, ArchivePart};
+use api_ops::meta::query::comment::records::HeldText;
 use api_ops::meta::query::compliance::export::{HeldFile, HeldVersion};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use node_base::{Sha256Hasher, Timestamp};
+use serde_json::{Value, json};
 
 use crate::audit_export::as_text;
 
@@ -30,8 +32,8 @@ type State = Option<(ExportParts, Box<Manifest>)>;
 async fn step(state: State, now: Timestamp) -> Result<Option<(Vec<ArchivePart>, State)>, OpError> {
     let Some((mut parts, mut manifest)) = state else { return Ok(None) };
     let Some(part) = parts.try_next().await? else { return Ok(Some((manifest.finish(now), None))) };
-    let part = manifest.add(part);
-    Ok(Some((vec![part], Some((parts, manifest)))))
+    let added = manifest.add(part, now);
+    Ok(Some((added, Some((parts, manifest)))))
 }
 
 struct Manifest {
@@ -53,7 +55,7 @@ fn archive_path(file: &HeldFile, version: &HeldVersion) -> String {
 }
 
 impl Manifest {
-    fn add(&mut self, part: ExportPart) -> ArchivePart {
+    fn add(&mut self, part: ExportPart, now: Timestamp) -> Vec<ArchivePart> {
         match part {
             ExportPart::Version(held) => {
                 self.close();
@@ -61,13 +63,23 @@ impl Manifest {
                 let modified_at = row.client_modified_at.unwrap_or(row.created_at);
                 let (entry, size) = (ArchiveEntry { path, modified_at }, row.size);
                 self.open = Some((held, Sha256Hasher::new()));
-                ArchivePart::File { entry, size, executable: false }
+                vec![ArchivePart::File { entry, size, executable: false }]
             }
             ExportPart::Content(bytes) => {
                 if let Some((_, hasher)) = &mut self.open {
                     hasher.update(&bytes);
                 }
-                ArchivePart::Content(bytes)
+                vec![ArchivePart::Content(bytes)]
+            }
+            ExportPart::Comments(page) => {
+                self.close();
+                let (file, number, texts) = *page;
+                let texts: Value = texts.iter().map(comment).collect();
+                let bytes = format!("{texts:#}\n").into_bytes();
+                let path = format!("files/{}/comments-{number}.json", file.id);
+                let hash = node_base::sha256(&bytes).to_string();
+                self.sums.extend([hash.as_str(), "  ", path.as_str(), "\n"]);
+                generated_file(path, bytes, now).into()
             }
         }
     }
@@ -103,12 +115,39 @@ impl Manifest {
     fn finish(mut self, now: Timestamp) -> Vec<ArchivePart> {
         self.close();
         let sums = format!("{}{}  manifest.csv\n", self.sums, node_base::sha256(&self.csv));
-        let file = |(path, bytes): (&str, Vec<u8>)| {
-            let entry = ArchiveEntry { path: path.to_owned(), modified_at: now };
-            let header = ArchivePart::File { entry, size: bytes.len() as u64, executable: false };
-            [header, ArchivePart::Content(bytes.into())]
-        };
         let files = [("manifest.csv", self.csv), ("SHA256SUMS", sums.into_bytes())];
+        let file = |(path, bytes): (&str, Vec<u8>)| generated_file(path.to_owned(), bytes, now);
         files.into_iter().flat_map(file).collect()
     }
+}
+
+fn generated_file(path: String, bytes: Vec<u8>, now: Timestamp) -> [ArchivePart; 2] {
+    let entry = ArchiveEntry { path, modified_at: now };
+    let header = ArchivePart::File { entry, size: bytes.len() as u64, executable: false };
+    [header, ArchivePart::Content(bytes.into())]
+}
+
+/// JSON keeps a text exact, whereas a CSV cell must be escaped for spreadsheets.
+fn comment(held: &HeldText) -> Value {
+    let (row, removal) = (&held.row, held.removal.as_ref());
+    let status = match removal {
+        None => "current",
+        Some((removal, _)) if removal.is_deletion => "deleted",
+        Some(_) => "edited",
+    };
+    json!({
+        "comment_id": held.id.to_string(),
+        "reply_to": row.thread.map(|id| id.to_string()),
+        "author": held.author,
+        "author_id": row.author.to_string(),
+        "created_at": row.created_at.to_string(),
+        "written_at": row.written_at.to_string(),
+        "text": held.text,
+        "mentions": row.mentions.iter().map(ToString::to_string).collect::<Vec<_>>(),
+        "status": status,
+        "removed_at": removal.map(|(removal, _)| removal.at.to_string()),
+        "removed_by": removal.map(|(_, by)| by),
+        "resolved_at": held.resolved.as_ref().map(|(at, _)| at.to_string()),
+        "resolved_by": held.resolved.as_ref().map(|(_, by)| by),
+    })
 }

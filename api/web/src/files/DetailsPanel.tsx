@@ -1,15 +1,17 @@
 import { useQuery } from '@tanstack/react-query';
 import { Check, Info, Link2, Minus, UserPlus, X } from 'lucide-react';
 import { type ReactNode, Suspense, useState } from 'react';
+import { useSearchParams } from 'wouter';
 
 import { BASE } from '../api/base';
+import { Comments } from '../comments/Comments';
 import { Button, IconButton } from '../components/Button';
 import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { Tabs } from '../components/Tabs';
 import { toast } from '../components/Toast';
 import { formatBytes, formatDateTime } from '../format';
-import { commonText, detailsText, filesText } from '../messages';
+import { commentsText, commonText, detailsText, filesText } from '../messages';
 import { useSetParams } from '../shell/params';
 import { Activity } from './Activity';
 import type { Crumb } from './Breadcrumbs';
@@ -126,6 +128,8 @@ interface DetailsPanelProps {
 
 export default function DetailsPanel({ tab, items, folder }: DetailsPanelProps) {
   const setParams = useSetParams();
+  // The preview covers the panel, and has the comments itself.
+  const isCovered = useSearchParams()[0].has('preview');
   const item = items.length === 1 ? items[0] : undefined;
   const subject =
     items.length === 0
@@ -133,6 +137,7 @@ export default function DetailsPanel({ tab, items, folder }: DetailsPanelProps) 
       : item;
   const tabs = [
     { value: 'details', label: filesText.details },
+    ...(isFile(item) ? [{ value: 'comments', label: commentsText.title }] : []),
     ...(isFile(item) ? [{ value: 'versions', label: filesText.versions }] : []),
     { value: 'activity', label: filesText.activity },
     ...(item ? [{ value: 'access', label: detailsText.access }] : []),
@@ -165,6 +170,7 @@ export default function DetailsPanel({ tab, items, folder }: DetailsPanelProps) 
                 <p className="small muted">{detailsText.nothingSelectedHint}</p>
               </div>
             ))}
+          {shown === 'comments' && item && !isCovered && <Comments key={item.id} file={item.id} />}
           {shown === 'versions' && isFile(item) && <Versions key={item.id} file={item} />}
           {shown === 'activity' && (
             <Activity key={subject.id} id={subject.id} shareId={subject.share_id} />

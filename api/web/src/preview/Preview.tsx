@@ -1,9 +1,11 @@
 import { Dialog } from '@base-ui/react/dialog';
 import { useQuery } from '@tanstack/react-query';
-import { ChevronLeft, ChevronRight, Download, X } from 'lucide-react';
+import { ChevronLeft, ChevronRight, Download, MessageSquare, X } from 'lucide-react';
 import { useRef } from 'react';
 import { useSearchParams } from 'wouter';
 
+import { Comments } from '../comments/Comments';
+import { commentsQuery } from '../comments/queries';
 import { Button, IconButton } from '../components/Button';
 import { Loaded } from '../components/States';
 import { useEditorAction } from '../files/editor';
@@ -12,9 +14,14 @@ import { isFile } from '../files/items';
 import { download } from '../files/operations';
 import { contentUrl } from '../files/paths';
 import { itemQuery } from '../files/queries';
-import { commonText, detailsText, filesText, previewText } from '../messages';
+import { commentsText, commonText, detailsText, filesText, previewText } from '../messages';
 import { useSetParams } from '../shell/params';
 import { Viewer } from './Viewer';
+
+/** The value of the parameter `comment` that opens the comments without highlighting one. */
+const ALL = 'all';
+/** These use the arrow keys themselves. */
+const OWNS_ARROWS = 'select, .tab-list, .rendition-grid, .preview-comments, .menu, .dialog';
 
 interface PreviewProps {
   id: string;
@@ -31,7 +38,14 @@ export default function Preview({ id, siblings }: PreviewProps) {
   const at = siblings.findIndex((sibling) => sibling.id === id);
   const name = file.data?.name ?? siblings[at]?.name ?? filesText.preview;
   const edit = useEditorAction(version ? undefined : { id, name });
-  const show = (next?: string) => setParams({ preview: next, version: '' }, { replace: true });
+  const comment = params.get('comment');
+  const comments = useQuery({ ...commentsQuery(id), enabled: file.isSuccess }).data?.comments;
+  const threads = comments?.filter((it) => !it.reply_to && !it.resolved_at).length ?? 0;
+  const show = (next?: string) =>
+    setParams(
+      { preview: next, version: '', comment: next && comment ? ALL : '' },
+      { replace: true },
+    );
   const step = (by: number) => at >= 0 && show(siblings.at((at + by) % siblings.length)?.id);
   return (
     <Dialog.Root open onOpenChange={(open) => open || show()}>
@@ -42,8 +56,7 @@ export default function Preview({ id, siblings }: PreviewProps) {
           initialFocus={body}
           onKeyDown={({ key, target, altKey }) => {
             if (target instanceof HTMLMediaElement || altKey) return;
-            // These use the arrow keys themselves.
-            if ((target as Element).closest('select, .tab-list, .rendition-grid')) return;
+            if ((target as Element).closest(OWNS_ARROWS)) return;
             if (key === 'ArrowLeft' || key === 'ArrowRight') step(key === 'ArrowLeft' ? -1 : 1);
           }}
         >
@@ -70,6 +83,17 @@ export default function Preview({ id, siblings }: PreviewProps) {
                 <IconButton icon={ChevronRight} label={previewText.next} onClick={() => step(1)} />
               </>
             )}
+            <Button
+              variant="ghost"
+              className={threads > 0 ? undefined : 'button-icon'}
+              icon={MessageSquare}
+              aria-label={commentsText.title}
+              title={commentsText.title}
+              aria-pressed={!!comment}
+              onClick={() => setParams({ comment: comment ? '' : ALL }, { replace: true })}
+            >
+              {threads > 0 && threads}
+            </Button>
             <IconButton
               icon={Download}
               label={filesText.download}
@@ -77,19 +101,26 @@ export default function Preview({ id, siblings }: PreviewProps) {
             />
             <IconButton icon={X} label={commonText.close} onClick={() => show()} />
           </div>
-          <div
-            ref={body}
-            className="viewer"
-            role="region"
-            aria-label={filesText.preview}
-            tabIndex={0}
-          >
-            <Loaded query={file}>
-              {(item) => {
-                const url = contentUrl(id, version ?? (isFile(item) ? item.version : undefined));
-                return <Viewer key={url} name={item.name} url={url} />;
-              }}
-            </Loaded>
+          <div className="preview-body">
+            <div
+              ref={body}
+              className="viewer"
+              role="region"
+              aria-label={filesText.preview}
+              tabIndex={0}
+            >
+              <Loaded query={file}>
+                {(item) => {
+                  const url = contentUrl(id, version ?? (isFile(item) ? item.version : undefined));
+                  return <Viewer key={url} name={item.name} url={url} />;
+                }}
+              </Loaded>
+            </div>
+            {comment && (
+              <section className="preview-comments" aria-label={commentsText.title}>
+                <Comments key={id} file={id} highlighted={comment === ALL ? undefined : comment} />
+              </section>
+            )}
           </div>
         </Dialog.Popup>
       </Dialog.Portal>

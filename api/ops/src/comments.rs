@@ -1,0 +1,72 @@
+//! The operations on comments that take several steps: waiting for a change, and erasure.
+
+use node_base::{Duration, FileId, UserId};
+use raft_meta::command::comment::EraseComments;
+use raft_meta::query::comment::{self, records};
+use raft_meta::query::topic;
+
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+
+#[derive(Clone, Copy)]
+pub struct CommentOps<'a> {
+    ops: &'a Ops,
+}
+
+impl Ops {
+    pub fn comments(&self) -> CommentOps<'_> {
+        CommentOps { ops: self }
+    }
+}
+
+impl CommentOps<'_> {
+    /// Waits at most `wait` while a file's comments have the revision `known`.
+    ///
+    /// # Errors
+    /// If the caller may not read the file, or the query fails.
+    pub async fn wait_for_change(
+        self,
+        call: &Call,
+        file: FileId,
+        known: u64,
+        wait: Duration,
+    ) -> Result<(), OpError> {
+        let (feed, deadline) = (self.ops.feed(), self.ops.world.now().after(wait));
+        loop {
+            // Taken before the query, so that no later write is missed.
+            let applied = self.ops.raft.applied();
+            let read = self.ops.query(call, move |tables, viewer| {
+                Ok((comment::revision(tables, viewer, file)?, topic::of_comments(viewer, file)))
+            });
+            let (revision, topics) = read.await?;
+            let waits = revision == known && feed.is_before(deadline);
+            if !waits || !feed.wait_for_write(applied, topics, deadline).await {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Deletes all comments of a user in bounded commands, and returns their number. After a
+    /// failure, another call deletes the rest.
+    ///
+    /// # Errors
+    /// If the caller is no administrator, the user is unknown, or the cluster is unavailable.
+    pub async fn erase_by_author(self, call: &Call, author: UserId) -> Result<u64, OpError> {
+        // An idempotency key stands for one command.
+        let (call, mut start, mut deleted) = (Call::new(call.actor.clone()), None, 0);
+        loop {
+            let search = self.ops.query(&call, move |tables, viewer| {
+                records::by_author(tables, viewer, author, start)
+            });
+            let found = search.await?;
+            if !found.comments.is_empty() {
+                let erase = EraseComments { author, comments: found.comments };
+                deleted += u64::from(self.ops.propose(&call, erase).await?);
+            }
+            start = found.next;
+            if start.is_none() {
+                return Ok(deleted);
+            }
+        }
+    }
+}

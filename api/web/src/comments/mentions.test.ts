@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+
+import { mentionAt, splitAtMentions } from './mentions';
+
+test.each([
+  ['Hi @an', 'an'],
+  ['@', ''],
+  ['ann@exa', undefined],
+  ['@ann@exa', undefined],
+  ['@Ann Lee', undefined],
+])('the mention at the end of “%s”', (text, expected) => {
+  expect(mentionAt(text, text.length)).toBe(expected);
+});
+
+test('a name is matched as a whole, and not as a pattern', () => {
+  expect(splitAtMentions('@Ann Lee, @Anna, @B (x)!', ['Ann', 'Ann Lee', 'B (x)', '.*'])).toEqual([
+    '',
+    '@Ann Lee',
+    ', @Anna, ',
+    '@B (x)',
+    '!',
+  ]);
+});

@@ -1,0 +1,32 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const commentsText = {
+  title: 'Kommentare',
+  empty: 'Noch keine Kommentare',
+  emptyHint:
+    'Alle, die diese Datei öffnen können, sehen ihre Kommentare, außer Besucher von Links.',
+  add: 'Kommentar hinzufügen',
+  placeholder: 'Mit @ erwähnen Sie jemanden',
+  submit: 'Kommentieren',
+  reply: 'Antworten',
+  replyLabel: 'Ihre Antwort',
+  edit: 'Bearbeiten',
+  editLabel: 'Ihren Kommentar bearbeiten',
+  edited: 'bearbeitet',
+  delete: 'Löschen',
+  deleteTitle: 'Diesen Kommentar löschen?',
+  deleteWarning: 'Das lässt sich nicht rückgängig machen. Antworten darauf bleiben erhalten.',
+  deleted: 'Dieser Kommentar wurde gelöscht.',
+  resolve: 'Erledigen',
+  reopen: 'Wieder öffnen',
+  resolvedBy: (name: string) => `Erledigt von ${name}`,
+  showResolved: (count: number) => `Erledigte anzeigen (${count})`,
+  hideResolved: 'Erledigte ausblenden',
+  actionsFor: (name: string) => `Aktionen für den Kommentar von ${name}`,
+  copyLink: 'Link kopieren',
+  linkCopied: 'Der Link wurde kopiert.',
+  suggestions: 'Personen zum Erwähnen',
+  notNotified: (names: string) =>
+    `Nicht benachrichtigt: ${names}. Erwähnen können Sie nur, wer diese Datei öffnen kann.`,
+  missing: 'Der Kommentar, zu dem dieser Link führt, wurde gelöscht.',
+  tooLong: 'Der Kommentar ist zu lang. Teilen Sie ihn auf.',
+};

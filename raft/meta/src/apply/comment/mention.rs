@@ -1,0 +1,125 @@
+//! Finds the users that a comment mentions, and sends the notices of mentions and replies.
+
+use std::cmp::Reverse;
+
+use node_base::{FileId, UserId};
+
+use super::store::CommentKey;
+use crate::apply::people::field;
+use crate::apply::{Step, Stop, notice};
+use crate::chain::Chain;
+use crate::command::comment::CommentContent;
+use crate::outcome::{Invalid, Refusal};
+use crate::query::comment::audience::{self, Audience};
+use crate::table;
+use crate::table::acl::Target;
+use crate::table::comment::{Comment, Comments, MENTIONS_MAX};
+use crate::table::item::ItemId;
+use crate::table::notice::NoticeKind;
+use crate::table::people::{Principal, UsersByEmail};
+
+/// The most earlier authors in a thread who are notified of a reply.
+const REPLY_NOTICES_MAX: usize = 50;
+
+#[derive(Debug, Default)]
+pub(super) struct Mentions {
+    pub(super) users: Vec<UserId>,
+    /// An unknown user looks the same here as one without access.
+    pub(super) rejected: Vec<String>,
+}
+
+/// Returns the distinct e-mail addresses that follow an `@` at the start of a word.
+pub(super) fn addresses(text: &str) -> Vec<&str> {
+    let mut found: Vec<&str> = Vec::new();
+    for word in text.split(|c: char| c.is_whitespace() || ",;()[]<>\"".contains(c)) {
+        let Some(rest) = word.strip_prefix('@') else { continue };
+        let address = rest.trim_end_matches(|c: char| !c.is_alphanumeric());
+        if field::email("text", address).is_ok()
+            && !found.iter().any(|other| other.eq_ignore_ascii_case(address))
+        {
+            found.push(address);
+        }
+        if found.len() > MENTIONS_MAX {
+            break;
+        }
+    }
+    found
+}
+
+/// Decides which mentions count. The users in `earlier` were accepted before an edit.
+pub(super) fn resolve(
+    step: &Step<'_>,
+    (file, chain): (FileId, &Chain),
+    content: &CommentContent,
+    earlier: &[UserId],
+) -> Result<Mentions, Stop> {
+    let addresses = addresses(&content.text);
+    if addresses.len() + content.mentions.len() > MENTIONS_MAX {
+        let most = Invalid::TooMany { max: MENTIONS_MAX as u64 };
+        return Err(Refusal::invalid("mentions", most).into());
+    }
+    let mut mentions = Mentions::default();
+    if addresses.is_empty() && content.mentions.is_empty() {
+        return Ok(mentions);
+    }
+    let (tables, viewer) = (step.reader(), step.viewer()?);
+    let mut named: Vec<_> = content.mentions.iter().map(|id| (id.to_string(), Some(*id))).collect();
+    for address in addresses {
+        let key = (viewer.tenant(), field::folded(address));
+        named.push((address.to_owned(), table::get::<UsersByEmail>(tables, &key)?));
+    }
+    let audience = Audience::of(tables, &viewer, (file, chain))?;
+    for (given, user) in named {
+        match user {
+            Some(user) if mentions.users.contains(&user) => {}
+            Some(user) if earlier.contains(&user) || audience.includes(tables, user)? => {
+                mentions.users.push(user);
+            }
+            _ => mentions.rejected.push(given),
+        }
+    }
+    Ok(mentions)
+}
+
+fn send(step: &mut Step<'_>, user: UserId, file: FileId, kind: NoticeKind) -> Result<(), Stop> {
+    notice::send(step, Principal::User(user), Target::Item(ItemId::File(file)), kind)
+}
+
+/// Notifies the users that a comment mentions and did not mention `earlier`.
+pub(super) fn notify_mentioned(
+    step: &mut Step<'_>,
+    (_, file, comment): CommentKey,
+    row: &Comment,
+    earlier: &[UserId],
+) -> Result<(), Stop> {
+    for user in row.mentions.iter().filter(|user| **user != row.author && !earlier.contains(user)) {
+        send(step, *user, file, NoticeKind::Mentioned { comment })?;
+    }
+    Ok(())
+}
+
+/// Notifies the user who started the thread of a reply, and those who last wrote in it.
+pub(super) fn notify_thread(
+    step: &mut Step<'_>,
+    chain: &Chain,
+    (tenant, file, comment): CommentKey,
+    reply: &Comment,
+) -> Result<(), Stop> {
+    let Some(thread) = reply.thread else { return Ok(()) };
+    let mut rows = table::all::<Comments>(step.reader(), &(tenant, file))?;
+    rows.retain(|(key, row)| row.thread.unwrap_or(key.2) == thread && !row.is_deleted);
+    rows.sort_by_key(|(_, row)| (row.thread.is_some(), Reverse(row.number)));
+    let mut users = Vec::new();
+    for (_, Comment { author, .. }) in rows {
+        let is_notified = author == reply.author || reply.mentions.contains(&author);
+        if !is_notified && !users.contains(&author) && users.len() < REPLY_NOTICES_MAX {
+            users.push(author);
+        }
+    }
+    for user in users {
+        if audience::is_reader(step.reader(), step.now, (tenant, user), chain)? {
+            send(step, user, file, NoticeKind::Replied { comment })?;
+        }
+    }
+    Ok(())
+}

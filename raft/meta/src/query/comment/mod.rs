@@ -1,0 +1,174 @@
+//! The comments on a file, for a user who may read it.
+
+pub mod audience;
+pub mod records;
+
+use std::collections::BTreeMap;
+
+use node_base::{CommentId, FileId, Permission, TenantId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::denied::{self, Denied};
+use crate::access::Viewer;
+use crate::actor::Actor;
+use crate::caller::Scope;
+use crate::chain::Chain;
+use crate::outcome::{Noun, Refusal};
+use crate::table;
+use crate::table::comment::{Comment, CommentTexts, CommentedFiles, Comments};
+use crate::table::item::ItemId;
+use crate::table::people::Users;
+use crate::tables::{Reader, TableError};
+
+/// The most characters in an excerpt.
+const EXCERPT_CHARS_MAX: usize = 200;
+
+/// A user with their display name. A deleted user keeps it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NamedUser {
+    pub id: UserId,
+    pub name: String,
+}
+
+/// A comment without its text. It is part of stored outcomes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommentView {
+    pub id: CommentId,
+    pub thread: Option<CommentId>,
+    /// `None` for a deleted comment that has replies.
+    pub author: Option<NamedUser>,
+    pub created_at: Timestamp,
+    pub edited_at: Option<Timestamp>,
+    pub mentions: Vec<NamedUser>,
+    pub resolved: Option<(Timestamp, NamedUser)>,
+    pub may_edit: bool,
+    pub may_delete: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CommentPage {
+    /// With their texts. A deleted comment's text is empty.
+    pub comments: Vec<(CommentView, String)>,
+    pub total: u64,
+    pub revision: u64,
+    pub may_comment: bool,
+}
+
+/// Returns the address of a comment in the web app, below its base path.
+pub fn web_path(file: FileId, comment: CommentId) -> String {
+    format!("/open/file/{file}?comment={comment}")
+}
+
+/// Returns a file whose comments the viewer may read. A link shows only the file.
+fn open(tables: &dyn Reader, viewer: &Viewer, file: FileId) -> Result<Chain, Denied> {
+    if !matches!(viewer.actor(), Actor::User(_)) {
+        return Err(Refusal::NotFound(Noun::File).into());
+    }
+    denied::live(tables, viewer, ItemId::File(file))
+}
+
+fn may_write(viewer: &Viewer) -> bool {
+    viewer.actor().scopes().contains(Scope::FilesWrite)
+}
+
+/// Returns whether the viewer may delete the comments of others.
+pub(crate) fn may_moderate(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    file: &Chain,
+) -> Result<bool, TableError> {
+    Ok(viewer.mask(tables, file)?.contains(Permission::ManagePermissions))
+}
+
+pub(crate) fn view(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (id, row): (CommentId, &Comment),
+    may_moderate: bool,
+) -> Result<CommentView, TableError> {
+    let named = |id: UserId| -> Result<NamedUser, TableError> {
+        let user = table::get::<Users>(tables, &(viewer.tenant(), id))?;
+        Ok(NamedUser { id, name: user.map(|user| user.display_name).unwrap_or_default() })
+    };
+    let may_edit = !row.is_deleted && row.author == viewer.user() && may_write(viewer);
+    Ok(CommentView {
+        id,
+        thread: row.thread,
+        author: (!row.is_deleted).then(|| named(row.author)).transpose()?,
+        created_at: row.created_at,
+        edited_at: (row.edits > 0 && !row.is_deleted).then_some(row.written_at),
+        mentions: row.mentions.iter().map(|user| named(*user)).collect::<Result<_, _>>()?,
+        resolved: row.resolved.map(|(at, by)| named(by).map(|by| (at, by))).transpose()?,
+        may_edit,
+        may_delete: may_edit || (may_moderate && !row.is_deleted),
+    })
+}
+
+/// Returns a file's comments: the oldest thread first, and each reply after its thread's start.
+fn in_order(
+    tables: &dyn Reader,
+    file: (TenantId, FileId),
+) -> Result<Vec<(CommentId, Comment)>, TableError> {
+    let rows = table::all::<Comments>(tables, &file)?;
+    let numbers: BTreeMap<CommentId, u64> =
+        rows.iter().map(|(key, row)| (key.2, row.number)).collect();
+    let mut threaded: Vec<_> = rows
+        .into_iter()
+        .filter_map(|(key, row)| Some((*numbers.get(&row.thread.unwrap_or(key.2))?, key.2, row)))
+        .collect();
+    threaded.sort_by_key(|(thread, _, row)| (*thread, row.number));
+    Ok(threaded.into_iter().map(|(_, id, row)| (id, row)).collect())
+}
+
+/// Returns a number that changes whenever the file's comments do.
+///
+/// # Errors
+/// Refused if the viewer may not read the file, or it is in the trash.
+pub fn revision(tables: &dyn Reader, viewer: &Viewer, file: FileId) -> Result<u64, Denied> {
+    open(tables, viewer, file)?;
+    Ok(table::get::<CommentedFiles>(tables, &(viewer.tenant(), file))?.unwrap_or_default().revision)
+}
+
+/// Returns a page of a file's comments, thread by thread.
+///
+/// # Errors
+/// As [`revision`].
+pub fn page(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    file: FileId,
+    (offset, limit): (u64, u32),
+) -> Result<CommentPage, Denied> {
+    let (tenant, chain) = (viewer.tenant(), open(tables, viewer, file)?);
+    let moderates = may_moderate(tables, viewer, &chain)?;
+    let (rows, mut comments) = (in_order(tables, (tenant, file))?, Vec::new());
+    for (id, row) in rows.iter().skip(offset as usize).take(limit as usize) {
+        let text = table::get::<CommentTexts>(tables, &(tenant, file, *id))?;
+        comments.push((view(tables, viewer, (*id, row), moderates)?, text.unwrap_or_default()));
+    }
+    let summary = table::get::<CommentedFiles>(tables, &(tenant, file))?.unwrap_or_default();
+    let (total, revision) = (rows.len() as u64, summary.revision);
+    Ok(CommentPage { comments, total, revision, may_comment: may_write(viewer) })
+}
+
+/// Returns the start of a comment as one line, unless it is deleted or the viewer may not read it.
+pub fn excerpt(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    file: FileId,
+    comment: CommentId,
+) -> Result<Option<String>, TableError> {
+    match open(tables, viewer, file) {
+        Ok(_) => {}
+        Err(Denied::Refused(_)) => return Ok(None),
+        Err(Denied::Failed(error)) => return Err(error),
+    }
+    let text = table::get::<CommentTexts>(tables, &(viewer.tenant(), file, comment))?;
+    Ok(text.map(|text| {
+        let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        match line.chars().count() > EXCERPT_CHARS_MAX {
+            true => line.chars().take(EXCERPT_CHARS_MAX - 1).chain(['…']).collect(),
+            false => line,
+        }
+    }))
+}

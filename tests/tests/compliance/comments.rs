@@ -1,0 +1,46 @@
+//! Comments from the command line, and their earlier texts in the export of a hold.
+
+use std::io::Read;
+
+use serde_json::Value;
+
+use super::{User, start, text};
+
+#[test]
+fn an_export_has_the_edited_and_deleted_comments_of_held_files() {
+    let (_home, server, admin) = start(1_000);
+    let ann = User::new(&server, "ann@example.org");
+    let (file, _) = ann.upload(&ann.share("Team"), "plan");
+    let written = ann.words("comment add Team:/plan =first,@nobody@example.org");
+    assert_eq!(written["not_notified"][0], "nobody@example.org");
+    let id = text(&written["comment"]["id"]);
+    admin.words("hold add Dispute ann@example.org");
+    ann.words(&format!("comment edit Team:/plan {id} second"));
+    let reply = ann.words(&format!("comment add Team:/plan reply --reply-to {id}"));
+    ann.words(&format!("comment delete Team:/plan {}", text(&reply["comment"]["id"])));
+    ann.words(&format!("comment resolve Team:/plan {id}"));
+    let listed = ann.words("comment list Team:/plan");
+    assert!(listed["text"] == "second" && listed["resolved_at"].is_string(), "{listed}");
+
+    let export = text(&admin.words("hold export Dispute evidence")["id"]);
+    let archive = std::fs::File::open(admin.cli.path(&format!("evidence/{export}-1.zip"))).unwrap();
+    let mut archive = zip::ZipArchive::new(archive).unwrap();
+    let path = format!("files/{file}/comments-1.json");
+    let [json, sums] = [path.as_str(), "SHA256SUMS"].map(|name| {
+        let mut content = String::new();
+        archive.by_name(name).unwrap().read_to_string(&mut content).unwrap();
+        content
+    });
+    assert!(sums.contains(&format!("{}  {path}\n", node_base::sha256(json.as_bytes()))), "{sums}");
+    let entries: Vec<Value> = serde_json::from_str(&json).unwrap();
+    let line = |entry: &Value| ["author", "status", "text"].map(|key| text(&entry[key])).join(" ");
+    let expected = [
+        "ann@example.org edited =first,@nobody@example.org",
+        "ann@example.org current second",
+        "ann@example.org deleted reply",
+    ];
+    assert_eq!(entries.iter().map(line).collect::<Vec<_>>(), expected);
+
+    admin.assert_fails("comment erase ann@example.org", "--yes");
+    assert_eq!(admin.words("comment erase ann@example.org --yes")["deleted"], 1);
+}
