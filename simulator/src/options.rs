@@ -239,6 +239,9 @@ pub(crate) struct Workload {
     /// Whether accounts are linked, enrolled, synced and off-boarded.
     #[serde(default)]
     pub(crate) accounts: bool,
+    /// Whether two users comment on files.
+    #[serde(default)]
+    pub(crate) comments: bool,
     /// Whether tenants are filled and deleted.
     #[serde(default)]
     pub(crate) tenants: bool,
@@ -462,6 +465,7 @@ impl Workload {
             tenants: jobs.happens(0.2),
             encryption: jobs.happens(0.3),
             backups: jobs.happens(0.2),
+            comments: jobs.happens(0.3),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

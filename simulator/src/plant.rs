@@ -70,6 +70,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::WaitForTransfers => ("wait-for-transfers", "a slow transfer blocks all others"),
         Bug::CopyAcrossFolders => ("copy-across-folders", "a dragged item is uploaded again"),
         Bug::SharedDomain => ("shared-domain", "two tenants can have the same mail domain"),
+        Bug::DropRepliesWithComment => ("drop-replies", "deleting a comment loses its replies"),
         Bug::IgnoreLostChunk => ("ignore-lost-chunk", "a lost chunk is not recorded"),
         Bug::IgnoreLock => ("ignore-lock", "a file lock does not stop other users"),
         Bug::ForgetMountNames => {
@@ -124,6 +125,7 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap => options.workload.links = true,
         Bug::PruneHeldVersion => options.workload.holds = true,
+        Bug::DropRepliesWithComment => options.workload.comments = true,
         Bug::OpenBackup | Bug::IgnoreLock | Bug::ForgetMountNames => options.workload.saves = true,
         Bug::SharedDomain
         | Bug::ClaimLinkedAccount
@@ -167,6 +169,7 @@ fn quiet(drawn: Options) -> Options {
         savers: 0,
         signers: 0,
         accounts: false,
+        comments: false,
         pause_ms_max: 800,
         file_bytes_max: 1_500_000,
         ..drawn.workload

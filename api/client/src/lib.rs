@@ -13,6 +13,7 @@ mod auth;
 mod batch_download;
 mod body;
 mod call;
+mod comments;
 mod compliance;
 mod compress;
 mod connectors;

@@ -217,6 +217,7 @@ pub const fn noun_name(noun: Noun) -> &'static str {
         Noun::Export => "export",
         Noun::JoinToken => "join token",
         Noun::Guest => "guest",
+        Noun::Comment => "comment",
         Noun::Grant => "grant",
         Noun::Node => "node",
         Noun::Path => "file or folder",

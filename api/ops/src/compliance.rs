@@ -8,6 +8,7 @@ use raft::Consistency;
 use raft_meta::Refusal;
 use raft_meta::command::compliance::{CreateExport, PutPolicy, RecordExportDownload};
 use raft_meta::outcome::Invalid;
+use raft_meta::query::comment::records::{self, HeldText, TextPosition};
 use raft_meta::query::compliance::export::{self, HeldFile, HeldFiles, HeldVersion};
 use raft_meta::query::compliance::retention::{self, PolicyPreview};
 use raft_meta::query::version::Numbered;
@@ -27,6 +28,8 @@ pub enum ExportPart {
     /// The file has no `versions` here.
     Version(Box<(HeldFile, HeldVersion)>),
     Content(Bytes),
+    /// A page of the comments on a file, after its versions. Pages count from 1.
+    Comments(Box<(HeldFile, u32, Vec<HeldText>)>),
 }
 
 /// Complete only if it ends without an error.
@@ -225,6 +228,7 @@ impl ExportSource {
 
     fn read(&self, mut file: HeldFile) -> ExportParts {
         let (source, versions) = (self.clone(), std::mem::take(&mut file.versions));
+        let comments = self.clone().comments(file.clone());
         let parts = stream::iter(versions).flat_map(move |version| {
             let (number, file_name) = (version.number, file.name.clone());
             let numbered = Numbered { number, version: version.row.clone(), file_name };
@@ -232,6 +236,27 @@ impl ExportSource {
             let content = open.read(0..open.size()).map_ok(ExportPart::Content);
             let header = ExportPart::Version(Box::new((file.clone(), version)));
             stream::iter([Ok(header)]).chain(content).boxed()
+        });
+        parts.chain(comments).boxed()
+    }
+
+    fn comments(self, file: HeldFile) -> ExportParts {
+        // The outer `None` is the end.
+        let first: Option<Option<TextPosition>> = file.is_commented.then_some(None);
+        let subject = (file.id, self.hold.1);
+        let pages = stream::try_unfold((self, first), move |(source, start)| async move {
+            let Some(start) = start else { return Ok::<_, OpError>(None) };
+            let read = source.ops.query(&source.call, move |tables, viewer| {
+                records::held_texts(tables, viewer, subject, start)
+            });
+            let page = read.await?;
+            Ok(Some((page.texts, (source, page.next.map(Some)))))
+        });
+        let mut number = 0;
+        let pages = pages.try_filter(|texts| std::future::ready(!texts.is_empty()));
+        let parts = pages.map_ok(move |texts| {
+            number += 1;
+            ExportPart::Comments(Box::new((file.clone(), number, texts)))
         });
         parts.boxed()
     }

@@ -16,6 +16,7 @@ mod call;
 pub mod certificate;
 mod clock;
 mod cluster;
+pub mod comments;
 pub mod compliance;
 pub mod connector;
 mod content;

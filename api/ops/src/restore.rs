@@ -68,11 +68,13 @@ impl<'a> BatchWriter<'a> {
             chunk.written = self.written.get(&chunk.hash).copied();
         }
         let (ops, lease, tenant) = (&self.job.ops, self.job.lease, self.tenant);
-        let batch = Box::new(batch);
+        let mut batch = Box::new(batch);
         let status = if ops.read_local(level::agreed).await? >= LATER_RESTRICTIONS_LEVEL {
             ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins, issues })
                 .await?
         } else {
+            // The backup can be from a newer cluster, and older nodes cannot decode comments.
+            batch.actions.retain(|action| !matches!(action, Action::Comments(_)));
             ops.propose_as_node(ApplyBatch { lease, tenant, batch }).await?
         };
         let copies = self.written.iter().map(|(hash, written)| (*hash, written.generation));

@@ -14,6 +14,7 @@ pub mod batch;
 mod batch_download;
 mod budgets;
 pub mod cluster;
+mod comments;
 pub mod conflicts;
 mod connectors;
 mod content;
@@ -131,6 +132,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(batch_download::routes())
         .merge(versions::routes())
         .merge(locks::routes())
+        .merge(comments::routes())
         .merge(api_dav::wopi::api_routes())
         .merge(trash::routes())
         .merge(devices::routes())

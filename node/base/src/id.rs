@@ -190,6 +190,8 @@ ids! {
     CredentialId = "key",
     /// One sign-in of a user, or a token that does not name its sign-in.
     SessionId = "ses",
+    /// A comment on a file.
+    CommentId = "cmt",
 }
 
 /// A device: `dev_` and what the client chose, at most 64 bytes of `[A-Za-z0-9._-]` in all.

@@ -28,7 +28,7 @@ pub use id::{
     FolderId, GroupId, IdError, IdSeed, InvitationId, JobId, LinkId, LockId, PartnerId, ProviderId,
     QuotaId, SessionId, ShareId, TenantId, UploadId, UserId, VectorPolicyId, VersionId, WebhookId,
 };
-pub use id::{ConnectorId, ExportId, HoldItemId, LegalHoldId, RetentionPolicyId};
+pub use id::{CommentId, ConnectorId, ExportId, HoldItemId, LegalHoldId, RetentionPolicyId};
 pub use level::{FIRST_LEVEL, LEVELS, Levels, Misfit, Release};
 pub use map::{ClusterMap, Drive, DriveId, Epoch, NodeId, Profile};
 pub use name::{Name, NameError, NameKey, NamePolicy};

@@ -80,10 +80,12 @@ pub enum Bug {
     RevokedDeviceKeepsToken,
     /// Off-boarding does not revoke the API keys that the leaver created.
     LeaverKeepsKeys,
+    /// Deleting a comment loses the replies to it.
+    DropRepliesWithComment,
 }
 
 impl Bug {
-    pub const ALL: [Self; 36] = [
+    pub const ALL: [Self; 37] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -120,6 +122,7 @@ impl Bug {
         Self::VerifyDamagedBackup,
         Self::RevokedDeviceKeepsToken,
         Self::LeaverKeepsKeys,
+        Self::DropRepliesWithComment,
     ];
 }
 

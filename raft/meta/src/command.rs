@@ -13,6 +13,7 @@ pub mod budget;
 pub mod certificate;
 pub mod clock;
 pub mod cluster;
+pub mod comment;
 pub mod compliance;
 pub mod connector;
 pub mod content_rule;
@@ -125,6 +126,7 @@ pub enum Command {
     Clock(clock::ClockCommand),
     Certificate(certificate::CertificateCommand),
     Guest(guest::GuestCommand),
+    Comment(comment::CommentCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -175,6 +177,7 @@ impl Command {
             Self::Clock(command) => command.spec(),
             Self::Certificate(command) => command.spec(),
             Self::Cluster(command) => command.spec(),
+            Self::Comment(command) => command.spec(),
             Self::Compliance(command) => command.spec(),
             Self::FeedConsumers(retired) => match *retired {},
             Self::Backup(command) => command.spec(),

@@ -95,6 +95,7 @@ pub enum Answer {
     Export(node_base::ExportId),
     Declarations(Vec<crate::command::save::DeclarationStatus>),
     Code(crate::command::second_factor::CodeVerdict),
+    Comment(Box<crate::command::comment::WrittenComment>),
 }
 
 /// Why a node may not join.
@@ -229,6 +230,7 @@ pub enum Noun {
     Export,
     JoinToken,
     Guest,
+    Comment,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -22,6 +22,7 @@
 //! | holds [`holds`] | versions under a legal hold against the tables, also after expiry |
 //! | saves [`saves`] | ids, versions and listings after WebDAV saves; locked files; paths |
 //! | accounts [`accounts`] | uses of a link or a code; access after a sync or an off-boarding |
+//! | comments [`comments`] | listed against acknowledged texts; responses to a non-reader |
 //! | tenants [`tenants`] | every purge ends; no row belongs to a tenant that does not exist |
 //! | encryption [`encryption`] | the records in all packs, once the job is complete |
 //! | time [`clock`] | the trash after a jump of all clocks; a recount after its reset |
@@ -36,6 +37,7 @@ mod accounts;
 mod again;
 mod both;
 mod clock;
+mod comments;
 mod counted;
 mod encryption;
 #[cfg(test)]
@@ -147,6 +149,7 @@ pub(crate) async fn after(
     violations.extend(jobs::check(&history.jobs));
     violations.extend(links::check(&history.links));
     violations.extend(accounts::check(&history.accounts));
+    violations.extend(comments::check(&history.comments));
     violations.extend(saves::check(&history.saves));
     violations.extend(live::pending(history, options.may_lose_bytes()));
     let Some(admin) = &history.admin else { return Judged { violations, ..Judged::default() } };

@@ -44,6 +44,8 @@ pub(crate) struct History {
     /// Each with the name of its share.
     pub(crate) saves: Vec<(String, SaveEvent)>,
     pub(crate) accounts: Vec<AccountCount>,
+    /// Each with the id of its file.
+    pub(crate) comments: Vec<(String, CommentEvent)>,
     pub(crate) upgrade: UpgradeProgress,
 }
 
@@ -54,6 +56,15 @@ pub(crate) struct AccountCount {
     pub(crate) what: &'static str,
     pub(crate) found: usize,
     pub(crate) allowed: std::ops::RangeInclusive<usize>,
+}
+
+/// What a client observed of the comments on a file.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum CommentEvent {
+    /// The texts that were acknowledged and not deleted, and those that a reader got.
+    Listed { expected: Vec<String>, found: Vec<String> },
+    /// A user without access tried to list or add comments.
+    Outsider { status: u16 },
 }
 
 /// What a WebDAV client observed. Durations are in log time.

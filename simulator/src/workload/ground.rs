@@ -14,8 +14,8 @@ use crate::client::content::{Content, Piece};
 use crate::client::{Client, Patience};
 use crate::history::record::Recorder;
 use crate::history::{
-    AccountCount, Answer, Ask, HeldVersion, JobEvent, LinkEvent, SaveEvent, Seen, Told,
-    UpgradeProgress,
+    AccountCount, Answer, Ask, CommentEvent, HeldVersion, JobEvent, LinkEvent, SaveEvent, Seen,
+    Told, UpgradeProgress,
 };
 
 /// What may happen in a share.
@@ -78,6 +78,7 @@ pub(crate) struct Ground {
     held: Mutex<Vec<HeldVersion>>,
     saves: Mutex<Vec<(String, SaveEvent)>>,
     accounts: Mutex<Vec<AccountCount>>,
+    comments: Mutex<Vec<(String, CommentEvent)>>,
     upgrade: Mutex<UpgradeProgress>,
 }
 
@@ -140,6 +141,14 @@ impl Ground {
 
     pub(crate) fn take_accounts(&self) -> Vec<AccountCount> {
         std::mem::take(&mut self.accounts.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn note_comment(&self, file: String, event: CommentEvent) {
+        self.comments.lock().unwrap_or_else(PoisonError::into_inner).push((file, event));
+    }
+
+    pub(crate) fn take_comments(&self) -> Vec<(String, CommentEvent)> {
+        std::mem::take(&mut self.comments.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn note_held(&self, version: HeldVersion) {

@@ -14,6 +14,7 @@
 //! | [`links`] | races for the last downloads of a link; asks for what its creator may not share |
 //! | [`holds`] | tries every way to destroy files that are under a legal hold |
 //! | [`saves`] | saves a restricted document over WebDAV; writes to a locked file |
+//! | [`comments`] | two users comment, edit and delete, until one loses access |
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
@@ -29,6 +30,7 @@
 
 mod accounts;
 mod backups;
+mod comments;
 mod deleter;
 mod desk;
 mod domains;
@@ -121,6 +123,7 @@ impl Running {
             held,
             saves,
             accounts: self.ground.take_accounts(),
+            comments: self.ground.take_comments(),
             upgrade: *self.ground.upgrade(),
         }
     }
@@ -331,6 +334,10 @@ impl Crew {
         if workload.saves {
             let [owner, member] = [0, 1].map(|person| Desk::new(self.actor(person)));
             workers.push(self.spawn_at(level::SAVES, saves::run(owner, member)));
+        }
+        if workload.comments {
+            let [owner, reader] = [1, 0].map(|person| Desk::new(self.actor(person)));
+            workers.push(self.spawn_at(level::COMMENTS, comments::run(owner, reader)));
         }
         if workload.hosts > 0 {
             let guest = self.people[0].clone();

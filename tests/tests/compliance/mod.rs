@@ -1,5 +1,6 @@
 //! Legal holds, retention policies, eDiscovery exports and restores to a point in time.
 
+mod comments;
 mod holds;
 mod restore;
 mod retention;

@@ -13,6 +13,7 @@ pub mod backups;
 pub mod belongings;
 pub mod budgets;
 pub mod cluster;
+pub mod comments;
 pub mod compliance;
 pub mod conflicts;
 pub mod connectors;

@@ -13,6 +13,7 @@ pub(crate) mod budget;
 mod certificate;
 pub(crate) mod clock;
 pub(crate) mod cluster;
+pub(crate) mod comment;
 pub(crate) mod compliance;
 mod connector;
 pub(crate) mod content;
@@ -278,6 +279,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Clock(command) => clock::run(step, command),
         Command::Certificate(command) => certificate::run(step, command),
         Command::Cluster(command) => nodes::run(step, command),
+        Command::Comment(command) => comment::run(step, command),
         Command::FeedConsumers(retired) => match *retired {},
         Command::Backup(command) => backup::run(step, command),
         Command::PartialRestore(command) => partial_restore::run(step, command),

@@ -69,6 +69,10 @@ pub(super) fn check_values(
     require::<TenantFeeds>(tables, &|_, feed| is_feed(feed))?;
     require::<table::audit::Chains>(tables, &|_, chain| chain.count < COUNTER_MAX)?;
     require::<table::audit::ChainStarts>(tables, &|_, chain| chain.count < COUNTER_MAX)?;
+    require::<table::comment::CommentedFiles>(tables, &|_, row| row.revision < COUNTER_MAX)?;
+    require::<table::comment::CommentTexts>(tables, &|_, text| {
+        crate::apply::comment::check_text(&text).is_ok()
+    })?;
     require::<Shares>(tables, &|_, row| row.incarnation < COUNTER_MAX && are_keys([&row.name]))?;
     require::<Changes>(tables, &|_, row| {
         row.name.iter().chain(row.old.as_ref().map(|old| &old.1)).all(is_name)

@@ -58,6 +58,7 @@ fn source() -> (Tree, FolderId) {
     let folder = tree.folder(None, "plans");
     let file = tree.file(Some(folder), "a", 1);
     tree.commit(ann, FileDestination::Replace { file, base: None }, 2).unwrap();
+    crate::apply::comment::tests::add(&mut tree, ann, (file, None), "moves too");
     let item = ItemId::File(tree.file(Some(folder), "b", 1));
     tree.run(ann, ItemCommand::Delete { item }).unwrap();
     let secrets = LinkSecrets { token: "t".into(), short_code: "c".into(), signing_key: [1; 32] };
@@ -161,6 +162,7 @@ fn a_tenant_appears_at_once_with_correct_counters() {
         table::all::<Versions>(&tree.fixture.tables, &()).unwrap()
     );
     assert_eq!(cluster.visible::<LinkKeys>().len(), 2);
+    assert_eq!(cluster.visible::<table::comment::CommentTexts>()[0].1, "moves too");
     assert!(cluster.visible::<Items>().iter().all(|(_, item)| item.revision == 2));
     let roles = cluster.visible::<Users>().into_iter().filter_map(|(_, user)| user.admin_role);
     assert_eq!(Vec::from_iter(roles), [AdminRole::TenantAdmin; 2]);

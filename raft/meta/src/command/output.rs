@@ -111,6 +111,7 @@ outputs! {
     super::link::VisitOutcome { Answer::LinkVisit(outcome) => outcome }
     ItemView { Answer::Item(view) => view }
     crate::query::lock::LockView { Answer::Lock(view) => *view }
+    super::comment::WrittenComment { Answer::Comment(written) => *written }
     UploadAnswer { Answer::Upload(upload) => upload }
     InvitationRef { Answer::Invitation { share, invitation } => Self { share, invitation } }
     Option<Grant> { Answer::Grant(grant) => Some(grant), Answer::GrantRevoked => None }

@@ -83,13 +83,15 @@ pub enum Action {
         path: String,
         version: Box<SavedVersion>,
     },
+    /// Comments on the last file, after its versions. Needs feature level 4.
+    Comments(Vec<super::comment::SavedComment>),
 }
 
 impl Action {
     /// Returns the chunks that must be stored before the action is applied.
     pub fn chunks_mut(&mut self) -> Option<&mut Vec<NewChunk>> {
         match self {
-            Self::Share(_) | Self::Destination(_) => None,
+            Self::Share(_) | Self::Destination(_) | Self::Comments(_) => None,
             Self::Page(chunks) => Some(chunks),
             Self::Item(item) => item.version.as_mut().map(|version| &mut version.chunks),
             Self::Version { version, .. } => Some(&mut version.chunks),

@@ -14,6 +14,7 @@ pub mod children;
 pub mod chunk;
 mod cipher;
 pub mod clock;
+pub mod comment;
 pub mod compliance;
 pub mod connector;
 pub mod content_rule;

@@ -43,6 +43,8 @@ pub enum Topic {
     Grants(TenantId, Trustee),
     /// A user's devices and their sync preferences.
     Devices(TenantId, UserId),
+    /// The comments on a file.
+    Comments(TenantId, node_base::FileId),
 }
 
 impl Topic {
@@ -72,6 +74,9 @@ impl Topic {
             }
             PrincipalShares::KIND => prefix::<(TenantId, Principal)>(parts)
                 .map(|(tenant, principal)| Self::Grants(tenant, principal.into())),
+            table::comment::CommentedFiles::KIND => {
+                prefix(parts).map(|(tenant, file)| Self::Comments(tenant, file))
+            }
             Named::KIND => prefix(parts).map(|(tenant, trustee)| Self::Grants(tenant, trustee)),
             Devices::KIND | Preferences::KIND => {
                 prefix(parts).map(|(tenant, user)| Self::Devices(tenant, user))
@@ -91,6 +96,13 @@ fn of_account(viewer: &Viewer) -> Vec<Topic> {
 pub fn of_devices(viewer: &Viewer) -> Vec<Topic> {
     let mut topics = of_account(viewer);
     topics.push(Topic::Devices(viewer.tenant(), viewer.user()));
+    topics
+}
+
+/// Returns the topics that can change a file's comments, or suspend the viewer.
+pub fn of_comments(viewer: &Viewer, file: node_base::FileId) -> Vec<Topic> {
+    let mut topics = of_account(viewer);
+    topics.push(Topic::Comments(viewer.tenant(), file));
     topics
 }
 

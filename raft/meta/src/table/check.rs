@@ -18,6 +18,7 @@ const MODULES: &[&[TableInfo]] = &[
     chunk::TABLES,
     super::clock::TABLES,
     cluster::TABLES,
+    super::comment::TABLES,
     super::compliance::TABLES,
     conflict::TABLES,
     super::connector::TABLES,

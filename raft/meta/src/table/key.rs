@@ -75,6 +75,7 @@ ids_are_parts!(
     AceId,
     ChangeId,
     ConflictId,
+    node_base::CommentId,
     node_base::ConnectorId,
     EventId,
     node_base::WebhookId,

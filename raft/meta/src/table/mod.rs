@@ -22,6 +22,7 @@ mod check;
 pub mod chunk;
 pub mod clock;
 pub mod cluster;
+pub mod comment;
 pub mod compliance;
 pub mod conflict;
 pub mod connector;

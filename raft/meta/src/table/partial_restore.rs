@@ -55,9 +55,9 @@ pub struct Cursor {
     /// How many folders above the selection still exist; `None` if the job created the share.
     pub live_ancestors: Option<u32>,
     pub item: ItemId,
-    /// An older version of the file, or `None` for the item itself.
+    /// An older version of the file, 0 for its comments, or `None` for the item itself.
     pub version: Option<u32>,
-    /// The next page of the version's manifest.
+    /// The next page of the version's manifest, or of the comments.
     pub page: u32,
 }
 

@@ -7,6 +7,7 @@ export { auditEventsText } from './auditEvents';
 export { backupRestoreText } from './backupRestore';
 export { backupsText } from './backups';
 export { clusterText, joinTokensText } from './cluster';
+export { commentsText } from './comments';
 export { commonText } from './common';
 export { holdsText, restoreText, retentionText, scopeText } from './compliance';
 export { conflictsText } from './conflicts';

@@ -9,6 +9,7 @@ use crate::apply::item::index;
 use crate::apply::{Step, Stop};
 use crate::table;
 use crate::table::change::Changes;
+use crate::table::comment::{Comment, Comments, KeptTexts};
 use crate::table::conflict::Conflicts;
 use crate::table::dav::FolderStamps;
 use crate::table::item::{
@@ -42,7 +43,19 @@ pub(super) const PASSES: &[Pass] = &[
     },
     |scan| scan.edit::<FolderStamps>(|fix, row| fix.clamp(&mut row.at)),
     |scan| scan.edit::<Changes>(|fix, row| fix.clamp(&mut row.at)),
+    |scan| scan.edit::<Comments>(correct_comment),
+    |scan| {
+        scan.edit::<KeptTexts>(|fix, row| {
+            correct_comment(fix, &mut row.comment) | fix.clamp(&mut row.removal.at)
+        })
+    },
 ];
+
+fn correct_comment(fix: Correction, row: &mut Comment) -> bool {
+    fix.clamp(&mut row.created_at)
+        | fix.clamp(&mut row.written_at)
+        | row.resolved.as_mut().is_some_and(|(at, _)| fix.clamp(at))
+}
 
 fn correct_item(
     step: &mut Step<'_>,

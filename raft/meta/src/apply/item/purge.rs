@@ -192,7 +192,8 @@ fn remove(
     limit: usize,
 ) -> Result<(usize, bool), Stop> {
     let target = Target::Item(id);
-    let forgotten = people::user::forget_favorite(step, tenant, target, limit)?;
+    let mut forgotten = people::user::forget_favorite(step, tenant, target, limit)?;
+    forgotten += crate::apply::comment::forget(step, tenant, id, limit - forgotten)?;
     if forgotten == limit {
         return Ok((forgotten, false));
     }

@@ -194,6 +194,11 @@ fn apply_action(
             create_item(step, state, saved, origin.transpose()?)?;
         }
         Action::Version { path, version } => add_version(step, state, path, version)?,
+        Action::Comments(comments) => {
+            if let Some(file) = state.file {
+                super::comment::restore(step, (tenant, file), comments)?;
+            }
+        }
     }
     if let Some(manifest) = state.manifest.take() {
         content::release_manifest(step, tenant, manifest)?;

@@ -515,3 +515,27 @@ fn items_in_the_trash_are_listed_found_and_restored() {
         assert_eq!(scan(scene.live(), (&pattern, None), None, 10).unwrap().0.len(), 1, "{text}");
     }
 }
+
+#[test]
+fn restored_files_have_their_comments() {
+    use crate::apply::comment::tests::{add, texts};
+
+    let mut scene = Scene::new();
+    let file = |scene: &Scene, path: &str| match scene.item(path) {
+        ItemId::File(file) => file,
+        ItemId::Folder(_) => panic!("{path} is a folder"),
+    };
+    let (bob, old) = (scene.tree.fixture.bob, file(&scene, PATHS[2]));
+    let first = add(&mut scene.tree, bob, (old, None), "a");
+    add(&mut scene.tree, bob, (old, None), "d");
+    for text in ["b", "c"] {
+        add(&mut scene.tree, bob, (old, Some(first)), text);
+    }
+    scene.admin(crate::command::comment::DeleteComment { file: old, id: first });
+    scene.backup = scene.live().clone();
+    scene.purge("/a");
+    let report = scene.restore("/a");
+    assert_eq!((report.files, report.older_versions, report.failures), (2, 1, 0));
+    assert_eq!(texts(&scene.tree, file(&scene, PATHS[2])), ["", "b", "c", "d"]);
+    assert_eq!(texts(&scene.tree, file(&scene, PATHS[3])), [""; 0]);
+}

@@ -73,6 +73,10 @@ pub enum Subject {
     ItemGroup(ItemId, Sha256),
     /// A name's history in the queue for pruning.
     NameHistoryDue(Box<(Option<node_base::Timestamp>, Target, String)>),
+    /// The comments on a file, the replies in a thread, and whether a comment has a text.
+    Comments(FileId),
+    Replies(FileId, node_base::CommentId),
+    CommentText(FileId, node_base::CommentId),
     /// A row whose declared parent is gone, with its stored key in hexadecimal.
     Orphan {
         table: &'static str,

@@ -75,6 +75,9 @@ fn encode(subject: &Subject, bytes: &mut Vec<u8>) -> bool {
             (Some(due), folder, name) => (20_u8, due, folder, name).write(bytes),
             (None, ..) => return false,
         },
+        Subject::Comments(file) => (40_u8, file).write(bytes),
+        Subject::Replies(file, id) => (41_u8, file, id).write(bytes),
+        Subject::CommentText(file, id) => (42_u8, file, id).write(bytes),
         _ => return false,
     }
     true

@@ -10,6 +10,7 @@ use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
 use crate::query::Denied;
+use crate::query::comment::records;
 use crate::table::compliance::{Export, Exports, LegalHold, RuleId, Subject};
 use crate::table::conflict::{Conflicts, ItemConflicts};
 use crate::table::item::{ItemId, Version, Versions};
@@ -31,6 +32,8 @@ pub struct HeldFile {
     pub is_trashed: bool,
     /// Oldest first, followed by the contents of unresolved conflicts.
     pub versions: Vec<HeldVersion>,
+    /// Whether it has ever had a comment.
+    pub is_commented: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -129,6 +132,7 @@ pub fn held_files(
             name: item.name.as_str().to_owned(),
             owner: email(item.owner)?,
             versions,
+            is_commented: records::is_commented(tables, (tenant, id))?,
         });
     }
     Ok(HeldFiles { files, next: page.next })

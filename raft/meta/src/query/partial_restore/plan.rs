@@ -15,6 +15,7 @@ use crate::chain::Chain;
 use crate::command::NewChunk;
 use crate::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare, SavedVersion};
 use crate::query::children;
+use crate::query::comment::records;
 use crate::table;
 use crate::table::acl::{Effect, Entry, Lists, Target, Trustee};
 use crate::table::cluster::Clusters;
@@ -31,6 +32,8 @@ use crate::tables::{Reader, TableError};
 const MISSING_ROW: TableError = TableError::Invariant("a row is missing from the backup");
 /// The links that may continue to show one restored item. Further ones are kept out.
 const LINKS_MAX: usize = 100;
+/// Stands for a file's comments in a cursor. No version has this number.
+const COMMENTS: u32 = 0;
 
 /// An action, and the position of the one after it.
 pub type PlannedAction = (Action, Option<Cursor>);
@@ -103,6 +106,19 @@ pub fn at(
 ) -> Result<PlannedAction, TableError> {
     let tenant = selection.tenant;
     let chain = chain_of(backup, (tenant, selection.share), Some(cursor.item))?;
+    if let (ItemId::File(id), Some(COMMENTS)) = (cursor.item, cursor.version) {
+        let (comments, has_more) = records::saved(backup, (tenant, id), cursor.page)?;
+        let next = match has_more {
+            true => Some(Cursor { page: cursor.page + 1, ..cursor }),
+            false => next_item(backup, selection, &chain)?.map(|item| Cursor {
+                item,
+                version: None,
+                page: 0,
+                ..cursor
+            }),
+        };
+        return Ok((Action::Comments(comments), next));
+    }
     let (mut version, mut older) = (None, None);
     let body = &chain.item().ok_or(MISSING_ROW)?.body;
     if let (ItemId::File(id), Body::File(file)) = (cursor.item, body) {
@@ -123,6 +139,9 @@ pub fn at(
         };
         version = Some(SavedVersion { number, row, chunks });
         older = version_before(backup, (tenant, id, number))?;
+        if older.is_none() && records::is_commented(backup, (tenant, id))? {
+            older = Some(COMMENTS);
+        }
     }
     let action = match version {
         Some(version) if cursor.version.is_some() => {
