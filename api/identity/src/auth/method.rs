@@ -18,6 +18,7 @@ use super::tenants::{ENVELOPE_PREFIX, TokenKind};
 use crate::token::Unverified;
 
 const PASSWORD: &str = "password";
+const DEFAULT: &str = "default";
 /// Marks a built-in refresh token that would otherwise be sent to the operator's provider.
 const BUILT_IN_PREFIX: &str = "sdb.";
 
@@ -82,6 +83,7 @@ impl Authenticator {
                 let message = "Password sign-in is off. The operator can set identity.built_in.";
                 return self.own().map(|_| SignInMethod::Password).ok_or_else(|| absent(message));
             }
+            (Some(DEFAULT), _) => None,
             (Some(id), _) => Some(
                 id.parse().map_err(|_| invalid("provider", "must be password or a tenant id"))?,
             ),

@@ -335,7 +335,10 @@ async fn unmet_policy(
             return Ok(Some("your organization requires single sign-on; sign in again"));
         }
         let advice = "your organization requires two-step verification; sign in again to set it up";
-        Ok(query::second_factor::status(tables, user)?.is_setup_due().then_some(advice))
+        let mut status = query::second_factor::status(tables, user)?;
+        // A guest's mailed code stands in for the password.
+        status.has_password |= query::guest::is_guest(tables, user.0, user.1)?;
+        Ok(status.is_setup_due().then_some(advice))
     });
     advice.await
 }

@@ -47,6 +47,7 @@ pub struct PasswordError;
 /// A password that a client has proved to know.
 pub struct KnownPassword {
     pub user: (TenantId, UserId),
+    /// Empty for a guest who has none, and has proved a mailed code instead.
     pub phc: String,
 }
 
@@ -57,7 +58,7 @@ impl KnownPassword {
         let (tenant, user) = self.user;
         let row =
             ops.read_linearizable(move |tables| query::identity::password(tables, tenant, user));
-        let is_current = row.await?.is_some_and(|row| row.phc == self.phc);
+        let is_current = row.await?.map(|row| row.phc).unwrap_or_default() == self.phc;
         if is_current { Ok(()) } else { Err(Refusal::PasswordChanged.into()) }
     }
 }

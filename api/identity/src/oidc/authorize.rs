@@ -42,6 +42,15 @@ pub(super) struct Request {
     resource: String,
 }
 
+/// Where the sign-in starts, if a link from a mail has led here.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Start {
+    purpose: String,
+    tenant: String,
+    key: String,
+}
+
 /// The same, coming back with what the person did.
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -219,6 +228,7 @@ pub(super) async fn ask(
     headers: HeaderMap,
     uri: Uri,
     asks: Result<Query<Request>, ApiError>,
+    start: Result<Query<Start>, ApiError>,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
     let Ok(Query(request)) = asks else {
@@ -250,8 +260,10 @@ pub(super) async fn ask(
         // Somebody must see that a program on the machine asks in their name.
         (Some(_), "none") => Ok(request.redirect(issuer, &[("error", "interaction_required")])),
         _ => {
-            let form = SignInForm { email: &request.login_hint, error: "" };
-            Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &form))
+            let Start { purpose, tenant, key } = start.map(|Query(it)| it).unwrap_or_default();
+            let form = Submission::of_link(&request.login_hint, &purpose, &tenant, &key);
+            let (status, above, fields) = sign_in::show(&state, &form, StatusCode::OK, "").await?;
+            Ok(form_page(&state, issuer, &request, status, (&above, &fields)))
         }
     }
 }
@@ -337,8 +349,9 @@ pub(super) async fn answer(
     }
     if !Word::agrees(&headers, &answer.csrf) {
         let again = tr("This page has expired. Please try again.");
-        let form = SignInForm { email: "", error: again };
-        return Ok(sign_in_page(&state, issuer, &request, StatusCode::FORBIDDEN, &form));
+        let form = sign_in::show(&state, &answer.sign_in, StatusCode::FORBIDDEN, again);
+        let (status, above, fields) = form.await?;
+        return Ok(form_page(&state, issuer, &request, status, (&above, &fields)));
     }
     match answer.choice.as_str() {
         "continue" => match user_of(&state, &request, &headers).await? {

@@ -17,6 +17,7 @@ use http::{HeaderMap, HeaderValue, StatusCode, header};
 use maud::{Markup, html};
 use node_base::{Duration, TenantId, UserId};
 
+use super::account_code::{GUEST, RESET};
 use crate::issuer::{OwnIssuer, grant, secret};
 use crate::state::IdentityState;
 
@@ -101,6 +102,10 @@ impl SignInForm<'_> {
             input #password name="password" type="password"
                 autocomplete="current-password" required autofocus[has_email];
             .actions { button { (tr("Sign in")) } }
+            .choices {
+                button.plain name="step" value=(RESET) formnovalidate { (tr("Forgot password?")) }
+                button.plain name="step" value=(GUEST) formnovalidate { (tr("I am a guest")) }
+            }
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The endpoints and pages of the built-in issuer.
 
+mod account_code;
 mod authorize;
 mod consent;
 mod device;
@@ -12,6 +13,7 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use crate::mcp;
+use crate::session::entry;
 use crate::state::IdentityState;
 
 /// The issuer's addresses. Where it is off they answer as if they were not there.
@@ -23,6 +25,8 @@ pub fn routes() -> Router<IdentityState> {
         .route("/oidc/register", post(register::register))
         .route("/oidc/jwks", get(endpoints::jwks))
         .route("/oidc/authorize", get(authorize::ask).post(authorize::answer))
+        .route("/oidc/guest", get(entry::guest))
+        .route("/oidc/welcome", get(entry::welcome))
         .route("/oidc/token", post(endpoints::token))
         .route("/oidc/device_authorization", post(device::authorization))
         .route("/oidc/device", get(device::ask).post(device::answer))

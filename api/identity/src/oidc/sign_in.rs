@@ -10,22 +10,40 @@ use http::StatusCode;
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::account_code;
 use super::form::{SignInForm, own};
 use crate::issuer::password::{KnownPassword, SignInError};
 use crate::issuer::second_factor::ticket::Purpose;
 use crate::issuer::second_factor::{Challenge, CodeError, SecondFactors};
 use crate::state::IdentityState;
 
-/// The form fields of either step.
+/// The form fields of all steps.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Submission {
-    email: String,
-    password: String,
+    pub(super) email: String,
+    pub(super) password: String,
+    /// A new password, typed again.
+    pub(super) repeated: String,
     /// Not empty if an earlier attempt on this form failed.
     retry: String,
     ticket: String,
-    code: String,
+    pub(super) code: String,
+    /// The button that leads to another step.
+    pub(super) step: String,
+    /// What a mailed code is for, and the tenant that a guest's link names.
+    pub(super) purpose: String,
+    pub(super) tenant: String,
+    /// The key of a link that sets a password.
+    pub(super) key: String,
+}
+
+impl Submission {
+    /// Returns the state in which a link from a mail starts.
+    pub(super) fn of_link(email: &str, purpose: &str, tenant: &str, key: &str) -> Self {
+        let [email, purpose, tenant, key] = [email, purpose, tenant, key].map(str::to_owned);
+        Self { email, purpose, tenant, key, ..Self::default() }
+    }
 }
 
 pub(super) enum Progress {
@@ -38,6 +56,25 @@ pub(super) enum Progress {
     },
 }
 
+/// Returns the form that a submission came from, without acting on it.
+pub(super) async fn show(
+    state: &IdentityState,
+    form: &Submission,
+    status: StatusCode,
+    error: &str,
+) -> Result<(StatusCode, Markup, Markup), ApiError> {
+    let client = ClientInfo::default();
+    let factors = SecondFactors { issuer: own(state)?, ops: &state.ops, client: &client };
+    if !(form.purpose.is_empty() && form.key.is_empty())
+        && let Progress::Form { status, above, fields } =
+            Box::pin(account_code::show(factors, form, status, error)).await?
+    {
+        return Ok((status, above, fields));
+    }
+    let email = if error.is_empty() { form.email.as_str() } else { "" };
+    Ok((status, alert(error), SignInForm { email, error }.fields()))
+}
+
 /// Checks a password or a code.
 pub(super) async fn advance(
     state: &IdentityState,
@@ -45,7 +82,9 @@ pub(super) async fn advance(
     form: &Submission,
 ) -> Result<Progress, ApiError> {
     let factors = SecondFactors { issuer: own(state)?, ops: &state.ops, client };
-    let progress = if form.ticket.is_empty() {
+    let progress = if account_code::is_for(form) {
+        Box::pin(account_code::advance(factors, form)).await?
+    } else if form.ticket.is_empty() {
         Box::pin(check_password(factors, form)).await?
     } else {
         match Box::pin(check_code(factors, form)).await {
@@ -74,12 +113,20 @@ async fn check_password(
     let SecondFactors { issuer, ops, client } = factors;
     match issuer.sign_in(ops, &form.email, &form.password, client).await {
         Ok((known, status)) if status.needs_code() => {
-            let ticket = factors.new_ticket(&known, status.factor.is_none());
-            Ok(code_form(StatusCode::OK, &factors.challenge(&ticket, Purpose::SignIn).await?, ""))
+            ask_for_factor(factors, &known, status.factor.is_none()).await
         }
         Ok((known, _)) => Ok(Progress::SignedIn(known)),
         Err(error) => reject_password(error, form),
     }
+}
+
+pub(super) async fn ask_for_factor(
+    factors: SecondFactors<'_>,
+    known: &KnownPassword,
+    needs_setup: bool,
+) -> Result<Progress, OpError> {
+    let ticket = factors.new_ticket(known, needs_setup);
+    Ok(code_form(StatusCode::OK, &factors.challenge(&ticket, Purpose::SignIn).await?, ""))
 }
 
 async fn check_code(factors: SecondFactors<'_>, form: &Submission) -> Result<Progress, CodeError> {
@@ -131,7 +178,7 @@ fn reject_password(error: SignInError, form: &Submission) -> Result<Progress, Op
     Ok(password_form(status, &form.email, &message))
 }
 
-fn describe(error: &CodeError) -> String {
+pub(super) fn describe(error: &CodeError) -> String {
     match error {
         CodeError::Wait { seconds } => tr_with(
             "Too many wrong codes. Try again in {minutes} min, or use a recovery code.",
@@ -141,7 +188,7 @@ fn describe(error: &CodeError) -> String {
     }
 }
 
-fn password_form(status: StatusCode, email: &str, error: &str) -> Progress {
+pub(super) fn password_form(status: StatusCode, email: &str, error: &str) -> Progress {
     Progress::Form { status, above: alert(error), fields: SignInForm { email, error }.fields() }
 }
 

@@ -7,6 +7,7 @@
 
 use api_http::error::ApiError;
 use api_http::extract::Query;
+use api_ops::meta::query::guest;
 use api_types::v1::auth::{AuthConfig, CallbackQuery, TokenRequest};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::sign_in::SignInChoice;
@@ -17,7 +18,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use ring::hmac;
 
-use super::pages::{address_page, failure_page};
+use super::pages::{address_page, choice_page, failure_page};
 use super::{SessionCookies, request_tokens};
 use crate::auth::{
     IssuerError, SignInMethod, authorization_request, issuer_failed, tenant_redirect_uri,
@@ -40,7 +41,7 @@ fn redirect_uri(state: &IdentityState, method: &SignInMethod) -> String {
 }
 
 /// Returns `path` if browsers resolve it on this server, and `/` otherwise.
-fn local_path(path: &str) -> &str {
+pub(super) fn local_path(path: &str) -> &str {
     let is_plain = path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
     let is_local = path.starts_with('/') && !path.starts_with("//");
     if is_plain && is_local && path.len() <= RETURN_TO_BYTES_MAX { path } else { "/" }
@@ -59,7 +60,7 @@ fn derive(binding: &str, purpose: &str, payload: &str) -> String {
     URL_SAFE_NO_PAD.encode(hmac::sign(&key, format!("{purpose} {payload}").as_bytes()))
 }
 
-fn redirect(location: &str) -> Result<Response, ApiError> {
+pub(super) fn redirect(location: &str) -> Result<Response, ApiError> {
     let invalid = |_| issuer_failed(IssuerError::Failed("invalid authorization URL".to_owned()));
     let location = [(header::LOCATION, HeaderValue::from_str(location).map_err(invalid)?)];
     let private = [(header::CACHE_CONTROL, "no-store"), (header::REFERRER_POLICY, "no-referrer")];
@@ -72,27 +73,45 @@ pub(super) async fn start(
     return_to: &str,
     choice: &SignInChoice,
 ) -> Result<Response, ApiError> {
-    if *choice == SignInChoice::default() && state.identity.has_tenant_providers().await? {
-        return Ok(address_page(state, local_path(return_to)));
+    if *choice == SignInChoice::default() {
+        let has_guests = state.identity.own().is_some() && state.ops.read_local(guest::any).await?;
+        if state.identity.has_tenant_providers().await? {
+            return Ok(address_page(state, local_path(return_to), has_guests));
+        }
+        // The operator's provider does not know guests, and its page has no way back.
+        if has_guests && state.identity.outside().is_some() {
+            return Ok(choice_page(state, local_path(return_to)));
+        }
     }
     let method = state.identity.choose(choice).await?;
-    let config = auth_config(state, &method).await?;
+    let hint = choice.email.as_deref().map(|email| ("login_hint", email.trim()));
+    authorize(state, headers, return_to, &method, hint.as_slice()).await
+}
+
+/// Sends the browser to the issuer of a method, with `extra` parameters.
+pub(super) async fn authorize(
+    state: &IdentityState,
+    headers: &HeaderMap,
+    return_to: &str,
+    method: &SignInMethod,
+    extra: &[(&str, &str)],
+) -> Result<Response, ApiError> {
+    let config = auth_config(state, method).await?;
     let cookies = SessionCookies::new(state);
     let random = || format!("{:032x}", state.world.random());
     let known = cookies.binding(headers);
     let binding = known.clone().unwrap_or_else(|| random() + &random());
     let mut payload = format!("{}.{}", random(), URL_SAFE_NO_PAD.encode(local_path(return_to)));
-    payload.extend(state.identity.name_of(&method).map(|name| format!(".{name}")));
+    payload.extend(state.identity.name_of(method).map(|name| format!(".{name}")));
     let verifier = derive(&binding, "verifier", &payload);
     let fields: [(&str, &str); 5] = [
         ("client_id", &config.client_id),
-        ("redirect_uri", &redirect_uri(state, &method)),
+        ("redirect_uri", &redirect_uri(state, method)),
         ("scope", &browser_scope(&config)),
         ("state", &format!("{payload}.{}", derive(&binding, "state", &payload))),
         ("nonce", &derive(&binding, "nonce", &payload)),
     ];
-    let hint = choice.email.as_deref().map(|email| ("login_hint", email.trim()));
-    let fields: Vec<(&str, &str)> = fields.into_iter().chain(hint).collect();
+    let fields: Vec<(&str, &str)> = fields.into_iter().chain(extra.iter().copied()).collect();
     let own = format!("{}/oidc/authorize", state.path_prefix());
     let url = method.provider().map_or(&own, |_| &config.authorize_url);
     let mut response = redirect(&authorization_request(url, &verifier, &fields))?;

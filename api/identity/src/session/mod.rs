@@ -5,6 +5,7 @@
 
 mod cookies;
 mod csrf;
+pub(crate) mod entry;
 mod flow;
 mod pages;
 

@@ -210,6 +210,16 @@ impl SecondFactors<'_> {
         }
     }
 
+    /// Uses up a code without signing the user in.
+    pub(crate) async fn check_code(
+        self,
+        user: (TenantId, UserId),
+        factor: &SecondFactor,
+        typed: &str,
+    ) -> Result<(), CodeError> {
+        self.use_code(self.attempt(user, Purpose::Account), factor, typed).await
+    }
+
     fn attempt(self, user: (TenantId, UserId), purpose: Purpose) -> CodeAttempt {
         CodeAttempt { user, client: self.client.clone(), is_sign_in: purpose == Purpose::SignIn }
     }

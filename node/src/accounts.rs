@@ -1,0 +1,154 @@
+//! The commands that welcome users and import them from CSV.
+
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use node_assembly::socket::{
+    ImportOptions, ImportRequest, ImportRowWelcome, ImportedRow, UserImport, WelcomeDelivery,
+    WelcomeRequest, endpoints,
+};
+
+use crate::directory::TenantFlag;
+use crate::input::variant_parser;
+use crate::outcome::{Exit, Failure};
+use crate::output::{count, json_name, note, print_json, print_line, print_rows, printable};
+use crate::socket::At;
+
+/// The node refuses a larger file.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+#[derive(Debug, Args)]
+pub(crate) struct WelcomeArgs {
+    /// The user's e-mail address or id
+    email: String,
+    /// Print the link instead of mailing it [default without a mail server]
+    #[arg(long)]
+    link: bool,
+    #[command(flatten)]
+    within: TenantFlag,
+    #[command(flatten)]
+    at: At,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct UserImportArgs {
+    /// A CSV file with the column email, and optionally name, groups and admin_role; - reads
+    /// standard input
+    file: PathBuf,
+    /// Show what would change, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Mail or print a welcome link for each user who has no way to sign in yet
+    #[arg(long, value_name = "HOW", value_parser = variant_parser::<WelcomeDelivery>(&["mail", "link"]))]
+    welcome: Option<WelcomeDelivery>,
+    #[command(flatten)]
+    within: TenantFlag,
+    #[command(flatten)]
+    at: At,
+}
+
+pub(crate) fn welcome(args: &WelcomeArgs) -> Result<(), Failure> {
+    let request = WelcomeRequest {
+        tenant: args.within.tenant.clone(),
+        user: args.email.clone(),
+        delivery: args.link.then_some(WelcomeDelivery::Link),
+        create: None,
+    };
+    send_welcome(&request, &args.at)
+}
+
+pub(crate) fn send_welcome(request: &WelcomeRequest, at: &At) -> Result<(), Failure> {
+    let welcome = at.ask(endpoints::WELCOME_USER, request)?;
+    if at.json {
+        return print_json(&welcome);
+    }
+    let user = request.user.trim();
+    if request.create.is_some() {
+        note(&format!("Created the user {user}."));
+    }
+    let Some(url) = welcome.url else {
+        return print_line(&format!(
+            "Queued a welcome mail to {user}. Its link is valid for 7 days."
+        ));
+    };
+    note(&format!("Pass this link on to {user}. It sets the password, once, within 7 days."));
+    print_line(&url)
+}
+
+#[expect(clippy::disallowed_methods, reason = "the file is not on a node's drives")]
+fn read(path: &Path) -> io::Result<Vec<u8>> {
+    let source: Box<dyn Read> = match path == Path::new("-") {
+        true => Box::new(io::stdin()),
+        false => Box::new(std::fs::File::open(path)?),
+    };
+    let mut content = Vec::new();
+    if source.take(FILE_BYTES_MAX + 1).read_to_end(&mut content)? as u64 > FILE_BYTES_MAX {
+        return Err(io::Error::other("it is larger than 16 MiB; import it in parts"));
+    }
+    Ok(content)
+}
+
+pub(crate) fn import(args: &UserImportArgs) -> Result<(), Failure> {
+    let unreadable = |error: io::Error| {
+        Failure::because(&format!("cannot read {}", args.file.display()), &error)
+    };
+    let content = read(&args.file).map_err(unreadable)?;
+    let tenant = args.within.tenant.clone();
+    let options = ImportOptions { tenant, dry_run: args.dry_run, welcome: args.welcome };
+    let report = args.at.ask(endpoints::IMPORT_USERS, &ImportRequest(options, content.into()))?;
+    if args.at.json {
+        print_json(&report)?;
+    } else {
+        let rows: Vec<_> = report.rows.iter().map(cells).collect();
+        print_rows(&["LINE", "RESULT", "E-MAIL", "NAME", "DETAILS"], &rows)?;
+        summarize(&report);
+    }
+    if report.failed > 0 {
+        let failure = Failure::new(Exit::Failed, format!("{} failed", count(report.failed, "row")));
+        return Err(failure.hint("correct the listed lines, and import the same file again"));
+    }
+    if report.deferred > 0 {
+        let message =
+            format!("{} exceeded the mail limits", count(report.deferred, "welcome message"));
+        let failure = Failure::new(Exit::Unavailable, message);
+        return Err(failure.hint("import the same file again in an hour to send the rest"));
+    }
+    Ok(())
+}
+
+fn cells(row: &ImportedRow) -> Vec<String> {
+    let welcome = row.welcome.map(|welcome| match welcome {
+        ImportRowWelcome::Mail => "welcome mail",
+        ImportRowWelcome::Link => row.url.as_deref().unwrap_or("welcome link"),
+        ImportRowWelcome::Deferred => "welcome mail deferred",
+    });
+    let groups = (!row.groups.is_empty()).then(|| format!("groups: {}", row.groups.join(" | ")));
+    let role = row.makes_administrator.then_some("tenant_admin");
+    let details = [row.message.as_deref(), role, groups.as_deref(), welcome];
+    vec![
+        row.line.to_string(),
+        json_name(&row.result),
+        row.email.clone().unwrap_or_else(|| "-".to_owned()),
+        row.name.clone().unwrap_or_else(|| "-".to_owned()),
+        details.into_iter().flatten().collect::<Vec<_>>().join("; "),
+    ]
+}
+
+fn summarize(report: &UserImport) {
+    let UserImport { created, updated, unchanged, skipped, failed, welcomed, .. } = report;
+    note(&format!(
+        "Rows: {created} created, {updated} updated, {unchanged} unchanged, {skipped} skipped, \
+         {failed} failed. Welcome links: {welcomed}."
+    ));
+    for (label, names) in
+        [("New groups", &report.groups_created), ("Ignored columns", &report.ignored_columns)]
+    {
+        if !names.is_empty() {
+            note(&format!("{label}: {}", printable(&names.join(" | "))));
+        }
+    }
+    if report.dry_run {
+        note("This was a dry run: nothing was changed.");
+    }
+}
