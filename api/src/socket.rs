@@ -9,6 +9,7 @@
 //! where none is named. A user is named by the e-mail address or the id.
 
 mod account_links;
+mod accounts;
 mod backup;
 mod backup_repair;
 mod certificate;
@@ -42,8 +43,10 @@ use crate::admin::{backup_restores, backup_schedule, lost_files, resume, status}
 use crate::state::ApiState;
 
 pub use account_links::{LinkAllRequest, LinkRequest};
+pub use accounts::{ImportOptions, ImportRequest, WelcomeRequest};
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::v1::account_links::{AccountLink, LinkAccount, LinkAccounts, LinkedAccounts};
+pub use api_types::v1::accounts::{ImportRowWelcome, ImportedRow, UserImport, WelcomeDelivery};
 pub use api_types::v1::backup_restores::{
     BackupEntriesQuery, BackupEntryList, BackupMatch, BackupMatchList, BackupMatchesQuery,
     BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind, SkippedBackup, StartBackupRestore,
@@ -122,6 +125,8 @@ fn directory_routes() -> Routes {
         .serve(endpoints::SET_ROLE, people::set_role)
         .serve(endpoints::LIST_GUESTS, guests::list)
         .serve(endpoints::CHANGE_GUEST, guests::change)
+        .serve(endpoints::WELCOME_USER, accounts::welcome)
+        .serve(endpoints::IMPORT_USERS, accounts::import)
         .serve(endpoints::LINK_ACCOUNT, account_links::link)
         .serve(endpoints::LINK_ALL_ACCOUNTS, account_links::link_all)
         .serve(endpoints::CHECK_IDENTITY, identity::check_account)

@@ -3,11 +3,12 @@
 use clap::{Args, Subcommand};
 use node_assembly::socket::{
     AdminRole, InTenant, NamedUser, NewPartner, NewPassword, NewPerson, NewRole, NewTenant,
-    Partners, Person, Rotation, Tenants, TokenOrder, Users, endpoints,
+    Partners, Person, Rotation, Tenants, TokenOrder, Users, WelcomeRequest, endpoints,
 };
 use serde::Serialize;
 
 use crate::account_link::{self, LinkArgs};
+use crate::accounts::{self, UserImportArgs, WelcomeArgs};
 use crate::input::{duration, variant_parser};
 use crate::outcome::{Exit, Failure};
 use crate::output::{is_terminal, json_name, note, print_json, print_line, print_rows};
@@ -67,11 +68,20 @@ pub(crate) enum UserCommand {
         /// Read the password from standard input instead of generating one
         #[arg(long)]
         password_stdin: bool,
+        /// Let the user choose a password: mail a link, or print it without a mail server
+        #[arg(long, conflicts_with = "password_stdin")]
+        welcome: bool,
         #[command(flatten)]
         within: TenantFlag,
         #[command(flatten)]
         at: At,
     },
+    /// Create and update users and groups from a CSV file
+    #[command(after_help = "Example:\n  scaidrived user import users.csv --dry-run")]
+    Import(UserImportArgs),
+    /// Send a link with which a user chooses a password
+    #[command(after_help = "Example:\n  scaidrived user welcome bob@example.com")]
+    Welcome(WelcomeArgs),
     /// List the users of one tenant
     #[command(after_help = "Example:\n  scaidrived user list --tenant blue")]
     List {
@@ -192,7 +202,14 @@ pub(crate) fn rotate_keys(args: &RotateKeysArgs) -> Result<(), Failure> {
 
 pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
     match command {
-        UserCommand::Add { email, name, role, password_stdin, within, at } => {
+        UserCommand::Add { email, name, role, welcome: true, within, at, .. } => {
+            let (tenant, create) = (within.tenant.clone(), Some((name.clone(), *role)));
+            let request = WelcomeRequest { tenant, user: email.clone(), delivery: None, create };
+            accounts::send_welcome(&request, at)
+        }
+        UserCommand::Import(args) => accounts::import(args),
+        UserCommand::Welcome(args) => accounts::welcome(args),
+        UserCommand::Add { email, name, role, password_stdin, welcome: false, within, at } => {
             let request = NewPerson {
                 tenant: within.tenant.clone(),
                 email: email.clone(),

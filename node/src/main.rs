@@ -6,6 +6,7 @@
 //! Never here: rules of any kind.
 
 mod account_link;
+mod accounts;
 mod acme;
 mod address;
 mod backup;

@@ -3,6 +3,7 @@
 //! A function that takes an [`Authority`](api_ops::Authority) enforces it. A REST handler must
 //! authorize its caller before it uses any other.
 
+pub(crate) mod accounts;
 pub(crate) mod backup_restores;
 pub(crate) mod backup_schedule;
 pub(crate) mod cluster;

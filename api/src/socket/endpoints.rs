@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
+use api_types::v1::accounts::{UserImport, Welcome};
 use api_types::v1::cluster::OpenJoinTokenList;
 use api_types::v1::guests::GuestList;
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
@@ -16,6 +17,7 @@ use bytes::Bytes;
 use http::{Method, Request};
 use serde::Serialize;
 
+use super::accounts::{ImportRequest, WelcomeRequest};
 use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
 use super::guests::GuestChange;
@@ -50,6 +52,8 @@ endpoints! {
     SET_ROLE: POST "/users/role", JsonBody<NewRole> => Json<Person>;
     LIST_GUESTS: GET "/guests", Query<InTenant> => Json<GuestList>;
     CHANGE_GUEST: POST "/guests", JsonBody<GuestChange> => Json<Made>;
+    WELCOME_USER: POST "/users/welcome", JsonBody<WelcomeRequest> => Json<Welcome>;
+    IMPORT_USERS: POST "/users/import", ImportRequest => Json<UserImport>;
     LINK_ACCOUNT: POST "/users/link", JsonBody<LinkRequest> => Json<AccountLink>;
     LINK_ALL_ACCOUNTS: POST "/users/link-all", JsonBody<LinkAllRequest> => Json<LinkedAccounts>;
     CHECK_IDENTITY: POST "/identity/check", JsonBody<TrialIdentity> => Json<Findings>;

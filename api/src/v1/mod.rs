@@ -1,6 +1,7 @@
 //! Version 1 of the API: one module per topic, each with its routes.
 
 mod account_links;
+mod accounts;
 mod activity;
 pub mod admin;
 mod app_passwords;
@@ -100,6 +101,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(scaikey::routes())
         .merge(users::routes())
         .merge(account_links::routes())
+        .merge(accounts::routes())
         .merge(groups::routes())
         .merge(guests::routes())
         .merge(shares::routes())

@@ -7,6 +7,7 @@
 //! and never change a released one.
 
 pub mod access;
+pub mod account;
 pub mod audit;
 pub mod backup;
 pub mod budget;
@@ -127,6 +128,7 @@ pub enum Command {
     Certificate(certificate::CertificateCommand),
     Guest(guest::GuestCommand),
     Comment(comment::CommentCommand),
+    Account(account::AccountCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -170,6 +172,7 @@ impl Command {
             Self::Deletion(command) => command.spec(),
             Self::Derived(command) => command.spec(),
             Self::Access(command) => command.spec(),
+            Self::Account(command) => command.spec(),
             Self::Audit(command) => command.spec(),
             Self::Webhook(command) => command.spec(),
             Self::ContentRule(command) => command.spec(),

@@ -96,6 +96,8 @@ pub enum Answer {
     Declarations(Vec<crate::command::save::DeclarationStatus>),
     Code(crate::command::second_factor::CodeVerdict),
     Comment(Box<crate::command::comment::WrittenComment>),
+    AccountCode(crate::command::account::CodeOutcome),
+    ImportedUsers(Vec<crate::command::account::RowOutcome>),
 }
 
 /// Why a node may not join.

@@ -1,6 +1,7 @@
 //! Version 1 of the API, with one module per topic.
 
 pub mod account_links;
+pub mod accounts;
 pub mod activity;
 pub mod actors;
 pub mod admin;

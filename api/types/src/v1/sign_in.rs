@@ -12,8 +12,8 @@ pub struct SignInChoice {
     /// The user's e-mail address. Its domain selects the identity provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// `password` for a built-in account, or the id of a tenant for its identity provider. It takes
-    /// precedence over `email`.
+    /// `password` for a built-in account or a guest, `default` for the server's default, or the id
+    /// of a tenant for its identity provider. It takes precedence over `email`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<String>,
 }

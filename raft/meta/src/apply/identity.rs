@@ -121,12 +121,13 @@ pub(super) fn remove_password(step: &mut Step<'_>, key: (TenantId, UserId)) -> R
     credential::revoke_app_passwords(step, tenant, user)
 }
 
-/// Ends a user's sessions at the built-in issuer.
+/// Ends a user's sessions at the built-in issuer, and the codes and links that would start one.
 pub(crate) fn end_grants(
     step: &mut Step<'_>,
     tenant: TenantId,
     user: UserId,
 ) -> Result<(), TableError> {
+    super::account_code::revoke(step, (tenant, user))?;
     for (secret, grant) in query::identity::grants_of(step.reader(), tenant, user)? {
         remove_grant(step, secret, &grant)?;
     }

@@ -5,6 +5,7 @@
 //! and write. A refusal changes nothing but log time, and what is remembered under its caller's
 //! idempotency key: that the tries before it are withdrawn.
 
+pub(crate) mod account_code;
 pub(crate) mod audit;
 mod audit_trail;
 pub(crate) mod backup;
@@ -270,6 +271,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Deletion(command) => deletion::run(step, command),
         Command::Derived(command) => derived::run(step, command),
         Command::Access(command) => tool_call::run(step, command),
+        Command::Account(command) => account_code::run(step, command),
         Command::Audit(command) => audit_trail::run(step, command),
         Command::Webhook(command) => webhook::run(step, command),
         Command::ContentRule(command) => content_rule::run(step, command),

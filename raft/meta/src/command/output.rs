@@ -101,6 +101,8 @@ outputs! {
     node_base::ExportId { Answer::Export(id) => id }
     Vec<super::save::DeclarationStatus> { Answer::Declarations(statuses) => statuses }
     super::second_factor::CodeVerdict { Answer::Code(verdict) => verdict }
+    super::account::CodeOutcome { Answer::AccountCode(outcome) => outcome }
+    Vec<super::account::RowOutcome> { Answer::ImportedUsers(rows) => rows }
     AceId { Answer::Entry(id) => id }
     DeviceId { Answer::Device(id) => id }
     ConflictId { Answer::Conflict(id) => id }

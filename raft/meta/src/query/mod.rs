@@ -1,5 +1,6 @@
 //! Questions to the tables: everything that is read and not agreed anew.
 
+pub mod account_code;
 pub mod account_link;
 pub mod activity;
 pub mod audit;
@@ -61,6 +62,7 @@ pub mod transfer;
 pub mod trash;
 pub mod upkeep;
 pub mod upload;
+pub mod user_import;
 pub mod vectorization;
 pub mod version;
 pub mod visible_usage;

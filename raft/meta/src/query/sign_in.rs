@@ -27,13 +27,14 @@ pub fn policy(tables: &dyn Reader, tenant: TenantId) -> Result<SignInPolicy, Tab
 }
 
 /// Returns whether a user may not sign in with a password. Administrators always may, so that they
-/// can repair the provider's settings.
+/// can repair the provider's settings. The provider does not know guests.
 pub fn must_use_provider(
     tables: &dyn Reader,
     user: (TenantId, UserId),
 ) -> Result<bool, TableError> {
     Ok(policy(tables, user.0)?.requires_single_sign_on
-        && table::get::<Users>(tables, &user)?.is_some_and(|row| row.admin_role.is_none()))
+        && table::get::<Users>(tables, &user)?
+            .is_some_and(|row| row.admin_role.is_none() && !row.is_guest()))
 }
 
 /// Returns a tenant's provider, without a permission check.

@@ -8,6 +8,7 @@ use crate::tables::TableError;
 
 /// The tables of every module.
 const MODULES: &[&[TableInfo]] = &[
+    super::account_code::TABLES,
     super::account_link::TABLES,
     acl::TABLES,
     audit::TABLES,

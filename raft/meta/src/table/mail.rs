@@ -66,6 +66,8 @@ pub enum MailContent {
         language: String,
         content: Box<Self>,
     },
+    /// Needs feature level 4.
+    Account(super::account_code::AccountMail),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +96,7 @@ impl MailContent {
     pub fn class(&self) -> u8 {
         match self {
             Self::Translated { content, .. } => content.class(),
+            Self::Account(mail) => mail.class(),
             Self::LinkCode { .. } => 0,
             Self::LinkActivity { .. } => 1,
             Self::Invitation { .. } => 2,
@@ -112,6 +115,7 @@ impl MailContent {
             Self::LinkCode { valid_minutes, .. } => {
                 latest.min(now.after(Duration::from_secs(u64::from(*valid_minutes) * 60)))
             }
+            Self::Account(mail) => latest.min(mail.expires_at(now)),
             Self::Translated { content, .. } => content.expires_at(now),
             Self::Invitation { expires_at, .. } => latest.min(*expires_at),
             Self::LinkActivity { .. } | Self::QuotaWarning(_) | Self::BudgetWarning { .. } => {

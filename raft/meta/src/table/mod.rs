@@ -10,6 +10,7 @@
 //! group; but queues of upkeep begin with a log index or a time, and hold all tenants' rows. Kinds
 //! are numbered by hand and never reused.
 
+pub mod account_code;
 pub mod account_link;
 pub mod acl;
 pub mod audit;

@@ -7,6 +7,7 @@ use node_base::{Duration, Sha256, ShareId, TenantId};
 use super::correction::{Correction, Pass};
 use crate::apply::identity::REFRESH_KEPT;
 use crate::apply::{Step, Stop, second_factor, share};
+use crate::table::account_code::AccountCodes;
 use crate::table::account_link::DeletedAddresses;
 use crate::table::credential::{CredentialUses, Credentials};
 use crate::table::identity::{Grant, GrantKind, Grants, GrantsByAge, Passwords, SigningKeys};
@@ -89,6 +90,16 @@ pub(super) const PASSES: &[Pass] = &[
     |scan| {
         scan.edit::<LinkUsages>(|fix, row| {
             row.notified_at.iter_mut().fold(false, |changed, at| changed | fix.clamp_some(at))
+        })
+    },
+    |scan| {
+        scan.edit::<AccountCodes>(|fix, row| {
+            let before = row.clone();
+            row.mailed_at.retain(|at| *at <= fix.now);
+            for code in &mut row.codes {
+                fix.limit(&mut code.expires_at, code.kind.lifetime());
+            }
+            *row != before
         })
     },
 ];
