@@ -13,7 +13,7 @@ use tests::{Bench, Ran, Start, wait};
 use super::{HOME, User, size_from, team};
 use crate::random_bytes;
 
-fn write(root: &Path, path: &str, content: &str) {
+pub(super) fn write(root: &Path, path: &str, content: &str) {
     let path = root.join(path);
     fs::create_dir_all(path.parent().expect("a parent")).expect("created");
     fs::write(path, content).expect("written");
@@ -41,7 +41,7 @@ pub(super) fn digest(path: &Path) -> String {
 }
 
 /// Returns each file's text, or its digest if it is large. Clients keep their state in dot files.
-fn tree(root: &Path) -> BTreeMap<PathBuf, String> {
+pub(super) fn tree(root: &Path) -> BTreeMap<PathBuf, String> {
     let (mut found, mut folders) = (BTreeMap::new(), vec![root.to_owned()]);
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).expect("listed") {
@@ -105,7 +105,7 @@ fn rclone_syncs_and_finds_no_difference_with_both_vendors() {
     }
 }
 
-fn nextcloudcmd(user: &User, url: &str) -> Command {
+pub(super) fn nextcloudcmd(user: &User, url: &str) -> Command {
     let mut command = Command::new("nextcloudcmd");
     command.args(["--non-interactive", "--user", &user.email, "--password", &user.password]);
     command.arg(user.cli.path("nextcloud")).arg(url).env("HOME", user.cli.home());
@@ -114,7 +114,7 @@ fn nextcloudcmd(user: &User, url: &str) -> Command {
 }
 
 /// On a busy machine the cluster may respond with 503, and the client then skips the file for 25 s.
-fn sync(user: &User, url: &str) {
+pub(super) fn sync(user: &User, url: &str) {
     wait("nextcloudcmd succeeds", || {
         let ran = Ran::of(&mut nextcloudcmd(user, url));
         let log = ran.output.lines().chain(ran.errors.lines());

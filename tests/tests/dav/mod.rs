@@ -7,6 +7,7 @@ mod nextcloud;
 mod nginx;
 mod phones;
 mod properties;
+mod shared;
 mod speed;
 mod webdav;
 

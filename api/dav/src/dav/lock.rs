@@ -125,7 +125,14 @@ pub(super) fn active_lock(resource: &Resource, view: &LockView, now: Timestamp) 
     };
     let seconds = lock.expires_at.since(now).as_millis().div_ceil(1_000);
     let names = view.path.iter().map(|name| name.as_deref().unwrap_or("_"));
-    let segments = resource.found.location.mount.as_deref().into_iter().chain(names);
+    let location = &resource.found.location;
+    // A lock above a shared item is shown as that item's.
+    let (kept, skipped) = match &location.shared_mount {
+        Some(mount) => (2, mount.depth),
+        None => (usize::from(location.mount.is_some()), 0),
+    };
+    let top = resource.address.segments.iter().take(kept).map(String::as_str);
+    let segments = top.chain(names.skip(skipped));
     let is_folder = !matches!(lock.target, Target::Item(ItemId::File(_)));
     format!(
         "<d:activelock><d:locktype><d:write/></d:locktype><d:lockscope><d:{scope}/></d:lockscope>\

@@ -15,6 +15,7 @@ mod properties;
 mod propfind;
 mod proppatch;
 mod request;
+mod shared;
 mod tree;
 mod xml;
 mod xml_name;

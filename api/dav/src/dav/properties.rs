@@ -7,7 +7,7 @@ use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
 use api_http::present::item::media_type;
-use api_ops::meta::query::dav::{Entry, Space, id_bits, item_number};
+use api_ops::meta::query::dav::{Entry, EntryKind, Space, id_bits, item_number};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::dav::PropertyName;
 use node_base::{Permission, Timestamp};
@@ -33,6 +33,8 @@ pub(super) const MAY_READ: u32 = 1;
 pub(super) const MAY_CREATE: u32 = 4;
 pub(super) const MAY_SHARE: u32 = 16;
 
+/// The id of the folder of shared items. A root without a share has 0.
+const SHARED_FOLDER_ID: u128 = 1;
 /// Bytes of the property names in a request. They are repeated for every entry of the response.
 const NAME_BYTES_MAX: usize = 16 << 10;
 const SUPPORTED_LOCKS: &str = "<d:lockentry><d:lockscope><d:exclusive/></d:lockscope><d:locktype>\
@@ -231,8 +233,8 @@ impl Selection {
 pub(super) struct Subject<'a> {
     pub(super) entry: &'a Entry,
     pub(super) details: &'a Details,
-    /// For the root, the shares that appear as folders in it.
-    pub(super) mounts: &'a [Entry],
+    /// The shares and shared items that appear below it: directly, and in a subfolder.
+    pub(super) mounts: [&'a [Entry]; 2],
     /// Its `activelock` elements.
     pub(super) locks: &'a str,
     pub(super) space: Option<Space>,
@@ -247,7 +249,7 @@ impl<'a> Subject<'a> {
         Self {
             entry,
             details,
-            mounts: &[],
+            mounts: [&[], &[]],
             locks: "",
             space: None,
             incarnation: None,
@@ -256,14 +258,16 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Returns the folders and shares whose contents are below the entry.
-    fn roots(&self) -> impl Iterator<Item = Target> {
-        self.mounts.iter().chain([self.entry]).filter_map(|entry| entry.target)
+    /// Returns the items and shares that make up the entry and what is below it.
+    fn roots(&self) -> impl Iterator<Item = (Target, &'a Entry)> {
+        let entries = self.mounts.into_iter().flatten().chain([self.entry]);
+        entries.filter_map(|entry| Some((entry.target?, entry)))
     }
 
     /// Phones request files by this number. Other programs may have stored the random one.
     fn file_id(&self) -> u128 {
         match self.entry.target {
+            None if self.entry.kind == EntryKind::SharedFolder => SHARED_FOLDER_ID,
             Some(target) if self.details.is_for_phone => item_number(target).into(),
             target => random_number(target),
         }
@@ -276,7 +280,9 @@ impl<'a> Subject<'a> {
     /// Returns the letters by which Nextcloud clients decide what to offer and what to attempt.
     fn permissions(&self) -> String {
         let may = |permission| self.entry.mask.contains(permission);
-        let is_item = matches!(self.entry.target, Some(Target::Item(_)));
+        // The desktop client restores a folder that it may not delete or move, with its contents.
+        let is_item = matches!(self.entry.target, Some(Target::Item(_)))
+            && self.entry.kind == EntryKind::Ordinary;
         let is_file = self.entry.file.is_some();
         // The desktop client notices a lock only if the file's ETag or these letters change.
         let is_locked = self.lock().is_some_and(|lock| !lock.is_own);
@@ -298,15 +304,17 @@ impl<'a> Subject<'a> {
         if !self.is_nextcloud || self.entry.file.is_some() {
             return etag(self.entry);
         }
-        let stamps = self.roots().filter_map(|it| self.details.badges.lock_stamps.get(&it));
-        format!("{}-{:x}", etag(self.entry), stamps.fold(0, |all, stamp| all ^ stamp))
+        let stamps = self.roots().filter_map(|(it, _)| self.details.badges.lock_stamps.get(&it));
+        // One root may be below another, so equal stamps must not cancel out.
+        format!("{}-{:x}", etag(self.entry), stamps.copied().fold(0, u64::wrapping_add))
     }
 
     fn size(&self) -> Option<u64> {
-        match &self.entry.file {
+        let sizes = self.roots().map(|(target, entry)| match &entry.file {
             Some(file) => Some(file.size),
-            None => self.roots().map(|root| self.details.sizes.get(&root)).sum(),
-        }
+            None => self.details.sizes.get(&target).copied(),
+        });
+        sizes.sum()
     }
 
     /// Appends a property's value. Returns `None` if the entry does not have the property.
@@ -335,6 +343,9 @@ impl<'a> Subject<'a> {
                 None if self.is_nextcloud => write!(out, "{UNLIMITED}").ok()?,
                 None => return None,
             },
+            Live::Id if entry.kind == EntryKind::SharedFolder => {
+                write!(out, "{SHARED_FOLDER_ID:08}oc{SHARED_FOLDER_ID:032x}").ok()?;
+            }
             Live::Id => out.push_str(&full_id(entry.target)),
             Live::FileId => write!(out, "{}", self.file_id()).ok()?,
             Live::Permissions => out.push_str(&self.permissions()),

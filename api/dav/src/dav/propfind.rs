@@ -3,7 +3,7 @@
 
 use api_ops::OpError;
 use api_ops::files::EntryListing;
-use api_ops::meta::query::dav::{Entry, Space, fold_mount_name};
+use api_ops::meta::query::dav::{Entry, EntryKind, Space, fold_mount_name};
 use api_ops::meta::query::lock::{LockSelection, LockView};
 use api_ops::meta::table::acl::Target;
 use axum::body::Body;
@@ -45,7 +45,8 @@ pub(super) async fn propfind(request: &DavRequest, body: &mut Body) -> Result<Re
     let lists_children = entry.file.is_none() && lists_children(request)?;
     let all_mounts = &resource.found.location.mounts;
     let mounts = if lists_children { all_mounts.clone() } else { Vec::new() };
-    let tops: Vec<&Entry> = all_mounts.iter().chain([&entry]).collect();
+    let shared_items = &resource.found.location.shared_items;
+    let tops: Vec<&Entry> = all_mounts.iter().chain(shared_items).chain([&entry]).collect();
     let mut spaces = Vec::new();
     if [Live::QuotaUsed, Live::QuotaAvailable, Live::Size].iter().any(|it| selection.has(*it)) {
         let shares = tops.iter().filter_map(|entry| entry.share).collect();
@@ -116,7 +117,7 @@ impl Multistatus {
         let location = &self.resource.found.location;
         let subject = Subject {
             incarnation: location.incarnation,
-            mounts: &location.mounts,
+            mounts: [&location.mounts, &location.shared_items],
             is_mounted: location.mount.is_some(),
             ..self.subject(entry, &locks)
         };
@@ -135,12 +136,16 @@ impl Multistatus {
             let all = self.resource.found.locks.iter();
             let mut locks =
                 self.active_locks(all.filter(|it| Some(it.lock.target) == entry.target));
-            let is_share = matches!(entry.target, Some(Target::Share(_)));
-            if !is_share {
+            let is_mount = !matches!(entry.target, Some(Target::Item(_)));
+            if !is_mount {
                 locks.push_str(&inherited);
             }
-            let is_mounted = is_share || self.resource.found.location.mount.is_some();
-            let subject = Subject { is_mounted, ..self.subject(entry, &locks) };
+            let location = &self.resource.found.location;
+            let is_mounted = is_mount || location.mount.is_some();
+            let mut subject = Subject { is_mounted, ..self.subject(entry, &locks) };
+            if entry.kind == EntryKind::SharedFolder {
+                subject.mounts[1] = &location.shared_items;
+            }
             self.selection.write(out, &href, &subject);
         }
     }

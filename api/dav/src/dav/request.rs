@@ -3,7 +3,7 @@
 use api_identity::state::IdentityState;
 use api_ops::files::{Files, Located};
 use api_ops::meta::command::ParentRef;
-use api_ops::meta::query::dav::{Entry, Layout};
+use api_ops::meta::query::dav::{Entry, EntryKind, Layout};
 use api_ops::meta::query::lock::LockSelection;
 use api_ops::{Call, Consistency};
 use http::request::Parts;
@@ -93,9 +93,12 @@ impl DavRequest {
         };
         let mut found = files.locate(layout, address.segments.clone(), selection).await?;
         let agent = self.header("user-agent").unwrap_or_default();
+        let entry = found.location.entry.as_ref();
+        let is_shared_file =
+            entry.is_some_and(|it| it.kind == EntryKind::SharedItem && it.file.is_some());
         // For other clients `a.txt` and `A.txt` are two files, and one must not replace the other.
         if !CASE_INSENSITIVE_AGENTS.iter().any(|name| agent.contains(name))
-            && found.location.parent.is_some()
+            && (found.location.parent.is_some() || is_shared_file)
             && found.location.entry.as_ref().is_some_and(|it| !is_spelled(it, address.name()))
         {
             (found.location.entry, found.locks) = (None, Vec::new());
@@ -166,9 +169,19 @@ impl Resource {
         self.entry().ok_or_else(DavError::not_found)
     }
 
+    /// Returns the folder and name that the resource has in its share. For a shared item, they are
+    /// not those of its URL.
+    pub(super) fn place(&self) -> Result<(ParentRef, &str), DavError> {
+        match (&self.found.location.shared_mount, self.entry().map(|entry| entry.kind)) {
+            (Some(mount), Some(EntryKind::SharedItem)) => Ok((mount.parent, &mount.name)),
+            _ => Ok((self.parent()?, self.address.name())),
+        }
+    }
+
     /// Returns the folder in which the resource is created, replaced or removed.
     pub(super) fn parent(&self) -> Result<ParentRef, DavError> {
         self.found.location.parent.ok_or_else(|| match self.address.segments.len() {
+            1 | 2 if self.found.location.is_shared => super::shared::read_only(),
             0 | 1 => DavError::forbidden(
                 "This folder lists your shares. Work inside a share, or manage shares in the web \
                  app.",

@@ -18,6 +18,7 @@ use super::conditions::{Conditions, Effect};
 use super::content::{item_response, next_bytes};
 use super::error::DavError;
 use super::request::{DavRequest, Resource};
+use super::shared;
 
 pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Response, DavError> {
     if next_bytes(body).await?.is_some_and(|bytes| !bytes.is_empty()) {
@@ -43,6 +44,7 @@ pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Respo
 
 pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     let resource = request.resolve(LockSelection::WithDescendants).await?;
+    Box::pin(shared::require_deletable(request, resource.existing()?)).await?;
     let item = item_of(&resource)?;
     if matches!(item, ItemId::Folder(_)) && !is_deep(request) {
         return Err(DavError::bad_request("A folder is deleted with Depth: infinity."));
@@ -50,7 +52,12 @@ pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     let conditions = Conditions::check(request, &resource, None).await?;
     conditions.require_tokens(&resource, Effect::Remove)?;
     let call = request.conditional_call(resource.existing()?, conditions.names_etag);
-    request.state.ops.files(&call).delete_by_name(item).await?;
+    let result = request.state.ops.files(&call).delete_by_name(item).await;
+    // The client gets the result of its own request, whatever becomes of this.
+    if let Err(error) = Box::pin(shared::after_deletion(request, &resource, &result)).await {
+        tracing::warn!(%error, "cannot check whether a client is removing a shared folder");
+    }
+    result?;
     Ok(StatusCode::NO_CONTENT.into_response())
 }
 
@@ -59,18 +66,28 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
     let destination = request.destination().await?;
     let (files, address) = (request.local_files(), request.address.clone());
     let source = request.resolve_with(files, address, LockSelection::WithDescendants).await?;
+    if is_move {
+        shared::require_movable(source.existing()?)?;
+    }
     let item = item_of(&source)?;
+    // A file over a file is a save. Anything else would put the shared item into the trash.
+    if let Some(entry) = destination.entry()
+        && (entry.file.is_none() || matches!(item, ItemId::Folder(_)))
+    {
+        shared::require_movable(entry)?;
+    }
     let is_shallow = matches!(item, ItemId::Folder(_)) && !is_deep(request);
     if is_shallow && (is_move || request.header("depth") != Some("0")) {
         return Err(DavError::bad_request("The Depth header must be infinity, or 0 for a copy."));
     }
+    let (to, name) = destination.place()?;
     let transfer = Transfer {
         files: request.local_files(),
         item,
         source: source.existing()?,
-        from: source.parent()?,
-        to: destination.parent()?,
-        name: destination.address.name(),
+        from: source.place()?.0,
+        to,
+        name,
         is_move,
         is_shallow,
     };
@@ -101,6 +118,9 @@ fn is_deep(request: &DavRequest) -> bool {
 fn item_of(resource: &Resource) -> Result<ItemId, DavError> {
     match resource.existing()?.target {
         Some(Target::Item(item)) => Ok(item),
+        None if resource.found.location.is_shared => Err(DavError::forbidden(
+            "\"Shared with me\" cannot be copied as a whole. Copy the items in it.",
+        )),
         _ => Err(DavError::forbidden(
             "This folder is a share. It can be renamed or deleted only in the web app.",
         )),

@@ -2,12 +2,13 @@ import { useQuery } from '@tanstack/react-query';
 import { Clock, Inbox, Star } from 'lucide-react';
 import { Link } from 'wouter';
 
-import { api, fetchAll, unwrap } from '../api/client';
+import { api, unwrap } from '../api/client';
 import { queryClient } from '../api/queries';
 import { Page } from '../components/Page';
 import { Person } from '../components/Person';
 import { EmptyState } from '../components/States';
-import { filesText, shellText } from '../messages';
+import { Time } from '../components/Time';
+import { filesText, sharedItemsText, shellText } from '../messages';
 import Invitations from '../sharing/Invitations';
 import { Browser } from './Browser';
 import { type ItemColumn, locationColumn, modifiedColumn, sizeColumn } from './columns';
@@ -15,13 +16,35 @@ import { FileIcon } from './FileIcon';
 import { type Item, sortItems } from './items';
 import { itemUrl } from './paths';
 import { favoritesQuery } from './queries';
+import { type SharedItem, sharedItemsQuery, useSharedItems } from './sharedItems';
 import { useItemSource } from './source';
 
 const COLUMNS = [locationColumn, modifiedColumn, sizeColumn];
-const ownerColumn: ItemColumn = {
-  header: filesText.owner,
-  kind: 'person',
-  cell: (item) => <Person id={item.owner_id} />,
+const SHARED_COLUMNS: ItemColumn[] = [
+  {
+    header: sharedItemsText.sharedBy,
+    kind: 'person',
+    cell: (item: SharedItem) =>
+      item.shared_by ? (
+        (item.shared_by_name ?? <Person id={item.shared_by} />)
+      ) : (
+        <>
+          {sharedItemsText.ownerPrefix} <Person id={item.owner_id} />
+        </>
+      ),
+  },
+  {
+    header: sharedItemsText.sharedAt,
+    kind: 'time',
+    cell: (item: SharedItem) => item.shared_at && <Time value={item.shared_at} />,
+  },
+  modifiedColumn,
+  sizeColumn,
+];
+const mountNameColumn: ItemColumn = {
+  header: sharedItemsText.mountName,
+  kind: 'location',
+  cell: (item: SharedItem) => <span title={item.mount_name}>{item.mount_name}</span>,
 };
 
 function useSortedSource(key: string, fetchItems: () => Promise<Item[]>) {
@@ -86,11 +109,9 @@ export function FavoritesPage() {
 
 export function SharedPage() {
   const source = useSortedSource('shared', () =>
-    fetchAll(
-      (query) => api.GET('/api/v1/users/me/shared-items', { params: { query } }),
-      (page) => page.items,
-    ),
+    queryClient.fetchQuery({ ...sharedItemsQuery, staleTime: 0 }),
   );
+  const hasOtherNames = useSharedItems().data?.some((item) => item.mount_name !== item.name);
   const empty = (
     <EmptyState icon={Inbox} title={filesText.emptyShared} hint={filesText.emptySharedHint}>
       <Link className="button button-secondary" href="/shares">
@@ -104,7 +125,7 @@ export function SharedPage() {
       <Browser
         label={shellText.sharedWithMe}
         source={source}
-        columns={[ownerColumn, modifiedColumn, sizeColumn]}
+        columns={hasOtherNames ? [mountNameColumn, ...SHARED_COLUMNS] : SHARED_COLUMNS}
         empty={empty}
       >
         <p className="muted">{filesText.sharedHint}</p>

@@ -2,11 +2,12 @@ import { useQuery } from '@tanstack/react-query';
 import { ArrowLeft, ChevronRight, FolderPlus } from 'lucide-react';
 import { useRef, useState } from 'react';
 
+import { MovePreview } from '../access/AccessPreview';
 import { useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { Loaded } from '../components/States';
-import { commonText, filesText } from '../messages';
+import { commonText, filesText, sharedItemsText, shellText } from '../messages';
 import type { Crumb } from './Breadcrumbs';
 import { FileIcon } from './FileIcon';
 import { isFile, type Item, type Place, placeOf, ROOT } from './items';
@@ -20,6 +21,7 @@ import {
   resourceOf,
   useMyShares,
 } from './queries';
+import { useSharedFolders, useSharedItems } from './sharedItems';
 
 const FOLDERS_MAX = 2000;
 
@@ -63,6 +65,8 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
   const here = trail.at(-1);
   const place = here ?? { shareId: '', folderId: ROOT };
   const shares = useMyShares(useMe().id);
+  const sharedFolders = useSharedFolders();
+  const sharedItems = useSharedItems().data;
   const folders = useQuery({
     queryKey: ['files', 'subfolders', place.shareId, place.folderId],
     queryFn: () => fetchSubfolders(place),
@@ -77,6 +81,11 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
   const enter = (choice: Crumb) => go([...trail, choice]);
   const isUseful = mode === 'copy' || items.some((item) => canMoveTo(item, place));
   const moving = new Set(items.map((item) => item.id));
+  const choicesOf = (found: Item[]) =>
+    found
+      .filter(({ id }) => !moving.has(id))
+      .map((folder) => ({ ...placeOf(folder), name: folder.name }));
+  const sharedChoices = choicesOf(sharedFolders);
   const subject = filesText.subject(items.length, items[0]?.name ?? '');
   return (
     <Dialog
@@ -89,7 +98,8 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
             variant="primary"
             disabled={!canCreate || !isUseful}
             onClick={() => {
-              if (here) void (mode === 'move' ? moveItems : copyItems)(items, here, here.name);
+              if (here && mode === 'copy') void copyItems(items, here, here.name);
+              else if (here) void moveItems(items, here, here.name, { isPreviewed: true });
               onClose();
             }}
           >
@@ -114,6 +124,9 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
           />
         )}
       </div>
+      {mode === 'move' && sharedItems?.some(({ id }) => moving.has(id)) && (
+        <p className="notice notice-warning">{sharedItemsText.moveWarning}</p>
+      )}
       {canCreate === false && <p className="notice notice-warning">{filesText.cannotAddHere}</p>}
       <div
         ref={list}
@@ -125,28 +138,34 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
       >
         {here ? (
           <Loaded query={folders}>
-            {(found) => (
-              <Choices
-                choices={found
-                  .filter(({ id }) => !moving.has(id))
-                  .map((folder) => ({ ...placeOf(folder), name: folder.name }))}
-                onChoose={enter}
-              />
-            )}
+            {(found) => <Choices choices={choicesOf(found)} onChoose={enter} />}
           </Loaded>
         ) : (
           <Loaded query={shares}>
             {(found) => (
-              <Choices
-                choices={found
-                  .filter((share) => !share.no_access)
-                  .map(({ id, name }) => ({ shareId: id, folderId: ROOT, name }))}
-                onChoose={enter}
-              />
+              <>
+                {(found.length > 0 || sharedChoices.length === 0) && (
+                  <Choices
+                    choices={found
+                      .filter((share) => !share.no_access)
+                      .map(({ id, name }) => ({ shareId: id, folderId: ROOT, name }))}
+                    onChoose={enter}
+                  />
+                )}
+                {sharedChoices.length > 0 && (
+                  <>
+                    <h4 className="picker-heading small muted">{shellText.sharedWithMe}</h4>
+                    <Choices choices={sharedChoices} onChoose={enter} />
+                  </>
+                )}
+              </>
             )}
           </Loaded>
         )}
       </div>
+      {mode === 'move' && here && canCreate && (
+        <MovePreview items={items.filter((item) => canMoveTo(item, here))} place={here} />
+      )}
       {isNaming && (
         <NameDialog
           title={filesText.newFolder}

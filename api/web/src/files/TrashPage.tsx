@@ -1,6 +1,7 @@
+import { useQuery } from '@tanstack/react-query';
 import { ArchiveRestore, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { useSearchParams } from 'wouter';
+import { Link, useSearchParams } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
@@ -12,7 +13,7 @@ import { Page } from '../components/Page';
 import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { Time } from '../components/Time';
-import { filesText, shellText, trashText } from '../messages';
+import { filesText, sharedItemsText, shellText, trashText } from '../messages';
 import { useSetParams } from '../shell/params';
 import { type ItemColumn, locationColumn, sizeColumn } from './columns';
 import { ItemList } from './ItemList';
@@ -20,6 +21,7 @@ import type { Item } from './items';
 import { purgeItems, restoreItems } from './operations';
 import { useMyShares } from './queries';
 import { useSelection } from './selection';
+import { useSharedItems } from './sharedItems';
 import { useItemSource } from './source';
 import { Toolbar } from './Toolbar';
 
@@ -38,14 +40,21 @@ const COLUMNS: ItemColumn[] = [
   sizeColumn,
 ];
 
-function Trash({ share }: { share: Schemas['MyShare'] }) {
+/** Stands for all shares of which the user can read only what was shared. */
+const SHARED = 'shared';
+
+function fetchTrash(id: string, limit: number, offset: number) {
+  const query = { limit, offset };
+  return id === SHARED
+    ? unwrap(api.GET('/api/v1/users/me/shared-items/trash', { params: { query } }))
+    : unwrap(api.GET('/api/v1/trash', { params: { query: { share_id: id, ...query } } }));
+}
+
+function Trash({ id, mayEmpty }: { id: string; mayEmpty: boolean }) {
   const source = useItemSource({
-    key: ['trash', share.id],
+    key: ['trash', id],
     pageSize: 100,
-    fetchPage: (offset) =>
-      unwrap(
-        api.GET('/api/v1/trash', { params: { query: { share_id: share.id, limit: 100, offset } } }),
-      ),
+    fetchPage: (offset) => fetchTrash(id, 100, offset),
   });
   const selection = useSelection(source);
   const [doomed, setDoomed] = useState<Item[] | 'all'>();
@@ -70,12 +79,10 @@ function Trash({ share }: { share: Schemas['MyShare'] }) {
         buttons={actions}
         end={
           total > 0 &&
-          share.role !== 'reader' && (
-            <Button onClick={() => setDoomed('all')}>{trashText.emptyTrash}</Button>
-          )
+          mayEmpty && <Button onClick={() => setDoomed('all')}>{trashText.emptyTrash}</Button>
         }
       >
-        <p className="small muted">{trashText.hint}</p>
+        <p className="small muted">{id === SHARED ? sharedItemsText.trashHint : trashText.hint}</p>
       </Toolbar>
       <ItemList
         label={shellText.trash}
@@ -115,7 +122,19 @@ export default function TrashPage() {
   const shares = useMyShares(useMe().id);
   const [params] = useSearchParams();
   const setParams = useSetParams();
-  const choices = shares.data ?? [];
+  const sharedTotal = useQuery({
+    queryKey: ['files', 'shared-trash'],
+    queryFn: async () => (await fetchTrash(SHARED, 1, 0)).total,
+    staleTime: 0,
+  }).data;
+  const hasShared = !!useSharedItems().data?.length || !!sharedTotal;
+  const choices = (shares.data ?? []).map(({ id, name, role }) => ({
+    id,
+    name,
+    mayEmpty: role !== 'reader',
+  }));
+  if (hasShared || params.get('share') === SHARED)
+    choices.push({ id: SHARED, name: shellText.sharedWithMe, mayEmpty: false });
   const share = choices.find(({ id }) => id === params.get('share')) ?? choices[0];
   const picker = choices.length > 1 && (
     <Select
@@ -128,10 +147,15 @@ export default function TrashPage() {
   );
   return (
     <Page title={shellText.trash} actions={picker} fill>
+      {!!sharedTotal && !params.has('share') && share?.id !== SHARED && (
+        <p className="notice">
+          <Link href={`/trash?share=${SHARED}`}>{sharedItemsText.showTrash}</Link>
+        </p>
+      )}
       <Loaded query={shares}>
         {() =>
           share ? (
-            <Trash key={share.id} share={share} />
+            <Trash key={share.id} id={share.id} mayEmpty={share.mayEmpty} />
           ) : (
             <EmptyState icon={Trash2} title={trashText.empty} />
           )

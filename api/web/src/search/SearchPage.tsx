@@ -18,10 +18,11 @@ import { FileIcon } from '../files/FileIcon';
 import { ROOT } from '../files/items';
 import { folderUrl } from '../files/paths';
 import { useMyShares } from '../files/queries';
+import { useSharedFolders, useSharedItems } from '../files/sharedItems';
 import { formatBytes } from '../format';
 import { commonText, filesText, searchText, shellText } from '../messages';
 import { useSetParams } from '../shell/params';
-import { searchFields } from './filters';
+import { searchFields, SHARED } from './filters';
 import { markWords, parseHighlight, type Span } from './highlight';
 
 const PAGE = 30;
@@ -38,6 +39,7 @@ function Result({ hit, params }: { hit: Schemas['HighlightedResult']; params: UR
       ? folderUrl({ shareId: hit.share_id, folderId: hit.id })
       : `/search?${params}&preview=${hit.id}`;
   const parent = folderUrl({ shareId: hit.share_id, folderId: hit.folder_id ?? ROOT });
+  const isShared = useSharedItems().data?.some(({ id }) => id === hit.id);
   const excerpt = hit.highlight
     ? parseHighlight(hit.highlight)
     : hit.chunk_content && markWords(hit.chunk_content, query);
@@ -60,7 +62,7 @@ function Result({ hit, params }: { hit: Schemas['HighlightedResult']; params: UR
         )}
       </div>
       {/* The server shows folders that the user may not read as an ellipsis. */}
-      {!hit.path.endsWith(`/…/${hit.name}`) && (
+      {!hit.path.endsWith(`/…/${hit.name}`) && !isShared && (
         <IconButton
           icon={FolderSearch}
           label={filesText.showInFolder}
@@ -75,6 +77,8 @@ function Filters({ hasMeaning }: { hasMeaning: boolean }) {
   const [params] = useSearchParams();
   const setParams = useSetParams();
   const shares = useMyShares(useMe().id).data ?? [];
+  const hasShared = !!useSharedItems().data?.length;
+  const sharedFolders = useSharedFolders();
   const filter = (name: string, label: string, choices: Record<string, string>) => (
     <Select
       label={label}
@@ -93,6 +97,10 @@ function Filters({ hasMeaning }: { hasMeaning: boolean }) {
       {filter('share', filesText.location, {
         '': searchText.everywhere,
         ...Object.fromEntries(shares.map(({ id, name }) => [id, name])),
+        ...(hasShared && { [SHARED]: shellText.sharedWithMe }),
+        ...Object.fromEntries(
+          sharedFolders.map(({ id, name }) => [id, `${shellText.sharedWithMe} / ${name}`]),
+        ),
       })}
     </div>
   );

@@ -43,12 +43,20 @@ const SIZES = new Map([
   ['large', { size_min: 100 * MIB }],
 ]);
 
+/** The location that stands for everything that was shared with the user. */
+export const SHARED = 'shared';
+
+function locationFields(location: string | undefined) {
+  if (location === SHARED) return { shared_with_me: true };
+  return location?.startsWith('fld_') ? { folder_id: location } : { share_id: location };
+}
+
 /** Turns the parameters of the search page's address into the fields of a search request. */
 export function searchFields(params: URLSearchParams) {
   const days = DAYS.get(params.get('modified') ?? '');
   return {
     query: params.get('q') ?? '',
-    share_id: params.get('share') ?? undefined,
+    ...locationFields(params.get('share') ?? undefined),
     file_type: TYPES.get(params.get('type') ?? '')?.join(','),
     modified_after:
       days === undefined ? undefined : new Date(Date.now() - days * DAY_MS).toISOString(),

@@ -13,6 +13,8 @@ export interface SavedEntry {
   lastModified: number;
   /** An empty folder to create. */
   isFolder: boolean;
+  /** The file that it becomes the next version of, whatever its path is. */
+  versionOf?: string;
   /** Set once the destination has been checked. */
   target?: Target;
   sessionId?: string;

@@ -5,9 +5,16 @@ export interface Picked {
 }
 
 /** Opens the system's file dialog. */
-export function chooseFiles(kind: 'files' | 'folder', onPicked: (picked: Picked[]) => void): void {
+export function chooseFiles(
+  kind: 'file' | 'files' | 'folder',
+  onPicked: (picked: Picked[]) => void,
+): void {
   const input = document.createElement('input');
-  Object.assign(input, { type: 'file', multiple: true, webkitdirectory: kind === 'folder' });
+  Object.assign(input, {
+    type: 'file',
+    multiple: kind !== 'file',
+    webkitdirectory: kind === 'folder',
+  });
   input.onchange = () =>
     onPicked(
       [...(input.files ?? [])].map((file) => ({

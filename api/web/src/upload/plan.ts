@@ -59,7 +59,10 @@ class Destination {
     const place = { ...this.place, folderId: folder?.id ?? this.place.folderId };
     const first = await fetchChildren(place, { limit: 1000 });
     if (first.total > LISTED_MAX) return this.byName(place);
-    const items = await fetchRemaining(place, {}, first);
+    return this.byListing(await fetchRemaining(place, {}, first));
+  }
+
+  private byListing(items: Item[]): Lookup {
     const exact = new Map(items.map((item) => [item.name, item]));
     const folded = new Map(items.map((item) => [fold(item.name), item]));
     return (name) => Promise.resolve(exact.get(name) ?? folded.get(fold(name)));
@@ -67,6 +70,12 @@ class Destination {
 
   private async byName({ shareId, folderId }: Place): Promise<Lookup> {
     const base = folderId === ROOT ? '' : (await fetchItem('folder', folderId)).path;
+    // The path of a shared folder leaves out the names that the user may not read.
+    if (base.includes('/…/')) {
+      const place = { shareId, folderId };
+      const first = await fetchChildren(place, { limit: 1000 });
+      return this.byListing(await fetchRemaining(place, {}, first));
+    }
     return async (name) => {
       const params = { path: { id: shareId }, query: { path: `${base}/${name}` } };
       return unwrap(api.GET('/api/v1/shares/{id}/items', { params })).catch((error) => {
@@ -77,6 +86,26 @@ class Destination {
   }
 }
 
+/** Returns whether an earlier attempt has stored the entry as this item. */
+function hasArrived(entry: Entry, item: Item | undefined): boolean {
+  return (
+    !!entry.isRepeat &&
+    isFile(item) &&
+    item.size === entry.size &&
+    item.version_id !== entry.target?.replaces?.versionId &&
+    Date.parse(item.client_modified_at ?? '') === entry.lastModified
+  );
+}
+
+/** Does not look into the file's folder, which the user may be unable to read. */
+async function planVersion(entry: Entry, fileId: string, signal: AbortSignal): Promise<void> {
+  const item = await persist(signal, () => fetchItem('file', fileId));
+  if (hasArrived(entry, item)) entry.status = 'done';
+  else if (isFile(item))
+    entry.target ??= { path: item.name, replaces: { fileId, versionId: item.version_id } };
+  entry.isRepeat = false;
+}
+
 /** Gives each entry a target, or ends it. `ask` is called once if some files already exist. */
 export async function plan(
   place: Place,
@@ -84,17 +113,13 @@ export async function plan(
   signal: AbortSignal,
   ask: (paths: string[]) => Promise<Choice>,
 ): Promise<void> {
+  const [first] = entries;
+  if (first?.versionOf) return planVersion(first, first.versionOf, signal);
   const destination = new Destination(place);
   const existing = new Map<Entry, Item>();
   for (const entry of entries.filter(({ isFolder }) => !isFolder)) {
     const item = await persist(signal, () => destination.find(entry.target?.path ?? entry.path));
-    const hasArrived =
-      entry.isRepeat &&
-      isFile(item) &&
-      item.size === entry.size &&
-      item.version_id !== entry.target?.replaces?.versionId &&
-      Date.parse(item.client_modified_at ?? '') === entry.lastModified;
-    if (hasArrived) entry.status = 'done';
+    if (hasArrived(entry, item)) entry.status = 'done';
     else if (item && item.id !== entry.target?.replaces?.fileId) existing.set(entry, item);
   }
   const choice =

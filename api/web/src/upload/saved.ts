@@ -53,8 +53,18 @@ export async function saveJob(job: Job): Promise<void> {
     return release();
   }
   const entries = open.map(
-    ({ index, path, size, lastModified, isFolder, target, sessionId, status }): SavedEntry => ({
-      ...{ index, path, size, lastModified, isFolder, target, sessionId },
+    ({
+      index,
+      path,
+      size,
+      lastModified,
+      isFolder,
+      versionOf,
+      target,
+      sessionId,
+      status,
+    }): SavedEntry => ({
+      ...{ index, path, size, lastModified, isFolder, versionOf, target, sessionId },
       isPaused: status === 'paused',
     }),
   );

@@ -146,14 +146,17 @@ export const uploads = {
     });
   },
 
-  add(place: Place, picked: Picked[]): void {
+  /** With `versionOf`, the one picked file becomes the next version of that file. */
+  add(place: Place, picked: Picked[], versionOf?: string): void {
     const fresh = reattach(
       picked,
-      missing().filter((entry) => isSamePlace(entry.job.place, place)),
+      missing().filter(
+        (entry) => isSamePlace(entry.job.place, place) && entry.versionOf === versionOf,
+      ),
     );
     const job: Job = { id: randomId(), place, entries: [] };
     job.entries = fresh.map(({ path, file }, index) => ({
-      ...{ job, index, path, file, isFolder: !file, size: file?.size ?? 0 },
+      ...{ job, index, path, file, versionOf, isFolder: !file, size: file?.size ?? 0 },
       ...{ lastModified: file?.lastModified ?? 0, status: 'queued' as const, sent: 0 },
     }));
     if (fresh.length > 0) {

@@ -8,6 +8,10 @@ use super::{NewChunk, ParentRef, commands};
 use crate::outcome::ItemView;
 use crate::table::acl::Target;
 use crate::table::dav::{ClientChecksum, PropertyName};
+use crate::table::item::ItemId;
+
+/// The most items in [`StoreSharedNames`] and [`UndoDeletions`].
+pub const SHARED_BATCH_MAX: usize = 200;
 
 commands! {
     pub enum DavCommand in Command::Dav {
@@ -37,6 +41,15 @@ commands! {
             delegates Nothing, tenant Caller;
         /// Stores the folder names that the caller's shares have now, so that they stay the same.
         StoreMountNames {} -> (), level 3, by User, delegates Nothing, tenant Caller;
+        /// Stores names for those of the items that are shared with the caller and have none. Of
+        /// two items with the same name, the first gets no suffix.
+        StoreSharedNames { items: Vec<ItemId> } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+        /// Records that the caller was refused a deletion in a shared item.
+        NoteRefusedDeletion {} -> (), level 4, by User, delegates Nothing, tenant Caller;
+        /// Restores, in this order, those of the items that can return to their folder and name.
+        UndoDeletions { items: Vec<ItemId> } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
     }
 }
 

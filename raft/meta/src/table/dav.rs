@@ -7,7 +7,7 @@ use node_base::{Duration, FolderId, Sha256, ShareId, TenantId, Timestamp, Upload
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
-use super::item::{ChunkRef, Items};
+use super::item::{ChunkRef, ItemId, Items};
 use super::people::Users;
 use super::share::Shares;
 use super::tables;
@@ -27,6 +27,8 @@ pub const PART_CHUNKS_MAX: usize = 32_768;
 pub const UPLOAD_NAME_MAX: usize = 255;
 /// How long a multipart upload is kept after its last part arrived.
 pub const MULTIPART_IDLE_MAX: Duration = node_base::limits::UPLOAD_IDLE_MAX;
+/// The most stored names of one user's shared items. Further items have their id in their name.
+pub const SHARED_NAMES_MAX: usize = 5_000;
 
 tables! {
     /// The last change anywhere below a folder. Without a row, there was none at level 2.
@@ -50,6 +52,23 @@ tables! {
         owner Tenant, archive Carried, where child_of Users[0, 1];
     /// When the cluster left level 2, at which folder names were not stored.
     MountNamesSince(178, "mount_names_since"): () => Timestamp, owner Cluster, archive Stays;
+    /// The names under which a user's clients know the user's shared items (feature level 4).
+    SharedFolders(760, "shared_folders"): (TenantId, UserId) => SharedFolder,
+        owner Tenant, archive Carried, where child_of Users[0, 1];
+}
+
+/// One user's folder "Shared with me".
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharedFolder {
+    /// In the root that lists only shares.
+    pub name: String,
+    /// In the root that is the personal share, whose own items may have taken `name`.
+    pub home_name: String,
+    pub created_at: Timestamp,
+    /// A name is kept until its item is purged, also while the user has no access.
+    pub items: BTreeMap<ItemId, String>,
+    /// When a program that mirrors a tree was last refused a deletion in the folder.
+    pub refused_at: Option<Timestamp>,
 }
 
 /// A share's folder name for one user. It is kept until the share is renamed or purged, also while

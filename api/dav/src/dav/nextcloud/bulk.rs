@@ -91,7 +91,7 @@ async fn add_file(
         }
         FileDestination::Replace { file, base } => BatchTarget::Replace { file, base },
     };
-    let share = resource.parent()?.share;
+    let share = resource.place()?.0.share;
     let batch = match batches.entry(share) {
         Entry::Occupied(batch) => batch.into_mut(),
         Entry::Vacant(slot) => slot.insert(request.files().write_batch(share).await?),

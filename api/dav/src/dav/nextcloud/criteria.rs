@@ -298,6 +298,7 @@ impl Matches {
 
 #[cfg(test)]
 mod tests {
+    use api_ops::meta::query::dav::EntryKind;
     use api_ops::meta::table::dav::Properties;
     use node_base::{PermissionSet, Timestamp};
 
@@ -340,6 +341,7 @@ mod tests {
         let mut matches = Matches::new(criteria, BTreeSet::new());
         for (second, id) in seconds.iter().zip(0..) {
             matches.visit(&Entry {
+                kind: EntryKind::Ordinary,
                 target: Some(Target::Share(u128::into(id))),
                 share: None,
                 name: String::new(),

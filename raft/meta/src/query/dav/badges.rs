@@ -23,6 +23,7 @@ pub struct Badges {
     /// One lock of each locked file.
     pub locks: BTreeMap<Target, LockView>,
     /// For a folder or share, a value that changes when a file below it is locked or unlocked.
+    /// A locked file has one too.
     pub lock_stamps: BTreeMap<Target, u64>,
 }
 
@@ -48,6 +49,7 @@ pub fn badges(
     for &share in entries.values().collect::<BTreeSet<_>>() {
         let Some(locks) = ShareLocks::open(tables, tenant, share, viewer.now())? else { continue };
         for lock in locks.all()?.into_iter().filter(|lock| is_file(lock.target)) {
+            *badges.lock_stamps.entry(lock.target).or_default() ^= stamp_of(&lock);
             if has_folders {
                 stamp_ancestors(tables, viewer, &lock, &mut badges.lock_stamps)?;
             }
@@ -76,6 +78,11 @@ fn has_own_link(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<
     Ok(false)
 }
 
+fn stamp_of(lock: &FileLock) -> u64 {
+    let digest = node_base::sha256(&lock.id.to_bytes()).0;
+    u64::from_be_bytes(*digest.first_chunk().expect("a digest has 32 bytes"))
+}
+
 /// Computed when it is read, because a lock expires without a write.
 fn stamp_ancestors(
     tables: &dyn Reader,
@@ -83,9 +90,7 @@ fn stamp_ancestors(
     lock: &FileLock,
     stamps: &mut BTreeMap<Target, u64>,
 ) -> Result<(), TableError> {
-    let digest = node_base::sha256(&lock.id.to_bytes()).0;
-    let stamp = u64::from_be_bytes(*digest.first_chunk().expect("a digest has 32 bytes"));
-    let mut target = lock.target;
+    let (stamp, mut target) = (stamp_of(lock), lock.target);
     for _ in 0..=limits::DEPTH_MAX {
         let Target::Item(id) = target else { break };
         let parent = table::get_part::<Items, _>(tables, &(viewer.tenant(), id), |row| row.parent)?;

@@ -8,24 +8,36 @@ use std::ops::ControlFlow;
 
 use node_base::{Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId};
 
-use super::mount::{Layout, Mount, Top};
+use super::mount::{Layout, Mount, Top, fold};
+use super::shared::{SHARED_FOLDER_NAME, SharedItems, stored_folder};
 use crate::access::{FolderFilter, Viewer};
 use crate::chain::Chain;
 use crate::command::ParentRef;
 use crate::outcome::{Noun, Refusal};
 use crate::query::path::{self, Resolved};
-use crate::query::{Denied, denied, level};
+use crate::query::{Denied, denied, level, shared_item};
 use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::{Changes, ShareFeeds, Turns};
-use crate::table::dav::{FolderStamps, ItemProperties, Properties};
+use crate::table::dav::{FolderStamps, ItemProperties, Properties, SharedFolder};
 use crate::table::item::{Body, Children, File, Item, ItemId, ItemState, Items};
 use crate::tables::{Reader, TableError};
+
+/// What an entry has to do with the folder "Shared with me".
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EntryKind {
+    Ordinary,
+    /// That folder itself.
+    SharedFolder,
+    /// An item directly in it. Clients cannot rename, move or delete it.
+    SharedItem,
+}
 
 /// A file or folder in a user's tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// `None` for a root that only lists shares.
+    pub kind: EntryKind,
+    /// `None` for a root that only lists shares, and for the folder of shared items.
     pub target: Option<Target>,
     pub share: Option<ShareId>,
     pub name: String,
@@ -44,6 +56,24 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// Returns a read-only folder that is in no share.
+    fn virtual_folder(kind: EntryKind, name: String) -> Self {
+        Self {
+            kind,
+            target: None,
+            share: None,
+            name,
+            mask: PermissionSet::READ,
+            owner: None,
+            created_at: Timestamp::default(),
+            modified_at: Timestamp::default(),
+            tag: 0,
+            revision: 0,
+            file: None,
+            properties: Properties::default(),
+        }
+    }
+
     /// Returns the entry as the parent of its children, unless it is a file or is in no share.
     pub fn folder(&self) -> Option<ParentRef> {
         let parent = match self.target? {
@@ -60,16 +90,36 @@ impl Entry {
 pub struct Location {
     /// `None` if nothing is there that the viewer may read.
     pub entry: Option<Entry>,
-    /// The folder that contains the path's last segment, if it exists and is in a share.
+    /// The folder that contains the path's last segment, if it exists and is in a share. A shared
+    /// item has none, because its real folder is outside the tree.
     pub parent: Option<ParentRef>,
-    /// The folder name of the share, unless the path is in the root's own share.
+    /// The path's first segment, unless the path is in the root's own share.
     pub mount: Option<String>,
-    /// The shares that appear as folders. Only the root has any.
+    /// The children that are not items of this folder: for the root, the shares and the folder of
+    /// shared items, and for that folder, the shared items.
     pub mounts: Vec<Entry>,
+    /// For the root, the entries in the folder of shared items.
+    pub shared_items: Vec<Entry>,
+    /// Whether the path is that of the folder of shared items, or below it.
+    pub is_shared: bool,
+    /// The shared item that the path leads to or through.
+    pub shared_mount: Option<SharedMount>,
     /// Changes when the root's share is restored from a backup. Only the root has one.
     pub incarnation: Option<u64>,
     /// Whether a share's folder name is not stored yet.
     pub has_new_names: bool,
+    /// The shared items whose names are not stored yet.
+    pub unnamed_items: Vec<ItemId>,
+}
+
+/// Where a shared item really is. Clients must not learn its depth.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SharedMount {
+    pub item: ItemId,
+    pub parent: ParentRef,
+    pub name: String,
+    /// The number of names in its path from the share's root.
+    pub depth: usize,
 }
 
 /// One page of a folder's children.
@@ -100,8 +150,15 @@ pub fn locate(
     segments: &[String],
 ) -> Result<Location, Denied> {
     let top = Top::of(tables, viewer, layout)?;
-    let Some((first, below)) = segments.split_first() else { return root(tables, viewer, &top) };
+    let Some((first, below)) = segments.split_first() else {
+        return root(tables, viewer, layout, &top);
+    };
     let mut location = Location { has_new_names: top.has_new_names, ..Location::default() };
+    if top.find(first).is_none()
+        && let Some(shared) = locate_shared(tables, viewer, layout, (first, below))?
+    {
+        return Ok(Location { has_new_names: top.has_new_names, ..shared });
+    }
     let (share, path) = match (top.find(first), &top.home) {
         (Some(mount), _) => {
             location.mount = Some(first.clone());
@@ -142,43 +199,154 @@ fn find(
     }
 }
 
-fn root(tables: &dyn Reader, viewer: &Viewer, top: &Top) -> Result<Location, Denied> {
+/// Returns `None` unless `first` names the folder of shared items.
+fn locate_shared(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    layout: Layout,
+    (first, below): (&String, &[String]),
+) -> Result<Option<Location>, Denied> {
+    let key = fold(first);
+    if !key.starts_with(&fold(SHARED_FOLDER_NAME)) {
+        return Ok(None);
+    }
+    let is_named = |folder: &SharedFolder| fold(folder_name(folder, layout)) == key;
+    let mut location =
+        Location { mount: Some(first.clone()), is_shared: true, ..Location::default() };
+    let wanted = below.first().map(|name| fold(name));
+    // Most requests are for an item whose name is stored, and need no search for the others.
+    if let Some(folder) = stored_folder(tables, viewer)? {
+        if !is_named(&folder) {
+            return Ok(None);
+        }
+        let mut names = folder.items.into_iter();
+        if let Some((id, name)) = names.find(|(_, name)| Some(fold(name)) == wanted) {
+            if let Some(chain) = Chain::of(tables, viewer.tenant(), id)?
+                && shared_item::is_topmost(tables, viewer, &chain)?
+            {
+                enter_shared_item(tables, viewer, (&name, &chain), &below[1..], &mut location)?;
+            }
+            return Ok(Some(location));
+        }
+    }
+    let shared = SharedItems::in_tree(tables, viewer)?;
+    let Some(shared) = shared.filter(|shared| is_named(&shared.folder)) else { return Ok(None) };
+    if below.is_empty() {
+        let (folder, items) = shared_entries(tables, viewer, layout, &shared)?;
+        (location.entry, location.mounts) = (Some(folder), items);
+    } else if let Some((name, chain)) = shared.items.iter().find(|it| Some(fold(&it.0)) == wanted) {
+        enter_shared_item(tables, viewer, (name, chain), &below[1..], &mut location)?;
+    }
+    Ok(Some(Location { unnamed_items: shared.unnamed, ..location }))
+}
+
+/// Fills in what is at a path below a shared item, or the item itself if the path is empty.
+fn enter_shared_item(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (name, chain): (&str, &Chain),
+    path: &[String],
+    location: &mut Location,
+) -> Result<(), Denied> {
+    let ((item, row), share, depth) = (&chain.items[0], chain.share_id, chain.items.len());
+    let parent = ParentRef { share, parent: row.parent };
+    location.shared_mount =
+        Some(SharedMount { item: *item, parent, name: row.name.to_string(), depth });
+    let Some((_, above)) = path.split_last() else {
+        location.entry = Some(shared_item_entry(tables, viewer, name, chain)?);
+        return Ok(());
+    };
+    let find = |path: &[String]| -> Result<Option<ItemId>, Denied> {
+        match path::resolve_below(tables, viewer, share, Some(*item), &path.join("/")) {
+            // What is behind a closed folder is a shared item of its own, and has no second path.
+            Ok(Resolved::Item(view)) => {
+                Ok(view.path.iter().skip(depth).all(Option::is_some).then_some(view.id))
+            }
+            Ok(Resolved::Root(_)) | Err(Denied::Refused(Refusal::NotFound(_))) => Ok(None),
+            Err(other) => Err(other),
+        }
+    };
+    if let Some(id) = find(path)? {
+        let found = denied::live(tables, viewer, id)?;
+        location.parent = Some(ParentRef { share, parent: found.items[0].1.parent });
+        location.entry = Some(chain_entry(tables, viewer, &found)?);
+    } else if let Some(ItemId::Folder(id)) = find(above)? {
+        location.parent = Some(ParentRef { share, parent: Some(id) });
+    }
+    Ok(())
+}
+
+fn folder_name(folder: &SharedFolder, layout: Layout) -> &str {
+    if layout == Layout::Home { &folder.home_name } else { &folder.name }
+}
+
+/// Returns the entries of the folder of shared items, and of the items in it.
+fn shared_entries(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    layout: Layout,
+    shared: &SharedItems,
+) -> Result<(Entry, Vec<Entry>), TableError> {
+    let name = folder_name(&shared.folder, layout).to_owned();
+    let mut folder = Entry::virtual_folder(EntryKind::SharedFolder, name);
+    let (mut hasher, mut items) = (Sha256Hasher::new(), Vec::new());
+    for (name, chain) in &shared.items {
+        let item = shared_item_entry(tables, viewer, name, chain)?;
+        // A file's tag covers neither its time nor the viewer's permissions.
+        let state = (item.target, name, item.tag, item.revision, item.mask);
+        let state = postcard::to_extend(&state, Vec::new())
+            .map_err(|_| TableError::Invariant("a shared item cannot be encoded"))?;
+        hasher.update(&state);
+        folder.modified_at = folder.modified_at.max(item.modified_at);
+        items.push(item);
+    }
+    if items.is_empty() {
+        // Nextcloud's client reports a time of zero as an error.
+        folder.modified_at = shared.folder.created_at;
+    }
+    (folder.created_at, folder.tag) = (shared.folder.created_at, truncate(hasher));
+    Ok((folder, items))
+}
+
+pub(super) fn shared_item_entry(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    name: &str,
+    chain: &Chain,
+) -> Result<Entry, TableError> {
+    let entry = chain_entry(tables, viewer, chain)?;
+    Ok(Entry { kind: EntryKind::SharedItem, name: name.to_owned(), ..entry })
+}
+
+fn root(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    layout: Layout,
+    top: &Top,
+) -> Result<Location, Denied> {
     let mut entry = match &top.home {
         Some(home) => share_entry(tables, viewer, home, String::new())?,
-        None => Entry {
-            target: None,
-            share: None,
-            name: String::new(),
-            mask: PermissionSet::READ,
-            owner: None,
-            created_at: Timestamp::default(),
-            modified_at: Timestamp::default(),
-            tag: 0,
-            revision: 0,
-            file: None,
-            properties: Properties::default(),
-        },
+        None => Entry::virtual_folder(EntryKind::Ordinary, String::new()),
     };
+    let mut location = Location { has_new_names: top.has_new_names, ..Location::default() };
+    for mount in &top.mounts {
+        location.mounts.push(mount_entry(tables, viewer, mount)?);
+    }
+    if let Some(shared) = SharedItems::in_tree(tables, viewer)? {
+        let (folder, items) = shared_entries(tables, viewer, layout, &shared)?;
+        location.mounts.push(folder);
+        (location.shared_items, location.unnamed_items) = (items, shared.unnamed);
+    }
     let mut hasher = Sha256Hasher::new();
     hasher.update(&entry.tag.to_be_bytes());
-    let mut mounts = Vec::new();
-    for mount in &top.mounts {
-        let mount = mount_entry(tables, viewer, mount)?;
+    for mount in &location.mounts {
         hasher.update(&mount.tag.to_be_bytes());
         hasher.update(mount.name.as_bytes());
         entry.modified_at = entry.modified_at.max(mount.modified_at);
-        mounts.push(mount);
     }
     entry.tag = truncate(hasher);
     let incarnation = top.home.as_ref().map(|home| home.share.incarnation);
-    Ok(Location {
-        entry: Some(entry),
-        parent: None,
-        mount: None,
-        mounts,
-        incarnation,
-        has_new_names: top.has_new_names,
-    })
+    Ok(Location { entry: Some(entry), incarnation, ..location })
 }
 
 /// Returns the readable children among the next `limit` of a folder, in name order. Requires READ.
@@ -342,6 +510,7 @@ fn item_entry(
         false => Properties::default(),
     };
     Ok(Entry {
+        kind: EntryKind::Ordinary,
         target: Some(target),
         share: Some(item.share),
         name: item.name.as_str().to_owned(),
@@ -375,6 +544,7 @@ fn share_entry(
     let last = table::get::<Changes>(tables, &(tenant, share, feed.last))?;
     let properties = table::get::<ItemProperties>(tables, &(tenant, root.target()))?;
     Ok(Entry {
+        kind: EntryKind::Ordinary,
         target: Some(root.target()),
         share: Some(share),
         name,

@@ -4,6 +4,8 @@ mod badges;
 mod entry;
 mod mount;
 mod number;
+mod removal;
+pub(crate) mod shared;
 mod tree;
 
 use std::ops::ControlFlow;
@@ -11,10 +13,14 @@ use std::ops::ControlFlow;
 use node_base::{Duration, FileId, Permission, ShareId, Timestamp, save_names};
 
 pub use badges::{Badges, badges};
-pub use entry::{Entry, EntryCursor, EntryPage, Location, children, locate};
+pub use entry::{
+    Entry, EntryCursor, EntryKind, EntryPage, Location, SharedMount, children, locate,
+};
 pub(crate) use mount::mount_names;
 pub use mount::{Layout, fold as fold_mount_name};
 pub use number::{id_bits, item_number, link_number, numbered_targets, own_link_ids};
+pub use removal::{REMOVAL_PAUSE_MAX, emptied_items, since_refused_deletion};
+pub use shared::{SHARED_FOLDER_NAME, SharedItemView, shared_page};
 pub use tree::{SearchScope, TreeEntry, entries, has_portable_names, walk};
 
 use crate::access::Viewer;
@@ -81,7 +87,8 @@ pub struct Space {
     pub free_bytes: Option<u64>,
 }
 
-/// Returns the space in a share whose root the viewer may read, and `None` for other shares.
+/// Returns the space in a share whose root the viewer may read, and `None` for other shares and
+/// for guests.
 pub fn space(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -89,7 +96,7 @@ pub fn space(
 ) -> Result<Option<Space>, TableError> {
     let tenant = viewer.tenant();
     let Some(root) = Chain::root(tables, tenant, share)? else { return Ok(None) };
-    if !viewer.mask(tables, &root)?.contains(Permission::Read) {
+    if viewer.is_guest() || !viewer.mask(tables, &root)?.contains(Permission::Read) {
         return Ok(None);
     }
     let mut free_bytes: Option<u64> = None;

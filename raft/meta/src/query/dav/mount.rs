@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::plant::{self, Bug};
 use node_base::{Name, NamePolicy, Permission, ShareId, Timestamp};
 
+use super::shared::{SHARED_FOLDER_LEVEL, SHARED_FOLDER_NAME, stored_folder};
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::query::{children, level, share};
@@ -17,7 +18,7 @@ use crate::tables::{Reader, TableError};
 /// Leaves room for the suffix within the length of a name.
 const NAME_BYTES_MAX: usize = 240;
 /// Characters from the end of a share's id that tell it from others of the same name.
-const SUFFIX_LENGTH: usize = 6;
+pub(super) const SUFFIX_LENGTH: usize = 6;
 
 /// How a user's shares form one tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -121,6 +122,12 @@ fn assign(
             names.insert(share, name);
         }
     }
+    if level::agreed(tables)? >= SHARED_FOLDER_LEVEL {
+        taken.insert(fold(SHARED_FOLDER_NAME));
+        if let Some(shared) = stored_folder(tables, viewer)? {
+            taken.extend([fold(&shared.name), fold(&shared.home_name)]);
+        }
+    }
     // Below level 3, shares of one name all have a suffix. Clients may have stored those paths.
     let is_old_cluster = level::agreed(tables)? < 3;
     let since = table::get::<MountNamesSince>(tables, &())?.unwrap_or_default();
@@ -168,8 +175,8 @@ pub fn fold(name: &str) -> String {
     }
 }
 
-/// Turns a share's name into one that every platform accepts for a folder.
-fn portable(name: &str) -> String {
+/// Turns a name into one that every platform accepts.
+pub(super) fn portable(name: &str) -> String {
     let mut text = String::new();
     for character in name.chars() {
         if text.len() + character.len_utf8() > NAME_BYTES_MAX {

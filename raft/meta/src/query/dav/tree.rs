@@ -1,14 +1,16 @@
 //! Finds entries in the tree whose root is the user's personal share: by id, or by walking it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{self, Entry};
 use super::mount::{Layout, Top, fold};
+use super::shared::SharedItems;
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
-use crate::query::{Denied, item};
+use crate::query::{Denied, item, shared_item};
 use crate::table::acl::Target;
+use crate::table::item::ItemId;
 use crate::tables::{Reader, TableError};
 
 /// Children that a walk holds in memory at a time.
@@ -19,7 +21,7 @@ const PAGE_ENTRIES: usize = 1_000;
 pub struct TreeEntry {
     /// Never empty.
     pub path: Vec<String>,
-    /// Whether the path starts with the folder name of a share.
+    /// Whether the path starts with the folder of a share or of the shared items.
     pub is_mounted: bool,
     pub entry: Entry,
 }
@@ -32,27 +34,74 @@ pub fn entries(
 ) -> Result<Vec<TreeEntry>, TableError> {
     let top = Top::of(tables, viewer, Layout::Home)?;
     let mount_names: BTreeSet<String> = top.mounts.iter().map(|it| fold(&it.name)).collect();
-    let mut found = Vec::new();
+    let (mut found, mut shared) = (Vec::new(), None);
     for &target in targets {
         let chain = Chain::of_target(tables, viewer.tenant(), target)?;
         let Some(chain) = chain.filter(|chain| !chain.is_trashed()) else { continue };
-        let names: Option<Vec<String>> = item::path(tables, viewer, &chain)?.into_iter().collect();
-        let Some(mut path) = names else { continue };
+        let names = item::path(tables, viewer, &chain)?;
         let mount = top.mounts.iter().find(|mount| mount.root.share_id == chain.share_id);
-        let is_at_home = top.home.as_ref().is_some_and(|home| home.share_id == chain.share_id)
-            && path.first().is_some_and(|name| !mount_names.contains(&fold(name)));
-        let entry = match mount {
-            Some(mount) if path.is_empty() => entry::mount_entry(tables, viewer, mount)?,
-            None if !is_at_home => continue,
-            _ => entry::chain_entry(tables, viewer, &chain)?,
+        let is_at_home = |path: &[String]| {
+            top.home.as_ref().is_some_and(|home| home.share_id == chain.share_id)
+                && path.first().is_some_and(|name| !mount_names.contains(&fold(name)))
         };
+        let path: Option<Vec<String>> = names.iter().cloned().collect();
+        let entry = match path.filter(|path| mount.is_some() || is_at_home(path)) {
+            Some(mut path) => {
+                let entry = match mount {
+                    Some(mount) if path.is_empty() => entry::mount_entry(tables, viewer, mount)?,
+                    _ => entry::chain_entry(tables, viewer, &chain)?,
+                };
+                path.splice(0..0, mount.map(|mount| mount.name.clone()));
+                Some(TreeEntry { path, is_mounted: mount.is_some(), entry })
+            }
+            None => {
+                let paths = match &shared {
+                    Some(paths) => paths,
+                    None => &*shared.insert(shared_paths(tables, viewer)?),
+                };
+                shared_entry(tables, viewer, paths, &chain, &names)?
+            }
+        };
+        let Some(entry) = entry else { continue };
         if viewer.verdict(tables, &chain)?.is_override(node_base::Permission::Read) {
             viewer.note_below(Target::Share(chain.share_id));
         }
-        path.splice(0..0, mount.map(|mount| mount.name.clone()));
-        found.push(TreeEntry { path, is_mounted: mount.is_some(), entry });
+        found.push(entry);
     }
     Ok(found)
+}
+
+/// The path of each shared item.
+type SharedPaths = BTreeMap<ItemId, [String; 2]>;
+
+fn shared_paths(tables: &dyn Reader, viewer: &Viewer) -> Result<SharedPaths, TableError> {
+    let Some(SharedItems { folder, items, .. }) = SharedItems::in_tree(tables, viewer)? else {
+        return Ok(SharedPaths::new());
+    };
+    let paths = items.into_iter();
+    Ok(paths.map(|(name, chain)| (chain.items[0].0, [folder.home_name.clone(), name])).collect())
+}
+
+/// Returns the entry of an item that is shared, or below a shared folder. `names` is its path in
+/// its share.
+fn shared_entry(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    paths: &SharedPaths,
+    chain: &Chain,
+    names: &[Option<String>],
+) -> Result<Option<TreeEntry>, TableError> {
+    let mut ancestors = chain.items.iter().enumerate();
+    let nearest = ancestors.find_map(|(depth, (id, _))| Some((depth, paths.get(id)?)));
+    let Some((depth, top)) = nearest else { return Ok(None) };
+    let below = names[names.len() - depth..].iter().cloned();
+    let path: Option<Vec<String>> = top.iter().cloned().map(Some).chain(below).collect();
+    let Some(path) = path else { return Ok(None) };
+    let entry = match depth {
+        0 => entry::shared_item_entry(tables, viewer, &top[1], chain)?,
+        _ => entry::chain_entry(tables, viewer, chain)?,
+    };
+    Ok(Some(TreeEntry { path, is_mounted: true, entry }))
 }
 
 /// The part of the tree that a search covers.
@@ -94,6 +143,10 @@ pub fn walk(
     let mount_names: BTreeSet<String> = location.mounts.iter().map(|it| fold(&it.name)).collect();
     let (mut pending, mut count) = (Vec::from_iter(top.folder().map(|it| (it, None))), 0);
     let mut batch = location.mounts;
+    batch.retain(|entry| entry.target.is_some());
+    if !scope.children_only {
+        batch.extend(location.shared_items);
+    }
     loop {
         count += batch.len();
         if count > scope.entries_max {
@@ -115,8 +168,7 @@ pub fn walk(
 
 /// Returns whether every share in the viewer's tree accepts only portable names.
 pub fn has_portable_names(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
-    let mounts = Top::of(tables, viewer, Layout::Shares)?.mounts;
-    Ok(mounts
-        .iter()
-        .all(|it| it.root.share.settings.name_policy == node_base::NamePolicy::Portable))
+    let roots = Top::of(tables, viewer, Layout::Shares)?.mounts.into_iter().map(|it| it.root);
+    let mut chains = roots.chain(shared_item::list(tables, viewer)?);
+    Ok(chains.all(|it| it.share.settings.name_policy == node_base::NamePolicy::Portable))
 }

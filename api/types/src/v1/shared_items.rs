@@ -1,0 +1,44 @@
+//! The folders and files that were shared with a user.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Item;
+use super::shares::NamePolicyName;
+use crate::Time;
+
+/// The name of the read-only folder in which clients list shared items.
+pub const FOLDER_NAME: &str = "Shared with me";
+
+/// A file or folder that the caller can read inside a folder or share that the caller cannot.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SharedItem {
+    #[serde(flatten)]
+    pub item: Item,
+    /// Its name in the folder "Shared with me" of WebDAV and the clients. It is valid on every
+    /// platform and unique for the caller, and stays the same when the item is renamed or moved.
+    #[serde(default)]
+    pub mount_name: String,
+    /// The name policy of its share.
+    #[serde(default)]
+    pub name_policy: Option<NamePolicyName>,
+    /// The user who shared it, if that was recorded.
+    #[serde(default)]
+    pub shared_by: Option<String>,
+    /// That user's display name.
+    #[serde(default)]
+    pub shared_by_name: Option<String>,
+    /// When it was shared, if that was recorded.
+    #[serde(default)]
+    pub shared_at: Option<Time>,
+    /// When that grant ends.
+    #[serde(default)]
+    pub expires_at: Option<Time>,
+}
+
+/// One page of shared items.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SharedItemList {
+    pub items: Vec<SharedItem>,
+    pub total: u64,
+}

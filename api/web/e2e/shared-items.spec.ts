@@ -1,0 +1,72 @@
+import { join } from 'node:path';
+
+import { act, button, expectNames, expectUploads, goTo, item, writeTree } from './support/app';
+import { checkScreen, expect, test } from './support/fixtures';
+
+test('a non-member edits, moves, finds and restores shared items', async ({
+  page,
+  user,
+  createUser,
+}, { outputDir }) => {
+  const owner = await createUser({ name: 'Olga Owner' });
+  await owner.putFiles({ 'Private/Docs/zebra.txt': 'first', 'Private/plan.txt': 'first' });
+  await user.putFiles({ 'zebra notes.txt': 'mine' });
+  for (const [type, path] of [
+    ['folder', '/Private/Docs'],
+    ['file', '/Private/plan.txt'],
+  ] as const) {
+    const { id } = await owner.item(path);
+    const body = { recipients: [{ principal_id: user.id }], role: 'contributor' };
+    await owner.api('POST', `/sharing/${type}/${id}/grants`, body);
+  }
+  const plan = async () => String(await owner.read('/Private/plan.txt'));
+  await writeTree(outputDir, { 'chosen.txt': 'chosen', 'dropped.txt': 'dropped' });
+  await user.signIn(page, '/shared');
+  await expect(item(page, 'Docs')).toContainText('Olga Owner');
+  await expect(item(page, 'Docs').locator('time')).toHaveCount(2);
+
+  const chooser = page.waitForEvent('filechooser');
+  await act(page, 'plan.txt', 'Upload a new version');
+  await (await chooser).setFiles(join(outputDir, 'chosen.txt'));
+  await expect.poll(plan).toBe('chosen');
+  await expectUploads(page, '1 upload finished');
+  const { x = 0, y = 0 } = (await item(page, 'plan.txt').boundingBox()) ?? {};
+  const session = await page.context().newCDPSession(page);
+  const data = { items: [], files: [join(outputDir, 'dropped.txt')], dragOperationsMask: 1 };
+  for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+    await session.send('Input.dispatchDragEvent', { type, x: x + 200, y: y + 20, data });
+  await button(page.getByRole('dialog'), 'Upload a new version').click();
+  await expect.poll(plan).toBe('dropped');
+
+  await act(page, 'plan.txt', 'Delete');
+  await expect(page.getByRole('dialog')).toContainText('everyone else lose it too');
+  await checkScreen(page, 'shared-delete');
+  await button(page, 'Delete for everyone').click();
+  await expectNames(page, ['Docs']);
+  await expect
+    .poll(async () => (await user.api<{ total: number }>('GET', '/users/me/shared-items')).total)
+    .toBe(1);
+  await goTo(page, 'Trash');
+  await page.getByRole('link', { name: 'Show deleted items that were shared with you' }).click();
+  await act(page, 'plan.txt', 'Restore');
+  await expect(page.getByText('Restored “plan.txt”')).toBeVisible();
+  expect(await plan()).toBe('dropped');
+
+  await page.goto('/search?q=zebra');
+  const results = page.locator('.search-result');
+  await expect(results).toHaveCount(2);
+  await page.getByLabel('Location').selectOption('Shared with me / Docs');
+  await expect(results).toHaveCount(1);
+
+  await goTo(page, 'My files');
+  await act(page, 'zebra notes.txt', 'Move');
+  const dialog = page.getByRole('dialog');
+  await button(dialog, 'Back').click();
+  await expect(button(dialog, 'Docs')).toBeVisible();
+  await checkScreen(page, 'shared-move');
+  await button(dialog, 'Docs').click();
+  await button(dialog, 'Move here').click();
+  await expect
+    .poll(() => owner.read('/Private/Docs/zebra notes.txt').then(String, () => ''))
+    .toBe('mine');
+});

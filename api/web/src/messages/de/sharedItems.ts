@@ -1,0 +1,27 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const sharedItemsText = {
+  sharedBy: 'Geteilt von',
+  sharedAt: 'Geteilt',
+  ownerPrefix: 'Eigentümer:',
+  mountName: 'Name auf Ihren Geräten',
+  deleteTitle: 'Für alle löschen?',
+  deleteSubmit: 'Für alle löschen',
+  deleteWarning: (subject: string) =>
+    `Damit entfernen Sie ${subject} nicht nur aus Ihrer Liste. Die Löschung gilt auch für ` +
+    'den Eigentümer und alle anderen.',
+  deleteHint: 'Die Wiederherstellung ist im Papierkorb unter „Mit mir geteilt“ möglich.',
+  moveWarning:
+    'Damit verschieben Sie das Original für alle, nicht nur in Ihrer Liste. Für eine ' +
+    'eigene Kopie wählen Sie „Kopieren“.',
+  trashHint: 'Gelöschte Dateien und Ordner, die mit Ihnen geteilt wurden',
+  showTrash: 'Gelöschte Elemente anzeigen, die mit Ihnen geteilt wurden',
+  uploadVersion: 'Neue Version hochladen',
+  versionQuestion: (dropped: string, name: string) =>
+    `„${dropped}“ als neue Version von „${name}“ hochladen? Der Name und die früheren ` +
+    'Versionen bleiben erhalten.',
+  addSeparately: 'Als eigene Datei hinzufügen',
+  readOnly: (name: string) =>
+    `Sie können „${name}“ nicht ändern. Bitten Sie den Eigentümer um die Berechtigung zum ` +
+    'Bearbeiten.',
+  oneFileOnly: 'Eine neue Version muss eine einzelne Datei sein.',
+};

@@ -1,0 +1,23 @@
+export const sharedItemsText = {
+  sharedBy: 'Shared by',
+  sharedAt: 'Shared',
+  ownerPrefix: 'Owner:',
+  mountName: 'Name on your devices',
+  deleteTitle: 'Delete for everyone?',
+  deleteSubmit: 'Delete for everyone',
+  deleteWarning: (subject: string) =>
+    `This does not just remove ${subject} from your list. The owner and everyone else ` +
+    'lose it too.',
+  deleteHint: 'You can restore it from the trash, under Shared with me.',
+  moveWarning:
+    'This moves the original for everyone, not just in your list. To keep a copy, use ' +
+    'Copy instead.',
+  trashHint: 'Deleted files and folders that were shared with you',
+  showTrash: 'Show deleted items that were shared with you',
+  uploadVersion: 'Upload a new version',
+  versionQuestion: (dropped: string, name: string) =>
+    `Make “${dropped}” the new version of “${name}”? The name and the earlier versions ` + 'stay.',
+  addSeparately: 'Add as a separate file',
+  readOnly: (name: string) => `You cannot change “${name}”. Ask its owner for permission to edit.`,
+  oneFileOnly: 'A new version must be a single file.',
+};

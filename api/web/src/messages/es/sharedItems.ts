@@ -1,0 +1,26 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const sharedItemsText = {
+  sharedBy: 'Compartido por',
+  sharedAt: 'Compartido',
+  ownerPrefix: 'Propietario:',
+  mountName: 'Nombre en tus dispositivos',
+  deleteTitle: '¿Eliminar para todos?',
+  deleteSubmit: 'Eliminar para todos',
+  deleteWarning: (subject: string) =>
+    `Esto no solo quita ${subject} de tu lista. La eliminación también afecta al ` +
+    'propietario y a todos los demás.',
+  deleteHint: 'La restauración es posible desde la papelera, en Compartido conmigo.',
+  moveWarning:
+    'Esto mueve el original para todos, no solo en tu lista. Para conservar una copia, ' +
+    'elige Copiar.',
+  trashHint: 'Archivos y carpetas eliminados que se habían compartido contigo',
+  showTrash: 'Mostrar los elementos eliminados que se habían compartido contigo',
+  uploadVersion: 'Subir una nueva versión',
+  versionQuestion: (dropped: string, name: string) =>
+    `¿Convertir «${dropped}» en la nueva versión de «${name}»? El nombre y las versiones ` +
+    'anteriores se conservan.',
+  addSeparately: 'Añadir como archivo aparte',
+  readOnly: (name: string) =>
+    `No puedes modificar «${name}». Pide permiso de edición a su propietario.`,
+  oneFileOnly: 'Una nueva versión debe ser un solo archivo.',
+};

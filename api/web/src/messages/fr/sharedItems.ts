@@ -1,0 +1,26 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const sharedItemsText = {
+  sharedBy: 'Partagé par',
+  sharedAt: 'Partagé',
+  ownerPrefix: 'Propriétaire\u00a0:',
+  mountName: 'Nom sur vos appareils',
+  deleteTitle: 'Supprimer pour tout le monde\u00a0?',
+  deleteSubmit: 'Supprimer pour tout le monde',
+  deleteWarning: (subject: string) =>
+    `Cela ne retire pas seulement ${subject} de votre liste. La suppression vaut aussi ` +
+    'pour le propriétaire et tous les autres.',
+  deleteHint: 'La restauration est possible depuis la corbeille, sous Partagés avec moi.',
+  moveWarning:
+    'Cela déplace l’original pour tout le monde, pas seulement dans votre liste. Pour ' +
+    'garder une copie, choisissez Copier.',
+  trashHint: 'Les fichiers et dossiers supprimés qui étaient partagés avec vous',
+  showTrash: 'Afficher les éléments supprimés qui étaient partagés avec vous',
+  uploadVersion: 'Importer une nouvelle version',
+  versionQuestion: (dropped: string, name: string) =>
+    `Faire de «\u00a0${dropped}\u00a0» la nouvelle version de «\u00a0${name}\u00a0»\u00a0? Le nom et les versions ` +
+    'précédentes sont conservés.',
+  addSeparately: 'Ajouter comme fichier distinct',
+  readOnly: (name: string) =>
+    `Vous ne pouvez pas modifier «\u00a0${name}\u00a0». Demandez l’autorisation à son propriétaire.`,
+  oneFileOnly: 'Une nouvelle version doit être un seul fichier.',
+};

@@ -1,0 +1,26 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const sharedItemsText = {
+  sharedBy: 'Gedeeld door',
+  sharedAt: 'Gedeeld',
+  ownerPrefix: 'Eigenaar:',
+  mountName: 'Naam op je apparaten',
+  deleteTitle: 'Voor iedereen verwijderen?',
+  deleteSubmit: 'Voor iedereen verwijderen',
+  deleteWarning: (subject: string) =>
+    `Hiermee haal je ${subject} niet alleen uit je eigen lijst. De verwijdering geldt ook ` +
+    'voor de eigenaar en alle anderen.',
+  deleteHint: 'Herstellen kan vanuit de prullenbak, onder Gedeeld met mij.',
+  moveWarning:
+    'Hiermee verplaats je het origineel voor iedereen, niet alleen in je eigen lijst. ' +
+    'Kies Kopiëren voor een eigen kopie.',
+  trashHint: 'Verwijderde bestanden en mappen die met je waren gedeeld',
+  showTrash: 'Verwijderde items tonen die met je waren gedeeld',
+  uploadVersion: 'Nieuwe versie uploaden',
+  versionQuestion: (dropped: string, name: string) =>
+    `‘${dropped}’ uploaden als nieuwe versie van ‘${name}’? De naam en de eerdere versies ` +
+    'blijven bewaard.',
+  addSeparately: 'Als apart bestand toevoegen',
+  readOnly: (name: string) =>
+    `Je kunt ‘${name}’ niet wijzigen. Vraag de eigenaar om bewerkingsrechten.`,
+  oneFileOnly: 'Een nieuwe versie moet één bestand zijn.',
+};
