@@ -75,7 +75,9 @@ impl Tool {
     fn description(self) -> &'static str {
         match self {
             Self::ListShares => {
-                "List the shares that the user can see. A share is a tree of files."
+                "List the shares that the user can see. A share is a tree of files. shared_items \
+                 has folders and files of other shares that were shared with the user; open \
+                 those and their contents by folder_id or file_id."
             }
             Self::ListFolder => {
                 "List the files and folders in a folder, by name. If the result has a next_cursor, \
@@ -116,6 +118,7 @@ impl Tool {
         let scope = [
             ("query", text("What to look for.")),
             ("share_id", text("Search only this share (shr_...).")),
+            ("folder_id", text("Search only below this folder (fld_...).")),
             ("path_prefix", text("Search only below this folder, such as /reports.")),
         ];
         let file_types = json!({
@@ -132,6 +135,7 @@ impl Tool {
                 &[],
                 vec![
                     ("share_id", text("The share's id (shr_...).")),
+                    ("folder_id", text("The folder's id (fld_...), instead of path.")),
                     ("path", text("The folder's path, such as /reports. The default is /.")),
                     ("cursor", text("The next_cursor of the previous result.")),
                     limit(1000),

@@ -21,7 +21,7 @@ use node_base::{FileId, ShareId};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::{files, listing, search, shares};
+use super::{files, listing, search, shared_items, shares};
 use crate::present::search::search_error;
 use crate::present::seen;
 use crate::state::ApiState;
@@ -61,6 +61,7 @@ fn check_origin(headers: &HeaderMap, public_url: &str) -> Result<(), ApiError> {
 #[derive(Deserialize)]
 struct FolderArguments {
     share_id: String,
+    folder_id: Option<String>,
     path: Option<String>,
     cursor: Option<String>,
     limit: Option<u32>,
@@ -145,9 +146,10 @@ impl UserTools {
         let given = Value::Object(given);
         Ok(match tool {
             Tool::ListShares => {
-                let (caller, query) = (Authenticated(call.clone()), Query(from_value(given)?));
+                let caller = Authenticated(call.clone());
+                let query = Query(from_value(given.clone())?);
                 let list = shares::list_shares(State(state.clone()), caller, query).await?;
-                summarize(json!(list.0), "shares")
+                self.with_shared_items(summarize(json!(list.0), "shares"), given).await?
             }
             Tool::ListFolder => self.list_folder(from_value(given)?).await?,
             Tool::GetFileInfo => {
@@ -161,6 +163,23 @@ impl UserTools {
         })
     }
 
+    /// Adds the same page of the items that were shared with the user, if there are any.
+    async fn with_shared_items(&self, mut result: Value, page: Value) -> Result<Value, ApiError> {
+        let (state, caller) = (State(self.state.clone()), Authenticated(self.call.clone()));
+        let list = shared_items::list_my_shared_items(state, caller, Query(from_value(page)?));
+        let list = Box::pin(list).await?.0;
+        if list.total > 0 {
+            let items = list.items.iter().map(|shared| {
+                let item = json!(shared.item);
+                let fields = ["id", "type", "name", "share_id", "modified_at"].into_iter();
+                fields.map(|name| (name, item[name].clone())).collect::<Value>()
+            });
+            result["shared_items"] = items.collect();
+            result["shared_items_total"] = list.total.into();
+        }
+        Ok(result)
+    }
+
     async fn lookup(&self, share: &str, path: &str) -> Result<Item, ApiError> {
         let (state, caller) = (State(self.state.clone()), Authenticated(self.call.clone()));
         let query = PathQuery { path: format!("/{}", path.trim_matches('/')) };
@@ -168,14 +187,21 @@ impl UserTools {
     }
 
     async fn list_folder(&self, arguments: FolderArguments) -> Result<Value, ApiError> {
-        let FolderArguments { share_id, path, cursor, limit } = arguments;
-        let Item::Folder(folder) = self.lookup(&share_id, &path.unwrap_or_default()).await? else {
-            return Err(invalid("path", "is a file; use get_file_info or read_file"));
+        let FolderArguments { share_id, folder_id, path, cursor, limit } = arguments;
+        let folder = match (folder_id, path) {
+            (Some(_), Some(_)) => return Err(invalid("path", "cannot be combined with folder_id")),
+            (Some(id), None) => id,
+            (None, path) => match self.lookup(&share_id, &path.unwrap_or_default()).await? {
+                Item::Folder(folder) => folder.id,
+                Item::File(_) => {
+                    return Err(invalid("path", "is a file; use get_file_info or read_file"));
+                }
+            },
         };
         let (state, caller) = (State(self.state.clone()), Authenticated(self.call.clone()));
         let query = Query(ChildrenQuery { share_id: Some(share_id), limit, ..Default::default() });
         let (cursor, order) = (Query(CursorQuery { cursor }), Query(NaturalQuery::default()));
-        let page = listing::children(state, caller, Path(folder.id), query, cursor, order).await?;
+        let page = listing::children(state, caller, Path(folder), query, cursor, order).await?;
         Ok(summarize(json!(page.0), "items"))
     }
 

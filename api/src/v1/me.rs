@@ -34,7 +34,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(get_me))
         .routes(Cost::LIST.of_api(routes!(list_my_shares)))
-        .routes(Cost::LIST.of_api(routes!(list_my_shared_items)))
+        .merge(super::shared_items::routes())
         .routes(routes!(get_my_quota))
         .routes(Cost::LIST.of_api(routes!(get_my_stats)))
         .routes(Cost::LIST.of_api(routes!(list_my_recent)))
@@ -115,32 +115,6 @@ fn my_share(view: share::ShareView) -> MyShare {
 fn item_list(tenant: TenantId, views: &[ItemView], total: u64) -> ItemList {
     let items = views.iter().filter_map(|view| present::item(tenant, view)).collect();
     ItemList { items, total }
-}
-
-/// List items shared with the caller
-///
-/// Returns the topmost items that the caller can read inside folders or shares that the caller
-/// cannot read.
-#[utoipa::path(get, path = "/users/me/shared-items", tag = "users", params(PageQuery),
-    responses((status = 200, description = "A page of items.", body = ItemList)))]
-async fn list_my_shared_items(
-    State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
-    Query(query): Query<PageQuery>,
-) -> Result<Json<ItemList>, ApiError> {
-    let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let (views, total) = state
-        .ops
-        .query(&call, move |tables, viewer| {
-            let page = share::shared_items(tables, viewer, offset, limit)?;
-            let mut views = Vec::with_capacity(page.items.len());
-            for id in page.items {
-                views.push(item::get(tables, viewer, id)?);
-            }
-            Ok((views, page.total))
-        })
-        .await?;
-    Ok(Json(item_list(call.tenant(), &views, total)))
 }
 
 /// Get the caller's storage usage and quota

@@ -56,6 +56,7 @@ pub(crate) mod search;
 mod second_factor;
 pub mod service;
 mod service_accounts;
+mod shared_items;
 pub mod shares;
 mod signed_in_devices;
 pub mod sync;

@@ -69,7 +69,7 @@ impl Input {
 
     fn filter(
         self,
-        share: Option<&str>,
+        (share, folder): (Option<String>, Option<String>),
         path: Option<String>,
         (field, lists): (&str, &[String]),
     ) -> Result<Filter, ApiError> {
@@ -84,8 +84,9 @@ impl Input {
                 self.invalid(field, "must be media types, such as application/pdf or image/*")
             );
         }
-        let share = share.map(|share| id(self.0, "share_id", share)).transpose()?;
-        Ok(Filter { share, path, media_types, ..Filter::default() })
+        let share = share.map(|share| id(self.0, "share_id", &share)).transpose()?;
+        let folder = folder.map(|folder| id(self.0, "folder_id", &folder)).transpose()?;
+        Ok(Filter { share, folder, path, media_types, ..Filter::default() })
     }
 
     fn search(self, request: SearchRequest) -> Result<SearchQuery, ApiError> {
@@ -93,12 +94,13 @@ impl Input {
         Ok(SearchQuery {
             text: self.text(request.query.or(request.q))?,
             filter: Filter {
+                shared_only: request.shared_with_me == Some(true),
                 children_only: request.recursive == Some(false),
                 modified_after: request.modified_after.map(|time| time.0),
                 modified_before: request.modified_before.map(|time| time.0),
                 size_min: request.size_min,
                 size_max: request.size_max,
-                ..self.filter(request.share_id.as_deref(), request.path_prefix, types)?
+                ..self.filter((request.share_id, request.folder_id), request.path_prefix, types)?
             },
             offset: self.count("offset", request.offset.unwrap_or(0), 0, OFFSET_MAX)?,
             limit: self.count("limit", request.limit.unwrap_or(RESULTS_DEFAULT), 1, RESULTS_MAX)?,
@@ -110,7 +112,11 @@ impl Input {
         let limit = request.limit.unwrap_or(PASSAGES_DEFAULT);
         Ok(SearchQuery {
             text: self.text(request.query.or(request.q))?,
-            filter: self.filter(request.share_id.as_deref(), request.path_prefix, types)?,
+            filter: self.filter(
+                (request.share_id, request.folder_id),
+                request.path_prefix,
+                types,
+            )?,
             offset: 0,
             limit: self.count("limit", limit, 1, PASSAGES_MAX)?,
         })
@@ -185,7 +191,7 @@ pub(crate) async fn context(
     let tokens = request.max_tokens.unwrap_or(TOKENS_DEFAULT);
     let query = SearchQuery {
         text: input.text(Some(request.query))?,
-        filter: input.filter(request.share_id.as_deref(), request.path_prefix, types)?,
+        filter: input.filter((request.share_id, request.folder_id), request.path_prefix, types)?,
         offset: 0,
         limit: input.count("max_tokens", tokens, 1, TOKENS_MAX)?,
     };
@@ -255,9 +261,9 @@ async fn get_semantic(
     Authenticated(call): Authenticated,
     Query(request): Query<SemanticQuery>,
 ) -> Result<Json<SemanticResults>, ApiError> {
-    let SemanticQuery { query, q, share_id, file_types, path_prefix, limit } = request;
+    let SemanticQuery { query, q, share_id, folder_id, file_types, path_prefix, limit } = request;
     let file_types = file_types.into_iter().collect();
-    let request = SemanticRequest { query, q, share_id, file_types, path_prefix, limit };
+    let request = SemanticRequest { query, q, share_id, folder_id, file_types, path_prefix, limit };
     run_semantic(&state, &call, Input::QUERY.semantic(request)?).await.map(Json)
 }
 

@@ -36,7 +36,7 @@ fn item_id(kind: &str, text: &str) -> Result<ItemId, ApiError> {
     }
 }
 
-fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashEntry> {
+pub(super) fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashEntry> {
     let trashed = match view.item.as_ref()?.state {
         ItemState::Trashed(trashed) => Some(trashed),
         _ => None,
@@ -70,8 +70,9 @@ async fn list(
 
 /// Restore an item from the trash
 ///
-/// The item returns to its folder, or to the share's root if that folder is gone. If its name is
-/// taken, a suffix is added.
+/// The item returns to its folder, or to the share's root if that folder is gone. For a caller who
+/// cannot read the root, it is the nearest folder above instead. If its name is taken, a suffix is
+/// added.
 #[utoipa::path(
     post, path = "/trash/{type}/{id}/restore", operation_id = "restore_item", tag = "trash",
     params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path)),

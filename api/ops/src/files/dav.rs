@@ -65,6 +65,28 @@ impl Files<'_> {
         segments: Vec<String>,
         selection: LockSelection,
     ) -> Result<Located, OpError> {
+        let read = self.read_location(layout, segments.clone(), selection);
+        let located = self.run(Operation::Resolve, read).await?;
+        if located.location.has_new_names {
+            let call = Call::new(self.call.actor.clone());
+            // A cluster that cannot write must still serve reads. The next request tries again.
+            if let Err(error) = Box::pin(self.ops.propose(&call, StoreMountNames {})).await {
+                tracing::debug!(%error, "cannot store the folder names of a user's shares");
+                return Ok(located);
+            }
+        }
+        match Box::pin(self.store_shared_names(&located.location.unnamed_items)).await {
+            true => Box::pin(self.read_location(layout, segments, selection)).await,
+            false => Ok(located),
+        }
+    }
+
+    async fn read_location(
+        &self,
+        layout: Layout,
+        segments: Vec<String>,
+        selection: LockSelection,
+    ) -> Result<Located, OpError> {
         let located = self.ops.query(self.call, move |tables, viewer| {
             let location = dav::locate(tables, viewer, layout, &segments)?;
             let target = location.entry.as_ref().and_then(|entry| entry.target);
@@ -77,15 +99,7 @@ impl Files<'_> {
                 location,
             })
         });
-        let located = self.run(Operation::Resolve, located).await?;
-        if located.location.has_new_names {
-            let call = Call::new(self.call.actor.clone());
-            // A cluster that cannot write must still serve reads. The next request tries again.
-            if let Err(error) = Box::pin(self.ops.propose(&call, StoreMountNames {})).await {
-                tracing::debug!(%error, "cannot store the folder names of a user's shares");
-            }
-        }
-        Ok(located)
+        located.await
     }
 
     /// Starts a listing. Every page requires READ on the folder, and is read from this node's

@@ -17,6 +17,7 @@ mod multipart;
 mod read_batch;
 mod save;
 mod session;
+mod shared;
 mod sync;
 mod transfer;
 mod trash;

@@ -54,6 +54,7 @@ pub mod search;
 pub mod second_factor;
 pub mod service;
 pub mod session;
+pub mod shared_items;
 pub mod shares;
 pub mod sign_in;
 pub mod sync;

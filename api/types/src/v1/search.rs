@@ -20,6 +20,12 @@ pub struct SearchRequest {
     /// Search only this share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
+    /// Search only below this folder. `path_prefix` then starts there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder_id: Option<String>,
+    /// Search only the items that were shared with the caller, and what is in them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_with_me: Option<bool>,
     /// Only files of these media types, separated by commas: `application/pdf,image/*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_type: Option<String>,
@@ -151,6 +157,9 @@ pub struct SemanticRequest {
     /// Search only this share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
+    /// Search only below this folder. `path_prefix` then starts there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder_id: Option<String>,
     /// Only files of these media types, such as `application/pdf` or `text/*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub file_types: Vec<String>,
@@ -176,6 +185,9 @@ pub struct SemanticQuery {
     /// Search only this share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
+    /// Search only below this folder. `path_prefix` then starts there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder_id: Option<String>,
     /// Only files of these media types, separated by commas: `application/pdf,text/*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_types: Option<String>,
@@ -224,6 +236,9 @@ pub struct ContextRequest {
     /// Search only this share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_id: Option<String>,
+    /// Search only below this folder. `path_prefix` then starts there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder_id: Option<String>,
     /// Only files of these media types, such as `application/pdf` or `text/*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub file_types: Vec<String>,

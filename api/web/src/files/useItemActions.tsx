@@ -24,6 +24,7 @@ import { filesText, restoreText } from '../messages';
 import { hasModifier } from '../shell/keys';
 import { useSetParams } from '../shell/params';
 import { createStore } from '../store';
+import { newVersionAction, VersionQuestion } from '../upload/version';
 import type { Crumb } from './Breadcrumbs';
 import { useEditorAction } from './editor';
 import { isFile, type Item, parentOf, type Place } from './items';
@@ -33,6 +34,7 @@ import { openUrl, revealUrl, zipUrl } from './paths';
 import { canRead, permissionsQuery, resourceOf, useFavoriteIds, useMayRestore } from './queries';
 import type { Selection } from './selection';
 import { useLockActions } from './useLockActions';
+import { useSharedDeletion } from './useSharedDeletion';
 
 const MoveDialog = lazy(() => import('./MoveDialog'));
 export const RestoreDialog = lazy(() => import('./RestoreDialog'));
@@ -78,10 +80,10 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
 
   const open = (item: Item) =>
     isFile(item) ? setParams({ preview: item.id }) : navigate(openUrl(item));
-  const trash = (chosen: Item[]) => {
+  const { remove: trash, dialog: deletionDialog } = useSharedDeletion(!!folder, (chosen) => {
     selection.clear();
     void trashItems(chosen);
-  };
+  });
   const reveal = async (item: Item) => {
     const isReadable = await canRead(resourceOf(parentOf(item))).catch(() => true);
     if (isReadable) navigate(revealUrl(item));
@@ -135,6 +137,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       onSelect: () => void setFavorite(items, !isFavorite),
     },
     'separator',
+    isFile(one) && may?.can_write && newVersionAction(one),
     one &&
       may?.can_write && {
         label: filesText.rename,
@@ -210,6 +213,8 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
         <MoveDialog mode={dialog.kind} items={dialog.items} start={trail} onClose={onClose} />
       )}
       {locking.dialog}
+      {deletionDialog}
+      <VersionQuestion />
     </Suspense>
   );
   const toolbar = [edit, share, save, move, remove];

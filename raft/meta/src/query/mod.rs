@@ -53,6 +53,7 @@ pub mod quota_list;
 pub mod recent;
 pub mod restore;
 pub mod restricted;
+pub mod shared_item;
 pub mod sign_in;
 pub mod snapshot;
 pub mod sync;

@@ -6,12 +6,11 @@ use std::ops::ControlFlow;
 use node_base::{InvitationId, Permission, PermissionSet, Role, ShareId};
 
 use super::page::{Page, Pager, Reply};
-use crate::access::{self, FolderFilter, Memo, Viewer};
+use crate::access::{self, Viewer};
 use crate::apply::people::field::folded;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
 use crate::table::acl::{Named, Target, Trustee};
-use crate::table::item::{Children, ItemId};
 use crate::table::people::{Groups, Principal, Users};
 use crate::table::quota::{QuotaTarget, Quotas, Usages};
 use crate::table::share::{
@@ -20,9 +19,6 @@ use crate::table::share::{
 };
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
-
-/// Children of one closed folder that are looked at for [`shared_items`].
-const CLOSED_CHILDREN_MAX: usize = 10_000;
 
 /// A share, and how the viewer stands to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -160,75 +156,6 @@ pub(super) fn is_member_anywhere(tables: &dyn Reader, viewer: &Viewer) -> Result
 fn trustees(viewer: &Viewer) -> impl Iterator<Item = Trustee> {
     let named = viewer.principals().map(Trustee::from);
     named.chain([Trustee::Everyone, Trustee::CreatorOwner])
-}
-
-/// The topmost items that the viewer may READ below something that is closed to it, in the order of
-/// their ids. What an entry for `creator_owner` opens is found in the folder that has the entry,
-/// not in folders below that one.
-pub fn shared_items(
-    tables: &dyn Reader,
-    viewer: &Viewer,
-    offset: u64,
-    limit: u32,
-) -> Result<Page<ItemId>, TableError> {
-    let tenant = viewer.tenant();
-    let mut named = BTreeSet::new();
-    for trustee in trustees(viewer) {
-        table::scan::<Named>(tables, &(tenant, trustee), &mut |(_, _, target), ()| {
-            named.insert(target);
-            ControlFlow::Continue(())
-        })?;
-    }
-    let mut found = BTreeSet::new();
-    let mut memo = Memo::new(viewer);
-    for target in named {
-        // A row may outlive what it names; trash is shown elsewhere.
-        let chain = Chain::of_target(tables, tenant, target)?;
-        let Some(chain) = chain.filter(|chain| !chain.is_trashed()) else { continue };
-        if !viewer.mask(tables, &chain)?.contains(Permission::Read) {
-            found.extend(open_children(tables, viewer, &chain)?);
-        } else if let Some((id, _)) = chain.items.first() {
-            let above = chain.parent();
-            let above = match above.items.first() {
-                Some((folder, _)) => memo.mask(tables, *folder)?.unwrap_or_default(),
-                None => viewer.mask(tables, &above)?,
-            };
-            if !above.contains(Permission::Read) {
-                found.insert(*id);
-            }
-        }
-    }
-    let mut pager = Pager::new(offset, limit);
-    found.into_iter().for_each(|id| pager.push(id));
-    Ok(pager.page())
-}
-
-/// What may be READ in a closed folder.
-fn open_children(
-    tables: &dyn Reader,
-    viewer: &Viewer,
-    folder: &Chain,
-) -> Result<Vec<ItemId>, TableError> {
-    let parent = match folder.target() {
-        Target::Share(_) => None,
-        Target::Item(ItemId::Folder(id)) => Some(id),
-        Target::Item(ItemId::File(_)) => return Ok(Vec::new()),
-    };
-    let mut children = Vec::new();
-    let prefix = (viewer.tenant(), folder.share_id, parent);
-    table::scan::<Children>(tables, &prefix, &mut |_, child| {
-        children.push(child);
-        let enough = children.len() >= CLOSED_CHILDREN_MAX;
-        if enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-    })?;
-    let filter = FolderFilter::of(tables, viewer, folder)?;
-    let mut open = Vec::new();
-    for child in children {
-        if filter.may_read(tables, &child)? {
-            open.push(child.item);
-        }
-    }
-    Ok(open)
 }
 
 /// A member, with the name to show.

@@ -32,6 +32,7 @@ export { previewText } from './preview';
 export { providersText } from './providers';
 export { searchText } from './search';
 export { secondFactorText } from './secondFactor';
+export { sharedItemsText } from './sharedItems';
 export { sharesText, trashText } from './shares';
 export { permissionsText, sharingText } from './sharing';
 export { shellText } from './shell';

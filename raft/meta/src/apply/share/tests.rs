@@ -321,8 +321,8 @@ fn what_is_shared_below_a_closed_root_is_found() {
         assert!(fixture.run(ann, Command::Permission(open)).is_ok());
     }
     let items = |fixture: &Fixture, user| {
-        let page = query::share::shared_items(&fixture.tables, &fixture.viewer(user), 0, 10);
-        page.expect("memory").items.len()
+        let found = query::shared_item::list(&fixture.tables, &fixture.viewer(user));
+        found.expect("memory").len()
     };
     assert_eq!(items(&fixture, cleo), 1, "b, for c lies in it and a is closed");
     assert_eq!(items(&fixture, ann), 0, "nothing is closed to the owner");

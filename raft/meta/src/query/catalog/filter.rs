@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use node_base::{ShareId, Timestamp};
+use node_base::{FolderId, ShareId, Timestamp};
 use roaring::RoaringBitmap;
 
 use super::{Catalog, Entry, Key};
 use crate::access::Viewer;
 use crate::outcome::Refusal;
-use crate::query::Denied;
 use crate::query::path::{self, Resolved};
+use crate::query::{Denied, item, shared_item};
 use crate::table::acl::Target;
 use crate::table::item::ItemId;
 use crate::tables::Reader;
@@ -18,7 +18,12 @@ use crate::tables::Reader;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Filter {
     pub share: Option<ShareId>,
-    /// A folder's path from the root of its share. Without `share`, it applies in every share.
+    /// Only what is below this folder.
+    pub folder: Option<FolderId>,
+    /// Only the items that are shared with the viewer, and what is below them.
+    pub shared_only: bool,
+    /// A folder's path from `folder`, or else from the root of its share. With neither `share` nor
+    /// `folder`, it applies in every share.
     pub path: Option<String>,
     /// Leaves out the contents of subfolders.
     pub children_only: bool,
@@ -36,7 +41,8 @@ impl Filter {
     /// Returns the filter without its conditions on type, size and time.
     pub fn location(&self) -> Self {
         let (share, path, children_only) = (self.share, self.path.clone(), self.children_only);
-        Self { share, path, children_only, ..Self::default() }
+        let (folder, shared_only) = (self.folder, self.shared_only);
+        Self { share, folder, shared_only, path, children_only, ..Self::default() }
     }
 
     fn restricts_files(&self) -> bool {
@@ -76,16 +82,23 @@ impl Catalog {
         mut keys: Arc<RoaringBitmap>,
     ) -> Result<Arc<RoaringBitmap>, Denied> {
         let path = filter.path.as_deref().filter(|path| path.contains(|c| c != '/'));
-        if filter.share.is_some() || path.is_some() || filter.children_only {
-            let shares: Vec<Key> = match filter.share {
-                Some(share) => self.keys.get(Target::Share(share)).into_iter().collect(),
-                None => self.share_epochs.keys().copied().collect(),
-            };
+        if filter.shared_only {
+            let mut shared = RoaringBitmap::new();
+            for chain in shared_item::list(tables, viewer)? {
+                if let Some(top) = self.keys.get(chain.target()) {
+                    shared |= self.descendants(top);
+                    shared.insert(top);
+                }
+            }
+            keys = Arc::new(shared & &*keys);
+        }
+        let has_top = filter.share.is_some() || filter.folder.is_some();
+        if has_top || path.is_some() || filter.children_only {
             let mut inside = RoaringBitmap::new();
-            for share in shares {
+            for (share, start) in self.starts(tables, viewer, filter)? {
                 let top = match path {
-                    Some(path) => self.resolve(tables, viewer, share, path)?,
-                    None => Some(share),
+                    Some(path) => self.resolve(tables, viewer, (share, start), path)?,
+                    None => self.keys.get(start.map_or(Target::Share(share), Target::Item)),
                 };
                 match top.map(|top| (top, self.item(top))) {
                     Some((top, Some(ItemId::File(_)))) => drop(inside.insert(top)),
@@ -115,16 +128,41 @@ impl Catalog {
         Some(move |key| entry(key).is_some_and(|entry| filter.matches(&entry, &types)))
     }
 
+    /// Returns the shares, or the one folder, from which a filter's path starts.
+    fn starts(
+        &self,
+        tables: &dyn Reader,
+        viewer: &Viewer,
+        filter: &Filter,
+    ) -> Result<Vec<(ShareId, Option<ItemId>)>, Denied> {
+        if let Some(folder) = filter.folder.map(ItemId::Folder) {
+            let share = match item::get(tables, viewer, folder) {
+                Ok(view) => view.item.map(|item| item.share),
+                Err(Denied::Refused(_)) => None,
+                Err(failed) => return Err(failed),
+            };
+            let share = share.filter(|share| filter.share.is_none_or(|wanted| wanted == *share));
+            return Ok(Vec::from_iter(share.map(|share| (share, Some(folder)))));
+        }
+        if let Some(share) = filter.share {
+            return Ok(vec![(share, None)]);
+        }
+        let shares = self.share_epochs.keys().filter_map(|key| match self.target(*key) {
+            Some(Target::Share(share)) => Some((share, None)),
+            _ => None,
+        });
+        Ok(shares.collect())
+    }
+
     fn resolve(
         &self,
         tables: &dyn Reader,
         viewer: &Viewer,
-        share_key: Key,
+        (share, start): (ShareId, Option<ItemId>),
         path: &str,
     ) -> Result<Option<Key>, Denied> {
-        let Some(Target::Share(share)) = self.target(share_key) else { return Ok(None) };
-        match path::resolve(tables, viewer, share, path) {
-            Ok(Resolved::Root(_)) => Ok(Some(share_key)),
+        match path::resolve_below(tables, viewer, share, start, path) {
+            Ok(Resolved::Root(_)) => Ok(self.keys.get(Target::Share(share))),
             Ok(Resolved::Item(view)) => Ok(self.keys.get(Target::Item(view.id))),
             Err(Denied::Refused(Refusal::Invalid { reason, .. })) => {
                 Err(Refusal::invalid("path_prefix", reason).into())
