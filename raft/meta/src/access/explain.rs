@@ -1,6 +1,6 @@
 //! Why a verdict is what it is: for each permission, what decided it.
 
-use node_base::{Permission, Role};
+use node_base::{Permission, PermissionSet, Role};
 
 use super::decide::{Level, bears, names};
 use super::filter::Lists;
@@ -39,11 +39,13 @@ pub enum Reason {
     Scope,
     /// No entry names it, or none counts without a role that gives it: it is denied.
     Nothing,
+    /// The share lets its contributors share.
+    ShareSetting,
 }
 
 /// One link of the ordered list that permissions are decided by.
 struct Link {
-    permissions: node_base::PermissionSet,
+    permissions: PermissionSet,
     effect: Effect,
     reason: Reason,
 }
@@ -58,8 +60,9 @@ pub fn explain(
     let footing = Footing::of(&lists, chain.share_id, &chain.share)?;
     let links = links(&lists, &footing, chain)?;
     let is_owner = chain.item().is_some_and(|item| item.owner == viewer.user());
+    let listed = viewer.verdict(tables, chain)?.listed;
     let explained = |permission| {
-        let (allowed, by) = decided(&links, viewer, &footing, is_owner, permission);
+        let (allowed, by) = decided(&links, viewer, &footing, (is_owner, listed), permission);
         if allowed && !viewer.cap().contains(permission) {
             return Explained { permission, allowed: false, by: Reason::Scope };
         }
@@ -68,11 +71,39 @@ pub fn explain(
     Ok(Permission::ALL.into_iter().map(explained).collect())
 }
 
+impl Viewer {
+    /// Returns everything that allows the viewer something at the bottom of the chain, nearest
+    /// first. Unlike [`explain`], it includes what would decide if a nearer reason were removed.
+    pub(crate) fn allowing(
+        &self,
+        tables: &dyn Reader,
+        chain: &Chain,
+    ) -> Result<Vec<(Reason, PermissionSet)>, TableError> {
+        let lists = Lists::now(tables, self);
+        let footing = Footing::of(&lists, chain.share_id, &chain.share)?;
+        let (mut found, mut denied) = (Vec::new(), PermissionSet::NONE);
+        for link in links(&lists, &footing, chain)? {
+            match link.effect {
+                Effect::Deny => denied = denied | link.permissions,
+                Effect::Allow => found.push((link.reason, link.permissions & !denied)),
+            }
+        }
+        found.retain(|(_, permissions)| !permissions.is_empty());
+        for Explained { permission, by, .. } in explain(tables, self, chain)? {
+            if matches!(by, Reason::ItemOwner | Reason::ShareManager | Reason::ShareSetting) {
+                found.push((by, permission.into()));
+            }
+        }
+        found.extend(self.passes_all().then_some((Reason::Administrator, PermissionSet::ALL)));
+        Ok(found)
+    }
+}
+
 fn decided(
     links: &[Link],
     viewer: &Viewer,
     footing: &Footing,
-    is_owner: bool,
+    (is_owner, listed): (bool, PermissionSet),
     permission: Permission,
 ) -> (bool, Reason) {
     let first = links.iter().find(|link| link.permissions.contains(permission));
@@ -81,6 +112,9 @@ fn decided(
         Some(Link { effect: Effect::Allow, reason, .. }) => (true, reason.clone()),
         _ if manage && footing.manages => (true, Reason::ShareManager),
         _ if manage && is_owner && footing.is_member() => (true, Reason::ItemOwner),
+        None if permission == Permission::Share && listed.contains(permission) => {
+            (true, Reason::ShareSetting)
+        }
         _ if viewer.passes_all() => (true, Reason::Administrator),
         Some(denied) => (false, denied.reason.clone()),
         None => (false, Reason::Nothing),
@@ -110,7 +144,7 @@ fn links(lists: &Lists<'_>, footing: &Footing, chain: &Chain) -> Result<Vec<Link
         links.push(Link { permissions: *permissions, effect: Effect::Allow, reason });
     }
     if footing.is_public {
-        let permissions = node_base::PermissionSet::READ;
+        let permissions = PermissionSet::READ;
         links.push(Link { permissions, effect: Effect::Allow, reason: Reason::Public });
     }
     Ok(links)

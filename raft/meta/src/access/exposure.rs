@@ -32,6 +32,11 @@ impl ExposureCheck {
         Self { tenant, now, results: BTreeMap::new() }
     }
 
+    /// Returns whether the same ACLs and members decide at the bottom of both chains.
+    pub(crate) fn has_same_acls(one: &Chain, other: &Chain) -> bool {
+        one.share_id == other.share_id && with_acls(one) == with_acls(other)
+    }
+
     /// Returns whether any user would gain READ on the chain's bottom, or on something in it, if it
     /// were in the folder `to`.
     pub(crate) fn exposes(
