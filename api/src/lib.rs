@@ -12,6 +12,7 @@
 //! Never here: Raft, the chunk store, a transport of the cluster; rules about files, names, quotas
 //! or permissions.
 
+mod access_export;
 mod admin;
 mod audit_export;
 mod ediscovery;

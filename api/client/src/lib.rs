@@ -6,6 +6,7 @@
 //!
 //! Never here: anything of the server, a file of the machine, a clock.
 
+mod access;
 mod accounts;
 mod admin;
 mod answer;

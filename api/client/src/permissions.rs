@@ -11,7 +11,7 @@ use crate::Client;
 use crate::call::Call;
 use crate::error::CallError;
 
-fn segment(kind: ResourceType) -> &'static str {
+pub(crate) fn segment(kind: ResourceType) -> &'static str {
     match kind {
         ResourceType::File => "file",
         ResourceType::Folder => "folder",

@@ -8,6 +8,7 @@
 //! Never here: axum, http, the public API's types, JSON. Permissions are enforced when a command is
 //! applied; checks here only refuse early, before content is transferred.
 
+pub mod access_reports;
 pub mod accounts;
 pub mod audit;
 mod authority;

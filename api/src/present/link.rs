@@ -13,7 +13,7 @@ use api_types::v1::links::{
 use super::item::media_type;
 use super::permission::target;
 
-const fn link_type(kind: LinkKind) -> LinkType {
+pub(super) const fn link_type(kind: LinkKind) -> LinkType {
     match kind {
         LinkKind::View => LinkType::View,
         LinkKind::Download => LinkType::Download,

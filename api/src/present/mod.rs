@@ -1,5 +1,6 @@
 //! Rows as the contract shows them. Converters only: what a caller may see is decided before.
 
+pub(crate) mod access;
 pub mod audit;
 pub(crate) mod backup;
 pub(crate) mod backup_restore;

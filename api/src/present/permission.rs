@@ -143,6 +143,7 @@ fn explain(told: &access::Explained) -> Explained {
         access::Reason::ItemOwner | access::Reason::ShareManager => plain(Reason::Owner),
         access::Reason::Administrator => plain(Reason::Administrator),
         access::Reason::Scope => plain(Reason::Scope),
+        access::Reason::ShareSetting => plain(Reason::ShareSetting),
         access::Reason::Nothing => plain(Reason::NoEntry),
     }
 }

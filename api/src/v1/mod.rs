@@ -1,5 +1,6 @@
 //! Version 1 of the API: one module per topic, each with its routes.
 
+mod access;
 mod account_links;
 mod accounts;
 mod activity;
@@ -108,6 +109,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(shares::routes())
         .merge(invitations::routes())
         .merge(permissions::routes())
+        .merge(access::routes())
         .merge(quotas::routes())
         .merge(budgets::routes())
         .merge(providers::routes())

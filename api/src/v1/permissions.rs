@@ -241,6 +241,18 @@ fn applies_to(new: &AddAclEntry) -> Result<AppliesTo, ApiError> {
     }
 }
 
+pub(super) fn new_entry(
+    target: Target,
+    new: &AddAclEntry,
+) -> Result<command::permission::AddEntry, ApiError> {
+    let permissions = new.permissions.iter().copied().map(present::permission::permission_row);
+    let permissions: PermissionSet = permissions.collect();
+    let trustee = trustee(new.principal_type, new.principal_id.as_deref())?;
+    let effect = present::permission::effect_row(new.ace_type);
+    let applies_to = present::permission::applies_to_row(applies_to(new)?);
+    Ok(command::permission::AddEntry { target, trustee, effect, permissions, applies_to })
+}
+
 /// Add an ACL entry
 ///
 /// If a matching entry exists, its permissions are replaced.
@@ -253,13 +265,8 @@ async fn add_acl_entry(
     AuthenticatedJson(call, new): AuthenticatedJson<AddAclEntry>,
 ) -> Result<CreatedAs<Json<AclEntry>>, ApiError> {
     let target = target_in_path(&kind, &id)?;
-    let permissions = new.permissions.iter().copied().map(present::permission::permission_row);
-    let permissions: PermissionSet = permissions.collect();
-    let trustee = trustee(new.principal_type, new.principal_id.as_deref())?;
-    let effect = present::permission::effect_row(new.ace_type);
-    let applies_to = present::permission::applies_to_row(applies_to(&new)?);
-    let command =
-        command::permission::AddEntry { target, trustee, effect, permissions, applies_to };
+    let command = new_entry(target, &new)?;
+    let command::permission::AddEntry { trustee, effect, permissions, applies_to, .. } = command;
     let id: AceId = state.ops.propose(&call, command).await?;
     // Made of what was asked for: the caller may have cut itself off from the list.
     let name = principal_name(&state, &call, trustee).await?;
@@ -297,6 +304,20 @@ async fn principal_name(
         .await
 }
 
+pub(super) fn entry_filter(which: &RemoveAclEntry) -> Result<EntryFilter, ApiError> {
+    Ok(match (which.id.as_deref(), which.principal_type, which.ace_type) {
+        (Some(id), None, None) => EntryFilter::Id(text_id("body", "id", id)?),
+        (None, Some(kind), Some(effect)) => EntryFilter::Of(
+            trustee(kind, which.principal_id.as_deref())?,
+            present::permission::effect_row(effect),
+        ),
+        _ => {
+            let message = "send either id, or principal_type, principal_id and ace_type";
+            return Err(ApiError::invalid("body", &[], message));
+        }
+    })
+}
+
 /// Remove ACL entries
 ///
 /// Removes one entry by `id`, or all entries that match a principal and `ace_type`.
@@ -309,17 +330,7 @@ async fn remove_acl_entries(
     AuthenticatedJson(call, which): AuthenticatedJson<RemoveAclEntry>,
 ) -> Result<Done, ApiError> {
     let target = target_in_path(&kind, &id)?;
-    let which = match (which.id, which.principal_type, which.ace_type) {
-        (Some(id), None, None) => EntryFilter::Id(text_id("body", "id", &id)?),
-        (None, Some(kind), Some(effect)) => EntryFilter::Of(
-            trustee(kind, which.principal_id.as_deref())?,
-            present::permission::effect_row(effect),
-        ),
-        _ => {
-            let message = "send either id, or principal_type, principal_id and ace_type";
-            return Err(ApiError::invalid("body", &[], message));
-        }
-    };
+    let which = entry_filter(&which)?;
     let command = command::permission::RemoveEntries { target, which };
     state.ops.propose(&call, command).await?;
     Ok(Done)

@@ -28,7 +28,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(move_folder))
 }
 
-fn destination(target: Target) -> Result<Destination, ApiError> {
+pub(super) fn destination(target: Target) -> Result<Destination, ApiError> {
     let share = target.target_share_id.as_deref();
     Ok(Destination {
         share: share.map(|share| id("body", "target_share_id", share)).transpose()?,

@@ -1,5 +1,6 @@
 //! Version 1 of the API, with one module per topic.
 
+pub mod access;
 pub mod account_links;
 pub mod accounts;
 pub mod activity;

@@ -109,6 +109,8 @@ pub enum Reason {
     Owner,
     /// The token's scopes exclude the permission.
     Scope,
+    /// The share lets its contributors share.
+    ShareSetting,
 }
 
 /// The explanation of one effective permission.

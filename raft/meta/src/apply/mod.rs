@@ -24,6 +24,7 @@ pub(crate) mod credential;
 pub(crate) mod dav;
 pub(crate) mod deletion;
 pub(crate) mod derived;
+pub(crate) mod dry_run;
 mod editor;
 pub(crate) mod feed;
 pub(crate) mod guest;

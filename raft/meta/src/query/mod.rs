@@ -1,5 +1,6 @@
 //! Questions to the tables: everything that is read and not agreed anew.
 
+pub mod access_report;
 pub mod account_code;
 pub mod account_link;
 pub mod activity;

@@ -102,7 +102,7 @@ pub fn effective_of(
     Ok(Ok(Effective { mask, explained: explain(tables, &other, &chain)? }))
 }
 
-fn manageable(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Reply<Chain> {
+pub(super) fn manageable(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Reply<Chain> {
     Ok(match visible(tables, viewer, target)? {
         Ok((_, verdict)) if !verdict.mask().contains(Permission::ManagePermissions) => {
             Err(Refusal::PermissionDenied)
