@@ -10,11 +10,12 @@ use node_base::{Duration, Timestamp};
 use raft::Consistency;
 use raft_meta::command::mail::{DeliveryResult, Settle};
 use raft_meta::command::{JobReport, LeaseStatus};
+use raft_meta::query::notice::mail::{ResolvedMail, resolve};
 use raft_meta::query::{self, mail};
 use raft_meta::table::mail::{MailKey, QueuedMail};
 use raft_meta::{Reader, TableError};
 
-use super::{Mailer, OutgoingMail, text};
+use super::{Mailer, OutgoingMail, notice_text, text};
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::jobs::{HeldJob, Worker};
@@ -100,8 +101,20 @@ async fn deliver(
         tracing::warn!(%tenant, ?to, attempts, "dropped an e-mail that was not delivered in time");
         report_dropped(ops, &row, "it could not be delivered in time");
         DeliveryResult::Expired
+    } else if let Some(notices) = row.mail.content.as_notice() {
+        let tenant = row.tenant;
+        let read = ops.read_linearizable(move |tables| resolve(tables, now, tenant, notices));
+        match read.await {
+            Ok(Some(resolved)) => attempt(ops, mailer, row, Some(resolved)).await,
+            // The recipient has lost access or turned this mail off, which is no failure.
+            Ok(None) => DeliveryResult::Expired,
+            Err(error) => {
+                tracing::warn!(%tenant, %error, "cannot prepare an e-mail; it will be retried");
+                DeliveryResult::Deferred
+            }
+        }
     } else {
-        attempt(ops, mailer, row).await
+        attempt(ops, mailer, row, None).await
     };
     // Giving up here would send the message again.
     loop {
@@ -117,11 +130,22 @@ fn report_dropped(ops: &Ops, row: &QueuedMail, cause: &str) {
     ops.problems().add_for_a_day(Problem::new(ProblemKind::MailDropped, message).because(cause));
 }
 
-async fn attempt(ops: &Ops, mailer: &Mailer, row: QueuedMail) -> DeliveryResult {
-    let (subject, body) = text::render(&row.mail.content, &mailer.public_url);
+async fn attempt(
+    ops: &Ops,
+    mailer: &Mailer,
+    mut row: QueuedMail,
+    notices: Option<ResolvedMail>,
+) -> DeliveryResult {
+    let (subject, body) = text::render(&row.mail.content, notices.as_ref(), &mailer.public_url);
+    let unsubscribe_url =
+        notices.as_ref().map(|mail| notice_text::unsubscribe_url(mail, &mailer.public_url));
+    if let Some(notices) = notices {
+        row.mail.to = notices.to;
+    }
     let (id, date, tenant) = (row.message_id, row.created_at, row.tenant);
     let to = &row.mail.to;
-    match mailer.transport.send(OutgoingMail { to: to.clone(), subject, body, id, date }).await {
+    let mail = OutgoingMail { to: to.clone(), subject, body, id, date, unsubscribe_url };
+    match mailer.transport.send(mail).await {
         Ok(()) => DeliveryResult::Sent,
         Err(error) if error.is_permanent => {
             tracing::warn!(%tenant, ?to, %error, "dropped an e-mail that cannot be delivered");

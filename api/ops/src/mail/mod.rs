@@ -3,7 +3,9 @@
 //! The binary supplies a [`MailTransport`]. A node that has one registers as a sender, which makes
 //! mail "configured" for the whole cluster.
 
+mod account_text;
 mod delivery;
+mod notice_text;
 mod text;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,6 +36,8 @@ pub struct OutgoingMail {
     /// The same in every attempt.
     pub id: u128,
     pub date: Timestamp,
+    /// The URL at which one POST turns this kind of message off (RFC 8058).
+    pub unsubscribe_url: Option<String>,
 }
 
 /// Why a message was not delivered.

@@ -3,19 +3,33 @@
 use api_language::{Language, fill};
 use node_base::{Role, Timestamp};
 use raft_meta::outcome::QuotaLevel;
+use raft_meta::query::notice::mail::ResolvedMail;
 use raft_meta::table::budget::{BudgetKind, Period};
 use raft_meta::table::mail::{LinkActivity, MailContent, UsageWarning};
 
-/// Returns the subject and the body.
-pub(super) fn render(content: &MailContent, public_url: &str) -> (String, String) {
-    message(Language::English, content, &format!("{}/", public_url.trim_end_matches('/')))
+/// Returns the subject and the body. A message about notices needs `notices`.
+pub(super) fn render(
+    content: &MailContent,
+    notices: Option<&ResolvedMail>,
+    public_url: &str,
+) -> (String, String) {
+    message(Language::English, content, notices, &format!("{}/", public_url.trim_end_matches('/')))
 }
 
-fn message(language: Language, content: &MailContent, url: &str) -> (String, String) {
+fn message(
+    language: Language,
+    content: &MailContent,
+    notices: Option<&ResolvedMail>,
+    url: &str,
+) -> (String, String) {
     match content {
+        MailContent::Account(mail) => super::account_text::render(language, mail, url),
+        MailContent::Notice(_) => {
+            notices.map(|mail| super::notice_text::render(language, mail, url)).unwrap_or_default()
+        }
         MailContent::Translated { language: tag, content } => {
             let language = Language::from_tag(tag).unwrap_or_default();
-            let (subject, body) = message(language, content, url);
+            let (subject, body) = message(language, content, notices, url);
             if language == Language::English {
                 return (subject, body);
             }
@@ -148,21 +162,21 @@ fn owner(language: Language, warning: &UsageWarning) -> String {
 }
 
 /// Keeps a name on one line, so that it cannot pose as the message's own text.
-fn line(text: &str) -> String {
+pub(super) fn line(text: &str) -> String {
     text.replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " ")
 }
 
-fn quoted(language: Language, name: &str) -> String {
+pub(super) fn quoted(language: Language, name: &str) -> String {
     language.tr_with("\"{name}\"", &[("name", &line(name))])
 }
 
-fn block_quote(text: &str) -> String {
+pub(super) fn block_quote(text: &str) -> String {
     let lines: Vec<_> = text.trim().lines().map(|text| format!("> {}\n", line(text))).collect();
     if lines.is_empty() { String::new() } else { lines.concat() + "\n" }
 }
 
 /// Formats a time as `2026-11-23 at 14:05 UTC`.
-fn minute(language: Language, at: Timestamp) -> String {
+pub(super) fn minute(language: Language, at: Timestamp) -> String {
     let (date, time) = language.date_and_time(at.millis()).unwrap_or_default();
     language.tr_with("{date} at {time}", &[("date", &date), ("time", &time)])
 }

@@ -19,6 +19,7 @@ import { Dialog, FormDialog } from '../components/Dialog';
 import { Menu } from '../components/Menu';
 import { toastError } from '../components/Toast';
 import { commonText, shellText } from '../messages';
+import { NoticeBell } from '../notices/NoticeBell';
 import { uploads } from '../upload/uploads';
 import { useGlobalKeys } from './keys';
 import logo from './logo.svg';
@@ -109,6 +110,7 @@ export function TopBar() {
         {commonText.product}
       </Link>
       <SearchBox />
+      <NoticeBell />
       <Menu
         trigger={
           <Button variant="ghost" className="account-button" aria-label={shellText.accountMenu}>

@@ -15,17 +15,19 @@ use crate::caller::Caller;
 use crate::command::mail::{DeliveryResult, MailCommand};
 use crate::outcome::{Answer, Refusal};
 use crate::table::mail::{
-    Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue, MailSenders, QueuedMail,
-    UsageWarning,
+    Mail, MailAllowance, MailAllowances, MailContent, MailCounters, MailKey, MailQueue,
+    MailSenders, QueuedMail, UsageWarning,
 };
+use crate::table::notice::DIRECT_MAIL;
 use crate::table::people::{AdminRole, Principal, User, UserStatus, Users};
 use crate::table::quota::QuotaTarget;
+use crate::table::range::RowCursor;
 use crate::table::share::{Invitation, Shares};
-use crate::tables::{Reader, TableError};
+use crate::tables::{Reader, TableError, Writer};
 use crate::{query, table};
 
 /// Messages of one class that a tenant may have in the queue.
-const QUEUED_MAX: u32 = 5_000;
+pub(super) const QUEUED_MAX: u32 = 5_000;
 /// Messages of one class that a tenant may queue in an hour.
 const HOURLY_MAX: u32 = 10_000;
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -63,19 +65,21 @@ pub(crate) fn enqueue(
         return Ok(false);
     }
     let class = (tenant, mail.content.class());
-    let mut allowance = table::get::<MailAllowances>(step.reader(), &class)?.unwrap_or_default();
-    if step.now.since(allowance.hour_started_at) >= HOUR {
-        (allowance.hour_started_at, allowance.accepted) = (step.now, 0);
-    }
+    let mut allowance = current_allowance(step.reader(), step.now, class)?;
     let mut totals = query::mail::totals(step.reader())?;
-    let is_accepted = allowance.queued < QUEUED_MAX && allowance.accepted < HOURLY_MAX;
+    let is_accepted = is_open(allowance);
     if is_accepted {
         if let Some(language) = language(step.reader(), tenant, sender, &mail.to)? {
             mail.content = MailContent::Translated { language, content: Box::new(mail.content) };
         }
         let (message_id, created_at) = (step.new_id(), step.now);
-        // A visitor is waiting for a code, so it goes before any backlog.
-        let due = if mail.content.is_code() { Timestamp::default() } else { step.now };
+        // A visitor is waiting for a code, so it goes before any backlog. A notice to one user may
+        // be a guest's invitation, and comes next.
+        let due = match class.1 {
+            _ if mail.content.is_code() => Timestamp::default(),
+            DIRECT_MAIL => Timestamp::default().after(Duration::from_millis(1)),
+            _ => step.now,
+        };
         let row = QueuedMail { tenant, mail, message_id, created_at, failed_attempts: 0 };
         table::put::<MailQueue>(step.tables, &(due, totals.accepted), &row)?;
         totals.accepted += 1;
@@ -87,6 +91,32 @@ pub(crate) fn enqueue(
     }
     table::put::<MailCounters>(step.tables, &(), &totals)?;
     Ok(is_accepted)
+}
+
+/// Returns whether the tenant's allowance for this class admits another message.
+pub(crate) fn has_room(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    class: u8,
+) -> Result<bool, TableError> {
+    current_allowance(tables, now, (tenant, class)).map(is_open)
+}
+
+fn current_allowance(
+    tables: &dyn Reader,
+    now: Timestamp,
+    class: (TenantId, u8),
+) -> Result<MailAllowance, TableError> {
+    let mut allowance = table::get::<MailAllowances>(tables, &class)?.unwrap_or_default();
+    if now.since(allowance.hour_started_at) >= HOUR {
+        (allowance.hour_started_at, allowance.accepted) = (now, 0);
+    }
+    Ok(allowance)
+}
+
+const fn is_open(allowance: MailAllowance) -> bool {
+    allowance.queued < QUEUED_MAX && allowance.accepted < HOURLY_MAX
 }
 
 /// Returns the recipient's language, or else the sender's.
@@ -123,12 +153,32 @@ fn settle(step: &mut Step<'_>, key: MailKey, result: DeliveryResult) -> Result<(
         }
     }
     if result != DeliveryResult::Deferred {
-        let class = (row.tenant, row.mail.content.class());
-        let mut left = table::get::<MailAllowances>(step.reader(), &class)?.unwrap_or_default();
-        left.queued = left.queued.saturating_sub(1);
-        table::put::<MailAllowances>(step.tables, &class, &left)?;
+        release(step.tables, &row)?;
     }
     table::put::<MailCounters>(step.tables, &(), &totals)
+}
+
+/// Frees the place of a message that has left the queue.
+fn release(tables: &mut dyn Writer, row: &QueuedMail) -> Result<(), TableError> {
+    let class = (row.tenant, row.mail.content.class());
+    let mut left = table::get::<MailAllowances>(tables, &class)?.unwrap_or_default();
+    left.queued = left.queued.saturating_sub(1);
+    table::put::<MailAllowances>(tables, &class, &left)
+}
+
+/// Removes all messages about notices from the queue, and counts them as expired.
+pub(super) fn discard_notices(tables: &mut dyn Writer) -> Result<(), TableError> {
+    let mut queue = RowCursor::<MailQueue>::new(&());
+    while let Some((key, row)) = queue.next(tables)? {
+        if row.mail.content.as_notice().is_some() {
+            table::delete::<MailQueue>(tables, &key)?;
+            release(tables, &row)?;
+            let mut totals = query::mail::totals(tables)?;
+            totals.expired += 1;
+            table::put::<MailCounters>(tables, &(), &totals)?;
+        }
+    }
+    Ok(())
 }
 
 /// Queues the message for an invitation that was created or renewed.

@@ -1,0 +1,99 @@
+//! Notices, followed items and notification preferences.
+
+use std::collections::BTreeSet;
+
+use api_ops::meta::query::notice::{ChangeView, FollowView, NoticeView};
+use api_ops::meta::table::notice::{self as stored, Inbox, NoticeKind};
+use api_types::Time;
+use api_types::v1::notices::{
+    Follow, Notice, NoticeCategory, NoticeChange, NoticePreferences, NoticeType,
+};
+
+use super::change::{change_type, resource};
+
+pub(crate) fn notice(view: NoticeView) -> Notice {
+    let (resource_type, resource_id) = resource(view.target);
+    let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
+    let notice_type = match view.kind {
+        NoticeKind::Shared { expires_at, .. } => {
+            end = expires_at.map(Time);
+            NoticeType::Shared
+        }
+        NoticeKind::AccessRequested { .. } => NoticeType::AccessRequested,
+        NoticeKind::AccessDeclined => NoticeType::AccessDeclined,
+        NoticeKind::Mentioned { comment } => {
+            comment_id = Some(comment.to_string());
+            NoticeType::Mentioned
+        }
+        NoticeKind::Replied { comment } => {
+            comment_id = Some(comment.to_string());
+            NoticeType::Replied
+        }
+        NoticeKind::Changed { has_more, .. } => {
+            has_more_changes = has_more;
+            NoticeType::Changed
+        }
+    };
+    Notice {
+        id: view.number,
+        notice_type,
+        created_at: Time(view.at),
+        is_read: view.is_read,
+        resource_type,
+        resource_id,
+        resource_name: view.name,
+        author_name: view.author,
+        message: view.text,
+        can_edit: view.can_edit,
+        expires_at: end,
+        comment_id,
+        changes: view.changes.into_iter().map(change).collect(),
+        has_more_changes,
+        web_path: view.web_path,
+    }
+}
+
+fn change(view: ChangeView) -> NoticeChange {
+    let (resource_type, resource_id) = resource(view.target);
+    NoticeChange {
+        resource_type,
+        resource_id,
+        name: view.name,
+        change_type: change_type(view.kind),
+        author_name: view.author,
+        is_available: view.is_available,
+    }
+}
+
+pub(crate) fn follow(view: FollowView) -> Follow {
+    let (resource_type, resource_id) = resource(view.target);
+    Follow {
+        resource_type,
+        resource_id,
+        name: view.name,
+        share_name: view.share_name,
+        is_trashed: view.is_trashed,
+        followed_at: Time(view.since),
+    }
+}
+
+pub(crate) fn preferences(inbox: &Inbox, is_mail_configured: bool) -> NoticePreferences {
+    let mailed = stored::NoticeCategory::ALL.into_iter().filter(|it| !inbox.muted.contains(it));
+    let mail = mailed.map(category).collect();
+    NoticePreferences { mail, digest_minutes: inbox.digest_minutes, is_mail_configured }
+}
+
+/// Returns the categories that are not among `mailed`.
+pub(crate) fn muted(mailed: &[NoticeCategory]) -> BTreeSet<stored::NoticeCategory> {
+    stored::NoticeCategory::ALL.into_iter().filter(|it| !mailed.contains(&category(*it))).collect()
+}
+
+const fn category(category: stored::NoticeCategory) -> NoticeCategory {
+    match category {
+        stored::NoticeCategory::Shares => NoticeCategory::Shares,
+        stored::NoticeCategory::Requests => NoticeCategory::Requests,
+        stored::NoticeCategory::Mentions => NoticeCategory::Mentions,
+        stored::NoticeCategory::Replies => NoticeCategory::Replies,
+        stored::NoticeCategory::Changes => NoticeCategory::Changes,
+    }
+}

@@ -1,0 +1,231 @@
+//! The inbox, following, and their mail, through the routes and the background loops.
+
+use std::sync::{Arc, Mutex};
+
+use api_ops::mail::{DeliveryError, MailTransport, Mailer, OutgoingMail};
+use api_ops::meta::Scopes;
+use api_ops::{Background, BackgroundSettings};
+use axum::body::Body;
+use futures_util::StreamExt;
+use http::Request;
+use node_base::Duration;
+use node_world::BoxFuture;
+use serde_json::{Value, json};
+use tower::ServiceExt;
+
+use super::files::Desk;
+use crate::fixture::{Fixture, Reply, URL, run};
+
+/// A mail server that keeps what it accepts.
+#[derive(Default)]
+struct Outbox {
+    sent: Mutex<Vec<OutgoingMail>>,
+    is_down: Mutex<bool>,
+}
+
+impl MailTransport for Outbox {
+    fn send(&self, mail: OutgoingMail) -> BoxFuture<Result<(), DeliveryError>> {
+        let result = if *self.is_down.lock().unwrap() {
+            Err(DeliveryError { reason: "no connection".to_owned(), is_permanent: false })
+        } else {
+            self.sent.lock().unwrap().push(mail);
+            Ok(())
+        };
+        Box::pin(std::future::ready(result))
+    }
+}
+
+/// Ann with her share `plans`, and Bob.
+struct Scene {
+    desk: Desk,
+    bob: String,
+    outbox: Arc<Outbox>,
+    _background: Background,
+}
+
+impl Scene {
+    async fn new(fixture: Fixture) -> Self {
+        let outbox = Arc::new(Outbox::default());
+        let transport: Arc<dyn MailTransport> = outbox.clone();
+        let mailer = Mailer { transport, public_url: URL.to_owned() };
+        fixture.state.ops.mail().configure_mail(Some(mailer)).await;
+        let background = Background::start(&fixture.state.ops, BackgroundSettings::default());
+        let bob = fixture.token(fixture.bob).await;
+        Self { desk: Desk::new(fixture).await, bob, outbox, _background: background }
+    }
+
+    async fn as_bob(&self, method: &str, path: &str, body: Option<Value>) -> Reply {
+        self.desk.fixture.call(method, &self.bob, &format!("/users/me/{path}"), body).await
+    }
+
+    async fn inbox(&self, query: &str) -> Value {
+        self.as_bob("GET", &format!("notices{query}"), None).await.expect(200).json()
+    }
+
+    /// Creates a folder, shares it, and returns its id.
+    async fn share_folder(&self, name: &str, recipient: Value, message: &str) -> String {
+        let folder = json!({"share_id": self.desk.share, "name": name});
+        let folder = self.desk.post("/folders", folder).await.expect(201).json();
+        let id = folder["id"].as_str().unwrap().to_owned();
+        let grant = json!({"recipients": [recipient], "role": "contributor", "message": message});
+        self.desk.post(&format!("/sharing/folder/{id}/grants"), grant).await.expect(200);
+        id
+    }
+
+    async fn share_with_bob(&self, name: &str, message: &str) -> String {
+        let bob = json!({"principal_id": self.desk.fixture.bob.to_string()});
+        self.share_folder(name, bob, message).await
+    }
+
+    /// Lets simulated time pass, and takes the messages that were sent.
+    async fn mail_after(&self, seconds: u64) -> Vec<OutgoingMail> {
+        self.desk.fixture.world.sleep(Duration::from_secs(seconds)).await;
+        std::mem::take(&mut *self.outbox.sent.lock().unwrap())
+    }
+
+    async fn open(&self, method: &str, url: &str) -> Reply {
+        let request = Request::builder().method(method).uri(url.strip_prefix(URL).unwrap());
+        self.desk.fixture.send(request.body(Body::empty()).unwrap()).await
+    }
+}
+
+#[test]
+fn the_inbox_has_pages_a_read_state_and_live_events() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        let fixture = &scene.desk.fixture;
+        let path = format!("/sync/events?inbox=true&token={}", scene.bob);
+        let request = fixture.request("GET", &path).body(Body::empty()).unwrap();
+        let response = fixture.router.clone().oneshot(request).await.unwrap();
+        let mut events = response.into_body().into_data_stream();
+        for count in 0..3 {
+            let expected = format!("event: inbox\ndata: {{\"unread_count\":{count}}}\n\n");
+            while events.next().await.unwrap().unwrap() != expected.as_bytes() {}
+            scene.share_with_bob(&format!("folder {count}"), "Hello").await;
+        }
+
+        let first = scene.inbox("?limit=2").await;
+        assert_eq!(first["unread_count"], 3);
+        assert_eq!(first["notices"][0]["resource_name"], "folder 2");
+        let second = scene.inbox(&format!("?before={}", first["next_before"])).await;
+        let oldest = &second["notices"][0];
+        assert_eq!(
+            (&oldest["resource_name"], &second["next_before"]),
+            (&json!("folder 0"), &Value::Null)
+        );
+        let newer = scene.inbox(&format!("?after={}", oldest["id"])).await;
+        assert_eq!(newer["notices"], first["notices"]);
+
+        let marks = json!({"ids": [first["notices"][0]["id"]], "up_to": oldest["id"]});
+        scene.as_bob("POST", "notices/read", Some(marks.clone())).await.expect(204);
+        let unread = scene.inbox("?unread=true").await;
+        assert_eq!(unread["notices"], json!([first["notices"][1]]));
+        assert_eq!(scene.desk.get("/users/me/notices").await.json()["notices"], json!([]));
+
+        let reader = fixture.token_with(fixture.bob, Scopes::READ_ONLY).await;
+        fixture.call("POST", &reader, "/users/me/notices/read", Some(marks)).await.expect(403);
+        for (method, path, body, status) in [
+            ("GET", "notices?limit=101", None, 422),
+            ("GET", "notices?after=-1", None, 422),
+            ("POST", "notices/read", Some(json!({"ids": vec![1; 101]})), 422),
+            ("PATCH", "notice-preferences", Some(json!({"digest_minutes": 0})), 422),
+            ("PATCH", "notice-preferences", Some(json!({"mail": ["all"]})), 422),
+            ("PUT", "follows/nonsense", None, 404),
+            ("PUT", &format!("follows/{}", scene.desk.share), None, 404),
+        ] {
+            scene.as_bob(method, path, body).await.expect(status);
+        }
+    });
+}
+
+#[test]
+fn mail_links_to_the_item_and_only_a_post_unsubscribes() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        scene.as_bob("PUT", "language", Some(json!({"language": "de"}))).await.expect(200);
+        let id = scene.share_with_bob("Budget", "<b>{who}</b>\n-- \nBcc: eve").await;
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert_eq!(mail.subject, "ann hat „Budget“ mit Ihnen geteilt");
+        assert!(mail.body.contains("> <b>{who}</b>\n> -- \n> Bcc: eve\n"), "{}", mail.body);
+        assert!(mail.body.contains(&format!("\n{URL}/open/folder/{id}\n")), "{}", mail.body);
+        let url = mail.unsubscribe_url.as_deref().unwrap();
+        assert!(mail.body.contains(url), "{}", mail.body);
+
+        let mailed =
+            async || scene.as_bob("GET", "notice-preferences", None).await.json()["mail"].take();
+        for method in ["GET", "HEAD"] {
+            scene.open(method, &format!("{url}?all=true")).await.expect(200);
+        }
+        scene.open("POST", &format!("{url}00")).await.expect(404);
+        assert_eq!(mailed().await, json!(["shares", "requests", "mentions", "replies", "changes"]));
+        scene.open("POST", url).await.expect(200);
+        assert_eq!(mailed().await, json!(["requests", "mentions", "replies", "changes"]));
+        scene.share_with_bob("Other", "").await;
+        assert_eq!(scene.mail_after(5).await, []);
+        assert_eq!(scene.inbox("").await["unread_count"], 2);
+        scene.open("POST", &format!("{url}?all=true")).await.expect(200);
+        assert_eq!(mailed().await, json!([]));
+    });
+}
+
+#[test]
+fn a_guest_is_told_who_shared_what_and_how_to_sign_in() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        let id = scene.share_folder("Budget", json!({"email": "gus@example.net"}), "Hi").await;
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert_eq!(mail.to, "gus@example.net");
+        assert_eq!(mail.subject, "ann shared \"Budget\" with you");
+        let link = mail.body.lines().find(|line| line.starts_with(URL)).unwrap();
+        assert!(link.contains("/oidc/guest?") && link.contains(&id), "{link}");
+        assert!(mail.body.contains("send a code") && !mail.body.contains("plans"), "{}", mail.body);
+    });
+}
+
+#[test]
+fn a_retried_message_is_not_sent_after_access_has_ended() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        *scene.outbox.is_down.lock().unwrap() = true;
+        let revoked = scene.share_with_bob("Revoked", "").await;
+        scene.share_with_bob("Kept", "").await;
+        assert_eq!(scene.mail_after(5).await, []);
+        let Desk { fixture, token, .. } = &scene.desk;
+        let path = format!("/sharing/folder/{revoked}/grants/{}", fixture.bob);
+        assert!(fixture.call("DELETE", token, &path, None).await.status.is_success());
+        *scene.outbox.is_down.lock().unwrap() = false;
+        let subjects: Vec<_> =
+            scene.mail_after(30).await.into_iter().map(|it| it.subject).collect();
+        assert_eq!(subjects, ["ann shared \"Kept\" with you"]);
+        assert_eq!(fixture.state.ops.mail().mail_totals().await.unwrap().queued(), 0);
+    });
+}
+
+#[test]
+fn a_follower_gets_one_digest_for_a_period() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        let id = scene.share_with_bob("Budget", "").await;
+        let patch = json!({"digest_minutes": 1, "mail": ["changes"]});
+        scene.as_bob("PATCH", "notice-preferences", Some(patch)).await.expect(200);
+        scene.as_bob("PUT", &format!("follows/{id}"), None).await.expect(204);
+        let follows = scene.as_bob("GET", "follows", None).await.expect(200).json();
+        let follow = &follows["follows"][0];
+        assert_eq!((&follow["name"], &follow["share_name"]), (&json!("Budget"), &Value::Null));
+        scene.mail_after(5).await;
+        let add = async |name: &str| {
+            let folder = json!({"share_id": scene.desk.share, "parent_id": id, "name": name});
+            scene.desk.post("/folders", folder).await.expect(201);
+        };
+        add("Q1").await;
+        add("Q2").await;
+        let [mail] = &scene.mail_after(130).await[..] else { panic!("not one message") };
+        assert_eq!(mail.subject, "Changes in \"Budget\"");
+        assert!(mail.body.contains("- ann added \"Q1\"\n- ann added \"Q2\"\n"), "{}", mail.body);
+        assert_eq!(scene.inbox("").await["notices"][0]["changes"][1]["name"], "Q2");
+
+        scene.as_bob("DELETE", &format!("follows/{id}"), None).await.expect(204);
+        add("Q3").await;
+        assert_eq!(scene.mail_after(70).await, []);
+    });
+}

@@ -1,0 +1,186 @@
+//! The inbox, followed items and notification preferences.
+
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::ResourceType;
+use super::sync::ChangeType;
+use crate::Time;
+
+/// What a notice is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum NoticeType {
+    /// The author shared the resource with the caller, or with one of the caller's groups.
+    Shared,
+    /// The author asks for access to the resource.
+    AccessRequested,
+    /// The caller's request for access was declined.
+    AccessDeclined,
+    /// The author mentioned the caller in a comment.
+    Mentioned,
+    /// The author replied in a thread that the caller takes part in.
+    Replied,
+    /// A digest of the changes to a followed resource.
+    Changed,
+}
+
+/// Selects a page of the inbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct NoticesQuery {
+    /// Return only notices with a higher id: those that arrived after this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<u64>,
+    /// Return only notices with a lower id. Use the `next_before` of the previous page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<u64>,
+    /// Return only unread notices.
+    #[serde(default)]
+    pub unread: bool,
+    /// The maximum number of notices.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(minimum = 1, maximum = 100, default = 50)]
+    pub limit: Option<u32>,
+}
+
+/// An entry of the inbox. Names are the current ones, and all text is plain text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Notice {
+    /// A later notice has a higher id.
+    pub id: u64,
+    /// What the notice is about.
+    pub notice_type: NoticeType,
+    /// When the notice arrived.
+    pub created_at: Time,
+    /// Whether the caller has marked it as read.
+    pub is_read: bool,
+    /// The kind of resource that it concerns.
+    pub resource_type: ResourceType,
+    /// The id of the file, folder or share.
+    pub resource_id: String,
+    /// The resource's name. Null for `access_declined`, unless the caller can read the resource.
+    pub resource_name: Option<String>,
+    /// The name of the user who caused the notice. Null for `changed` and `access_declined`.
+    pub author_name: Option<String>,
+    /// The author's message, or the start of the comment.
+    pub message: Option<String>,
+    /// Whether the access that was given or requested includes changing files.
+    pub can_edit: bool,
+    /// When the access that was given ends.
+    pub expires_at: Option<Time>,
+    /// The comment of a mention or a reply.
+    pub comment_id: Option<String>,
+    /// The items of a digest: at most 20, each once.
+    pub changes: Vec<NoticeChange>,
+    /// Whether a digest leaves out further changes.
+    pub has_more_changes: bool,
+    /// What the web app opens for this notice, below the server's URL.
+    pub web_path: String,
+}
+
+/// An item that changed in a followed folder or share, or the followed item itself.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NoticeChange {
+    /// The kind of item.
+    pub resource_type: ResourceType,
+    /// The id of the item.
+    pub resource_id: String,
+    /// The name of the item.
+    pub name: String,
+    /// Its first change in the period, or its last deletion or restore.
+    pub change_type: ChangeType,
+    /// The name of the user who made that change. Null if the server did, or if it is withheld.
+    pub author_name: Option<String>,
+    /// Whether the item is still in the share, and not in the trash.
+    pub is_available: bool,
+}
+
+/// One page of the inbox.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NoticeList {
+    /// Newest first.
+    pub notices: Vec<Notice>,
+    /// Send it as `before` to get older notices. Null on the last page.
+    pub next_before: Option<u64>,
+    /// The unread notices in the whole inbox, counted up to 100.
+    pub unread_count: u32,
+}
+
+/// The notices to mark as read.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct MarkNoticesRead {
+    /// Up to 100 ids. An id that is not in the caller's inbox is ignored.
+    #[serde(default)]
+    pub ids: Vec<u64>,
+    /// Also marks the notice with this id and all older ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub up_to: Option<u64>,
+}
+
+/// The data of the server-sent event `inbox`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InboxEvent {
+    /// The unread notices, counted up to 100.
+    pub unread_count: u32,
+}
+
+/// A kind of notice whose mail a user can turn off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum NoticeCategory {
+    Shares,
+    /// Requests for access, and declined ones.
+    Requests,
+    Mentions,
+    Replies,
+    /// Digests of followed items.
+    Changes,
+}
+
+/// Which notices are also mailed, and how often digests are made.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NoticePreferences {
+    /// The kinds of notice that are mailed. The inbox has all kinds.
+    pub mail: Vec<NoticeCategory>,
+    /// The minutes between two digests.
+    pub digest_minutes: u32,
+    /// Whether the cluster has a mail server.
+    pub is_mail_configured: bool,
+}
+
+/// A change of preferences. An absent field keeps its value.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct PatchNoticePreferences {
+    /// The kinds of notice to mail.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mail: Option<Vec<NoticeCategory>>,
+    /// The minutes between two digests: at most a week.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 10080)]
+    pub digest_minutes: Option<u32>,
+}
+
+/// A file, folder or share that the caller follows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Follow {
+    /// The kind of resource.
+    pub resource_type: ResourceType,
+    /// The id of the resource.
+    pub resource_id: String,
+    /// Its current name.
+    pub name: String,
+    /// The name of its share, if the caller can read the share's root.
+    pub share_name: Option<String>,
+    /// Whether it is in the trash.
+    pub is_trashed: bool,
+    /// When the caller began to follow it.
+    pub followed_at: Time,
+}
+
+/// All that the caller follows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FollowList {
+    /// At most 100, ordered by name.
+    pub follows: Vec<Follow>,
+}

@@ -1,0 +1,38 @@
+import './bell.css';
+
+import { useQuery } from '@tanstack/react-query';
+import { Bell } from 'lucide-react';
+import { Link } from 'wouter';
+
+import { api, unwrap } from '../api/client';
+import { bellText as text } from '../messages';
+
+/** The server counts no further. */
+const COUNT_MAX = 100;
+
+/** The link to the inbox, with the number of unread notices. */
+export function NoticeBell() {
+  const query = { unread: true, limit: 1 };
+  const inbox = useQuery({
+    queryKey: ['notices', 'unread'],
+    queryFn: () => unwrap(api.GET('/api/v1/users/me/notices', { params: { query } })),
+  });
+  const count = inbox.data?.unread_count ?? 0;
+  const shown = count < COUNT_MAX ? String(count) : `${COUNT_MAX - 1}+`;
+  const label = count > 0 ? text.unread(shown) : text.title;
+  return (
+    <Link
+      href="/notifications"
+      className="button button-ghost button-icon bell"
+      aria-label={label}
+      title={label}
+    >
+      <Bell size={18} aria-hidden />
+      {count > 0 && (
+        <span className="bell-count" aria-hidden>
+          {shown}
+        </span>
+      )}
+    </Link>
+  );
+}

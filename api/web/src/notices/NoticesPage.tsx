@@ -1,0 +1,217 @@
+import './notices.css';
+
+import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
+import {
+  AtSign,
+  Bell,
+  BellOff,
+  Check,
+  CheckCheck,
+  CircleSlash,
+  History,
+  KeyRound,
+  MessageSquareReply,
+  Settings,
+  UserPlus,
+} from 'lucide-react';
+import { Link, useLocation } from 'wouter';
+
+import { api, type Schemas, unwrap } from '../api/client';
+import { Button, IconButton } from '../components/Button';
+import { Page } from '../components/Page';
+import { EmptyState, ErrorState, Loaded, Loading } from '../components/States';
+import { type Column, Table } from '../components/Table';
+import { Tabs } from '../components/Tabs';
+import { Time } from '../components/Time';
+import { FileIcon } from '../files/FileIcon';
+import { itemUrl } from '../files/paths';
+import { formatDateTime } from '../format';
+import { actionsColumn, runAction } from '../forms/Forms';
+import { bellText, commonText, filesText, noticesText as text } from '../messages';
+import { followsQuery, setFollowed } from './follows';
+
+type Notice = Schemas['Notice'];
+
+const ICONS = {
+  shared: UserPlus,
+  access_requested: KeyRound,
+  access_declined: CircleSlash,
+  mentioned: AtSign,
+  replied: MessageSquareReply,
+  changed: History,
+};
+
+function markRead(body: Schemas['MarkNoticesRead']): void {
+  void runAction(['notices'], api.POST('/api/v1/users/me/notices/read', { body }));
+}
+
+function describe({ notice_type: type, author_name, resource_name }: Notice): string {
+  const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
+  if (type === 'access_declined') return text.accessDeclined;
+  if (type === 'access_requested') return text.accessRequested(who, name);
+  return type === 'changed' ? text.changed(name) : text[type](who, name);
+}
+
+function Changes({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
+  return (
+    <ul className="plain-list inbox-changes">
+      {notice.changes.map((change) => {
+        const type = change.change_type === 'permissions' ? 'updated' : change.change_type;
+        const line = text[type](change.author_name ?? text.someone, change.name);
+        return (
+          <li key={change.resource_id}>
+            {change.is_available ? (
+              <Link href={itemUrl(change.resource_type, change.resource_id)} onClick={onOpen}>
+                {line}
+              </Link>
+            ) : (
+              line
+            )}
+          </li>
+        );
+      })}
+      {notice.has_more_changes && <li className="muted">{text.moreChanges}</li>}
+    </ul>
+  );
+}
+
+function Entry({ notice }: { notice: Notice }) {
+  const Icon = ICONS[notice.notice_type];
+  const read = () => {
+    if (!notice.is_read) markRead({ ids: [notice.id] });
+  };
+  return (
+    <li>
+      <Icon size={18} className="muted" aria-hidden />
+      <div className="inbox-text">
+        <p className={notice.is_read ? undefined : 'inbox-unread'}>
+          <Link href={notice.web_path} onClick={read}>
+            {describe(notice)}
+          </Link>
+        </p>
+        {notice.message && <blockquote dir="auto">{notice.message}</blockquote>}
+        {notice.changes.length > 0 && <Changes notice={notice} onOpen={read} />}
+        <p className="row wrap small muted">
+          {!notice.is_read && <span className="badge">{text.isNew}</span>}
+          <Time value={notice.created_at} />
+          {notice.expires_at && <span>{text.until(formatDateTime(notice.expires_at))}</span>}
+        </p>
+      </div>
+      {!notice.is_read && <IconButton icon={Check} label={text.markRead} onClick={read} />}
+    </li>
+  );
+}
+
+function Inbox() {
+  const inbox = useInfiniteQuery({
+    queryKey: ['notices', 'inbox'],
+    staleTime: 0,
+    initialPageParam: undefined as number | undefined,
+    queryFn: ({ pageParam: before }) =>
+      unwrap(api.GET('/api/v1/users/me/notices', { params: { query: { before } } })),
+    getNextPageParam: (page) => page.next_before ?? undefined,
+  });
+  if (inbox.error) return <ErrorState error={inbox.error} onRetry={inbox.refetch} />;
+  if (!inbox.data) return <Loading />;
+  const notices = inbox.data.pages.flatMap((page) => page.notices);
+  const [newest] = notices;
+  if (!newest) return <EmptyState icon={Bell} title={text.empty} hint={text.emptyHint} />;
+  return (
+    <div className="stack">
+      {!!inbox.data.pages[0]?.unread_count && (
+        <div className="row">
+          <Button icon={CheckCheck} onClick={() => markRead({ ids: [], up_to: newest.id })}>
+            {text.markAllRead}
+          </Button>
+        </div>
+      )}
+      <ul className="plain-list inbox" aria-label={text.inbox}>
+        {notices.map((notice) => (
+          <Entry key={notice.id} notice={notice} />
+        ))}
+      </ul>
+      {inbox.hasNextPage && (
+        <Button busy={inbox.isFetchingNextPage} onClick={() => void inbox.fetchNextPage()}>
+          {commonText.showMore}
+        </Button>
+      )}
+    </div>
+  );
+}
+
+function Following() {
+  const columns: Column<Schemas['Follow']>[] = [
+    {
+      header: filesText.name,
+      cell: ({ resource_type: type, resource_id: id, name, is_trashed }) => (
+        <div className="row">
+          <FileIcon item={{ type, name }} />
+          {is_trashed ? (
+            <>
+              {name}
+              <span className="badge">{text.inTrash}</span>
+            </>
+          ) : (
+            <Link className="item-link" href={itemUrl(type, id)}>
+              {name}
+            </Link>
+          )}
+        </div>
+      ),
+    },
+    { header: text.share, hideOnPhone: true, cell: (follow) => follow.share_name },
+    { header: text.since, hideOnPhone: true, cell: (it) => <Time value={it.followed_at} /> },
+    {
+      ...actionsColumn,
+      cell: ({ resource_id: id, name }) => (
+        <Button icon={BellOff} onClick={() => void setFollowed({ id, name }, false)}>
+          {bellText.unfollow}
+        </Button>
+      ),
+    },
+  ];
+  return (
+    <Loaded query={useQuery(followsQuery)}>
+      {(rows) =>
+        rows.length > 0 ? (
+          <Table
+            label={text.following}
+            columns={columns}
+            rows={rows}
+            rowKey={(follow) => follow.resource_id}
+          />
+        ) : (
+          <EmptyState icon={Bell} title={text.noFollows} hint={text.noFollowsHint} />
+        )
+      }
+    </Loaded>
+  );
+}
+
+export default function NoticesPage({ params }: { params: { tab?: string } }) {
+  const [, navigate] = useLocation();
+  const tab = params.tab === 'following' ? 'following' : 'inbox';
+  const settings = (
+    <Link className="button button-secondary" href="/account#notifications">
+      <Settings size={16} aria-hidden />
+      {text.settings}
+    </Link>
+  );
+  return (
+    <Page title={bellText.title} actions={settings}>
+      <Tabs
+        label={bellText.title}
+        tabs={[
+          { value: 'inbox', label: text.inbox },
+          { value: 'following', label: text.following },
+        ]}
+        value={tab}
+        onChange={(next) =>
+          navigate(next === 'inbox' ? '/notifications' : `/notifications/${next}`)
+        }
+      >
+        {tab === 'inbox' ? <Inbox /> : <Following />}
+      </Tabs>
+    </Page>
+  );
+}

@@ -1,0 +1,55 @@
+//! Commands for inboxes, followed items and digests.
+
+use std::collections::BTreeSet;
+
+use node_base::{TenantId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::commands;
+use crate::table::acl::Target;
+use crate::table::notice::{FeedPosition, NoticeCategory};
+
+commands! {
+    pub enum NoticeCommand in Command::Notice {
+        /// Marks these notices as read, and all up to `up_to`.
+        MarkRead { numbers: Vec<u64>, up_to: Option<u64> } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+        /// `None` keeps a value.
+        SetPreferences { muted: Option<BTreeSet<NoticeCategory>>, digest_minutes: Option<u32> }
+            -> (), level 4, by User, delegates Nothing, tenant Caller;
+        Follow { target: Target } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        Unfollow { target: Target } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        /// Turns mail off for a user whose unsubscribe link the node has verified.
+        Unsubscribe { tenant: TenantId, user: UserId, categories: BTreeSet<NoticeCategory> }
+            -> (), level 4, by Node, delegates Nothing, tenant Loaded;
+        /// Records the digests that are still due, and returns their number.
+        RecordDigests { digests: Vec<Digest> } -> u32, level 4, by Node,
+            delegates Nothing, tenant Loaded;
+        /// Moves waiting mail into the queue. Returns the recipients that it has examined.
+        QueueMail { limit: u32 } -> u32, level 4, by Node, delegates Nothing, tenant Loaded;
+    }
+}
+
+/// What a node has found in the change feed for one user's period.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Digest {
+    pub tenant: TenantId,
+    pub user: UserId,
+    /// The end of the period. Apply ignores a digest for a period that has one already.
+    pub due: Timestamp,
+    /// The followed items whose position changes.
+    pub follows: Vec<FollowProgress>,
+    /// Whether the limit on work left a part of a feed unread.
+    pub is_partial: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FollowProgress {
+    pub target: Target,
+    pub from: FeedPosition,
+    /// `None` if the target is gone or the user has lost access to it.
+    pub to: Option<FeedPosition>,
+    /// The numbers of the changes to report.
+    pub changes: Vec<u64>,
+    pub has_more: bool,
+}

@@ -1,0 +1,124 @@
+//! What a message about notices says at the time of an attempt, and its unsubscribe link.
+
+use node_base::{TenantId, Timestamp, UserId};
+
+use super::{NoticeView, inbox, view};
+use crate::access::Viewer;
+use crate::apply::has_room;
+use crate::query::cipher::Cipher;
+use crate::query::people;
+use crate::table::notice::{
+    DIGEST_ITEMS_MAX, Mailings, NoticeCategory, NoticeMail, Notices, SECTION_MAX,
+};
+use crate::table::people::{User, UserStatus, Users};
+use crate::table::{self, KeyedRow};
+use crate::tables::{Reader, TableError};
+
+/// Followed items that one message lists.
+const NOTICES_MAX: usize = 20;
+/// Differs from the first byte of every cursor.
+const TOKEN_KIND: u8 = 200;
+
+/// Kind, tenant, user, category, and a digest of the address that the link was sent to.
+type TokenFields = (u8, TenantId, UserId, u8, u64);
+
+/// All that the text of a message needs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResolvedMail {
+    pub tenant: TenantId,
+    /// The user's current address.
+    pub to: String,
+    pub is_guest: bool,
+    /// Never empty. Oldest first.
+    pub notices: Vec<NoticeView>,
+    /// Whether the inbox has further notices that belong to this message.
+    pub has_more: bool,
+    pub unsubscribe_token: String,
+}
+
+/// The user and the kind of mail that an unsubscribe link stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Subscription {
+    pub tenant: TenantId,
+    pub user: UserId,
+    pub category: NoticeCategory,
+}
+
+/// Returns the user if they are an active person who has not turned this mail off.
+pub(crate) fn mailed_user(
+    tables: &dyn Reader,
+    user: (TenantId, UserId),
+    category: NoticeCategory,
+) -> Result<Option<User>, TableError> {
+    if people::admit_user(tables, user.0, user.1)?.is_err()
+        || inbox(tables, user)?.muted.contains(&category)
+    {
+        return Ok(None);
+    }
+    Ok(table::get::<Users>(tables, &user)?.filter(|row| !row.is_service_account))
+}
+
+/// Returns the first mailing whose class has room in its tenant's allowance.
+pub fn next_mailing(
+    tables: &dyn Reader,
+    now: Timestamp,
+) -> Result<Option<KeyedRow<Mailings>>, TableError> {
+    let mut start = None;
+    loop {
+        let first = table::range::read::<Mailings>(tables, &(), start.as_ref(), false, 1)?.pop();
+        let Some(((tenant, class, number), row)) = first else { return Ok(None) };
+        if mail::has_room(tables, now, tenant, class)? {
+            return Ok(Some(((tenant, class, number), row)));
+        }
+        start = Some((tenant, class + 1, 0));
+    }
+}
+
+/// Returns `None` if the message must not be sent any more.
+pub fn resolve(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    NoticeMail { user, notices: range }: NoticeMail,
+) -> Result<Option<ResolvedMail>, TableError> {
+    let Some(row) = mailed_user(tables, (tenant, user), range.category)? else { return Ok(None) };
+    let viewer = Viewer::of_user(tables, now, tenant, user)?.without_override();
+    if !viewer.is(range.recipient) {
+        return Ok(None);
+    }
+    let section = (tenant, range.recipient, range.section());
+    let start = (tenant, range.recipient, range.section(), range.first);
+    let most = if range.first == range.last { 1 } else { SECTION_MAX };
+    let mut notices = Vec::new();
+    for (key, notice) in table::range::read::<Notices>(tables, &section, Some(&start), false, most)?
+    {
+        if key.3 <= range.last && notices.len() <= NOTICES_MAX {
+            notices.extend(view::of(tables, &viewer, key.3, &notice, DIGEST_ITEMS_MAX)?);
+        }
+    }
+    if notices.is_empty() {
+        return Ok(None);
+    }
+    let has_more = notices.len() > NOTICES_MAX;
+    notices.truncate(NOTICES_MAX);
+    let fields: TokenFields = (TOKEN_KIND, tenant, user, range.category as u8, address_tag(&row));
+    let unsubscribe_token = Cipher::of(tables)?.seal(&fields);
+    let is_guest = viewer.is_guest();
+    Ok(Some(ResolvedMail { tenant, to: row.email, is_guest, notices, has_more, unsubscribe_token }))
+}
+
+/// Verifies the token of an unsubscribe link. It is valid while the user has the same address.
+pub fn subscription(tables: &dyn Reader, token: &str) -> Result<Option<Subscription>, TableError> {
+    let fields = Cipher::of(tables)?.open::<TokenFields>(token);
+    let Some((TOKEN_KIND, tenant, user, category, tag)) = fields else { return Ok(None) };
+    let row = table::get::<Users>(tables, &(tenant, user))?;
+    let is_valid =
+        row.is_some_and(|it| it.status != UserStatus::Deleted && address_tag(&it) == tag);
+    let category = NoticeCategory::ALL.get(usize::from(category)).filter(|_| is_valid);
+    Ok(category.map(|&category| Subscription { tenant, user, category }))
+}
+
+fn address_tag(user: &User) -> u64 {
+    let digest = node_base::sha256(user.email.to_lowercase().as_bytes()).0;
+    digest.first_chunk().copied().map_or(0, u64::from_be_bytes)
+}

@@ -1,0 +1,176 @@
+//! Decides whether a user may see a notice now, and looks up its names.
+
+use node_base::{Permission, Timestamp};
+
+use super::name_of;
+use crate::access::{Viewer, id_text};
+use crate::chain::Chain;
+use crate::query::activity::followed;
+use crate::query::{comment, grant, guest};
+use crate::table;
+use crate::table::acl::Target;
+use crate::table::change::ChangeKind;
+use crate::table::item::ItemId;
+use crate::table::notice::{NOTICE_LIFETIME, Notice, NoticeKind};
+use crate::table::people::{UserStatus, Users};
+use crate::table::sharing::AccessRequests;
+use crate::tables::{Reader, TableError};
+
+/// A notice without anything that its reader may not see.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NoticeView {
+    pub number: u64,
+    pub at: Timestamp,
+    pub is_read: bool,
+    pub target: Target,
+    pub kind: NoticeKind,
+    /// The target's name, if the reader may READ it.
+    pub name: Option<String>,
+    /// The author's name.
+    pub author: Option<String>,
+    /// The author's message, or the start of the comment.
+    pub text: Option<String>,
+    /// Whether the reader can change what was shared, or the author asks to.
+    pub can_edit: bool,
+    pub changes: Vec<ChangeView>,
+    /// What the web app opens for the notice.
+    pub web_path: String,
+}
+
+/// An item in a digest.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangeView {
+    pub target: Target,
+    pub kind: ChangeKind,
+    pub name: String,
+    pub author: Option<String>,
+    /// Whether the item is still in the share, and not in the trash.
+    pub is_available: bool,
+}
+
+/// Returns the path at which the web app opens a target, wherever it is moved.
+pub fn web_path(target: Target) -> String {
+    match target {
+        Target::Share(share) => format!("/files/{share}"),
+        Target::Item(_) => open_path(target),
+    }
+}
+
+fn open_path(target: Target) -> String {
+    let kind = match target {
+        Target::Share(_) => "share",
+        Target::Item(ItemId::Folder(_)) => "folder",
+        Target::Item(ItemId::File(_)) => "file",
+    };
+    format!("/open/{kind}/{}", id_text(target))
+}
+
+/// Returns `None` for a notice that is hidden. `viewer` must be without an override.
+pub(super) fn of(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    number: u64,
+    notice: &Notice,
+    changes_max: usize,
+) -> Result<Option<NoticeView>, TableError> {
+    let (tenant, target) = (viewer.tenant(), notice.target);
+    if notice.author == Some(viewer.user()) || notice.at.after(NOTICE_LIFETIME) <= viewer.now() {
+        return Ok(None);
+    }
+    let author = notice.author.map(|user| table::get::<Users>(tables, &(tenant, user)));
+    let author = author.transpose()?.flatten();
+    if author.as_ref().is_some_and(|user| user.status == UserStatus::Deleted) {
+        return Ok(None);
+    }
+    let chain = Chain::of_target(tables, tenant, target)?;
+    let mask = chain.as_ref().map(|it| viewer.mask(tables, it)).transpose()?.unwrap_or_default();
+    let chain = chain.filter(|_| mask.contains(Permission::Read));
+    let mut view = NoticeView {
+        number,
+        at: notice.at,
+        is_read: false,
+        target,
+        kind: notice.kind.clone(),
+        name: chain.as_ref().map(name_of),
+        author: author.map(|user| user.display_name),
+        text: None,
+        can_edit: false,
+        changes: Vec::new(),
+        web_path: web_path(target),
+    };
+    let is_shown = match (&notice.kind, chain) {
+        // The reader usually has no access, and learns only the answer.
+        (NoticeKind::AccessDeclined, _) => {
+            view.author = None;
+            true
+        }
+        (NoticeKind::Changed { share, changes, .. }, Some(chain)) if *share == chain.share_id => {
+            view.changes = changed_items(tables, viewer, &chain, changes, changes_max)?;
+            if chain.is_trashed() {
+                "/trash".clone_into(&mut view.web_path);
+            }
+            !view.changes.is_empty()
+        }
+        (_, Some(chain)) if !chain.is_trashed() => {
+            view.can_edit = mask.contains(Permission::Write);
+            add_details(tables, viewer, &chain, notice, &mut view)?
+        }
+        _ => false,
+    };
+    Ok(is_shown.then_some(view))
+}
+
+/// Completes the view of a notice from a user. Returns whether the notice still applies.
+fn add_details(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+    notice: &Notice,
+    view: &mut NoticeView,
+) -> Result<bool, TableError> {
+    match (&notice.kind, notice.target) {
+        (NoticeKind::Shared { message, expires_at, .. }, _) => {
+            view.text.clone_from(message);
+            Ok(expires_at.is_none_or(|end| viewer.now() < end))
+        }
+        (NoticeKind::AccessRequested { permissions, message }, target) => {
+            view.text.clone_from(message);
+            view.can_edit = permissions.contains(Permission::Write);
+            view.web_path = format!("{}?share=1", open_path(target));
+            let Some(requester) = notice.author else { return Ok(false) };
+            Ok(table::has::<AccessRequests>(tables, &(viewer.tenant(), target, requester))?
+                && grant::may_grant(tables, viewer, chain)?)
+        }
+        (
+            NoticeKind::Mentioned { comment: id } | NoticeKind::Replied { comment: id },
+            Target::Item(ItemId::File(file)),
+        ) => {
+            view.can_edit = false;
+            view.text = comment::excerpt(tables, viewer, file, *id)?;
+            view.web_path = comment::web_path(file, *id);
+            Ok(view.text.is_some())
+        }
+        _ => Ok(false),
+    }
+}
+
+fn changed_items(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    subject: &Chain,
+    numbers: &[u64],
+    limit: usize,
+) -> Result<Vec<ChangeView>, TableError> {
+    let mut items = Vec::new();
+    for event in followed::events(tables, viewer, subject, numbers, limit)? {
+        let author = match event.by {
+            Some(user) if guest::may_see_name(tables, viewer, user)? => {
+                table::get::<Users>(tables, &(viewer.tenant(), user))?.map(|row| row.display_name)
+            }
+            _ => None,
+        };
+        let (target, kind, is_available) = (event.target, event.kind, event.is_available);
+        items.push(ChangeView { target, kind, name: event.name, author, is_available });
+    }
+    Ok(items)
+}
