@@ -28,6 +28,7 @@ pub mod socket;
 pub mod state;
 #[cfg(test)]
 mod tests;
+mod unsubscribe_page;
 pub mod v1;
 mod web;
 

@@ -18,7 +18,7 @@ use utoipa_axum::router::OpenApiRouter;
 
 use crate::state::ApiState;
 use crate::web::WebApp;
-use crate::{link_page, openapi, v1};
+use crate::{link_page, openapi, unsubscribe_page, v1};
 
 /// The public routes, without the web app.
 pub fn router(state: ApiState) -> Router {
@@ -40,6 +40,7 @@ pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
         .merge(scim::routes().merge(oidc::routes()).merge(dav).with_state(identity))
         .merge(wopi::routes().with_state(WopiState::from_ref(&state)))
         .merge(link_page::routes())
+        .merge(unsubscribe_page::routes())
         .layer(from_fn_with_state(layer_state, layer::around_public))
         .with_state(state)
 }
@@ -70,7 +71,7 @@ pub(crate) fn openapi_text() -> &'static str {
 }
 
 fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
-    if link_page::is_page_path(path) {
+    if link_page::is_page_path(path) || path.starts_with(unsubscribe_page::PREFIX) {
         ResponseStyle { render_error: Some(link_page::render_error), is_url_secret: true }
     } else if path.starts_with(scim::PREFIX) {
         ResponseStyle { render_error: Some(scim::render_error), is_url_secret: false }

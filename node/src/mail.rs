@@ -66,8 +66,9 @@ impl Smtp {
 
 impl MailTransport for Smtp {
     fn send(&self, mail: OutgoingMail) -> BoxFuture<Result<(), DeliveryError>> {
-        let (client, OutgoingMail { to, subject, body, id, date }) = (Arc::clone(&self.0), mail);
-        let email = Email { to, subject, body, id, date_ms: date.millis().unsigned_abs() };
+        let OutgoingMail { to, subject, body, id, date, unsubscribe_url } = mail;
+        let (client, date_ms) = (Arc::clone(&self.0), date.millis().unsigned_abs());
+        let email = Email { to, subject, body, id, date_ms, unsubscribe_url };
         Box::pin(async move {
             let sent = client.send(&email).await;
             sent.map_err(|SendError { reason, is_permanent }| DeliveryError {
@@ -119,6 +120,7 @@ pub(crate) fn test(settings: &Settings, args: &TestArgs, as_json: bool) -> Resul
         body: format!("ScaiDrive can send mail through {server}.\n"),
         id: world.random(),
         date_ms: world.wall().millis().unsigned_abs(),
+        unsubscribe_url: None,
     };
     block_on(&runtime, client.send(&email)).map_err(|error| {
         let failure = Failure::because("cannot send the test message", &error);

@@ -47,6 +47,7 @@ mod manual;
 mod mcp;
 mod moved_folders;
 mod moving;
+mod notices;
 mod operator;
 mod partial_restore;
 mod pause;

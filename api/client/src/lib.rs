@@ -28,6 +28,7 @@ mod links;
 mod listing;
 mod locks;
 mod network;
+mod notices;
 mod offboarding;
 mod pages;
 mod permissions;

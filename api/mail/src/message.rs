@@ -20,6 +20,8 @@ pub struct Email {
     pub id: u128,
     /// Milliseconds since 1970.
     pub date_ms: u64,
+    /// The URL for a mail program's unsubscribe button (RFC 8058).
+    pub unsubscribe_url: Option<String>,
 }
 
 /// Returns the recipient and the message's bytes, or why it cannot be sent.
@@ -31,7 +33,7 @@ pub(crate) fn format(from: &Mailbox, email: &Email) -> Result<(Address, Vec<u8>)
     let subject: String = subject.map(|c| if c.is_control() { ' ' } else { c }).collect();
     // Keeps out-of-office replies away (RFC 3834).
     let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
-    let message = Message::builder()
+    let mut builder = Message::builder()
         .from(from.clone())
         .to(Mailbox::new(None, to.clone()))
         .subject(subject)
@@ -39,8 +41,20 @@ pub(crate) fn format(from: &Mailbox, email: &Email) -> Result<(Address, Vec<u8>)
         .message_id(Some(format!("<{:032x}@{}>", email.id, from.email.domain())))
         .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()))
         .raw_header(HeaderValue::new(HeaderName::new_from_ascii_str("MIME-Version"), "1.0".into()))
-        .header(ContentType::TEXT_PLAIN)
-        .body(email.body.replace('\r', ""));
+        .header(ContentType::TEXT_PLAIN);
+    // The header must be neither encoded nor folded, so its text has to be safe as it is.
+    let is_plain = |url: &&String| url.bytes().all(|byte| byte.is_ascii_graphic());
+    if let Some(url) = email.unsubscribe_url.as_ref().filter(is_plain) {
+        for (name, value) in [
+            ("List-Unsubscribe", format!("<{url}>")),
+            ("List-Unsubscribe-Post", "List-Unsubscribe=One-Click".to_owned()),
+        ] {
+            let name = HeaderName::new_from_ascii_str(name);
+            let header = HeaderValue::dangerous_new_pre_encoded(name, value.clone(), value);
+            builder = builder.raw_header(header);
+        }
+    }
+    let message = builder.body(email.body.replace('\r', ""));
     let message = message.map_err(|error| format!("cannot build the message: {error}"))?;
     Ok((to, message.formatted()))
 }
@@ -54,7 +68,8 @@ mod tests {
     fn formatted(to: &str, subject: &str, body: &str) -> Result<String, String> {
         let (to, subject, body) = (to.to_owned(), subject.to_owned(), body.to_owned());
         let from = "ScaiDrive <drive@example.org>".parse().unwrap();
-        let (_, bytes) = format(&from, &Email { to, subject, body, id: 7, date_ms: 0 })?;
+        let email = Email { to, subject, body, id: 7, date_ms: 0, unsubscribe_url: None };
+        let (_, bytes) = format(&from, &email)?;
         Ok(String::from_utf8(bytes).unwrap())
     }
 

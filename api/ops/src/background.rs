@@ -75,6 +75,7 @@ impl Background {
             vec![ops.world.spawn(loops.run()), verifying, recoding, ops.world.spawn(looking)];
         tasks.push(ops.world.spawn(crate::limits::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::mail::run(ops.clone())));
+        tasks.push(ops.world.spawn(crate::notices::run(ops.clone(), every)));
         tasks.push(ops.world.spawn(crate::audit::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::keys::run(ops.clone(), every)));
         Self { tasks, _jobs: jobs }

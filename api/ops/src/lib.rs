@@ -42,6 +42,7 @@ mod lost;
 pub mod mail;
 mod meter;
 mod node;
+pub mod notices;
 pub mod problems;
 mod quota_admin;
 mod recode;

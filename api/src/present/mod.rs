@@ -12,6 +12,7 @@ pub mod encryption;
 pub(crate) mod guest;
 pub(crate) mod job;
 pub mod link;
+pub(crate) mod notice;
 pub mod people;
 pub mod permission;
 pub mod quota;

@@ -24,7 +24,8 @@ fn the_loops_of_a_node_report_their_rounds() {
     run(|fixture| async move {
         let background = Background::start(&fixture.state.ops, BackgroundSettings::default());
         fixture.world.sleep(Duration::from_secs(5)).await;
-        for name in "budgets checksums jobs lost-chunks maintenance rate-limits".split(' ') {
+        for name in "budgets checksums jobs lost-chunks maintenance notices rate-limits".split(' ')
+        {
             let line = line(&fixture, name).await;
             assert!(line.last_success_at.is_some() && !line.is_failing, "{line:?}");
         }

@@ -23,6 +23,7 @@ mod loops;
 mod media_types;
 mod messages;
 mod metrics;
+mod notices;
 mod operations;
 mod outside;
 mod pages;

@@ -40,6 +40,7 @@ mod locks;
 pub(crate) mod mcp;
 pub mod me;
 mod names;
+mod notices;
 mod offboarding;
 mod passwords;
 pub mod permissions;
@@ -97,6 +98,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(service_accounts::routes())
         .merge(names::routes())
         .merge(me::routes())
+        .merge(notices::routes())
         .merge(admin::routes())
         .merge(tenants::routes())
         .merge(tenant_deletions::routes())

@@ -5,6 +5,7 @@
 //! feed later, and a client that stops reading is disconnected.
 
 mod events;
+mod inbox;
 mod line;
 mod side;
 

@@ -36,6 +36,8 @@ const APP = {
   '/shared': [],
   '/recent': [],
   '/favorites': [],
+  '/notifications': [],
+  '/notifications/following': [],
   '/trash': ['Empty trash'],
   '/search?q=ж': [],
   '/conflicts': [],

@@ -33,6 +33,7 @@ pub mod keys;
 pub mod link;
 pub mod lock;
 pub mod mail;
+pub mod notice;
 pub mod output;
 pub mod partial_restore;
 pub mod people;
@@ -129,6 +130,7 @@ pub enum Command {
     Guest(guest::GuestCommand),
     Comment(comment::CommentCommand),
     Account(account::AccountCommand),
+    Notice(notice::NoticeCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -160,6 +162,7 @@ impl Command {
             Self::Budget(command) => command.spec(),
             Self::Mail(command) => command.spec(),
             Self::Guest(command) => command.spec(),
+            Self::Notice(command) => command.spec(),
             Self::Identity(command) => command.spec(),
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),

@@ -157,6 +157,7 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     clear::<Lost>(tables)?;
     close_leases(tables)?;
     renew_feeds(tables, founding.at)?;
+    crate::hidden::write(tables, &hidden, crate::apply::notice::discard_pending)?;
     crate::hidden::write(tables, &hidden, drop_condemned)?;
     count_chunks(tables)
 }

@@ -12,7 +12,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use http::{HeaderMap, header};
 use node_base::Duration;
 use node_world::Instant;
@@ -88,8 +88,16 @@ pub(super) async fn events(
         Err(refused) => return Ok(refused.respond(&state.metrics)),
     };
     let checked_at = state.world.now();
+    let (call, token) = (signed.call.clone(), signed.token.clone());
+    let inbox = match asked.inbox {
+        true => super::inbox::events(state.clone(), call, token).boxed(),
+        false => stream::empty().boxed(),
+    };
     let listener = Listener { state, signed, stream, cursor, checked_at, _slot: slot };
     let lines = stream::unfold((listener, Bytes::from_static(b"retry: 2000\n\n")), next);
+    // The response ends with the changes.
+    let lines = stream::select(lines.map(Some).chain(stream::iter([None])), inbox.map(Some));
+    let lines = lines.scan((), |(), lines| std::future::ready(lines));
     let headers = [
         (header::CONTENT_TYPE, "text/event-stream"),
         (header::CACHE_CONTROL, "no-store"),

@@ -40,6 +40,7 @@ pub mod links;
 pub mod listing;
 pub mod locks;
 pub mod lost_files;
+pub mod notices;
 pub mod offboarding;
 pub mod partners;
 pub mod permissions;

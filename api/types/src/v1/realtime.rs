@@ -28,6 +28,10 @@ pub struct EventsQuery {
     /// An access token, for clients that cannot set a header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
+    /// Also send an event named `inbox` with `{"unread_count": N}`: at once, and whenever a notice
+    /// arrives or is read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub inbox: bool,
 }
 
 /// A frame that a device sends on `/sync/ws/{device_id}`.

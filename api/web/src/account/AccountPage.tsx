@@ -15,6 +15,7 @@ import { LanguageForm } from '../forms/LanguageForm';
 import { StorageChart, UsageMeter } from '../forms/Usage';
 import { formOptional } from '../forms/values';
 import { accountText as text, devicesText, formsText, languageText } from '../messages';
+import { NoticeSettings } from '../notices/NoticeSettings';
 import { AppPasswords } from './Credentials';
 import { Devices } from './Devices';
 import { CodeField, SecondFactor } from './SecondFactor';
@@ -138,6 +139,7 @@ export default function AccountPage() {
         <Section card title={languageText.title} description={languageText.hint}>
           <LanguageForm onChoose={chooseLanguage} />
         </Section>
+        <NoticeSettings />
         <Storage userId={me.id} />
         <Password email={me.email ?? ''} />
         <SecondFactor />

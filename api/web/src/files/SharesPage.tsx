@@ -27,6 +27,7 @@ import { type Column, Table } from '../components/Table';
 import { toastError } from '../components/Toast';
 import { formatBytes } from '../format';
 import { commonText, filesText, sharesText, shellText, trashText } from '../messages';
+import { useFollowAction } from '../notices/follows';
 import Invitations from '../sharing/Invitations';
 import { FileIcon } from './FileIcon';
 import { setFavorite } from './operations';
@@ -89,6 +90,7 @@ function ShareMenu({ share }: { share: Share }) {
   const me = useMe();
   const [tab, setTab] = useState<'people' | 'settings'>();
   const isFavorite = useFavoriteIds()?.has(share.id);
+  const follow = useFollowAction(share);
   const canDelete = share.role === 'owner' || me.is_admin;
   const target = { type: 'share', id: share.id, shareId: share.id, name: share.name } as const;
   return (
@@ -111,6 +113,7 @@ function ShareMenu({ share }: { share: Share }) {
             icon: isFavorite ? StarOff : Star,
             onSelect: () => void setFavorite([target], !isFavorite),
           },
+          follow,
           'separator',
           canDelete && {
             label: filesText.delete,

@@ -21,6 +21,7 @@ import { useLocation } from 'wouter';
 import type { MenuAction, MenuEntry } from '../components/Menu';
 import { toast } from '../components/Toast';
 import { filesText, restoreText } from '../messages';
+import { useFollowAction } from '../notices/follows';
 import { hasModifier } from '../shell/keys';
 import { useSetParams } from '../shell/params';
 import { createStore } from '../store';
@@ -76,6 +77,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
   const mayRestore = useMayRestore(one?.share_id, may?.can_manage_permissions);
   const edit = useEditorAction(isFile(one) ? one : undefined);
   const locking = useLockActions(total > 0 ? folder : undefined, one, may?.can_write);
+  const follow = useFollowAction(one);
   const isFavorite = items.every((item) => favorites?.has(item.id));
 
   const open = (item: Item) =>
@@ -136,6 +138,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       icon: isFavorite ? StarOff : Star,
       onSelect: () => void setFavorite(items, !isFavorite),
     },
+    follow,
     'separator',
     isFile(one) && may?.can_write && newVersionAction(one),
     one &&

@@ -17,6 +17,7 @@ const TrashPage = lazy(() => import('../files/TrashPage'));
 const SearchPage = lazy(() => import('../search/SearchPage'));
 const ConflictsPage = lazy(() => import('../conflicts/ConflictsPage'));
 const LinksPage = lazy(() => import('../sharing/LinksPage'));
+const NoticesPage = lazy(() => import('../notices/NoticesPage'));
 const AccountPage = lazy(() => import('../account/AccountPage'));
 const ConnectPage = lazy(() => import('../account/ConnectPage'));
 const AdminPage = lazy(() => import('../admin/AdminPage'));
@@ -47,6 +48,7 @@ export function Routes() {
       <Route path="/search" component={SearchPage} />
       <Route path="/conflicts/:id?" component={ConflictsPage} />
       <Route path="/links" component={LinksPage} />
+      <Route path="/notifications/:tab?" component={NoticesPage} />
       <Route path="/account/*?" component={AccountPage} />
       <Route path="/connect" component={ConnectPage} />
       <Route path="/admin/*?" component={AdminPage} />

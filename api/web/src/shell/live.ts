@@ -30,7 +30,7 @@ async function refresh(keys: string[]): Promise<void> {
 }
 
 const CONTENT = ['files', 'quota'];
-const EVERYTHING = [...CONTENT, 'shares', 'permissions'];
+const EVERYTHING = [...CONTENT, 'shares', 'permissions', 'notices'];
 
 let events: EventSource | undefined;
 let timer: ReturnType<typeof setTimeout> | undefined;
@@ -44,9 +44,10 @@ function listen(): void {
   events?.close();
   // Browsers allow few connections to a host, so hidden tabs give theirs up.
   if (document.hidden) return;
-  events = new EventSource(`${BASE}/api/v1/sync/events`);
+  events = new EventSource(`${BASE}/api/v1/sync/events?inbox=true`);
   events.onopen = () => void refresh(EVERYTHING);
   events.addEventListener('force_sync', () => void refresh(EVERYTHING));
+  events.addEventListener('inbox', () => void refresh(['notices']));
   events.addEventListener('change', ({ data }: MessageEvent<string>) => {
     const change = (JSON.parse(data) as { data: Schemas['Change'] }).data;
     const isAccess = change.resource_type === 'share' || change.change_type === 'permissions';

@@ -35,6 +35,11 @@ pub enum Extent {
 pub(super) struct Passes(RefCell<BTreeSet<Pass>>);
 
 impl Viewer {
+    /// Returns the same viewer with only what the ACLs give, whatever its role.
+    pub(crate) fn without_override(&self) -> Self {
+        Self { admin_role: None, passes: Passes::default(), ..self.clone() }
+    }
+
     /// Notes that the bottom of the chain is shown, if only the stored role lets it be.
     pub(crate) fn note(
         &self,

@@ -38,6 +38,7 @@ pub(crate) mod lock;
 pub(crate) mod mail;
 pub mod media_type;
 pub(crate) mod nodes;
+pub(crate) mod notice;
 mod offboarding;
 pub(crate) mod outcomes;
 mod partial_restore;
@@ -261,6 +262,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Budget(command) => budget::run(step, command),
         Command::Mail(command) => mail::run(step, command),
         Command::Guest(command) => guest::run(step, command),
+        Command::Notice(command) => notice::run(step, command),
         Command::Identity(command) => identity::run(step, command),
         Command::Connector(command) => connector::run(step, command),
         Command::Credential(command) => credential::run(step, command),

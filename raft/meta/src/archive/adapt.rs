@@ -131,6 +131,7 @@ pub(super) fn to_destination(
     replace_log_indexes(tables, to.index)?;
     crate::restore::renew_feeds(tables, to.at)?;
     rebuild_global_rows(tables, to)?;
+    crate::apply::notice::adopt_import(tables)?;
     let [mut roles, mut connectors, mut webhooks, mut directories, mut leavers] = [0_u64; 5];
     edit::<Users>(tables, &mut |row| {
         let role = row.admin_role.min(Some(AdminRole::TenantAdmin));

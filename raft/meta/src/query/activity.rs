@@ -2,6 +2,7 @@
 //!
 //! The feed has no index by item, so a page scans a bounded stretch of the share's feed.
 
+pub(super) mod followed;
 #[cfg(test)]
 mod tests;
 mod visibility;

@@ -42,6 +42,7 @@ pub mod lock;
 pub mod lost;
 pub mod mail;
 pub mod names;
+pub mod notice;
 pub mod offboarding;
 pub mod outcome;
 pub mod page;

@@ -16,6 +16,7 @@ use crate::table::change::{ShareFeeds, TenantFeeds};
 use crate::table::credential::Credentials;
 use crate::table::device::{Devices, Preferences};
 use crate::table::item::Items;
+use crate::table::notice::{Inboxes, Notices};
 use crate::table::people::{Partners, Principal, Tenants, UserGroups, Users};
 use crate::table::share::{Members, PrincipalShares, Shares};
 use crate::table::vectorization::{Policies, Providers};
@@ -45,6 +46,8 @@ pub enum Topic {
     Devices(TenantId, UserId),
     /// The comments on a file.
     Comments(TenantId, node_base::FileId),
+    /// The notices to a user or a group, and which of them a user has read.
+    Inbox(TenantId, Principal),
 }
 
 impl Topic {
@@ -81,6 +84,10 @@ impl Topic {
             Devices::KIND | Preferences::KIND => {
                 prefix(parts).map(|(tenant, user)| Self::Devices(tenant, user))
             }
+            Notices::KIND => prefix(parts).map(|(tenant, to)| Self::Inbox(tenant, to)),
+            Inboxes::KIND => {
+                prefix(parts).map(|(tenant, user)| Self::Inbox(tenant, Principal::User(user)))
+            }
             _ => None,
         }
     }
@@ -103,6 +110,13 @@ pub fn of_devices(viewer: &Viewer) -> Vec<Topic> {
 pub fn of_comments(viewer: &Viewer, file: node_base::FileId) -> Vec<Topic> {
     let mut topics = of_account(viewer);
     topics.push(Topic::Comments(viewer.tenant(), file));
+    topics
+}
+
+/// Returns the topics that can add a notice to the viewer's inbox, or mark one as read.
+pub fn of_inbox(viewer: &Viewer) -> Vec<Topic> {
+    let mut topics = of_account(viewer);
+    topics.extend(viewer.principals().map(|to| Topic::Inbox(viewer.tenant(), to)));
     topics
 }
 

@@ -39,6 +39,7 @@ const MODULES: &[&[TableInfo]] = &[
     job::TABLES,
     super::keys::TABLES,
     super::mail::TABLES,
+    super::notice::TABLES,
     super::offboarding::TABLES,
     super::partial_restore::TABLES,
     people::TABLES,

@@ -68,6 +68,8 @@ pub enum MailContent {
     },
     /// Needs feature level 4.
     Account(super::account_code::AccountMail),
+    /// Needs feature level 4.
+    Notice(super::notice::NoticeMail),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,6 +102,7 @@ impl MailContent {
             Self::LinkCode { .. } => 0,
             Self::LinkActivity { .. } => 1,
             Self::Invitation { .. } => 2,
+            Self::Notice(mail) => mail.notices.mail_class(),
             Self::QuotaWarning(_) | Self::BudgetWarning { .. } => 3,
         }
     }
@@ -118,9 +121,10 @@ impl MailContent {
             Self::Account(mail) => latest.min(mail.expires_at(now)),
             Self::Translated { content, .. } => content.expires_at(now),
             Self::Invitation { expires_at, .. } => latest.min(*expires_at),
-            Self::LinkActivity { .. } | Self::QuotaWarning(_) | Self::BudgetWarning { .. } => {
-                latest
-            }
+            Self::Notice(_)
+            | Self::LinkActivity { .. }
+            | Self::QuotaWarning(_)
+            | Self::BudgetWarning { .. } => latest,
         }
     }
 }

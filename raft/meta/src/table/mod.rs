@@ -44,6 +44,7 @@ pub mod link;
 pub mod listing;
 pub mod lock;
 pub mod mail;
+pub mod notice;
 pub mod offboarding;
 pub mod owner;
 pub mod partial_restore;

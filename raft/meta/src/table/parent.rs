@@ -2,11 +2,11 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{FileId, FolderId, ShareId, TenantId};
+use node_base::{FileId, FolderId, GroupId, ShareId, TenantId, UserId};
 
 use super::acl::Target;
 use super::item::ItemId;
-use super::people::{LeftUsers, UserStatus, Users};
+use super::people::{LeftUsers, Principal, UserStatus, Users};
 use super::raw::{self, Range};
 use super::{Kind, Table, TableInfo, definitions, encode_key, key_bytes};
 use crate::tables::{Reader, TableError, Writer};
@@ -78,6 +78,8 @@ macro_rules! variants_name_ids {
 variants_name_ids!(
     ItemId::File(FileId),
     ItemId::Folder(FolderId),
+    Principal::Group(GroupId),
+    Principal::User(UserId),
     Target::Item(ItemId),
     Target::Share(ShareId)
 );

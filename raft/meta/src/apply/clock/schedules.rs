@@ -3,7 +3,7 @@
 use node_base::{JobId, Timestamp, limits};
 
 use super::correction::{Correction, Pass};
-use crate::apply::{Step, Stop};
+use crate::apply::{Step, Stop, notice};
 use crate::table::audit::{Outcomes, OutcomesByAge, Remembered};
 use crate::table::backup::{BackupRuns, BackupSchedules};
 use crate::table::compliance::{ExpiryCursors, RetentionRuns};
@@ -14,6 +14,7 @@ use crate::table::derived::{DerivedResults, DerivedStatus};
 use crate::table::directory_sync::DirectoryStates;
 use crate::table::job::{JobState, Jobs, JobsByExpiry};
 use crate::table::mail::{MailAllowances, MailQueue};
+use crate::table::notice::{Follows, Inboxes, Notices, NoticesByAge};
 use crate::table::quota::Quotas;
 use crate::table::restore::{LastBackup, Restores};
 use crate::table::upload::{Uploads, UploadsDue};
@@ -54,6 +55,10 @@ pub(super) const PASSES: &[Pass] = &[
     |scan| scan.edit::<MailQueue>(|fix, row| fix.clamp(&mut row.created_at)),
     |scan| scan.rekey::<MailQueue>(|fix, key| fix.clamp(&mut key.0)),
     |scan| scan.edit::<MailAllowances>(|fix, row| fix.clamp(&mut row.hour_started_at)),
+    |scan| scan.edit::<Notices>(|fix, row| fix.clamp(&mut row.at)),
+    |scan| scan.rekey::<NoticesByAge>(|fix, key| fix.clamp(&mut key.0)),
+    |scan| scan.edit::<Follows>(|fix, row| fix.clamp(&mut row.since)),
+    |scan| scan.visit::<Inboxes>(|step, _, key, row| notice::limit_digest_time(step, key, row)),
     |scan| {
         scan.edit::<WebhookCursors>(|fix, row| {
             fix.clamp(&mut row.resumed_at)

@@ -38,6 +38,7 @@ fn delete_by_age(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     worked += item::version::prune_expired(step, limit)?;
     worked += feed::trim(step, limit)?;
     worked += crate::apply::audit_trail::expire(step, limit)?;
+    worked += crate::apply::notice::expire(step, limit)?;
     Ok(worked)
 }
 

@@ -18,6 +18,7 @@ pub(super) fn release(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError
         let Some(who) = table::some::<LeftUsers>(step.reader(), &(), 1)?.pop() else { break };
         worked += count(sync::forget_user(step, who, (limit - worked) as usize)?);
         worked += unname(step, who, limit.saturating_sub(worked))?;
+        worked += crate::apply::notice::forget_author(step, who, limit.saturating_sub(worked))?;
         if worked < limit {
             budget::forget(step, QuotaTarget::User(who.0, who.1))?;
             table::delete::<table::dav::MountNames>(step.tables, &who)?;
