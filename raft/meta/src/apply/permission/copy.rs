@@ -36,8 +36,16 @@ pub(crate) fn reaching(
     let mut found = Vec::new();
     let Some(((item_id, item), above)) = chain.items.split_first() else { return Ok(found) };
     let is_folder = matches!(item_id, crate::table::item::ItemId::Folder(_));
+    let is_guests = crate::query::guest::is_guest(tables, tenant, item.owner)?;
     let mut push = |distance: u32, entry: Entry| {
-        let made = own_forms(entry, Principal::User(item.owner).into(), is_folder);
+        if !entry.is_live(now) {
+            return;
+        }
+        // What is allowed to the creator is not allowed to a guest.
+        let skips_owner =
+            is_guests && (entry.trustee, entry.effect) == (Trustee::CreatorOwner, Effect::Allow);
+        let mut made = own_forms(entry, Principal::User(item.owner).into(), is_folder);
+        made.retain(|entry| !skips_owner || entry.trustee == Trustee::CreatorOwner);
         found.extend(made.into_iter().map(|entry| Reaching { distance, entry }));
     };
     let mut distance = 0;
@@ -71,6 +79,7 @@ fn reference(membership: Membership) -> Entry {
         applies_to: AppliesTo::ThisAndChildren,
         layer: 0,
         membership: Some(membership),
+        grant: None,
     }
 }
 
@@ -121,8 +130,11 @@ pub(crate) fn adopt(
 }
 
 /// What no two entries of a list have in common.
-pub(super) fn key(entry: &Entry) -> (Trustee, Effect, AppliesTo, u16, Option<Membership>) {
-    (entry.trustee, entry.effect, entry.applies_to, entry.layer, entry.membership)
+pub(super) fn key(
+    entry: &Entry,
+) -> (Trustee, Effect, AppliesTo, u16, Option<Membership>, Option<Timestamp>) {
+    let Entry { trustee, effect, applies_to, layer, membership, .. } = *entry;
+    (trustee, effect, applies_to, layer, membership, entry.expires_at())
 }
 
 #[cfg(test)]

@@ -31,6 +31,7 @@ pub(crate) fn import(step: &mut Step<'_>, item: ItemId, acl: &ImportedAcl) -> Re
             applies_to: entry.applies_to,
             layer: entry.layer,
             membership: None,
+            grant: None,
         });
     }
     let payload = vec![

@@ -6,14 +6,15 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{AceId, Permission, PermissionSet, TenantId, UserId, limits};
+use node_base::{AceId, Permission, PermissionSet, TenantId, Timestamp, UserId, limits};
 
-use super::copy;
 use super::list::{Rights, gives, rights};
+use super::{copy, expiry, grant};
 use crate::access::{Viewer, allowed_by};
 use crate::apply::item::place::bottom;
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
+use crate::query::guest;
 use crate::table;
 use crate::table::acl::{AppliesTo, Effect, Entry, Trustee};
 use crate::table::item::ItemId;
@@ -21,6 +22,9 @@ use crate::table::people::{GroupMembers, Users};
 
 /// The most users who are compared one by one. With more, only the writer keeps access.
 const USERS_MAX: usize = 1_000;
+
+/// The most end dates at which one user is compared. With more, only the writer keeps access.
+const ENDS_MAX: usize = 64;
 
 /// The id of an entry that is not stored yet.
 pub(super) fn no_id() -> AceId {
@@ -89,6 +93,15 @@ impl EffectiveAcl {
         self.entries[..self.distinct].iter().filter(move |entry| entry.effect == effect)
     }
 
+    /// Returns the trustees to whom this side may allow more than the other.
+    fn doubtful(&self, step: &Step<'_>, other: &Self) -> Result<Vec<Trustee>, Stop> {
+        // What the other side allows to everyone, it does not allow to a guest.
+        let guests = guest::among(step.reader(), step.who()?.0, &self.entries[..self.distinct])?;
+        let allows = self.distinct(Effect::Allow);
+        let doubtful = allows.filter(|it| guests.contains(&it.trustee) || !other.allows(it));
+        Ok(doubtful.map(|it| it.trustee).collect())
+    }
+
     /// Returns whether this side is certain to deny all that `entry` denies.
     fn denies(&self, entry: &Entry) -> bool {
         let first = self.entries[..self.distinct].iter();
@@ -107,6 +120,7 @@ fn includes(wider: &Entry, entry: &Entry) -> bool {
     [entry.trustee, Trustee::Everyone].contains(&wider.trustee)
         && [entry.applies_to, AppliesTo::ThisAndChildren].contains(&wider.applies_to)
         && (entry.permissions & !wider.permissions).is_empty()
+        && wider.outlasts(entry)
 }
 
 /// Returns the new ACL of `item`, or `None` if it is no more open than `source` already.
@@ -115,6 +129,11 @@ pub(super) fn acl(step: &Step<'_>, source: &Chain, item: &Chain) -> Result<Optio
     let ((source_id, source_row), (id, row)) = (bottom(source)?, bottom(item)?);
     let is_folder = matches!(id, ItemId::Folder(_));
     let mut theirs = EffectiveAcl::of(step, source, item)?;
+    if source.share_id != item.share_id {
+        for entry in &mut theirs.entries {
+            expiry::end_with_membership(step, tenant, entry)?;
+        }
+    }
     theirs.adapt(item, (matches!(source_id, ItemId::Folder(_)), is_folder));
     let ours = EffectiveAcl::of(step, item, source)?;
     // The side that stops inheritance supplies the allow entries: future members get nothing.
@@ -124,8 +143,7 @@ pub(super) fn acl(step: &Step<'_>, source: &Chain, item: &Chain) -> Result<Optio
         base.entries.split_at(if takes_theirs { base.entries.len() } else { base.own });
     let denials = other.distinct(Effect::Deny).filter(|entry| !base.denies(entry));
     let mut entries: Vec<Entry> = denials.chain(own).cloned().collect();
-    let doubtful: Vec<Trustee> =
-        base.distinct(Effect::Allow).filter(|it| !other.allows(it)).map(|it| it.trustee).collect();
+    let doubtful = base.doubtful(step, other)?;
     for entry in entries.iter_mut().filter(|entry| entry.effect == Effect::Allow) {
         // The future owners of a folder's children cannot be compared.
         if entry.trustee == Trustee::CreatorOwner && doubtful.contains(&entry.trustee) {
@@ -133,26 +151,21 @@ pub(super) fn acl(step: &Step<'_>, source: &Chain, item: &Chain) -> Result<Optio
         }
     }
     let viewer_of = |user| Viewer::of_user(step.reader(), step.now, tenant, user);
-    let writers = allowed_by(&ours.entries, &viewer_of(writer)?)[0];
-    let private = || to_rights(vec![entry_for(writer, Effect::Allow, writers)], false);
-    let Some(mut users) = users_of(step, tenant, &doubtful)? else { return Ok(Some(private())) };
+    let writers = allowed_at(&ours.entries, &viewer_of(writer)?, step.now)[0];
+    let for_writer = |permissions| grant::while_held(step, &[source, item], writer, permissions);
+    let private = || Ok(Some(to_rights(for_writer(writers)?, false)));
+    let Some(mut users) = users_of(step, tenant, &doubtful)? else { return private() };
     users.extend([writer, row.owner, source_row.owner]);
     let combined = [entries.as_slice(), inherited].concat();
     let mut writer_lacks = PermissionSet::NONE;
     for user in users {
         let viewer = viewer_of(user)?;
-        let [a, b, got] =
-            [&theirs.entries, &ours.entries, &combined].map(|it| allowed_by(it, &viewer));
-        let mut excess = got[0] & !(a[0] & b[0]);
-        if is_folder {
-            excess = excess | (got[1] & !(a[1] & b[1]));
-        }
-        if user == writer && !viewer.passes_all() {
-            // A program must be able to finish and remove its own temporary files.
-            let own = if row.owner == writer { b[0] & editing() } else { PermissionSet::NONE };
-            let kept = own | (a[0] & b[0]);
-            (excess, writer_lacks) = (excess & !kept, kept & !got[0]);
-        }
+        let acls = [theirs.entries.as_slice(), &ours.entries, &combined];
+        let keeps = (user == writer && !viewer.passes_all()).then_some(row.owner == writer);
+        let Some((excess, lacks)) = compare(acls, &viewer, is_folder, keeps) else {
+            return private();
+        };
+        writer_lacks = writer_lacks | lacks;
         if !excess.is_empty() {
             entries.insert(0, entry_for(user, Effect::Deny, excess));
         }
@@ -160,13 +173,52 @@ pub(super) fn acl(step: &Step<'_>, source: &Chain, item: &Chain) -> Result<Optio
     if !takes_theirs && entries == own {
         return Ok(None);
     }
-    entries.insert(0, entry_for(writer, Effect::Allow, writer_lacks));
+    let entries = [for_writer(writer_lacks)?, entries].concat();
     if entries.len() > limits::ACL_ENTRIES_MAX {
-        return Ok(Some(private()));
+        return private();
     }
     let result = to_rights(entries, row.inherits && !takes_theirs);
     Ok((takes_theirs || !is_same(&result, &to_rights(own.to_vec(), row.inherits)))
         .then_some(result))
+}
+
+fn allowed_at(entries: &[Entry], viewer: &Viewer, at: Timestamp) -> [PermissionSet; 2] {
+    if entries.iter().all(|entry| entry.is_live(at)) {
+        return allowed_by(entries, viewer);
+    }
+    let live: Vec<Entry> = entries.iter().filter(|entry| entry.is_live(at)).cloned().collect();
+    allowed_by(&live, viewer)
+}
+
+/// Returns what the third ACL allows a user beyond the first two, now or after one of the user's
+/// grants has ended, and what the writer then lacks. `writer_owns` is `None` for other users.
+fn compare(
+    acls: [&[Entry]; 3],
+    viewer: &Viewer,
+    is_folder: bool,
+    writer_owns: Option<bool>,
+) -> Option<(PermissionSet, PermissionSet)> {
+    let entries = acls.into_iter().flatten().filter(|entry| grant::names(entry, viewer));
+    let mut times: BTreeSet<Timestamp> = entries.filter_map(Entry::expires_at).collect();
+    times.retain(|end| viewer.now() < *end);
+    if times.len() > ENDS_MAX {
+        return None;
+    }
+    times.insert(viewer.now());
+    let (mut excess, mut first) = (PermissionSet::NONE, None);
+    for at in times {
+        let [a, b, got] = acls.map(|it| allowed_at(it, viewer, at));
+        let below = if is_folder { got[1] & !(a[1] & b[1]) } else { PermissionSet::NONE };
+        let kept = match writer_owns {
+            // A program must be able to finish and remove its own temporary files.
+            Some(true) => b[0] & (a[0] | editing()),
+            Some(false) => a[0] & b[0],
+            None => PermissionSet::NONE,
+        };
+        excess = excess | (((got[0] & !(a[0] & b[0])) | below) & !kept);
+        first.get_or_insert((kept, got[0]));
+    }
+    first.map(|(kept, got)| (excess, kept & (!got | excess)))
 }
 
 fn editing() -> PermissionSet {
@@ -210,9 +262,18 @@ fn users_of(
     Ok(Some(users))
 }
 
-fn entry_for(user: UserId, effect: Effect, permissions: PermissionSet) -> Entry {
+pub(super) fn entry_for(user: UserId, effect: Effect, permissions: PermissionSet) -> Entry {
     let (trustee, applies_to) = (Trustee::User(user), AppliesTo::ThisAndChildren);
-    Entry { id: no_id(), trustee, effect, permissions, applies_to, layer: 0, membership: None }
+    Entry {
+        id: no_id(),
+        trustee,
+        effect,
+        permissions,
+        applies_to,
+        layer: 0,
+        membership: None,
+        grant: None,
+    }
 }
 
 /// Expresses the order of the entries in layers, and drops what can never decide anything.
@@ -222,8 +283,10 @@ pub(super) fn to_rights(ordered: Vec<Entry>, inherits: bool) -> Rights {
         if entry.membership.is_some() {
             entry.permissions = PermissionSet::NONE;
         } else {
-            let same =
-                |it: &&Entry| (it.trustee, it.applies_to) == (entry.trustee, entry.applies_to);
+            let same = |it: &&Entry| {
+                (it.trustee, it.applies_to) == (entry.trustee, entry.applies_to)
+                    && it.outlasts(&entry)
+            };
             let earlier = entries.iter().filter(same).map(|it| it.permissions);
             entry.permissions = earlier.fold(entry.permissions, |left, decided| left & !decided);
             if entry.permissions.is_empty() {

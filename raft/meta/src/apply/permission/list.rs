@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use node_base::{NamePolicy, PermissionSet, Role, ShareId, TenantId};
 
+use super::copy::key;
+use super::expiry;
 use crate::access::{is_live, sort};
 use crate::apply::feed::{self, Draft};
 use crate::apply::item::index;
@@ -112,13 +114,13 @@ pub(crate) fn spell_out(
         return Ok(!stored.is_empty());
     }
     let mut entries: Vec<Entry> = Vec::new();
-    for entry in stored {
+    for mut entry in stored {
         let permissions = match entry.membership {
             Some(membership) => gives(step, tenant, share, membership)?,
             None => entry.permissions,
         };
+        expiry::end_with_membership(step, tenant, &mut entry)?;
         let entry = Entry { permissions, membership: None, ..entry };
-        let key = |entry: &Entry| (entry.trustee, entry.effect, entry.applies_to, entry.layer);
         match entries.iter_mut().find(|known| key(known) == key(&entry)) {
             Some(known) => known.permissions = known.permissions | permissions,
             None if permissions.is_empty() => {}
@@ -158,7 +160,7 @@ pub(super) fn gives(
     }
 }
 
-/// Keeps the rows by name in step with a list.
+/// Keeps the rows by name and by end date in step with a list.
 fn name(
     step: &mut Step<'_>,
     tenant: TenantId,
@@ -169,6 +171,7 @@ fn name(
     let named = |entries: &[Entry]| -> BTreeSet<Trustee> {
         entries.iter().map(|entry| entry.trustee).collect()
     };
+    expiry::reindex(step, (tenant, target), &stored, entries)?;
     let (before, after) = (named(&stored), named(entries));
     for trustee in before.difference(&after) {
         table::delete::<Named>(step.tables, &(tenant, *trustee, target))?;
@@ -282,6 +285,7 @@ pub(crate) fn membership_before(
         applies_to: AppliesTo::ThisAndChildren,
         layer: 0,
         membership: Some(Membership { share: chain.share_id, principal }),
+        grant: None,
     });
     Ok(before)
 }

@@ -5,6 +5,8 @@
 //! went out of, that reader's sight.
 
 mod copy;
+pub(crate) mod expiry;
+pub(crate) mod grant;
 mod import;
 mod intersect;
 mod list;
@@ -26,7 +28,7 @@ use crate::access::{self, Extent, FolderFilter, Pass, Viewer, id_text};
 use crate::chain::Chain;
 use crate::command::{EntryFilter, PermissionCommand};
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
-use crate::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
+use crate::table::acl::{AppliesTo, Effect, Entry, Grant, Target, Trustee};
 use crate::table::audit::Category;
 use crate::table::item::{Item, ItemId};
 use crate::table::people::{Groups, Principal, UserStatus, Users};
@@ -49,7 +51,8 @@ pub(crate) fn run(step: &mut Step<'_>, command: &PermissionCommand) -> Result<An
     match command {
         PermissionCommand::AddEntry { target, trustee, effect, permissions, applies_to } => {
             let (trustee, effect, applies_to) = (*trustee, *effect, *applies_to);
-            let wanted = Wanted { trustee, effect, permissions: *permissions, applies_to };
+            let permissions = *permissions;
+            let wanted = Wanted { trustee, effect, permissions, applies_to, grant: None };
             add_entry(step, *target, wanted)
         }
         PermissionCommand::RemoveEntries { target, which } => remove_entries(step, *target, *which),
@@ -106,9 +109,15 @@ struct Wanted {
     effect: Effect,
     permissions: PermissionSet,
     applies_to: AppliesTo,
+    grant: Option<Grant>,
 }
 
 impl Wanted {
+    fn of(entry: &Entry) -> Self {
+        let Entry { trustee, effect, permissions, applies_to, grant, .. } = *entry;
+        Self { trustee, effect, permissions, applies_to, grant }
+    }
+
     fn check(self, target: Target) -> Result<(), Refusal> {
         if self.permissions.is_empty() {
             return Err(Refusal::invalid("permissions", Invalid::Empty));
@@ -133,21 +142,26 @@ impl Wanted {
     fn is_same_as(self, entry: &Entry) -> bool {
         (entry.trustee, entry.effect, entry.applies_to, entry.layer, entry.membership)
             == (self.trustee, self.effect, self.applies_to, 0, None)
+            && entry.expires_at() == self.grant.and_then(|grant| grant.expires_at)
     }
 
     fn payload(self) -> Vec<(&'static str, String)> {
-        vec![
+        let mut payload = vec![
             ("principal", trustee_text(self.trustee)),
             ("ace_type", effect_text(self.effect).to_owned()),
             ("permissions", self.permissions.bits().to_string()),
             ("applies_to", applies_text(self.applies_to).to_owned()),
-        ]
+        ];
+        let end = self.grant.and_then(|grant| grant.expires_at);
+        payload.extend(end.map(|end| ("expires_at", end.to_string())));
+        payload
     }
 
     /// Puts it into a list; one that is there gets the new mask.
     fn put(self, entries: &mut Vec<Entry>, new_id: impl FnOnce() -> AceId) -> AceId {
         if let Some(entry) = entries.iter_mut().find(|entry| self.is_same_as(entry)) {
             entry.permissions = self.permissions;
+            entry.grant = self.grant.or(entry.grant);
             return entry.id;
         }
         let id = new_id();
@@ -159,6 +173,7 @@ impl Wanted {
             applies_to: self.applies_to,
             layer: 0,
             membership: None,
+            grant: self.grant,
         });
         id
     }
@@ -205,7 +220,7 @@ pub(crate) fn require_known(
     Err(Refusal::invalid("principal_id", Invalid::UnknownPrincipal).into())
 }
 
-fn add_entry(step: &mut Step<'_>, target: Target, wanted: Wanted) -> Result<Answer, Stop> {
+fn add_entry(step: &mut Step<'_>, target: Target, mut wanted: Wanted) -> Result<Answer, Stop> {
     let chain = manageable(step, target)?;
     mirrored::check_edit(step, &chain)?;
     let (tenant, _) = step.who()?;
@@ -224,13 +239,21 @@ fn add_entry(step: &mut Step<'_>, target: Target, wanted: Wanted) -> Result<Answ
         }
         _ => {}
     }
+    let chain = expiry::remove_ended(step, tenant, chain, step.now)?;
     let mut rights = rights(step.reader(), tenant, &chain)?;
+    let recipient = grant::prepare_entry(step, &chain, &rights.entries, &mut wanted)?;
     let old = rights.entries.iter().find(|entry| wanted.is_same_as(entry));
-    let old = old.map(|entry| ("old_permissions", entry.permissions.bits().to_string()));
-    let payload = audit::with_details(step, wanted.payload(), old)?;
+    let old = old.map(|entry| entry.permissions);
+    let details = old.map(|old| ("old_permissions", old.bits().to_string()));
+    let payload = audit::with_details(step, wanted.payload(), details)?;
     let id = wanted.put(&mut rights.entries, || step.new_id());
     change(step, &chain, rights)?;
     record(step, tenant, "permission.entry_added", target, payload)?;
+    let is_wider = !(wanted.permissions & !old.unwrap_or_default()).is_empty();
+    if let Some(recipient) = recipient.filter(|_| is_wider) {
+        let expires_at = wanted.grant.and_then(|grant| grant.expires_at);
+        super::sharing::notify(step, recipient, target, (wanted.permissions, expires_at), None)?;
+    }
     Ok(Answer::Entry(id))
 }
 
@@ -295,7 +318,7 @@ fn set_inheritance(
         let copies = copy::reaching(step.reader(), step.now, &chain, tenant)?;
         copy::adopt(&mut rights.entries, copies, || step.new_id())?;
     } else if !inherit && keep.caller {
-        everything_for(user).put(&mut rights.entries, || step.new_id());
+        grant::keep_access(step, &[&chain], user, PermissionSet::ALL, &mut rights.entries)?;
     }
     change(step, &chain, rights)?;
     let payload = vec![
@@ -337,13 +360,13 @@ pub(crate) fn liken(
     let between = chain.items.iter().skip(1).take_while(|(id, _)| Some(*id) != folder);
     let is_cut = |(_, above): &(ItemId, Item)| above.has_own_entries || !above.inherits;
     if chain.items.is_empty() {
-        rights = alone(step)?;
+        rights = alone(step, &[&made, chain], PermissionSet::ALL)?;
     } else if rights.inherits && between.clone().any(is_cut) {
         rights.inherits = false;
         let copies = copy::reaching(step.reader(), step.now, chain, tenant)?;
         match copy::adopt(&mut rights.entries, copies, || step.new_id()) {
             Ok(()) => {}
-            Err(Stop::Refused(_)) => rights = alone(step)?,
+            Err(Stop::Refused(_)) => rights = alone(step, &[&made, chain], PermissionSet::ALL)?,
             Err(failed) => return Err(failed),
         }
     }
@@ -373,8 +396,7 @@ pub(crate) fn let_in(step: &mut Step<'_>, new: ItemId, sender: UserId) -> Result
         return Ok(());
     }
     let mut rights = rights(step.reader(), tenant, &made)?;
-    let entry = Wanted { permissions: own, ..everything_for(sender) };
-    entry.put(&mut rights.entries, || step.new_id());
+    grant::keep_access(step, &[&made.parent()], sender, own, &mut rights.entries)?;
     Ok(save(step, tenant, &made, rights)?)
 }
 
@@ -388,7 +410,7 @@ pub(crate) fn deny_everyone(
     let before = list::before(step.reader(), tenant, chain)?;
     let mut rights = rights(step.reader(), tenant, chain)?;
     let (trustee, effect, applies_to) = (Trustee::Everyone, Effect::Deny, AppliesTo::ThisOnly);
-    let mut entry = Wanted { trustee, effect, permissions, applies_to };
+    let mut entry = Wanted { trustee, effect, permissions, applies_to, grant: None };
     if let Some(old) = rights.entries.iter().find(|old| entry.is_same_as(old)) {
         entry.permissions = permissions | old.permissions;
     }
@@ -398,21 +420,16 @@ pub(crate) fn deny_everyone(
     tell(step, tenant, chain, before)
 }
 
-/// Everything for the caller, and nothing for others.
-fn alone(step: &mut Step<'_>) -> Result<Rights, Stop> {
+/// These permissions for the caller while their access to the chains lasts, and nothing for others.
+fn alone(
+    step: &mut Step<'_>,
+    chains: &[&Chain],
+    permissions: PermissionSet,
+) -> Result<Rights, Stop> {
     let (_, user) = step.who()?;
     let mut rights = Rights { entries: Vec::new(), inherits: false };
-    everything_for(user).put(&mut rights.entries, || step.new_id());
+    grant::keep_access(step, chains, user, permissions, &mut rights.entries)?;
     Ok(rights)
-}
-
-fn everything_for(user: UserId) -> Wanted {
-    Wanted {
-        trustee: Trustee::User(user),
-        effect: Effect::Allow,
-        permissions: PermissionSet::ALL,
-        applies_to: AppliesTo::ThisAndChildren,
-    }
 }
 
 fn check_length(entries: &[Entry]) -> Result<(), Refusal> {

@@ -43,7 +43,8 @@ pub(crate) fn store(
     let (mut entries, mut issue) = (existing(step, tenant, own)?, None);
     if let Some(saved) = saved_inherited {
         let saved = existing(step, tenant, saved)?;
-        if let Some(narrowed) = narrow(saved, live_inherited(step, tenant, chain)?) {
+        let guests = crate::query::guest::among(step.reader(), tenant, &saved)?;
+        if let Some(narrowed) = narrow(saved, live_inherited(step, tenant, chain)?, &guests) {
             entries.extend(narrowed);
             (inherits, issue) = (false, Some(IssueKind::Restricted));
         }
@@ -84,7 +85,7 @@ fn existing(step: &Step<'_>, tenant: TenantId, saved: &[Entry]) -> Result<Vec<En
 
 fn has_effect(step: &Step<'_>, tenant: TenantId, entry: &Entry) -> Result<bool, TableError> {
     let is_known = principal_of(entry).map_or(Ok(true), |it| exists(step.reader(), tenant, it))?;
-    Ok(is_known && !entry.permissions.is_empty())
+    Ok(is_known && !entry.permissions.is_empty() && entry.is_live(step.now))
 }
 
 fn live_inherited(
@@ -106,25 +107,45 @@ fn live_inherited(
 
 /// Returns the entries that replace inheritance, or `None` if the live ones allow no more than the
 /// saved ones did. The result also keeps out users who have lost access since the backup.
-fn narrow(mut saved: Vec<Entry>, live: Vec<Entry>) -> Option<Vec<Entry>> {
-    let term = |it: &Entry| (it.trustee, it.effect, it.applies_to, it.permissions.bits());
+fn narrow(
+    mut saved: Vec<Entry>,
+    live: Vec<Entry>,
+    guests: &BTreeSet<Trustee>,
+) -> Option<Vec<Entry>> {
+    let term =
+        |it: &Entry| (it.trustee, it.effect, it.applies_to, it.permissions.bits(), it.expires_at());
     let known: BTreeSet<_> = saved.iter().map(term).collect();
     let (new_denials, live): (Vec<_>, Vec<_>) =
         live.into_iter().partition(|it| it.effect == Effect::Deny && !known.contains(&term(it)));
-    let mut allowed = BTreeMap::<_, PermissionSet>::new();
+    let mut allowed = BTreeMap::<_, Vec<&Entry>>::new();
     for entry in live.iter().filter(|it| it.effect == Effect::Allow) {
-        let mask = allowed.entry((entry.trustee, entry.applies_to)).or_default();
-        *mask = *mask | entry.permissions;
+        allowed.entry((entry.trustee, entry.applies_to)).or_default().push(entry);
     }
     for entry in saved.iter_mut().filter(|it| it.effect == Effect::Allow) {
         let all = AppliesTo::ThisAndChildren;
         let keys =
             [(entry.trustee, entry.applies_to), (entry.trustee, all), (Trustee::Everyone, all)];
-        let masks = keys.iter().filter_map(|key| allowed.get(key));
-        entry.permissions = entry.permissions & masks.fold(PermissionSet::NONE, |a, b| a | *b);
+        // What is allowed to everyone is not allowed to a guest.
+        let keys = &keys[..if guests.contains(&entry.trustee) { 2 } else { 3 }];
+        let covering = keys.iter().filter_map(|key| allowed.get(key)).flatten().copied();
+        limit_to(entry, &covering.collect::<Vec<_>>());
     }
     saved.retain(|entry| !entry.permissions.is_empty());
     saved.iter().map(term).ne(live.iter().map(term)).then(|| [new_denials, saved].concat())
+}
+
+/// Reduces an allow entry to what the covering ones allow, and to the time for which they do.
+fn limit_to(entry: &mut Entry, covering: &[&Entry]) {
+    let (lasting, ending): (Vec<&Entry>, Vec<&Entry>) =
+        covering.iter().copied().partition(|it| it.outlasts(entry));
+    let union =
+        |entries: &[&Entry]| entries.iter().fold(PermissionSet::NONE, |a, b| a | b.permissions);
+    let only_ending = entry.permissions & union(&ending) & !union(&lasting);
+    entry.permissions = entry.permissions & union(covering);
+    let needed = ending.iter().filter(|it| !(it.permissions & only_ending).is_empty());
+    if let Some(first) = needed.min_by_key(|it| it.expires_at()) {
+        entry.grant = first.grant;
+    }
 }
 
 /// Turns stated memberships into references to the live share, so that they end with the
@@ -151,8 +172,8 @@ fn cap_memberships(
     // Last, and the highest saved role first, so that a denial hides no other grant.
     raised.sort_by_key(|(rank, ..)| std::cmp::Reverse(*rank));
     for (_, excess, entry) in &raised {
-        let denial =
-            Entry { effect: Effect::Deny, permissions: *excess, membership: None, ..*entry };
+        let (effect, permissions) = (Effect::Deny, *excess);
+        let denial = Entry { effect, permissions, membership: None, grant: None, ..*entry };
         entries.extend([denial, entry.clone()]);
     }
     Ok(!raised.is_empty())
@@ -167,5 +188,6 @@ fn deny_everything() -> Entry {
         applies_to: AppliesTo::ThisAndChildren,
         layer: 0,
         membership: None,
+        grant: None,
     }
 }

@@ -5,6 +5,7 @@
 
 use node_base::{Permission, PermissionSet, TenantId, UserId};
 
+use super::grant::names;
 use super::list::{gives, rights};
 use super::{Wanted, change, mirrored, record};
 use crate::access::Viewer;
@@ -12,10 +13,10 @@ use crate::apply::{Step, Stop};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Entry, Listed, Lists, Target, Trustee};
+use crate::table::acl::{AppliesTo, Effect, Entry, Grant, Listed, Lists, Target, Trustee};
 use crate::table::item::ItemId;
 use crate::table::offboarding::FormerOwners;
-use crate::table::people::{Principal, UserStatus, Users};
+use crate::table::people::{UserStatus, Users};
 use crate::tables::TableError;
 
 /// The ACLs of one share that are searched for denials. With more, any folder may contain one.
@@ -27,14 +28,6 @@ pub(crate) struct Succession {
     pub(crate) leaver: Viewer,
     pub(crate) is_leaver_deleted: bool,
     successor: Viewer,
-}
-
-fn names(entry: &Entry, viewer: &Viewer) -> bool {
-    match entry.trustee {
-        Trustee::User(user) => viewer.is(Principal::User(user)),
-        Trustee::Group(group) => viewer.is(Principal::Group(group)),
-        Trustee::Everyone | Trustee::CreatorOwner => false,
-    }
 }
 
 impl Succession {
@@ -94,7 +87,8 @@ impl Succession {
                 None => entry.permissions,
             };
             if !(stated & missing).is_empty() {
-                self.allow(step, chain.target(), stated & held, entry.applies_to)?;
+                let ending = entry.grant.filter(|grant| grant.expires_at.is_some());
+                self.allow(step, chain.target(), stated & held, entry.applies_to, ending)?;
             }
         }
         Ok(())
@@ -130,8 +124,8 @@ impl Succession {
         if !removed.is_empty() {
             change(step, chain, acl)?;
         }
-        for Entry { trustee, effect, permissions, applies_to, .. } in removed {
-            let payload = Wanted { trustee, effect, permissions, applies_to }.payload();
+        for entry in &removed {
+            let payload = Wanted::of(entry).payload();
             record(step, self.tenant, "permission.entry_removed", chain.target(), payload)?;
         }
         Ok(())
@@ -144,11 +138,11 @@ impl Succession {
             return Ok(chain);
         }
         if let Some(private) = self.find_abandoned(&chain) {
-            self.allow(step, private, PermissionSet::ALL, AppliesTo::ThisAndChildren)?;
+            self.allow(step, private, PermissionSet::ALL, AppliesTo::ThisAndChildren, None)?;
         } else {
             // What others keep in the leaver's folder is not handed over.
             let held = self.leaver_permissions(step, &chain)?;
-            self.allow(step, chain.target(), held, AppliesTo::ThisOnly)?;
+            self.allow(step, chain.target(), held, AppliesTo::ThisOnly, None)?;
         }
         let chain = super::chain(step.reader(), self.tenant, chain.target())?;
         if !self.is_readable(step, &chain)? {
@@ -182,6 +176,7 @@ impl Succession {
         target: Target,
         permissions: PermissionSet,
         applies_to: AppliesTo,
+        grant: Option<Grant>,
     ) -> Result<(), Stop> {
         let chain = super::chain(step.reader(), self.tenant, target)?;
         let permissions = permissions & !self.denied(step, &chain)?;
@@ -191,7 +186,7 @@ impl Succession {
         mirrored::check_edit(step, &chain)?;
         let mut acl = rights(step.reader(), self.tenant, &chain)?;
         let trustee = Trustee::User(self.successor.user());
-        let mut entry = Wanted { trustee, effect: Effect::Allow, permissions, applies_to };
+        let mut entry = Wanted { trustee, effect: Effect::Allow, permissions, applies_to, grant };
         if let Some(old) = acl.entries.iter().find(|old| entry.is_same_as(old)) {
             entry.permissions = permissions | old.permissions;
         }

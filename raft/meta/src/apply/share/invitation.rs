@@ -8,12 +8,13 @@ use super::{manageable, member, record};
 use crate::access;
 use crate::apply::item::{Sweep, sweep};
 use crate::apply::people::field;
-use crate::apply::{Step, Stop, mail};
+use crate::apply::{Step, Stop, guest, mail};
 use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::outcome::{Answer, Expired, Invalid, Noun, Refusal};
 use crate::table::people::{Principal, Users, UsersByEmail};
 use crate::table::share::{Invitation, InvitationState, Invitations, InvitationsByEmail};
+use crate::table::sharing::GRANTS_LEVEL;
 use crate::table::{self};
 
 const DAYS_MAX: u64 = 365;
@@ -42,6 +43,7 @@ pub(super) fn invite(
     field::description("message", invite.message.unwrap_or_default())?;
     field::within("expires_in_days", u64::from(invite.days), 1, DAYS_MAX)?;
     require_new(step, tenant, share, invite.email)?;
+    provide_account(step, &chain, invite.email, invite.role)?;
     let invitation: InvitationId = step.new_id();
     let row = Invitation {
         email: invite.email.to_owned(),
@@ -59,6 +61,25 @@ pub(super) fn invite(
     note(step, tenant, share, "share.invitation_created", &row)?;
     mail::invite(step, tenant, &chain.share.name, &row)?;
     Ok(Answer::Invitation { share, invitation })
+}
+
+/// Creates a guest for an address without an account, so that its owner can sign in and accept.
+/// Without external sharing, or for an admin, the invitation waits for an administrator to add the
+/// user.
+fn provide_account(
+    step: &mut Step<'_>,
+    chain: &Chain,
+    email: &str,
+    role: Role,
+) -> Result<(), Stop> {
+    if step.level()? >= GRANTS_LEVEL
+        && role < Role::Admin
+        && crate::query::link::is_enabled(step.reader(), step.who()?.0)?
+    {
+        let user = guest::user_for_address(step, email)?.user;
+        guest::check_grant(step, chain, Principal::User(user))?;
+    }
+    Ok(())
 }
 
 /// Nobody is invited twice at a time, nor who is a member already.
@@ -114,6 +135,7 @@ pub(super) fn resend(
     let (tenant, chain) = manageable(step, share)?;
     let mut row = load(step, tenant, share, invitation)?;
     require_pending(&row)?;
+    provide_account(step, &chain, &row.email, row.role)?;
     let good_for = row.expires_at.since(row.sent_at);
     row.sent_at = step.now;
     row.expires_at = step.now.after(good_for);
@@ -147,7 +169,7 @@ pub(in crate::apply) fn remove(
 }
 
 /// Takes back what a user has not answered yet: who was removed does not come back by that.
-pub(super) fn withdraw(
+pub(in crate::apply) fn withdraw(
     step: &mut Step<'_>,
     tenant: TenantId,
     share: ShareId,

@@ -148,6 +148,7 @@ fn make(
         modified_at: step.now,
         revision: step.index,
         incarnation: step.index,
+        contributors_can_share: false,
     };
     table::put::<Shares>(step.tables, &(tenant, share), &row)?;
     let (added_by, added_at) = (created_by, step.now);
@@ -323,4 +324,22 @@ fn save(
 ) -> Result<(), TableError> {
     (row.modified_at, row.revision) = (step.now, step.index);
     table::put::<Shares>(step.tables, &(tenant, share), &row)
+}
+
+pub(crate) fn set_contributor_sharing(
+    step: &mut Step<'_>,
+    share: ShareId,
+    enabled: bool,
+) -> Result<Answer, Stop> {
+    let (tenant, chain) = super::manageable(step, share)?;
+    let mut row = chain.share;
+    if row.contributors_can_share != enabled {
+        (row.contributors_can_share, row.modified_at, row.revision) =
+            (enabled, step.now, step.index);
+        table::put::<Shares>(step.tables, &(tenant, share), &row)?;
+        tell(step, tenant, share, ChangeKind::Updated)?;
+        let payload = vec![("contributors_can_share", enabled.to_string())];
+        super::record(step, tenant, "share.sharing_updated", share, payload)?;
+    }
+    Ok(Answer::Done)
 }

@@ -5,7 +5,7 @@ use node_base::{Role, ShareId, TenantId, Timestamp, limits};
 use super::{expiry, invitation, load, manageable, record};
 use crate::access;
 use crate::apply::people::field;
-use crate::apply::{Step, Stop, audit, permission};
+use crate::apply::{Step, Stop, audit, guest, permission, sharing};
 use crate::chain::Chain;
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
 use crate::table::people::Principal;
@@ -94,8 +94,29 @@ pub(super) fn add(
     if live_role(step, tenant, share, principal)?.is_some() {
         return Err(Refusal::AlreadyExists.into());
     }
+    guest::check_grant(step, &chain, principal)?;
     join(step, tenant, &chain, principal, role, expires_at)?;
+    sharing::notify(step, principal, chain.target(), (role.permissions(), expires_at), None)?;
     Ok(Answer::Done)
+}
+
+/// Adds a member, or replaces a membership other than the owner's, without a permission check.
+pub(crate) fn set_member(
+    step: &mut Step<'_>,
+    root: &Chain,
+    principal: Principal,
+    role: Role,
+    expires_at: Option<Timestamp>,
+) -> Result<(), Stop> {
+    let ((tenant, added_by), share) = (step.who()?, root.share_id);
+    let Some(before) = live_role(step, tenant, share, principal)? else {
+        return join(step, tenant, root, principal, role, expires_at);
+    };
+    let old = load_member(step, tenant, share, principal)?;
+    let member = Member { role, expires_at, added_by, added_at: step.now };
+    put_member(step, tenant, share, principal, &member)?;
+    tell(step, tenant, root, principal, Some(before))?;
+    note(step, tenant, share, "share.member_updated", principal, Some(role), Some(old))
 }
 
 /// Makes somebody a member, or gives one who is another role; told and recorded.
@@ -162,6 +183,14 @@ pub(super) fn update(
     if let Some(expires_at) = expires_at {
         check_end(step, expires_at)?;
         member.expires_at = expires_at;
+    }
+    // A contributor who added the member must not undo this change.
+    if chain.share.contributors_can_share {
+        (member.added_by, member.added_at) = (step.who()?.1, step.now);
+    }
+    let lasts = |member: &Member| member.expires_at.unwrap_or(Timestamp::MAX);
+    if member.role > old.role || lasts(&member) > lasts(&old) {
+        guest::check_grant(step, &chain, principal)?;
     }
     put_member(step, tenant, share, principal, &member)?;
     tell(step, tenant, &chain, principal, before)?;

@@ -24,8 +24,8 @@ use crate::table::people::Principal;
 
 pub(crate) use expiry::{expire as expire_memberships, retract as retract_expiry};
 pub(crate) use invitation::expire as expire_invitations;
-pub(crate) use life::make_personal;
-pub(crate) use member::{drop_member, drop_member_row, expel, put_member};
+pub(crate) use life::{make_personal, set_contributor_sharing};
+pub(crate) use member::{drop_member, drop_member_row, expel, put_member, set_member};
 
 pub(crate) fn run(step: &mut Step<'_>, command: &ShareCommand) -> Result<Answer, Stop> {
     match command {

@@ -135,12 +135,12 @@ fn effective(
 }
 
 fn is_same((a, b): &(&Entry, &Entry)) -> bool {
-    let term = |it: &Entry| (it.trustee, it.effect, it.applies_to, it.permissions);
+    let term = |it: &Entry| (it.trustee, it.effect, it.applies_to, it.permissions, it.expires_at());
     term(a) == term(b)
 }
 
-/// The groups of the users that some entries name.
-struct Memberships(BTreeSet<(UserId, GroupId)>);
+/// The groups of the users that some entries name, and the guests among those users.
+struct Memberships(BTreeSet<(UserId, GroupId)>, BTreeSet<Trustee>);
 
 impl Memberships {
     fn of(step: &Step<'_>, tenant: TenantId, entries: &[Entry]) -> Result<Self, TableError> {
@@ -151,7 +151,7 @@ impl Memberships {
                 pairs.extend(keys.into_iter().map(|key| (user, key.2)));
             }
         }
-        Ok(Self(pairs))
+        Ok(Self(pairs, crate::query::guest::among(step.reader(), tenant, entries)?))
     }
 
     /// Returns the permissions of `entry` on which `acl` has the same effect, for every user and
@@ -160,6 +160,11 @@ impl Memberships {
         let (mut open, mut confirmed) = (entry.permissions, PermissionSet::NONE);
         for other in acl {
             let covers = match (entry.trustee, other.trustee) {
+                (_, Trustee::Everyone)
+                    if other.effect == Effect::Allow && self.1.contains(&entry.trustee) =>
+                {
+                    continue;
+                }
                 (Trustee::User(a), Trustee::User(b)) if a != b => continue,
                 (Trustee::User(a), Trustee::Group(b)) if !self.0.contains(&(a, b)) => continue,
                 (Trustee::User(_), Trustee::Group(_)) | (_, Trustee::Everyone) => true,
@@ -168,6 +173,7 @@ impl Memberships {
             if other.effect != entry.effect {
                 open = open & !other.permissions;
             } else if covers
+                && other.outlasts(entry)
                 && [entry.applies_to, AppliesTo::ThisAndChildren].contains(&other.applies_to)
             {
                 confirmed = confirmed | (open & other.permissions);

@@ -1,0 +1,345 @@
+//! Shares items with people, and answers requests for access.
+
+use api_client::Client;
+use api_types::Patch;
+use api_types::v1::accounts::GuestSignInStatus;
+use api_types::v1::permissions::PrincipalType;
+use api_types::v1::shares::RoleName;
+use api_types::v1::sharing::{
+    AccessGrant, AccessRequest, ApproveAccessRequest, CreateAccessRequest, CreateGrants,
+    GrantRecipient, GrantedRecipient, PatchGrant, SharingSettings,
+};
+use api_types::v1::{Item, ResourceType};
+
+use crate::cli::acl_args::Switch;
+use crate::cli::args::RoleArgument;
+use crate::cli::commands::Desk;
+use crate::cli::commands::members::role as role_text;
+use crate::cli::place::{Found, Place};
+use crate::cli::principal::Principal;
+use crate::cli::sharing_args::{GrantChange, NewGrants, RequestArguments, SharingCommand};
+use crate::cli::table::Table;
+use crate::failure::Failure;
+
+/// A share, folder or file.
+struct Resource {
+    kind: ResourceType,
+    id: String,
+    shown: String,
+}
+
+impl Resource {
+    /// Takes an id, or the last id in an address of the web app, without asking the server.
+    async fn find(client: &Client, text: &str) -> Result<Self, Failure> {
+        if let Some((kind, id)) = stated_id(text) {
+            return Ok(Self { kind, id: id.to_owned(), shown: id.to_owned() });
+        }
+        let place = Place::read(client, text).await?;
+        let (kind, id) = match place.find(client).await? {
+            Found::Root => (ResourceType::Share, place.share.id.clone()),
+            Found::Item(Item::Folder(folder)) => (ResourceType::Folder, folder.id),
+            Found::Item(Item::File(file)) => (ResourceType::File, file.id),
+        };
+        Ok(Self { kind, id, shown: place.shown() })
+    }
+
+    fn web_path(&self) -> String {
+        match self.kind {
+            ResourceType::Share => format!("/files/{}", self.id),
+            ResourceType::Folder => format!("/open/folder/{}", self.id),
+            ResourceType::File => format!("/open/file/{}", self.id),
+        }
+    }
+}
+
+fn stated_id(text: &str) -> Option<(ResourceType, &str)> {
+    let text = text.trim();
+    let is_url = text.starts_with("https://") || text.starts_with("http://");
+    let kind = |part: &str| match part {
+        _ if part.parse::<node_base::FileId>().is_ok() => Some(ResourceType::File),
+        _ if part.parse::<node_base::FolderId>().is_ok() => Some(ResourceType::Folder),
+        _ => part.parse::<node_base::ShareId>().is_ok().then_some(ResourceType::Share),
+    };
+    let mut parts = text.rsplit(move |c: char| is_url && "/?&=#".contains(c));
+    parts.find_map(|part| Some((kind(part)?, part)))
+}
+
+const fn role_name(role: RoleArgument) -> RoleName {
+    match role {
+        RoleArgument::Reader => RoleName::Reader,
+        RoleArgument::Contributor => RoleName::Contributor,
+        RoleArgument::Admin => RoleName::Admin,
+    }
+}
+
+pub(crate) async fn run(desk: &Desk, command: SharingCommand) -> Result<(), Failure> {
+    let client = desk.client()?;
+    let result = match command {
+        SharingCommand::Add(new) => Box::pin(add(desk, &client, new)).await,
+        SharingCommand::List { place } => list(desk, &client, &place).await,
+        SharingCommand::Change(new) => change(desk, &client, new).await,
+        SharingCommand::Remove { place, who } => remove(desk, &client, &place, &who).await,
+        SharingCommand::Contributors { share, state } => {
+            set_contributors(desk, &client, &share, state == Switch::On).await
+        }
+        SharingCommand::Request { item, edit, message } => {
+            let new = CreateAccessRequest { role: edit.then_some(RoleName::Contributor), message };
+            request(desk, &client, &item, new).await
+        }
+        SharingCommand::Requests => requests(desk, &client).await,
+        SharingCommand::Approve { request, role, until } => {
+            let terms = ApproveAccessRequest { role: role.map(role_name), expires_at: until };
+            answer(desk, &client, request, Some(terms)).await
+        }
+        SharingCommand::Decline(request) => answer(desk, &client, request, None).await,
+    };
+    result.map_err(|failure| match super::needs_permission_hint(&failure) {
+        true => failure
+            .hint("ask the share's owner or an admin to share it, or to let contributors share"),
+        false => failure,
+    })
+}
+
+async fn add(desk: &Desk, client: &Client, new: NewGrants) -> Result<(), Failure> {
+    let resource = Resource::find(client, &new.place).await?;
+    let mut recipients = Vec::new();
+    for who in &new.who {
+        let who = who.trim();
+        recipients.push(if who.contains('@') && !who.contains(' ') {
+            GrantRecipient { principal_id: None, email: Some(who.to_owned()) }
+        } else {
+            GrantRecipient {
+                principal_id: Some(Principal::find(client, who).await?.id),
+                email: None,
+            }
+        });
+    }
+    let role = role_name(new.role);
+    let request = CreateGrants { recipients, role, message: new.message, expires_at: new.until };
+    let created = client.create_grants(resource.kind, &resource.id, &request).await?;
+    desk.output.show(&created, || {
+        let line = |one: &GrantedRecipient| {
+            let name = one.email.as_ref().or(one.name.as_ref()).unwrap_or(&one.principal_id);
+            let guest = if one.is_guest { " (guest)" } else { "" };
+            let until = one.expires_at.map(|end| format!(" until {}", desk.output.time(end)));
+            let (path, role, until) = (&resource.shown, role_text(role), until.unwrap_or_default());
+            format!("shared {path} with {name}{guest} as {role}{until}")
+        };
+        created.recipients.iter().map(line).collect()
+    })?;
+    for rule in &created.warnings {
+        desk.output.message(&format!("warning: the file matches the content rule '{rule}'"));
+    }
+    for guest in created.recipients.iter().filter(|one| one.is_guest) {
+        explain_sign_in(desk, client, guest, &resource).await?;
+    }
+    Ok(())
+}
+
+/// Tells the inviter what a guest needs in order to sign in, unless a mail does that.
+async fn explain_sign_in(
+    desk: &Desk,
+    client: &Client,
+    guest: &GrantedRecipient,
+    resource: &Resource,
+) -> Result<(), Failure> {
+    let link = client.guest_sign_in_link(&guest.principal_id, Some(&resource.web_path())).await?;
+    let (email, url) = (guest.email.as_deref().unwrap_or_default(), link.url.unwrap_or_default());
+    desk.output.message(&match link.status {
+        GuestSignInStatus::ByMail => return Ok(()),
+        GuestSignInStatus::Link | GuestSignInStatus::HasPassword => {
+            format!("The server sends no mail. Pass this link on to {email} only: {url}")
+        }
+        GuestSignInStatus::AskAdministrator => {
+            format!(
+                "The server sends no mail. Ask an administrator for a welcome link for {email}."
+            )
+        }
+        GuestSignInStatus::SignInOff => {
+            format!("{email} cannot sign in yet. Ask the operator to set identity.built_in = true.")
+        }
+    });
+    Ok(())
+}
+
+fn name_of(grant: &AccessGrant) -> String {
+    let name = grant.email.as_ref().or(grant.name.as_ref()).or(grant.principal_id.as_ref());
+    let name = name.map_or("", String::as_str);
+    match grant.principal_type {
+        PrincipalType::User if grant.is_guest => format!("{name} (guest)"),
+        PrincipalType::User => name.to_owned(),
+        PrincipalType::Group => format!("{name} (group)"),
+        PrincipalType::Everyone => "everyone".to_owned(),
+        PrincipalType::CreatorOwner => "creator-owner".to_owned(),
+    }
+}
+
+async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    let sharing = client.sharing(resource.kind, &resource.id).await?;
+    if desk.output.json {
+        return desk.output.document(&sharing);
+    }
+    let mut table = Table::new(&["WHO", "ROLE", "ENDS", "SHARED BY", "SHARED", "SOURCE"]);
+    for grant in &sharing.grants {
+        let source = match &grant.inherited_from {
+            None => "here",
+            Some(id) if *id == sharing.share_id => "share",
+            Some(_) => "parent folder",
+        };
+        table.row(&[
+            &name_of(grant),
+            grant.role.map_or("custom", role_text),
+            &grant.expires_at.map_or("never".to_owned(), |end| desk.output.time(end)),
+            grant.granted_by_name.as_deref().unwrap_or("-"),
+            &grant.granted_at.map_or("-".to_owned(), |at| desk.output.time(at)),
+            source,
+        ]);
+    }
+    desk.output.table(&table, "No grants that you can see.")?;
+    if sharing.has_denials {
+        desk.output.note("Deny entries also apply: see scaidrive acl list.")?;
+    }
+    Ok(())
+}
+
+fn is_called(who: &str, names: [Option<&String>; 3]) -> bool {
+    names.into_iter().flatten().any(|name| name.to_lowercase() == who.trim().to_lowercase())
+}
+
+/// Finds a grant among the resource's own, because a search leaves out guests and suspended users.
+async fn own_grant(client: &Client, resource: &Resource, who: &str) -> Result<String, Failure> {
+    let mut grants = client.sharing(resource.kind, &resource.id).await?.grants;
+    grants.retain(|it| {
+        is_called(who, [it.principal_id.as_ref(), it.email.as_ref(), it.name.as_ref()])
+    });
+    let own = grants.iter().filter(|grant| grant.inherited_from.is_none());
+    let mut ids: Vec<&String> = own.filter_map(|grant| grant.principal_id.as_ref()).collect();
+    ids.dedup();
+    let path = &resource.shown;
+    match ids.as_slice() {
+        [id] => Ok((*id).clone()),
+        [] if grants.is_empty() => {
+            Err(Failure::not_found(format!("{path} has no grant for '{who}'"))
+                .hint("list its grants with scaidrive sharing list"))
+        }
+        [] => Err(Failure::not_found(format!("'{who}' inherits access to {path}"))
+            .hint("change it on the folder or share that has the grant")),
+        _ => Err(Failure::usage(format!("several users or groups are named '{who}'"))
+            .hint("use an e-mail address or an id")),
+    }
+}
+
+async fn change(desk: &Desk, client: &Client, new: GrantChange) -> Result<(), Failure> {
+    let resource = Resource::find(client, &new.place).await?;
+    let id = own_grant(client, &resource, &new.who).await?;
+    let expires_at = match new.until {
+        Some(end) => Patch::Set(end),
+        None if new.no_end => Patch::Clear,
+        None => Patch::Absent,
+    };
+    let patch = PatchGrant { role: new.role.map(role_name), expires_at };
+    client.update_grant(resource.kind, &resource.id, &id, &patch).await?;
+    desk.output
+        .show(&patch, || vec![format!("changed the access of {} to {}", new.who, resource.shown)])
+}
+
+async fn remove(desk: &Desk, client: &Client, text: &str, who: &str) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    let id = own_grant(client, &resource, who).await?;
+    client.remove_grant(resource.kind, &resource.id, &id).await?;
+    let removed = GrantRecipient { principal_id: Some(id), email: None };
+    desk.output.show(&removed, || vec![format!("stopped sharing {} with {who}", resource.shown)])
+}
+
+async fn set_contributors(
+    desk: &Desk,
+    client: &Client,
+    text: &str,
+    on: bool,
+) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    if resource.kind != ResourceType::Share {
+        return Err(Failure::usage(format!("{} is not a share", resource.shown))
+            .hint("the setting applies to an entire share"));
+    }
+    let settings = SharingSettings { contributors_can_share: on };
+    let settings = client.set_sharing_settings(&resource.id, &settings).await?;
+    let verb = if on { "can" } else { "cannot" };
+    desk.output.show(&settings, || vec![format!("contributors {verb} share in {}", resource.shown)])
+}
+
+async fn request(
+    desk: &Desk,
+    client: &Client,
+    text: &str,
+    new: CreateAccessRequest,
+) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    client.request_access(resource.kind, &resource.id, &new).await?;
+    desk.output.show(&new, || vec![format!("asked for access to {}, if it exists", resource.shown)])
+}
+
+async fn requests(desk: &Desk, client: &Client) -> Result<(), Failure> {
+    let requests = client.access_requests().await?;
+    if desk.output.json {
+        return desk.output.document(&requests);
+    }
+    let mut table = Table::new(&["ITEM", "NAME", "WHO", "ROLE", "ASKED", "MESSAGE"]);
+    for one in &requests {
+        table.row(&[
+            &one.resource_id,
+            &one.resource_name,
+            one.email.as_ref().unwrap_or(&one.user_id),
+            role_text(one.role),
+            &desk.output.time(one.requested_at),
+            &one.message.as_deref().unwrap_or_default().replace('\n', " "),
+        ]);
+    }
+    desk.output.table(&table, "No requests for access.")
+}
+
+/// Approves a request on these terms, or declines it.
+async fn answer(
+    desk: &Desk,
+    client: &Client,
+    RequestArguments { item, who }: RequestArguments,
+    terms: Option<ApproveAccessRequest>,
+) -> Result<(), Failure> {
+    let Resource { kind, id, shown } = Resource::find(client, &item).await?;
+    let mut found: Vec<AccessRequest> = client.sharing(kind, &id).await?.requests;
+    found.retain(|it| is_called(&who, [Some(&it.user_id), it.email.as_ref(), it.name.as_ref()]));
+    let [request] = found.as_slice() else {
+        return Err(Failure::not_found(format!("{shown} has no single request from '{who}'"))
+            .hint("use the address that scaidrive sharing requests shows"));
+    };
+    match &terms {
+        Some(terms) => client.approve_access_request(kind, &id, &request.user_id, terms).await?,
+        None => client.decline_access_request(kind, &id, &request.user_id).await?,
+    }
+    let verb = if terms.is_some() { "approved" } else { "declined" };
+    desk.output.show(request, || vec![format!("{verb} the request of {who} for {shown}")])
+}
+
+#[cfg(test)]
+mod tests {
+    use api_types::v1::ResourceType;
+    use node_base::{FileId, FolderId, ShareId};
+
+    use super::stated_id;
+
+    #[test]
+    fn an_address_of_the_web_app_names_its_innermost_item() {
+        let [share, folder, file] = [
+            ShareId::from(1).to_string(),
+            FolderId::from(2).to_string(),
+            FileId::from(3).to_string(),
+        ];
+        let page = format!("https://files.example.com/files/{share}/{folder}");
+        assert_eq!(stated_id(&page), Some((ResourceType::Folder, folder.as_str())));
+        let preview = format!("{page}?preview={file}&panel=details");
+        assert_eq!(stated_id(&preview), Some((ResourceType::File, file.as_str())));
+        assert_eq!(stated_id(&share), Some((ResourceType::Share, share.as_str())));
+        assert_eq!(stated_id(&format!("Team:/{file}")), None);
+    }
+}

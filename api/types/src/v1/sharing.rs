@@ -1,0 +1,186 @@
+//! Sharing a file, folder or share with people, and requests for access.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::ResourceType;
+use super::permissions::{PermissionName, PrincipalType};
+use super::shares::{MemberType, RoleName};
+use crate::{Patch, Time};
+
+/// A user or group by `principal_id`, or a person by `email`. Send exactly one of them.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct GrantRecipient {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal_id: Option<String>,
+    /// An address without an account gets a guest account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub email: Option<String>,
+}
+
+/// A request to share a resource.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CreateGrants {
+    #[schema(min_items = 1, max_items = 100)]
+    pub recipients: Vec<GrantRecipient>,
+    pub role: RoleName,
+    /// Plain text for the recipients' notices, of at most 4,096 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// When access ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Time>,
+}
+
+/// A user or group that has been given access.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GrantedRecipient {
+    pub principal_type: MemberType,
+    pub principal_id: String,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    /// For a guest, `POST /users/{id}/sign-in-link` returns a link to pass on.
+    pub is_guest: bool,
+    /// Whether this request has created the guest's account.
+    pub is_new: bool,
+    /// Earlier than requested if a contributor's own access ends earlier.
+    pub expires_at: Option<Time>,
+}
+
+/// The result of sharing a resource.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedGrants {
+    /// In request order, without repetitions.
+    pub recipients: Vec<GrantedRecipient>,
+    /// Whether the server sends mail. If not, recipients are notified only in the app.
+    pub has_mail: bool,
+    /// The content rules that warn against sharing this file with guests.
+    pub warnings: Vec<String>,
+}
+
+/// Changes to a grant. Omitted fields are unchanged.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct PatchGrant {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<RoleName>,
+    /// Null removes the end date.
+    #[serde(default, skip_serializing_if = "Patch::is_absent")]
+    #[schema(value_type = Option<Time>)]
+    pub expires_at: Patch<Time>,
+}
+
+/// The access of one principal: a membership of the share, or its allow entries in one ACL.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AccessGrant {
+    pub principal_type: PrincipalType,
+    /// Null for `everyone` and `creator_owner`.
+    pub principal_id: Option<String>,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    pub is_guest: bool,
+    /// Null if no role has exactly these permissions.
+    pub role: Option<RoleName>,
+    pub permissions: Vec<PermissionName>,
+    /// In the past only for a membership that has ended.
+    pub expires_at: Option<Time>,
+    /// The user who gave or last changed the access. Null if that was not recorded.
+    pub granted_by: Option<String>,
+    pub granted_by_name: Option<String>,
+    pub granted_at: Option<Time>,
+    /// The folder or share that has the grant. Null for the resource's own grants.
+    pub inherited_from: Option<String>,
+    /// Whether the caller can change and remove it on this resource.
+    pub can_change: bool,
+}
+
+/// Whom a resource is shared with, as far as the caller may know.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Sharing {
+    pub share_id: String,
+    /// Null if the caller can neither read nor share the resource.
+    pub name: Option<String>,
+    /// The roles that the caller can give. Empty if the caller cannot share the resource.
+    pub grantable_roles: Vec<RoleName>,
+    pub contributors_can_share: bool,
+    /// Whether deny entries apply as well. Always false without `MANAGE_PERMISSIONS`.
+    pub has_denials: bool,
+    /// The resource's own grants first.
+    pub grants: Vec<AccessGrant>,
+    /// The requests that the caller can answer.
+    pub requests: Vec<AccessRequest>,
+}
+
+/// Who may share in a share.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SharingSettings {
+    /// Users who can read and write an item can share it and create links to it. Guests cannot.
+    pub contributors_can_share: bool,
+}
+
+/// A request for access to a resource.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct CreateAccessRequest {
+    /// `reader`, the default, or `contributor`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<RoleName>,
+    /// Plain text of at most 4,096 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+}
+
+/// The terms on which a request for access is approved.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+pub struct ApproveAccessRequest {
+    /// Default: the requested role.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<RoleName>,
+    /// Default: the end of the user's present grant on the resource, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Time>,
+}
+
+/// A request for access that waits for an answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AccessRequest {
+    pub resource_type: ResourceType,
+    pub resource_id: String,
+    pub resource_name: String,
+    pub user_id: String,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    pub is_guest: bool,
+    pub role: RoleName,
+    pub message: Option<String>,
+    pub requested_at: Time,
+}
+
+/// One page of requests for access.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AccessRequestList {
+    pub requests: Vec<AccessRequest>,
+    pub total: u64,
+}
+
+/// The files and folders whose sharing marks are wanted.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SharingMarksRequest {
+    #[schema(max_items = 200)]
+    pub ids: Vec<String>,
+}
+
+/// How a file or folder itself is shared. What it inherits does not count.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SharingMark {
+    pub id: String,
+    /// It is shared with a group, or with another user of the tenant.
+    pub has_people: bool,
+    pub has_guests: bool,
+    /// It has an active link.
+    pub has_links: bool,
+}
+
+/// The marks of those items that have any.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SharingMarks {
+    pub marks: Vec<SharingMark>,
+}

@@ -1,0 +1,67 @@
+//! Commands that share a file, folder or share with people, and requests for access.
+
+use node_base::{Role, ShareId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::commands;
+use crate::table::acl::Target;
+use crate::table::people::Principal;
+
+/// The most recipients of one command.
+pub const RECIPIENTS_MAX: usize = 100;
+
+commands! {
+    pub enum SharingCommand in Command::Sharing {
+        /// Gives all recipients the role and notifies them, or changes nothing. It replaces the
+        /// access that a recipient was given on this target before.
+        ShareWith {
+            target: Target,
+            recipients: Vec<Recipient>,
+            role: Role,
+            message: Option<String>,
+            expires_at: Option<Timestamp>,
+        } -> Vec<Granted>, level 4, by User, delegates Nothing, tenant Caller;
+        ChangeGrant {
+            target: Target,
+            principal: Principal,
+            role: Option<Role>,
+            /// `Some(None)` removes the end date.
+            expires_at: Option<Option<Timestamp>>,
+        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        RemoveGrant { target: Target, principal: Principal } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+        SetContributorSharing { share: ShareId, enabled: bool } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+        /// Its outcome does not depend on the target, which need not exist.
+        RequestAccess { target: Target, role: Role, message: Option<String> } -> (), level 4,
+            by User, delegates Nothing, tenant Caller;
+        ApproveRequest {
+            target: Target,
+            user: UserId,
+            /// The requested role by default.
+            role: Option<Role>,
+            /// By default, the end of the user's present grant on the target, if it has one.
+            expires_at: Option<Timestamp>,
+        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        DeclineRequest { target: Target, user: UserId } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Recipient {
+    Principal(Principal),
+    /// The user with this e-mail address, or a new guest.
+    Address(String),
+}
+
+/// A recipient who has been given access.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Granted {
+    pub principal: Principal,
+    pub is_guest: bool,
+    /// Whether the command has created the guest's account.
+    pub is_new: bool,
+    /// Earlier than requested if the caller's own access ends earlier.
+    pub expires_at: Option<Timestamp>,
+}

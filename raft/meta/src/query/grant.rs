@@ -1,0 +1,472 @@
+//! Whom a file, folder or share is shared with, and who has asked for access.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+
+use node_base::{Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
+
+use super::link::{self, LinkState, LinkStatus};
+use super::page::{Page, Pager};
+use super::{Denied, guest};
+use crate::access::{self, Viewer};
+use crate::chain::Chain;
+use crate::outcome::Refusal;
+use crate::table;
+use crate::table::acl::{AppliesTo, Effect, Entry, Lists, Target, Trustee};
+use crate::table::item::{ItemId, Items};
+use crate::table::link::LinksByTarget;
+use crate::table::people::{Groups, Principal, UserStatus, Users};
+use crate::table::share::{Member, Members};
+use crate::table::sharing::{AccessRequest, AccessRequests, REQUEST_KEPT};
+use crate::tables::{Reader, TableError};
+
+pub use crate::table::acl::Grant;
+
+/// The newest links of one item that [`marks`] examines.
+const LINKS_MAX: usize = 50;
+
+impl From<&Member> for Grant {
+    fn from(member: &Member) -> Self {
+        let Member { added_by, added_at, expires_at, .. } = *member;
+        Self { granted_by: added_by, granted_at: added_at, expires_at }
+    }
+}
+
+/// Returns who gave a principal its newest allow entry on an item, or its membership of a share.
+/// Checks neither the caller's permissions nor the end date.
+pub fn of(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    target: Target,
+    principal: Principal,
+) -> Result<Option<Grant>, TableError> {
+    if let Target::Share(share) = target {
+        let member = table::get::<Members>(tables, &(tenant, share, principal))?;
+        return Ok(member.as_ref().map(Grant::from));
+    }
+    let entries = table::get::<Lists>(tables, &(tenant, target))?.unwrap_or_default();
+    let own = entries.iter().filter(|entry| entry.trustee == principal.into());
+    Ok(own.filter_map(|entry| entry.grant).max_by_key(|grant| grant.granted_at))
+}
+
+/// Returns whether the user's request for access to the target waits for an answer.
+pub fn is_requested(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    target: Target,
+    user: UserId,
+) -> Result<bool, TableError> {
+    let request = table::get::<AccessRequests>(tables, &(tenant, target, user))?;
+    Ok(request.is_some_and(|request| now.since(request.requested_at) < REQUEST_KEPT))
+}
+
+/// Returns the end date of one entry. Checks no permission.
+pub fn end_of_entry(
+    tables: &dyn Reader,
+    acl: (TenantId, Target),
+    id: node_base::AceId,
+) -> Result<Option<Timestamp>, TableError> {
+    let entries = table::get::<Lists>(tables, &acl)?.unwrap_or_default();
+    Ok(entries.iter().find(|entry| entry.id == id).and_then(Entry::expires_at))
+}
+
+/// Returns what kind of account has this address. Checks no permission.
+pub fn invitee(tables: &dyn Reader, tenant: TenantId, email: &str) -> Result<Invitee, TableError> {
+    let key = (tenant, crate::apply::people::field::folded(email));
+    Ok(match table::get::<table::people::UsersByEmail>(tables, &key)? {
+        Some(user) if guest::is_guest(tables, tenant, user)? => Invitee::Guest(user),
+        Some(_) => Invitee::User,
+        None => Invitee::Unknown,
+    })
+}
+
+/// The account behind an invited address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Invitee {
+    User,
+    Guest(UserId),
+    Unknown,
+}
+
+/// Returns whether the viewer may give others access to the bottom of the chain.
+pub fn may_grant(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<bool, TableError> {
+    Ok(grants_with(viewer.mask(tables, chain)?, chain))
+}
+
+fn grants_with(mask: PermissionSet, chain: &Chain) -> bool {
+    mask.contains(Permission::ManagePermissions)
+        || (chain.share.contributors_can_share && mask.contains(Permission::Share))
+}
+
+/// A membership, or all allow entries of one trustee in one ACL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DirectGrant {
+    pub trustee: Trustee,
+    pub permissions: PermissionSet,
+    /// Only for a membership, which is listed even after its end.
+    pub member_role: Option<Role>,
+    /// `None` if it is unknown, or if the entries have several authors.
+    pub granted_by: Option<UserId>,
+    pub granted_at: Option<Timestamp>,
+    /// The end of the entry that lasts longest.
+    pub expires_at: Option<Timestamp>,
+}
+
+impl DirectGrant {
+    fn of_member(principal: Principal, member: &Member) -> Self {
+        Self {
+            trustee: principal.into(),
+            permissions: member.role.permissions(),
+            member_role: Some(member.role),
+            granted_by: Some(member.added_by),
+            granted_at: Some(member.added_at),
+            expires_at: member.expires_at,
+        }
+    }
+
+    /// Returns the role that has exactly these permissions.
+    pub fn role(&self) -> Option<Role> {
+        let matching = Role::ALL.into_iter().find(|role| role.permissions() == self.permissions);
+        self.member_role.or(matching)
+    }
+}
+
+/// Returns the grants in the ACL of `at`, which is the bottom of the chain or above it.
+fn in_acl(
+    tables: &dyn Reader,
+    (tenant, now): (TenantId, Timestamp),
+    chain: &Chain,
+    at: Target,
+) -> Result<Vec<DirectGrant>, TableError> {
+    let mut grants: Vec<DirectGrant> = Vec::new();
+    let reaches = |it: &Entry| at == chain.target() || it.applies_to != AppliesTo::ThisOnly;
+    for entry in table::get::<Lists>(tables, &(tenant, at))?.unwrap_or_default() {
+        if entry.effect == Effect::Deny || !entry.is_live(now) || !reaches(&entry) {
+            continue;
+        }
+        let mut new = DirectGrant {
+            trustee: entry.trustee,
+            permissions: entry.permissions,
+            member_role: None,
+            granted_by: entry.grant.map(|grant| grant.granted_by),
+            granted_at: entry.grant.map(|grant| grant.granted_at),
+            expires_at: entry.expires_at(),
+        };
+        match entry.membership.filter(|it| it.share == chain.share_id).map(|it| it.principal) {
+            Some(Some(principal)) => {
+                let member = table::get::<Members>(tables, &(tenant, chain.share_id, principal))?;
+                let Some(member) = member.filter(|it| access::is_live(it, now)) else { continue };
+                new.permissions = member.role.permissions();
+                new.expires_at = new.expires_at.into_iter().chain(member.expires_at).min();
+            }
+            Some(None) if chain.share.is_public => new.permissions = PermissionSet::READ,
+            Some(None) | None => {}
+        }
+        match grants.iter_mut().find(|known| known.trustee == new.trustee) {
+            _ if new.permissions.is_empty() => {}
+            Some(known) => {
+                known.permissions = known.permissions | new.permissions;
+                known.granted_by = known.granted_by.filter(|by| Some(*by) == new.granted_by);
+                known.expires_at = known.expires_at.zip(new.expires_at).map(|(a, b)| a.max(b));
+            }
+            None => grants.push(new),
+        }
+    }
+    Ok(grants)
+}
+
+/// Returns what a principal was given on the bottom of the chain itself.
+pub(crate) fn direct(
+    tables: &dyn Reader,
+    (tenant, now): (TenantId, Timestamp),
+    chain: &Chain,
+    principal: Principal,
+) -> Result<Option<DirectGrant>, TableError> {
+    if chain.items.is_empty() {
+        let member = table::get::<Members>(tables, &(tenant, chain.share_id, principal))?;
+        return Ok(member.map(|member| DirectGrant::of_member(principal, &member)));
+    }
+    let grants = in_acl(tables, (tenant, now), chain, chain.target())?;
+    Ok(grants.into_iter().find(|grant| grant.trustee == principal.into()))
+}
+
+/// How a user or group is shown.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Identity {
+    /// `None` for a deleted group, and for `everyone` and `creator_owner`.
+    pub name: Option<String>,
+    pub email: Option<String>,
+    pub is_guest: bool,
+}
+
+/// Returns a trustee's name. Checks no permission.
+pub fn identity(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    trustee: Trustee,
+) -> Result<Identity, TableError> {
+    let found = match trustee {
+        Trustee::User(id) => table::get::<Users>(tables, &(tenant, id))?.map(|user| Identity {
+            is_guest: user.is_guest(),
+            name: Some(user.display_name),
+            email: Some(user.email),
+        }),
+        Trustee::Group(id) => table::get::<Groups>(tables, &(tenant, id))?
+            .map(|group| Identity { name: Some(group.name), ..Identity::default() }),
+        Trustee::Everyone | Trustee::CreatorOwner => None,
+    };
+    Ok(found.unwrap_or_default())
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GrantView {
+    pub grant: DirectGrant,
+    pub identity: Identity,
+    pub granted_by_name: Option<String>,
+    pub inherited_from: Option<Target>,
+    pub can_change: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RequestView {
+    pub target: Target,
+    pub target_name: String,
+    pub user: UserId,
+    pub identity: Identity,
+    pub request: AccessRequest,
+}
+
+/// What the share dialog shows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sharing {
+    pub share: ShareId,
+    /// `None` for a viewer who can neither read the target nor give access to it.
+    pub name: Option<String>,
+    /// The roles that the viewer may give.
+    pub roles: Vec<Role>,
+    pub contributors_can_share: bool,
+    /// Whether the viewer manages permissions, and a deny entry applies.
+    pub has_denials: bool,
+    /// Nearest first.
+    pub grants: Vec<GrantView>,
+    pub requests: Vec<RequestView>,
+}
+
+fn name_of(chain: &Chain) -> String {
+    chain.item().map_or(chain.share.name.as_str(), |item| item.name.as_str()).to_owned()
+}
+
+/// Returns the grants that reach a target. A viewer who does not manage its permissions sees those
+/// that they gave, and as a member the other members.
+///
+/// # Errors
+/// `NotFound` without any permission on the target. Guests are refused.
+pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<Sharing, Denied> {
+    let (tenant, gone) = (viewer.tenant(), Refusal::NotFound(access::noun(target)));
+    let chain = Chain::of_target(tables, tenant, target)?.ok_or_else(|| gone.clone())?;
+    let verdict = viewer.verdict(tables, &chain)?;
+    let mask = verdict.mask();
+    if mask.is_empty() {
+        return Err(gone.into());
+    }
+    guest::refuse(viewer)?;
+    if chain.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    let manages = mask.contains(Permission::ManagePermissions);
+    let may_grant = grants_with(mask, &chain);
+    let shown = if manages { Permission::ManagePermissions } else { Permission::Read };
+    viewer.note_verdict(target, verdict, shown);
+    let is_member = !access::roles(tables, viewer, chain.share_id)?.is_empty();
+    let (found, has_denials) = reaching(tables, viewer, &chain, manages || is_member)?;
+    let mut grants = Vec::new();
+    for (grant, inherited_from) in found {
+        let is_mine = grant.granted_by == Some(viewer.user());
+        if !(manages || is_mine || grant.member_role.is_some()) {
+            continue;
+        }
+        let author = grant.granted_by.map(|user| identity(tables, tenant, Trustee::User(user)));
+        let is_editable = inherited_from.is_none()
+            && matches!(grant.trustee, Trustee::User(_) | Trustee::Group(_))
+            && chain.items.is_empty() == grant.member_role.is_some()
+            && grant.member_role != Some(Role::Owner);
+        grants.push(GrantView {
+            grant,
+            identity: identity(tables, tenant, grant.trustee)?,
+            granted_by_name: author.transpose()?.and_then(|author| author.name),
+            inherited_from,
+            can_change: is_editable && may_grant && (manages || is_mine),
+        });
+    }
+    let mut roles = vec![Role::Reader, Role::Contributor, Role::Admin];
+    roles.retain(|role| manages || (may_grant && (role.permissions() & !mask).is_empty()));
+    Ok(Sharing {
+        share: chain.share_id,
+        name: (may_grant || mask.contains(Permission::Read)).then(|| name_of(&chain)),
+        roles,
+        contributors_can_share: chain.share.contributors_can_share,
+        has_denials: manages && has_denials,
+        grants,
+        requests: if may_grant { requests_for(tables, viewer, &chain)? } else { Vec::new() },
+    })
+}
+
+/// Grants, each with the folder or share that it is inherited from.
+type Reaching = Vec<(DirectGrant, Option<Target>)>;
+
+/// Returns the grants that reach the bottom of the chain, and whether a deny entry does.
+fn reaching(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+    with_members: bool,
+) -> Result<(Reaching, bool), TableError> {
+    let (tenant, now, root) = (viewer.tenant(), viewer.now(), Target::Share(chain.share_id));
+    let (mut found, mut has_denials) = (Vec::new(), false);
+    let source = |at: Target| (at != chain.target()).then_some(at);
+    let items = chain.items.iter().map(|(id, item)| (Target::Item(*id), item.inherits));
+    for (at, inherits) in items.chain([(root, true)]) {
+        let grants = in_acl(tables, (tenant, now), chain, at)?;
+        found.extend(grants.into_iter().map(|grant| (grant, source(at))));
+        has_denials |= table::get::<Lists>(tables, &(tenant, at))?.iter().flatten().any(|it| {
+            it.effect == Effect::Deny
+                && (source(at).is_none() || it.applies_to != AppliesTo::ThisOnly)
+        });
+        if !inherits {
+            return Ok((found, has_denials));
+        }
+    }
+    if with_members {
+        for (key, member) in table::all::<Members>(tables, &(tenant, chain.share_id))? {
+            if chain.items.is_empty() || access::is_live(&member, now) {
+                found.push((DirectGrant::of_member(key.2, &member), source(root)));
+            }
+        }
+    }
+    if chain.share.is_public && !chain.items.is_empty() {
+        let public = DirectGrant {
+            trustee: Trustee::Everyone,
+            permissions: PermissionSet::READ,
+            member_role: None,
+            granted_by: None,
+            granted_at: None,
+            expires_at: None,
+        };
+        found.push((public, Some(root)));
+    }
+    Ok((found, has_denials))
+}
+
+/// Returns the requests of active users who still lack what they asked for.
+fn requests_for(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+) -> Result<Vec<RequestView>, TableError> {
+    let (tenant, now, mut views) = (viewer.tenant(), viewer.now(), Vec::new());
+    for ((_, target, user), request) in
+        table::all::<AccessRequests>(tables, &(tenant, chain.target()))?
+    {
+        let status = table::get_part::<Users, _>(tables, &(tenant, user), |row| row.status)?;
+        let held = Viewer::of_user(tables, now, tenant, user)?.verdict(tables, chain)?.listed;
+        if status == Some(UserStatus::Active)
+            && now.since(request.requested_at) < REQUEST_KEPT
+            && !(request.role.permissions() & !held).is_empty()
+        {
+            let identity = identity(tables, tenant, Trustee::User(user))?;
+            views.push(RequestView {
+                target,
+                target_name: name_of(chain),
+                user,
+                identity,
+                request,
+            });
+        }
+    }
+    Ok(views)
+}
+
+/// Returns a page of the requests that the viewer can answer without an administrator's override,
+/// oldest first.
+pub fn requests(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (offset, limit): (u64, u32),
+) -> Result<Page<RequestView>, TableError> {
+    let (mut targets, mut views) = (BTreeSet::new(), Vec::new());
+    table::scan::<AccessRequests>(tables, &(viewer.tenant(),), &mut |key, _| {
+        targets.insert(key.1);
+        ControlFlow::Continue(())
+    })?;
+    for target in targets {
+        let chain = Chain::of_target(tables, viewer.tenant(), target)?;
+        let Some(chain) = chain.filter(|chain| !chain.is_trashed()) else { continue };
+        let verdict = viewer.verdict(tables, &chain)?;
+        if grants_with(verdict.listed & verdict.cap, &chain) {
+            views.extend(requests_for(tables, viewer, &chain)?);
+        }
+    }
+    views.sort_by_key(|view| view.request.requested_at);
+    let mut pager = Pager::new(offset, limit);
+    views.into_iter().for_each(|view| pager.push(view));
+    Ok(pager.page())
+}
+
+/// How an item itself is shared.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Marks {
+    /// With a group, or with a user of the tenant other than the viewer.
+    pub people: bool,
+    pub guests: bool,
+    pub links: bool,
+}
+
+/// Returns the marks of those items that have any. They count only the grants and active links that
+/// the viewer could list, and an administrator's override does not apply.
+pub fn marks(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    items: &[ItemId],
+) -> Result<Vec<(ItemId, Marks)>, TableError> {
+    let (tenant, me, mut found) = (viewer.tenant(), viewer.user(), Vec::new());
+    for &id in items.iter().filter(|_| !viewer.is_guest()) {
+        let key = (tenant, Target::Item(id));
+        let links = table::some::<LinksByTarget>(tables, &key, usize::MAX)?;
+        let has_acl = table::get_part::<Items, _>(tables, &(tenant, id), |it| it.has_own_entries)?;
+        if links.is_empty() && has_acl != Some(true) {
+            continue;
+        }
+        let Some(chain) = Chain::of(tables, tenant, id)? else { continue };
+        let verdict = viewer.verdict(tables, &chain)?;
+        if !(verdict.listed & verdict.cap).contains(Permission::Read) {
+            continue;
+        }
+        let manages = verdict.listed.contains(Permission::ManagePermissions);
+        let mut marks = Marks::default();
+        for entry in table::get::<Lists>(tables, &key)?.unwrap_or_default() {
+            let counts = (entry.effect, entry.layer) == (Effect::Allow, 0)
+                && entry.is_live(viewer.now())
+                && (manages || entry.grant.is_some_and(|grant| grant.granted_by == me));
+            match entry.trustee {
+                _ if !counts || entry.trustee == Trustee::User(me) => {}
+                Trustee::User(user) if guest::is_guest(tables, tenant, user)? => {
+                    marks.guests = true
+                }
+                Trustee::CreatorOwner => {}
+                Trustee::User(_) | Trustee::Group(_) | Trustee::Everyone => marks.people = true,
+            }
+        }
+        for (_, _, link) in links.into_iter().rev().take(LINKS_MAX) {
+            if let Some(state) = LinkState::read(tables, viewer.now(), (tenant, link))?
+                && state.status() == LinkStatus::Active
+                && link::manages(tables, viewer, &state)?
+            {
+                marks.links = true;
+                break;
+            }
+        }
+        found.extend((marks != Marks::default()).then_some((id, marks)));
+    }
+    Ok(found)
+}
