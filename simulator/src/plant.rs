@@ -48,6 +48,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
             ("keep-leaver-usage", "a file that is handed over stays in the leaver's usage")
         }
         Bug::LeaverKeepsKeys => ("leaver-keeps-keys", "a leaver's API keys stay valid"),
+        Bug::GrantOutlivesEnd => ("grant-outlives-end", "a grant still counts after its end date"),
+        Bug::GuestInEveryone => ("guest-in-everyone", "an entry for everyone applies to guests"),
         Bug::RevokedDeviceKeepsToken => ("keep-device-token", "a revoked device keeps access"),
         Bug::KeepFirstLanguage => ("keep-first-language", "a user's language cannot be changed"),
         Bug::SkipConversion => ("skip-conversion", "the encryption job skips chunks"),
@@ -134,6 +136,8 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         | Bug::LeaverKeepsKeys
         | Bug::RevokedDeviceKeepsToken
         | Bug::KeepFirstLanguage
+        | Bug::GrantOutlivesEnd
+        | Bug::GuestInEveryone
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::IgnoreLostChunk => {
             options = Options { loses_packs: true, length_ms: 5_000, ..quiet(options) };

@@ -37,6 +37,7 @@ mod retry;
 mod search;
 mod send;
 mod shares;
+mod sharing;
 mod silence;
 mod sync;
 mod throttle;

@@ -218,6 +218,7 @@ pub const fn noun_name(noun: Noun) -> &'static str {
         Noun::JoinToken => "join token",
         Noun::Guest => "guest",
         Noun::Comment => "comment",
+        Noun::AccessRequest => "access request",
         Noun::Grant => "grant",
         Noun::Node => "node",
         Noun::Path => "file or folder",

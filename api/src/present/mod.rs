@@ -20,6 +20,7 @@ pub(crate) mod rendition;
 pub(crate) mod search;
 pub mod seen;
 pub mod share;
+pub mod sharing;
 
 pub use api_http::present::{conflict, item};
 pub use change::change;

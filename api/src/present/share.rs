@@ -132,5 +132,7 @@ pub fn invitation(
         invited_by: row.invited_by.to_string(),
         created_at: Time(row.created_at),
         expires_at: Some(Time(row.expires_at)),
+        guest_id: None,
+        needs_account: None,
     }
 }

@@ -31,6 +31,7 @@ mod problems;
 mod realtime;
 mod repeated;
 mod sessions;
+mod sharing;
 mod slow;
 mod specification;
 mod tags;

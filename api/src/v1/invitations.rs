@@ -7,6 +7,7 @@ use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::output::InvitationRef;
 use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::grant::{self, Invitee};
 use api_ops::meta::query::share;
 use api_ops::meta::table::share::Invitations;
 use api_ops::meta::{Refusal, TypedCommand, command, table};
@@ -68,7 +69,12 @@ async fn shown(
             let page = share::invitations(tables, viewer, share, 0, u32::MAX)??;
             let found = page.items.into_iter().find(|(other, _)| *other == id);
             let (_, row) = found.ok_or(Refusal::NotFound(Noun::Invitation))?;
-            let invitation = present::share::invitation(share, id, &row, viewer.now());
+            let mut invitation = present::share::invitation(share, id, &row, viewer.now());
+            match grant::invitee(tables, viewer.tenant(), &row.email)? {
+                Invitee::Guest(user) => invitation.guest_id = Some(user.to_string()),
+                Invitee::Unknown => invitation.needs_account = Some(true),
+                Invitee::User => {}
+            }
             Ok(Tagged(table::mark::<Invitations>(&row)?, Json(invitation)))
         })
         .await
@@ -86,6 +92,9 @@ async fn send(
 }
 
 /// Invite a user by e-mail address
+///
+/// An address without an account gets a guest account, if the tenant allows external sharing and
+/// the role is not `admin`.
 #[utoipa::path(post, path = "/shares/{id}/invitations", tag = "shares",
     request_body = CreateInvitation,
     responses((status = 201, description = "The new invitation.", body = Invitation)))]

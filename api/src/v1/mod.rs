@@ -60,6 +60,7 @@ pub mod service;
 mod service_accounts;
 mod shared_items;
 pub mod shares;
+mod sharing;
 mod signed_in_devices;
 pub mod sync;
 mod tenant_deletions;
@@ -110,6 +111,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(guests::routes())
         .merge(shares::routes())
         .merge(invitations::routes())
+        .merge(sharing::routes())
         .merge(permissions::routes())
         .merge(access::routes())
         .merge(quotas::routes())

@@ -5,8 +5,8 @@ use api_http::error::ApiError;
 use api_http::extract::{Query, id as text_id};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::{self, EntryFilter};
-use api_ops::meta::query::people;
 use api_ops::meta::query::permission::{self, EntryView};
+use api_ops::meta::query::{grant, people};
 use api_ops::meta::table::acl::{Target, Trustee};
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
@@ -205,6 +205,7 @@ fn entry(view: EntryView) -> AclEntry {
         inherit_to_children: applies_to != AppliesTo::ThisOnly,
         layer: u32::from(view.layer),
         inherited_from: view.inherited_from.map(|from| present::permission::target(from).1),
+        expires_at: view.expires_at.map(api_types::Time),
     }
 }
 
@@ -255,7 +256,8 @@ pub(super) fn new_entry(
 
 /// Add an ACL entry
 ///
-/// If a matching entry exists, its permissions are replaced.
+/// If a matching entry exists, its permissions are replaced. An allow entry takes the end date of
+/// the grant that its user or group has on the resource, and they are notified.
 #[utoipa::path(post, path = "/permissions/acl/{resource_type}/{resource_id}", tag = "permissions",
     request_body = AddAclEntry,
     responses((status = 201, description = "The entry.", body = AclEntry)))]
@@ -270,6 +272,11 @@ async fn add_acl_entry(
     let id: AceId = state.ops.propose(&call, command).await?;
     // Made of what was asked for: the caller may have cut itself off from the list.
     let name = principal_name(&state, &call, trustee).await?;
+    let tenant = call.tenant();
+    let expires_at = state
+        .ops
+        .query(&call, move |tables, _| Ok(grant::end_of_entry(tables, (tenant, target), id)?))
+        .await?;
     Ok(CreatedAs(Json(entry(EntryView {
         id: Some(id),
         trustee,
@@ -279,6 +286,7 @@ async fn add_acl_entry(
         applies_to,
         layer: 0,
         inherited_from: None,
+        expires_at,
     }))))
 }
 

@@ -82,6 +82,10 @@ pub enum Bug {
     LeaverKeepsKeys,
     /// Deleting a comment loses the replies to it.
     DropRepliesWithComment,
+    /// An ACL entry still counts after its end date.
+    GrantOutlivesEnd,
+    /// An allow entry for everyone also applies to guests.
+    GuestInEveryone,
 }
 
 impl Bug {
@@ -123,6 +127,8 @@ impl Bug {
         Self::RevokedDeviceKeepsToken,
         Self::LeaverKeepsKeys,
         Self::DropRepliesWithComment,
+        Self::GrantOutlivesEnd,
+        Self::GuestInEveryone,
     ];
 }
 

@@ -45,6 +45,7 @@ pub mod save;
 pub mod second_factor;
 mod settings;
 pub mod share;
+pub mod sharing;
 pub mod sign_in;
 pub mod sync;
 pub mod transfer;
@@ -131,6 +132,7 @@ pub enum Command {
     Comment(comment::CommentCommand),
     Account(account::AccountCommand),
     Notice(notice::NoticeCommand),
+    Sharing(sharing::SharingCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -154,6 +156,7 @@ impl Command {
             Self::Provisioning(command) => command.spec(),
             Self::DirectorySync(command) => command.spec(),
             Self::Share(command) => command.spec(),
+            Self::Sharing(command) => command.spec(),
             Self::Permission(command) => command.spec(),
             Self::Item(command) => command.spec(),
             Self::Upload(command) => command.spec(),

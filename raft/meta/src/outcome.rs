@@ -98,6 +98,7 @@ pub enum Answer {
     Comment(Box<crate::command::comment::WrittenComment>),
     AccountCode(crate::command::account::CodeOutcome),
     ImportedUsers(Vec<crate::command::account::RowOutcome>),
+    Granted(Vec<crate::command::sharing::Granted>),
 }
 
 /// Why a node may not join.
@@ -233,6 +234,7 @@ pub enum Noun {
     JoinToken,
     Guest,
     Comment,
+    AccessRequest,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,8 @@
 use super::Violation;
 use crate::history::AccountCount;
 
-const PROMISE: &str = "only its holder signs in to an account, and a successor gets its files";
+const PROMISE: &str = "only its holder signs in to an account, it reaches only what it was given \
+                       and only until the end date, and a successor gets its files";
 const PROMISED_IN: &str = "deploy/manual/admin/authentication.md";
 
 pub(super) fn check(counts: &[AccountCount]) -> Vec<Violation> {

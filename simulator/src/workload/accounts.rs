@@ -95,13 +95,13 @@ async fn commit<C: TypedCommand>(
     None
 }
 
-async fn new_person(desk: &Desk, kind: &str) -> Person {
+pub(super) async fn new_person(desk: &Desk, kind: &str) -> Person {
     let email = format!("{}@example.com", desk.word(kind).replace(' ', "-"));
     Box::pin(sign_in(&desk.actor().client.cluster, &email)).await
 }
 
 /// Records how many of `cases` are true, and how many may be.
-fn count(
+pub(super) fn count(
     (desk, person): (&Desk, &Person),
     what: &'static str,
     cases: &[bool],
@@ -229,7 +229,7 @@ async fn change_language(desk: &Desk, person: &Person) -> Option<()> {
     Some(())
 }
 
-fn desk_of(desk: &Desk, person: &Person) -> Desk {
+pub(super) fn desk_of(desk: &Desk, person: &Person) -> Desk {
     Desk::new(Actor { client: desk.actor().client.of(person), ..desk.actor().clone() })
 }
 

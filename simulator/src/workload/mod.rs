@@ -20,6 +20,7 @@
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
 //! | [`backups`] | backs up to a faulty target, and restores what is complete or verified |
 //! | [`accounts`] | races for account links and one-time codes; directory sync; revocation |
+//! | [`grants`] | shares a folder with a guest and until a date; both try to reach more |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
 //! | [`transfers`] | exports a tenant, deletes it and imports it again; runs with [`tenants`] |
@@ -36,6 +37,7 @@ mod desk;
 mod domains;
 mod encryption;
 mod filler;
+mod grants;
 pub(crate) mod ground;
 mod holds;
 mod host;
@@ -276,6 +278,7 @@ impl Crew {
         if workload.accounts {
             workers.push(self.spawn_at(level::ACCOUNTS, accounts::run(self.admin_desk())));
             workers.push(self.spawn_at(level::ACCOUNTS, domains::run(self.admin_desk())));
+            workers.push(self.spawn_at(level::GRANTS, grants::run(self.admin_desk())));
         }
         if workload.tenants {
             workers.push(self.spawn_at(level::TENANT_DELETION, tenants::run(self.admin_desk())));

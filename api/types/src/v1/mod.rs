@@ -58,6 +58,7 @@ pub mod service;
 pub mod session;
 pub mod shared_items;
 pub mod shares;
+pub mod sharing;
 pub mod sign_in;
 pub mod sync;
 pub mod tenant_deletions;

@@ -161,6 +161,9 @@ pub struct AclEntry {
     pub layer: u32,
     /// The ancestor from which the entry is inherited. Null for the resource's own entries.
     pub inherited_from: Option<String>,
+    /// When the entry stops applying. Absent if it has no end date.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<crate::Time>,
 }
 
 /// The access control list of a resource.

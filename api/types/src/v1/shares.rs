@@ -242,6 +242,13 @@ pub struct Invitation {
     pub invited_by: String,
     pub created_at: Time,
     pub expires_at: Option<Time>,
+    /// The guest account of the address. Only in the response to creating or renewing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guest_id: Option<String>,
+    /// True if the address has no account and cannot get a guest account: an administrator must add
+    /// the user. Only in the response to creating or renewing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needs_account: Option<bool>,
 }
 
 /// One page of a share's invitations.

@@ -37,7 +37,7 @@ impl<'a> Lists<'a> {
         match self.before_of(target) {
             Some(before) => {
                 let own = before.entries.iter().filter(|entry| entry.membership.is_none());
-                Ok(own.cloned().collect())
+                Ok(own.map(without_end).collect())
             }
             None => self.stored(target),
         }
@@ -51,7 +51,7 @@ impl<'a> Lists<'a> {
     ) -> Result<(Vec<Entry>, bool), TableError> {
         let target = Target::Item(id);
         match self.before_of(target) {
-            Some(before) => Ok((before.entries.clone(), before.inherits)),
+            Some(before) => Ok((before.entries.iter().map(without_end).collect(), before.inherits)),
             None if item.has_own_entries => Ok((self.stored(target)?, item.inherits)),
             None => Ok((Vec::new(), item.inherits)),
         }
@@ -65,8 +65,16 @@ impl<'a> Lists<'a> {
 
     fn stored(&self, target: Target) -> Result<Vec<Entry>, TableError> {
         let key = (self.viewer.tenant(), target);
-        Ok(table::get::<acl::Lists>(self.tables, &key)?.unwrap_or_default())
+        let mut entries = table::get::<acl::Lists>(self.tables, &key)?.unwrap_or_default();
+        entries.retain(|entry| entry.is_live(self.viewer.now));
+        Ok(entries)
     }
+}
+
+/// An entry from before a change counts even if it has ended since: a client may still hold what it
+/// revealed.
+fn without_end(entry: &Entry) -> Entry {
+    Entry { grant: None, ..*entry }
 }
 
 /// What a folder, or a share's root, hands down to what lies in it.
@@ -77,6 +85,7 @@ struct Handed {
     decisions: [Decision; 2],
     /// False for a link visitor while the walk is still above the linked item.
     in_reach: bool,
+    contributors_can_share: bool,
 }
 
 impl Handed {
@@ -88,7 +97,9 @@ impl Handed {
             let level = Level::Above { is_owner };
             decide(&entries, lists.viewer, &footing, level).then(membership)
         });
-        Ok(Self { footing, decisions, in_reach: lists.viewer.reaches(Target::Share(share_id)) })
+        let in_reach = lists.viewer.reaches(Target::Share(share_id));
+        let contributors_can_share = share.contributors_can_share;
+        Ok(Self { footing, decisions, in_reach, contributors_can_share })
     }
 
     fn through(&self, lists: &Lists<'_>, id: ItemId, item: &Item) -> Result<Self, TableError> {
@@ -102,6 +113,7 @@ impl Handed {
             footing: Arc::clone(&self.footing),
             decisions,
             in_reach: self.reaches(lists, id),
+            contributors_can_share: self.contributors_can_share,
         })
     }
 
@@ -115,8 +127,21 @@ impl Handed {
         let own = decide(&entries, lists.viewer, &self.footing, Level::Own);
         let handed = self.decisions[usize::from(is_owner)];
         let decision = if inherits { own.then(handed) } else { own };
+        let decision = with_sharing(decision, self.contributors_can_share);
         Ok(finish(lists.viewer, &self.footing, decision, is_owner, self.reaches(lists, id)))
     }
+}
+
+/// Adds SHARE for a contributor if the share's setting says so, and if it is not denied or withheld.
+fn with_sharing(mut decision: Decision, contributors_can_share: bool) -> Decision {
+    if contributors_can_share
+        && decision.allowed.contains(Permission::Read)
+        && decision.allowed.contains(Permission::Write)
+        && decision.is_open(Permission::Share.into())
+    {
+        decision.allowed = decision.allowed | Permission::Share.into();
+    }
+    decision
 }
 
 /// Adds what stands outside the lists.
@@ -147,6 +172,7 @@ pub(super) fn verdict(lists: &Lists<'_>, chain: &Chain) -> Result<Verdict, Table
         let footing = Footing::of(lists, chain.share_id, &chain.share)?;
         let own = decide(&lists.of_share(chain.share_id)?, lists.viewer, &footing, Level::Own);
         let decision = own.then(decide_membership(&footing));
+        let decision = with_sharing(decision, chain.share.contributors_can_share);
         return Ok(finish(
             lists.viewer,
             &footing,
@@ -209,6 +235,7 @@ impl<'v> FolderFilter<'v> {
     pub fn hands(&self) -> [PermissionSet; 2] {
         [false, true].map(|is_owner| {
             let decision = self.handed.decisions[usize::from(is_owner)];
+            let decision = with_sharing(decision, self.handed.contributors_can_share);
             finish(self.viewer, &self.handed.footing, decision, is_owner, self.handed.in_reach)
                 .mask()
         })
@@ -217,7 +244,10 @@ impl<'v> FolderFilter<'v> {
     /// Returns a digest of everything that decides what the viewer may READ below the folder,
     /// except for the ACLs and owners of the items there.
     pub(crate) fn fingerprint(&self) -> Result<[u8; 32], TableError> {
-        let (viewer, Handed { footing, decisions, in_reach }) = (self.viewer, &self.handed);
+        let Self {
+            viewer,
+            handed: Handed { footing, decisions, in_reach, contributors_can_share },
+        } = self;
         let Footing { share, memberships, is_public, manages, is_guest, withheld } = &**footing;
         let link = viewer.link().map(|visitor| visitor.root);
         let inputs = (
@@ -231,6 +261,7 @@ impl<'v> FolderFilter<'v> {
                 withheld,
                 decisions.map(Decision::bits),
                 in_reach,
+                contributors_can_share,
             ),
         );
         let bytes = postcard::to_extend(&inputs, Vec::new())
@@ -241,10 +272,13 @@ impl<'v> FolderFilter<'v> {
     /// Returns whether the viewer may READ the children that have this ACL of their own: those of
     /// other owners, and its own. For a link visitor, the folder must be within the link's reach.
     pub(crate) fn may_read_with(&self, entries: &[Entry], inherits: bool) -> [bool; 2] {
-        let Handed { footing, decisions, in_reach } = &self.handed;
-        let own = decide(entries, self.viewer, footing, Level::Own);
+        let Handed { footing, decisions, in_reach, contributors_can_share } = &self.handed;
+        let live: Vec<Entry> =
+            entries.iter().filter(|entry| entry.is_live(self.viewer.now)).cloned().collect();
+        let own = decide(&live, self.viewer, footing, Level::Own);
         [false, true].map(|is_owner| {
             let decision = if inherits { own.then(decisions[usize::from(is_owner)]) } else { own };
+            let decision = with_sharing(decision, *contributors_can_share);
             let verdict = finish(self.viewer, footing, decision, is_owner, *in_reach);
             verdict.mask().contains(Permission::Read)
         })

@@ -53,6 +53,7 @@ pub(crate) mod save;
 mod second_factor;
 mod session;
 pub(crate) mod share;
+pub(crate) mod sharing;
 pub(crate) mod sign_in;
 pub(crate) mod sync;
 mod tool_call;
@@ -254,6 +255,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Provisioning(command) => people::provisioning::run(step, command),
         Command::DirectorySync(command) => people::directory_sync::run(step, command),
         Command::Share(command) => share::run(step, command),
+        Command::Sharing(command) => sharing::run(step, command),
         Command::Permission(command) => permission::run(step, command),
         Command::Item(command) => item::run(step, command),
         Command::Upload(command) => upload::run(step, command),

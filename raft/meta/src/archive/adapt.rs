@@ -234,6 +234,7 @@ fn rebuild_global_rows(tables: &mut dyn Writer, to: Destination) -> Result<(), T
             table::put::<MemberExpiries>(tables, &(end, tenant, share, principal), &row.role)?;
         }
     }
+    crate::apply::sharing::rebuild_queues(tables)?;
     let mut histories = RowCursor::<NameHistories>::new(&());
     while let Some(((tenant, folder, name), row)) = histories.next(tables)? {
         if let Some(due) = row.due {

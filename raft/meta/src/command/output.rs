@@ -104,6 +104,7 @@ outputs! {
     super::account::CodeOutcome { Answer::AccountCode(outcome) => outcome }
     Vec<super::account::RowOutcome> { Answer::ImportedUsers(rows) => rows }
     AceId { Answer::Entry(id) => id }
+    Vec<super::sharing::Granted> { Answer::Granted(granted) => granted }
     DeviceId { Answer::Device(id) => id }
     ConflictId { Answer::Conflict(id) => id }
     node_base::CredentialId { Answer::Credential(id) => id }

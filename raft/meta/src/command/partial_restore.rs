@@ -12,6 +12,7 @@ use crate::table::partial_restore::{Cursor, Issue, Selection};
 use crate::table::people::Principal;
 use crate::table::quota::Quota;
 use crate::table::share::{Member, Share};
+use crate::table::sharing::ShareV1;
 
 /// The most actions in one batch.
 pub const ACTIONS_MAX: usize = 100;
@@ -101,6 +102,7 @@ impl Action {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SavedShare {
+    #[serde(serialize_with = "ShareV1::write", deserialize_with = "ShareV1::read")]
     pub row: Share,
     /// The name to use instead, if a live share has the same.
     pub new_name: Option<String>,

@@ -351,7 +351,9 @@ fn target_item(
     let mut acl = None;
     if item.has_own_acl() {
         let list = table::get::<Lists>(tables, &(view.tenant, Target::Item(id)))?;
-        let entries = list.unwrap_or_default().into_iter().map(|entry| ImportedEntry {
+        // The source cannot end an entry.
+        let lasting = list.into_iter().flatten().filter(|entry| entry.expires_at().is_none());
+        let entries = lasting.map(|entry| ImportedEntry {
             layer: entry.layer,
             effect: entry.effect,
             trustee: entry.trustee,

@@ -32,6 +32,7 @@ pub mod directory_sync;
 pub mod editor;
 pub mod feed;
 pub mod folder_size;
+pub mod grant;
 pub mod guest;
 pub mod item;
 pub mod job;

@@ -138,6 +138,8 @@ pub struct EntryView {
     pub layer: u16,
     /// Nothing for an own entry.
     pub inherited_from: Option<Target>,
+    /// The end of the entry itself. That of a membership is not shown here.
+    pub expires_at: Option<node_base::Timestamp>,
 }
 
 /// The list of something, for who may change it.
@@ -180,7 +182,7 @@ fn show(
     let list = table::get::<Lists>(tables, &(viewer.tenant(), target))?.unwrap_or_default();
     let reaches =
         |entry: &Entry| inherited_from.is_none() || entry.applies_to != AppliesTo::ThisOnly;
-    for entry in list.into_iter().filter(reaches) {
+    for entry in list.into_iter().filter(reaches).filter(|entry| entry.is_live(viewer.now())) {
         let permissions = match entry.membership {
             Some(membership) => gives(tables, viewer, chain, membership)?,
             None => entry.permissions,
@@ -194,6 +196,7 @@ fn show(
             applies_to: entry.applies_to,
             layer: entry.layer,
             inherited_from,
+            expires_at: entry.expires_at(),
         });
     }
     Ok(())
@@ -233,6 +236,7 @@ fn show_membership(
         applies_to: AppliesTo::ThisAndChildren,
         layer: 0,
         inherited_from,
+        expires_at: None,
     }))
 }
 

@@ -55,9 +55,11 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
     })
 }
 
-/// Returns whether a membership has expired by `now` and is not yet in the change feed.
+/// Returns whether a membership or an ACL entry has expired by `now` and is not yet in the change feed.
 pub fn is_membership_due(tables: &dyn Reader, now: Timestamp) -> Result<bool, TableError> {
-    Ok(first_key::<MemberExpiries>(tables)?.is_some_and(|(end, ..)| end <= now)
+    let grant = first_key::<table::sharing::GrantExpiries>(tables)?;
+    Ok((first_key::<MemberExpiries>(tables)?.is_some_and(|(end, ..)| end <= now)
+        || grant.is_some_and(|(end, ..)| end <= now))
         && !super::clock::is_unconfirmed(tables)?)
 }
 

@@ -1,6 +1,7 @@
 //! Lists of permission entries.
 
-use node_base::{AceId, PermissionSet, ShareId, TenantId};
+use node_base::plant::{self, Bug};
+use node_base::{AceId, PermissionSet, ShareId, TenantId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::item::{ItemId, Items};
@@ -115,6 +116,7 @@ pub enum AppliesTo {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredEntry", into = "StoredEntry")]
 pub struct Entry {
     pub id: AceId,
     pub trustee: Trustee,
@@ -127,6 +129,72 @@ pub struct Entry {
     pub layer: u16,
     /// A copy of a membership: removed, expired or re-roled with it.
     pub membership: Option<Membership>,
+    /// Only in an allow entry, from feature level 4. Every copy of the entry keeps it.
+    pub grant: Option<Grant>,
+}
+
+impl Entry {
+    pub fn expires_at(&self) -> Option<Timestamp> {
+        self.grant?.expires_at
+    }
+
+    /// Returns whether the entry counts at this time.
+    pub fn is_live(&self, now: Timestamp) -> bool {
+        self.expires_at().is_none_or(|end| now < end) || plant::on(Bug::GrantOutlivesEnd)
+    }
+
+    /// Returns whether this entry counts for at least as long as the other.
+    pub(crate) fn outlasts(&self, other: &Self) -> bool {
+        self.expires_at().is_none_or(|end| other.expires_at().is_some_and(|theirs| theirs <= end))
+    }
+}
+
+/// Returns the times at which some of the entries end.
+pub(crate) fn ends(entries: &[Entry]) -> std::collections::BTreeSet<Timestamp> {
+    entries.iter().filter_map(Entry::expires_at).collect()
+}
+
+/// Who gave access, when, and until when.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Grant {
+    pub granted_by: node_base::UserId,
+    pub granted_at: Timestamp,
+    pub expires_at: Option<Timestamp>,
+}
+
+/// The encoding of an [`Entry`], which is part of several released rows and commands.
+#[derive(Serialize, Deserialize)]
+struct StoredEntry(AceId, Trustee, Effect, PermissionSet, AppliesTo, u16, StoredOrigin);
+
+/// The first two variants have the bytes of the `Option<Membership>` that releases wrote.
+#[derive(Serialize, Deserialize)]
+enum StoredOrigin {
+    Plain,
+    Membership(Membership),
+    Granted(Option<Membership>, Grant),
+}
+
+impl From<Entry> for StoredEntry {
+    fn from(it: Entry) -> Self {
+        let origin = match (it.membership, it.grant) {
+            (None, None) => StoredOrigin::Plain,
+            (Some(membership), None) => StoredOrigin::Membership(membership),
+            (membership, Some(grant)) => StoredOrigin::Granted(membership, grant),
+        };
+        Self(it.id, it.trustee, it.effect, it.permissions, it.applies_to, it.layer, origin)
+    }
+}
+
+impl From<StoredEntry> for Entry {
+    fn from(stored: StoredEntry) -> Self {
+        let StoredEntry(id, trustee, effect, permissions, applies_to, layer, origin) = stored;
+        let (membership, grant) = match origin {
+            StoredOrigin::Plain => (None, None),
+            StoredOrigin::Membership(membership) => (Some(membership), None),
+            StoredOrigin::Granted(membership, grant) => (membership, Some(grant)),
+        };
+        Self { id, trustee, effect, permissions, applies_to, layer, membership, grant }
+    }
 }
 
 /// What a copied entry stands for. It means nothing where the item has moved to another share.

@@ -51,6 +51,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::session::TABLES,
     super::belonging::TABLES,
     share::TABLES,
+    super::sharing::TABLES,
     super::sign_in::TABLES,
     super::transfer::TABLES,
     upload::TABLES,

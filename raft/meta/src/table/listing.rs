@@ -170,6 +170,8 @@ impl OwnAcl {
         };
         for entry in &mut entries {
             entry.id = AceId::from(0);
+            // Of a grant, only the end decides who may read.
+            entry.grant.take_if(|grant| grant.expires_at.is_none());
         }
         Ok(Self { entries, inherits: item.inherits })
     }

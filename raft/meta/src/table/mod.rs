@@ -57,6 +57,7 @@ pub mod save;
 pub mod second_factor;
 pub mod session;
 pub mod share;
+pub mod sharing;
 pub mod sign_in;
 pub mod transfer;
 pub mod upload;

@@ -5,10 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::item::Trashed;
 use super::people::Principal;
+use super::sharing::ShareV1;
 use super::tables;
+use crate::format::{Initial, Upgrade, Upgraded};
 
 tables! {
-    Shares(20, "shares"): (TenantId, ShareId) => Share, owner Tenant, archive Carried;
+    Shares(20, "shares"): (TenantId, ShareId) => Share, in Upgraded<Share>,
+        owner Tenant, archive Carried;
     Members(21, "members"): (TenantId, ShareId, Principal) => Member,
         owner Tenant, archive Carried, where child_of Shares[0, 1];
     /// The same the other way round.
@@ -94,6 +97,21 @@ pub struct Share {
     pub revision: u64,
     /// Part of every cursor: after a restore from backup there is a new one, and clients merge.
     pub incarnation: u64,
+    /// Users who can read and write an item also have SHARE on it, and may give others access.
+    pub contributors_can_share: bool,
+}
+
+impl Upgrade for Share {
+    type Previous = Initial<ShareV1>;
+    const LEVEL: u32 = super::sharing::GRANTS_LEVEL;
+
+    fn upgrade(previous: ShareV1) -> Self {
+        previous.into()
+    }
+
+    fn downgrade(&self) -> Option<ShareV1> {
+        (!self.contributors_can_share).then(|| self.clone().into())
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -89,7 +89,7 @@ fn entry(text: &str) -> Entry {
     };
     let layer = word().parse().unwrap_or(0);
     let id = AceId::from(0);
-    Entry { id, trustee, effect, permissions, applies_to, layer, membership: None }
+    Entry { id, trustee, effect, permissions, applies_to, layer, membership: None, grant: None }
 }
 
 fn number(text: &str) -> u8 {

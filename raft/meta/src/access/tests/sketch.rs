@@ -117,6 +117,7 @@ impl Sketch {
             purging: false,
             settings: ShareSettings::default(),
             told_case: false,
+            contributors_can_share: false,
             created_by: user(0),
             created_at: NOW,
             modified_at: NOW,
@@ -300,6 +301,7 @@ pub(super) fn entries() -> impl Strategy<Value = Vec<Entry>> {
             applies_to,
             layer,
             membership: None,
+            grant: None,
         },
     );
     let copied = (proptest::option::of(principals()), any::<bool>(), 1..3u16).prop_map(
@@ -314,6 +316,7 @@ pub(super) fn entries() -> impl Strategy<Value = Vec<Entry>> {
                 share: if elsewhere { ShareId::from(9) } else { share() },
                 principal,
             }),
+            grant: None,
         },
     );
     vec(prop_oneof![5 => own, 1 => copied], 0..4)

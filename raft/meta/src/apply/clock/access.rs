@@ -102,6 +102,9 @@ pub(super) const PASSES: &[Pass] = &[
             *row != before
         })
     },
+    |scan| scan.visit::<table::acl::Lists>(super::sharing::correct_acl),
+    |scan| scan.visit::<table::sharing::AccessRequests>(super::sharing::correct_request),
+    |scan| scan.edit::<table::sharing::AccessRequestTimes>(super::sharing::correct_request_times),
 ];
 
 fn correct_member(

@@ -7,6 +7,7 @@ mod access;
 mod content;
 mod correction;
 mod schedules;
+mod sharing;
 #[cfg(test)]
 mod tests;
 

@@ -223,6 +223,7 @@ fn create_share(
         modified_at: step.now,
         revision: step.index,
         incarnation: step.index,
+        contributors_can_share: false,
         ..old.clone()
     };
     table::put::<Shares>(step.tables, &(tenant, id), &row)?;

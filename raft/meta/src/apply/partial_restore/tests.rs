@@ -539,3 +539,36 @@ fn restored_files_have_their_comments() {
     assert_eq!(texts(&scene.tree, file(&scene, PATHS[2])), ["", "b", "c", "d"]);
     assert_eq!(texts(&scene.tree, file(&scene, PATHS[3])), [""; 0]);
 }
+
+#[test]
+fn a_restored_grant_ends_at_its_earliest_end() {
+    use crate::command::sharing::{Recipient, ShareWith};
+    // The grant is on the restored folder or above it, and its end is in the backup or set later.
+    for (path, is_saved) in [("/a/b", true), ("/a/b", false), ("/a", true), ("/a", false)] {
+        let mut scene = Scene::new();
+        let (target, hour) = (Target::Item(scene.item(path)), Duration::from_secs(3_600));
+        let recipients = vec![Recipient::Principal(Principal::User(scene.tree.fixture.cleo))];
+        let end = Some(scene.tree.fixture.now.after(hour));
+        let grant = |expires_at| ShareWith {
+            target,
+            recipients: recipients.clone(),
+            role: Role::Reader,
+            message: None,
+            expires_at,
+        };
+        scene.admin(grant(end.filter(|_| is_saved)));
+        scene.backup = scene.live().clone();
+        scene.admin(grant(end.filter(|_| !is_saved)));
+        scene.restore("/a/b");
+        let items = scene.tree.items();
+        let (copy, _) = items.iter().rfind(|(_, item)| item.name.as_str() == "d.txt").unwrap();
+        let fixture = &mut scene.tree.fixture;
+        assert_eq!(
+            fixture.mask(fixture.cleo, Some(*copy)),
+            PermissionSet::READ,
+            "{path} {is_saved}"
+        );
+        fixture.pass(hour);
+        assert!(fixture.mask(fixture.cleo, Some(*copy)).is_empty(), "{path} {is_saved}");
+    }
+}

@@ -26,6 +26,7 @@ pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     }
     worked += share::expire_invitations(step, limit)?;
     worked += share::expire_memberships(step, limit)?;
+    worked += crate::apply::sharing::expire(step, limit)?;
     Ok(worked)
 }
 

@@ -77,6 +77,8 @@ pub enum Subject {
     Comments(FileId),
     Replies(FileId, node_base::CommentId),
     CommentText(FileId, node_base::CommentId),
+    /// A future end of an ACL's entries, in the queue for maintenance.
+    GrantExpiry(node_base::Timestamp, Target),
     /// A row whose declared parent is gone, with its stored key in hexadecimal.
     Orphan {
         table: &'static str,

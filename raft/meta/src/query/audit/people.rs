@@ -19,8 +19,17 @@ pub(super) fn named(
     tenant: TenantId,
     books: &mut Books,
 ) -> Result<(), TableError> {
-    let mut named = BTreeSet::new();
+    let (mut named, now) = (BTreeSet::new(), crate::query::log_time(tables)?);
+    table::scan::<table::sharing::GrantExpiries>(tables, &(), &mut |(end, owner, target), ()| {
+        if owner == tenant && now < end {
+            books.stored(Subject::GrantExpiry(end, target), 1);
+        }
+        ControlFlow::Continue(())
+    })?;
     table::scan::<Lists>(tables, &(tenant,), &mut |(_, target), entries| {
+        for end in table::acl::ends(&entries).into_iter().filter(|end| now < *end) {
+            books.counted(Subject::GrantExpiry(end, target), 1);
+        }
         for trustee in BTreeSet::from_iter(entries.into_iter().map(|entry| entry.trustee)) {
             if matches!(target, Target::Share(_)) {
                 named.insert((trustee, target));

@@ -10,7 +10,7 @@ use crate::access::id_text;
 use crate::chain::Chain;
 use crate::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare};
 use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
+use crate::table::acl::{AppliesTo, Effect, Entry, Grant, Target, Trustee};
 use crate::table::audit::{Event, Events};
 use crate::table::item::ItemId;
 use crate::table::partial_restore::{Issue, IssueKind, Selection};
@@ -156,7 +156,13 @@ fn entry_of(event: &Event) -> Option<Entry> {
         PermissionSet::from_bits(field(event, "permissions")?.parse().ok()?)?
     };
     let id = 0.into();
-    Some(Entry { id, trustee, effect, permissions, applies_to, layer: 0, membership: None })
+    // Only the end is compared, so the grant needs no author.
+    let grant = field(event, "expires_at").map(|end| Grant {
+        granted_by: 0.into(),
+        granted_at: event.at,
+        expires_at: Some(end.parse().unwrap_or(event.at)),
+    });
+    Some(Entry { id, trustee, effect, permissions, applies_to, layer: 0, membership: None, grant })
 }
 
 fn is_same_rule(a: &Entry, b: &Entry) -> bool {
@@ -196,6 +202,11 @@ impl AccessChanges {
             } else {
                 for entry in entries.iter_mut().filter(|it| is_same_rule(it, later)) {
                     entry.permissions = entry.permissions & later.permissions;
+                    if !later.outlasts(entry) {
+                        let expires_at = later.expires_at();
+                        entry.grant =
+                            entry.grant.or(later.grant).map(|it| Grant { expires_at, ..it });
+                    }
                 }
             }
             entries.retain(|it| !is_same_rule(it, later) || !it.permissions.is_empty());
