@@ -44,6 +44,10 @@ impl Handle {
         self.app.notify_on_error(self.app.session().and_then(|it| show::in_browser(&it.server)));
     }
 
+    pub(crate) fn open_inbox_entry(&self, url: &str) {
+        self.app.notify_on_error(self.app.open_inbox_entry(url));
+    }
+
     pub(crate) fn open_folder(&self, id: &str) {
         let (app, id) = (self.app.clone(), id.to_owned());
         self.spawn(async move { show::folder(&app, &id, String::new()).await });

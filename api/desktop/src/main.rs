@@ -118,6 +118,7 @@ async fn start(world: World, files: AppFiles, instance: &Instance) -> Result<Arc
     }
     world.spawn(app.clone().supervise());
     world.spawn(app.clone().watch_for_wipe());
+    world.spawn(app.clone().watch_inbox());
     world.spawn(memory::release_regularly(world.clone()));
     world.spawn(http::serve(world.clone(), listener, http::router(&app)));
     // On a full disk the tray and the page still work, and can say what is wrong.

@@ -3,6 +3,7 @@
 //! An absent value is `null`. Times are milliseconds since 1970. A path inside a synced folder or
 //! a share has forward slashes and no leading one; the root is the empty string.
 
+use api_sync::account::Popup;
 use serde::{Deserialize, Serialize};
 
 /// Everything that the process knows without asking the server.
@@ -24,6 +25,8 @@ pub(crate) struct Snapshot {
     pub(crate) alerts: Vec<Alert>,
     /// Messages that stay until the user dismisses them.
     pub(crate) notices: Vec<String>,
+    /// The latest inbox entries, oldest first.
+    pub(crate) inbox: Vec<Popup>,
     /// Why the system's proxy settings cannot be used.
     pub(crate) proxy_warning: Option<String>,
 }
@@ -108,6 +111,10 @@ pub(crate) struct Folder {
     /// The absolute local path.
     pub(crate) path: String,
     pub(crate) share_id: String,
+    /// The id of the synced folder or file; `None` for an entire share.
+    pub(crate) item_id: Option<String>,
+    /// It holds a single shared file.
+    pub(crate) is_single_file: bool,
     /// The synced folder's path in the share.
     pub(crate) remote_path: String,
     /// For display: `Team:/reports`.
@@ -215,6 +222,10 @@ pub(crate) struct Preferences {
     pub(crate) download_bytes_per_second: Option<u64>,
     pub(crate) proxy: Proxy,
     pub(crate) start_at_login: bool,
+    /// New inbox entries are not shown.
+    pub(crate) mute_inbox: bool,
+    /// The language that was chosen on the page. Without one, notifications use the account's.
+    pub(crate) language: Option<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -228,13 +239,25 @@ pub(crate) enum Proxy {
     },
 }
 
+/// A share or a shared item, which can be synced.
 #[derive(Debug, Serialize)]
 pub(crate) struct Share {
     pub(crate) id: String,
     pub(crate) name: String,
+    pub(crate) kind: ShareKind,
     pub(crate) personal: bool,
+    /// The name of the user who shared a folder or file.
+    pub(crate) shared_by: Option<String>,
     /// A local folder to offer for it, which may not exist yet.
     pub(crate) suggested_path: String,
+}
+
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ShareKind {
+    Share,
+    Folder,
+    File,
 }
 
 /// The subfolders of a local folder.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync::account::Identity;
+use api_sync::account::{Identity, InboxPosition};
 use api_sync::control::AppFiles;
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,14 @@ pub(crate) struct Settings {
     pub(crate) folders: BTreeMap<String, FolderSettings>,
     /// The ids of folders that the user removed, which are not adopted again.
     pub(crate) removed: BTreeSet<String>,
+    pub(crate) inbox: Option<InboxMark>,
+}
+
+/// The newest inbox entry that the user was notified of.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct InboxMark {
+    pub(crate) identity: Identity,
+    pub(crate) position: InboxPosition,
 }
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -35,6 +35,7 @@ pub(crate) fn snapshot(state: &State, proxy_warning: Option<String>) -> Snapshot
         activity: state.activity.iter().cloned().collect(),
         alerts,
         notices: state.notices.iter().cloned().collect(),
+        inbox: state.inbox.clone(),
         proxy_warning,
     }
 }
@@ -101,6 +102,8 @@ fn folder(state: &State, known: &KnownFolder, settings: &FolderSettings) -> Fold
         name: paths::name(&known.path),
         path: paths::display(&known.path),
         share_id: known.share_id.clone(),
+        item_id: known.folder_id.clone(),
+        is_single_file: known.file_name.is_some(),
         remote_path: remote_path(known),
         place: known.place.clone(),
         status,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use api_sync::account::Session;
+use api_sync::account::{Popup, Session};
 use api_sync::folder::{Event, KnownFolder, Report, SyncState};
 
 use crate::model::{Activity, ActivityKind, FolderStatus, SignIn};
@@ -28,6 +28,8 @@ pub(crate) struct State {
     pub(crate) borrowed: BTreeSet<String>,
     pub(crate) activity: VecDeque<Activity>,
     pub(crate) notices: VecDeque<String>,
+    /// The latest inbox entries that have not been opened, oldest first.
+    pub(crate) inbox: Vec<Popup>,
     pub(crate) is_stopping: bool,
 }
 

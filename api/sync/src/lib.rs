@@ -13,7 +13,7 @@ pub mod control;
 pub mod native;
 
 pub use api_sync_engine::folder;
-use api_sync_engine::{failure, local, reconcile, state, transfer};
+use api_sync_engine::{failure, local, reconcile, remote, state, transfer};
 
 pub use crate::cli::start::run_command_line;
 pub use crate::failure::{Exit, Failure, FailureKind};

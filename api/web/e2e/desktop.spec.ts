@@ -10,7 +10,7 @@ import type { Snapshot } from '../src/desktop/model';
 import { button, choose, goTo, seededBytes, writeTree } from './support/app';
 import { Desktop } from './support/desktop';
 import { test as base, checkScreen, expect } from './support/fixtures';
-import type { User } from './support/user';
+import { User } from './support/user';
 
 const test = base.extend<{ desktop: Desktop; otherSite: string }>({
   desktop: async ({ context }, use) => {
@@ -282,4 +282,36 @@ test('the page works only where the process opened it, and only while it runs', 
   await desktop.dispose();
   await heading(page, 'ScaiDrive is not running').waitFor();
   await checkScreen(page, 'desktop-gone');
+});
+
+test('a shared folder and a shared file are offered beside shares', async ({
+  page,
+  desktop,
+  node,
+  user,
+}) => {
+  const owner = await User.create(node);
+  await owner.putFiles({ 'Sales/Bid/offer.txt': 'offer', 'Sales/memo.txt': 'memo' });
+  for (const [type, path] of [
+    ['folder', 'Sales/Bid'],
+    ['file', 'Sales/memo.txt'],
+  ] as const)
+    await owner.api('POST', `/sharing/${type}/${(await owner.item(path)).id}/grants`, {
+      recipients: [{ email: user.email }],
+      role: 'contributor',
+    });
+  await page.goto(await desktop.pageUrl());
+  await signIn(page, user);
+  await checkbox(page, 'Bid Shared by').check();
+  await checkbox(page, 'memo.txt Shared by').check();
+  await checkScreen(page, 'desktop-shared-items');
+  await button(page, 'Start syncing').click();
+  await desktop.expectFile('ScaiDrive/Bid/offer.txt').toBe('offer');
+  await desktop.expectFile('ScaiDrive/memo/memo.txt').toBe('memo');
+
+  await goTo(page, 'Settings');
+  await checkbox(page, 'Notify me').uncheck();
+  await expect
+    .poll(async () => (await desktop.api<Snapshot>('GET', '/state')).settings.mute_inbox)
+    .toBe(true);
 });

@@ -1,4 +1,4 @@
-//! A simulated computer that runs the real sync engine on two shares, and starts it again
+//! A simulated computer that runs the real sync engine on two folders, and starts it again
 //! whenever it ends.
 
 use std::collections::BTreeMap;
@@ -13,13 +13,14 @@ use api_sync_engine::folder::{
 use api_sync_engine::host::{Directories, HostConfig, Platform};
 use node_base::{Duration, NodeId, ShareId};
 use node_world::World;
+use raft_meta::table::item::ItemId;
 use simulator_machine::{MachineOptions, Operation, Process, SimMachine, WatchFaults};
 use simulator_world::Chance;
 use tokio::sync::Notify;
 
 use super::script::{DeviceFault, Ending, Trigger};
 use super::user::Users;
-use super::{HOME, NAMES, SHARES, SYNCED, Tree, absolute, link, split};
+use super::{HOME, NAMES, SYNCED, Tree, absolute, link, split};
 use crate::client::Person;
 use crate::cluster::Cluster;
 
@@ -33,6 +34,15 @@ pub(crate) fn device_name(node: NodeId) -> Option<&'static str> {
     NAMES.get(node.0.checked_sub(FIRST_NODE)? as usize).copied()
 }
 
+/// A synced folder, which is at the top of [`SYNCED`].
+#[derive(Clone, Copy)]
+pub(super) struct Root {
+    pub(super) name: &'static str,
+    pub(super) share: ShareId,
+    /// The shared folder that it holds instead of the share.
+    pub(super) item: Option<ItemId>,
+}
+
 pub(super) struct Device {
     pub(super) index: usize,
     pub(super) cluster: Cluster,
@@ -40,7 +50,6 @@ pub(super) struct Device {
     pub(super) machine: SimMachine,
     pub(super) options: MachineOptions,
     pub(super) chance: Chance,
-    shares: Vec<ShareId>,
     /// Whether it excludes as the desktop app does, which removes the local files. Otherwise it
     /// uses a pattern as the command line does, and they stay.
     unchecks: bool,
@@ -51,7 +60,9 @@ pub(super) struct Device {
 #[derive(Default)]
 pub(super) struct DeviceState {
     process: Option<Process>,
-    folder_ids: Vec<String>,
+    pub(super) roots: Vec<Root>,
+    /// Of the roots that have been set up.
+    pub(super) folder_ids: Vec<String>,
     folders: Vec<Folder>,
     /// The current faults, by their number in the plan.
     pub(super) faults: BTreeMap<usize, DeviceFault>,
@@ -69,13 +80,7 @@ pub(super) struct DeviceState {
 }
 
 impl Device {
-    pub(super) fn new(
-        cluster: &Cluster,
-        seed: u64,
-        index: usize,
-        person: Person,
-        shares: &[ShareId],
-    ) -> Self {
+    pub(super) fn new(cluster: &Cluster, seed: u64, index: usize, person: Person) -> Self {
         let chance = Chance::new(seed, NAMES[index]);
         let options = MachineOptions::draw(&chance);
         let device = Self {
@@ -86,15 +91,23 @@ impl Device {
             options,
             unchecks: chance.happens(0.5),
             chance,
-            shares: shares.to_vec(),
             state: Mutex::default(),
             changed: Notify::new(),
         };
         device.note(format_args!("has {options:?}, unchecks: {}", device.unchecks));
-        for share in SHARES {
-            device.machine.user().create_folders(absolute(share)).expect("the disk is empty");
-        }
         device
+    }
+
+    pub(super) fn make_folder(&self, name: &str) {
+        self.machine.user().create_folders(absolute(name)).expect("the disk is empty");
+    }
+
+    /// Syncs one more folder, as soon as the client can set it up.
+    pub(super) fn add_root(&self, root: Root) {
+        self.state().roots.push(root);
+        if root.item.is_some() {
+            self.changed.notify_one();
+        }
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, DeviceState> {
@@ -112,10 +125,10 @@ impl Device {
         entries.map(|(path, content)| (path, content.map(text))).collect()
     }
 
-    /// Returns a share's report, unless its folder is not running.
-    pub(super) fn report(&self, share: usize) -> Option<Report> {
+    /// Returns a root's report, unless its folder is not running.
+    pub(super) fn report(&self, root: usize) -> Option<Report> {
         let state = self.state();
-        let folder = state.folders.get(share).filter(|_| state.ending.is_none())?;
+        let folder = state.folders.get(root).filter(|_| state.ending.is_none())?;
         Some(folder.reports().borrow().clone())
     }
 
@@ -224,13 +237,13 @@ impl Device {
     /// One life of the client's process.
     async fn run(self: Arc<Self>, world: World, process: Process) {
         let host = Host::new(Arc::new(process.clone()), self.host_config());
-        if self.state().folder_ids.is_empty() {
-            Box::pin(self.register(&world, &host)).await;
-        }
         let mut excluded = self.state().excluded.clone();
-        let mut folders = [0, 1].map(|share| self.start_folder(&world, &host, share));
+        let mut folders = Vec::new();
         while self.state().ending.is_none() {
-            self.state().folders = folders.to_vec();
+            Box::pin(self.register(&world, &host)).await;
+            let new = folders.len()..self.state().folder_ids.len();
+            folders.extend(new.map(|root| self.start_folder(&world, &host, root)));
+            self.state().folders.clone_from(&folders);
             let _ = world.within(CONFIRM_EVERY, self.changed.notified()).await;
             if self.state().excluded != excluded {
                 self.state().folders.clear();
@@ -260,23 +273,33 @@ impl Device {
         }
     }
 
+    /// Sets up the new roots. After a failure, the user tries again.
     async fn register(self: &Arc<Self>, world: &World, host: &Host) {
-        let client = link::connect(self, world, host);
-        for (name, share) in SHARES.iter().zip(&self.shares) {
-            let servers = link::addresses(self);
-            let remote = RemoteFolder { servers, share_id: share.to_string(), folder_id: None };
-            let opened = SyncedFolder::open(world, host, &client, &absolute(name), &remote).await;
-            let id = opened.expect("no fault has begun yet").id().to_owned();
-            self.state().folder_ids.push(id);
+        loop {
+            let known = self.state().folder_ids.len();
+            let Some(root) = self.state().roots.get(known).copied() else { return };
+            let remote = RemoteFolder {
+                servers: link::addresses(self),
+                share_id: root.share.to_string(),
+                folder_id: root.item.map(|item| crate::check::text(&item)),
+            };
+            let (client, path) = (link::connect(self, world, host), absolute(root.name));
+            match SyncedFolder::open(world, host, &client, &path, &remote).await {
+                Ok(folder) => self.state().folder_ids.push(folder.id().to_owned()),
+                Err(failure) => {
+                    return self.note(format_args!("cannot add {}: {}", root.name, failure.line()));
+                }
+            }
         }
     }
 
-    fn start_folder(self: &Arc<Self>, world: &World, host: &Host, share: usize) -> Folder {
-        let excluded = self.state().excluded.clone().filter(|_| share == 0);
+    fn start_folder(self: &Arc<Self>, world: &World, host: &Host, root: usize) -> Folder {
+        let name = self.state().roots[root].name;
+        let excluded = self.state().excluded.clone().filter(|_| root == 0);
         let excluded = Vec::from_iter(excluded.map(|path| split(&path).1.to_owned()));
         let (client, device) = (link::connect(self, world, host), Arc::clone(self));
         let config = Config {
-            id: self.state().folder_ids[share].clone(),
+            id: self.state().folder_ids[root].clone(),
             select: None,
             excluded: self.unchecks.then(|| excluded.clone()),
             rechecked: Vec::new(),
@@ -286,7 +309,7 @@ impl Device {
             },
             connect: Arc::new(move || Ok(client.clone())),
             on_event: Arc::new(move |event| {
-                let event = format!("event {} {event:?}", SHARES[share]);
+                let event = format!("event {name} {event:?}");
                 if event.contains("is private to you") {
                     device.state().has_private_items = true;
                 }
@@ -301,7 +324,7 @@ impl Device {
             while reports.changed().await.is_ok() {
                 let status = status(&reports.borrow());
                 if status != last {
-                    device.note(format_args!("status {} {status}", SHARES[share]));
+                    device.note(format_args!("status {name} {status}"));
                     last = status;
                 }
             }

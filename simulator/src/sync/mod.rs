@@ -12,19 +12,21 @@ mod progress;
 pub(crate) mod script;
 mod server;
 mod settle;
+mod sharing;
 mod user;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use futures_util::future::OptionFuture;
 use node_base::Duration;
 
 use crate::check::Violation;
 use crate::cluster::Cluster;
 use crate::fault::{Fault, Planned};
 use crate::run::{Run, all_up, within};
-use device::Device;
+use device::{Device, Root};
 use files::Files;
 use ledger::Role;
 use script::SyncOptions;
@@ -59,15 +61,27 @@ struct Office {
 
 /// Runs a sync seed on a cluster that is up.
 pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> Vec<Violation> {
-    let server = Box::pin(Server::set_up(cluster)).await;
+    let server = Box::pin(Server::set_up(cluster, options)).await;
     let devices = server.people.iter().cloned().enumerate().map(|(index, person)| {
-        Arc::new(Device::new(cluster, run.options.seed, index, person, &server.shares))
+        let device = Device::new(cluster, run.options.seed, index, person);
+        if options.shares_folders() && index == sharing::OUTSIDER {
+            sharing::FOLDERS.iter().for_each(|name| device.make_folder(name));
+        } else {
+            for (name, share) in SHARES.into_iter().zip(&server.shares) {
+                device.make_folder(name);
+                device.add_root(Root { name, share: *share, item: None });
+            }
+        }
+        Arc::new(device)
     });
     let users = Arc::new(Users::new(devices.collect(), options.contends));
     let office = Office { cluster: cluster.clone(), server, users };
     let mut violations = Box::pin(office.set_up(options)).await;
+    if violations.is_empty() && options.shares_folders() {
+        violations = Box::pin(office.share_subfolder()).await;
+    }
     if violations.is_empty() {
-        violations = Box::pin(office.work(run)).await;
+        violations = Box::pin(office.work(run, options)).await;
     }
     if let Some(obstacle) = options.obstacle.filter(|_| violations.is_empty()) {
         cluster.note(format_args!("phase progress"));
@@ -104,7 +118,7 @@ impl Office {
     }
 
     /// Runs the plan, ends its faults, and checks C1 to C5.
-    async fn work(&self, run: &Run) -> Vec<Violation> {
+    async fn work(&self, run: &Run, options: SyncOptions) -> Vec<Violation> {
         let cluster = &self.cluster;
         let apply = |planned: &Planned, begins: bool| {
             if let Fault::Sync(step) = planned.fault {
@@ -119,11 +133,20 @@ impl Office {
         };
         cluster.note(format_args!("phase safety"));
         let plan = futures_util::future::join(run.plan.happen(cluster, &apply), busy_programs);
-        let _: Option<((), ())> = within(cluster, run.options.length(), Box::pin(plan)).await;
-        run.plan.0.iter().for_each(|planned| apply(planned, false));
-        run.plan.heal(cluster);
+        let faults = async {
+            let _: Option<((), ())> = within(cluster, run.options.length(), Box::pin(plan)).await;
+            run.plan.0.iter().for_each(|planned| apply(planned, false));
+            run.plan.heal(cluster);
+        };
+        let owner = options.shares_folders().then(|| Box::pin(self.share_and_revoke(run)));
+        let ((), doubled) = futures_util::future::join(faults, OptionFuture::from(owner)).await;
         cluster.note(format_args!("phase liveness"));
         if let Err(violation) = all_up(cluster, "after all was healed").await {
+            return vec![violation];
+        }
+        if let Some(doubled) = doubled
+            && let Some(violation) = doubled.or(Box::pin(self.return_access()).await)
+        {
             return vec![violation];
         }
         let (view, mut violations) = self.settle(QUIET).await;
@@ -165,6 +188,9 @@ fn populate(files: &mut Files<'_>, options: SyncOptions) -> Option<()> {
         files.create("team/shared/keep.txt", 1, Role::Fixed)?;
     }
     for user in 0..NAMES.len() {
+        if options.shares_folders() && user == sharing::OUTSIDER {
+            return sharing::populate(files);
+        }
         let home = home_folder(user);
         let folder = format!("{home}/d{:04}", files.ledger.next_serial());
         let role = if user == 0 && !options.contends { Role::Restricted } else { Role::Ordinary };

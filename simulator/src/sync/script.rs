@@ -33,6 +33,8 @@ pub(crate) enum Theme {
     Exclusions,
     OpenFiles,
     Drags,
+    /// The last user is no member, and syncs two folders that are shared, moved and revoked.
+    Sharing,
 }
 
 impl Theme {
@@ -45,6 +47,16 @@ impl Theme {
             Self::Exclusions => &[Kind::Exclude { is_permanent: false }, Kind::Edit, Kind::Rename],
             Self::OpenFiles => &[Kind::HoldAndAppend, Kind::Edit],
             Self::Drags => &[Kind::DragToOtherShare, Kind::Edit],
+            Self::Sharing => &[
+                Kind::Create,
+                Kind::Edit,
+                Kind::Save,
+                Kind::Rename,
+                Kind::Move,
+                Kind::Delete,
+                Kind::MakeFolder,
+                Kind::RenameFolder,
+            ],
         }
     }
 
@@ -57,7 +69,7 @@ impl Theme {
             // A restart would hide an edit that the client has forgotten.
             Self::Deletions if chance.happens(0.8) => return DeviceFault::SlowTransfers,
             Self::Deletions => Trigger::AfterWrite,
-            Self::Exclusions | Self::OpenFiles | Self::Drags => return fault,
+            Self::Exclusions | Self::OpenFiles | Self::Drags | Self::Sharing => return fault,
         };
         DeviceFault::Stop { how: Ending::Kill, when, down_ms: chance.range(1_000..5_000) }
     }
@@ -80,13 +92,23 @@ impl SyncOptions {
             true => &[Theme::Deletions, Theme::Deletions, Theme::Renames, Theme::OpenFiles],
             false => &[Theme::Saves, Theme::Renames, Theme::Exclusions, Theme::Drags],
         };
-        Self {
+        let drawn = Self {
             contends,
             has_idle_user: chance.happens(0.4),
             has_full_folder: chance.happens(0.05),
             obstacle: chance.happens(0.3).then(|| pick(&chance, &obstacles)),
             theme: seed.number().is_multiple_of(5).then(|| pick(&chance, themes)),
+        };
+        match drawn.theme {
+            None if seed.number() % 6 == 2 => {
+                Self { theme: Some(Theme::Sharing), has_idle_user: false, ..drawn }
+            }
+            _ => drawn,
         }
+    }
+
+    pub(super) fn shares_folders(self) -> bool {
+        self.theme == Some(Theme::Sharing)
     }
 }
 

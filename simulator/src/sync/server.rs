@@ -8,6 +8,8 @@ use raft_meta::table::item::ItemId;
 use serde_json::{Value, json};
 
 use super::ledger::Ledger;
+use super::script::SyncOptions;
+use super::sharing::OUTSIDER;
 use super::{NAMES, SHARES, Tree};
 use crate::check::facts::{Facts, Standing, Stuff};
 use crate::client::request::Request;
@@ -37,7 +39,7 @@ pub(super) struct ServerView {
 }
 
 impl Server {
-    pub(super) async fn set_up(cluster: &Cluster) -> Self {
+    pub(super) async fn set_up(cluster: &Cluster, options: SyncOptions) -> Self {
         let mut people = Vec::new();
         for name in NAMES {
             people.push(Box::pin(sign_in(cluster, &format!("{name}@example.com"))).await);
@@ -50,7 +52,8 @@ impl Server {
             let created = server.post("/shares".to_owned(), &share).await;
             let id = created["id"].as_str().and_then(|id| id.parse().ok());
             let id: ShareId = id.expect("a share has an id");
-            for person in &server.people[1..] {
+            let members = if options.shares_folders() { OUTSIDER } else { NAMES.len() };
+            for person in &server.people[1..members] {
                 let (user, role) = (person.user.to_string(), "contributor");
                 let member = json!({"principal_type": "user", "principal_id": user, "role": role});
                 server.post(format!("/shares/{id}/members"), &member).await;
@@ -60,11 +63,18 @@ impl Server {
         server
     }
 
-    async fn post(&self, path: String, body: &Value) -> Value {
+    pub(super) async fn post(&self, path: String, body: &Value) -> Value {
+        self.send(Method::POST, path, body).await
+    }
+
+    pub(super) async fn send(&self, method: Method, path: String, body: &Value) -> Value {
+        let is_deletion = method == Method::DELETE;
         let key = format!("setup-{}", self.owner.cluster.draw().range(0..u64::MAX));
-        let request = Request::json(Method::POST, path, body).with_key(key);
+        let request = Request::json(method, path, body).with_key(key);
         let reply = Box::pin(self.owner.send(&request)).await.reply.expect("it never gives up");
-        assert!(reply.status < 300, "{} failed: {reply:?}", request.path);
+        // An earlier attempt may have lost its response.
+        let is_done = reply.status < 300 || (is_deletion && reply.status == 404);
+        assert!(is_done, "{} failed: {reply:?}", request.path);
         serde_json::from_slice(&reply.body).unwrap_or_default()
     }
 

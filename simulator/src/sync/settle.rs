@@ -6,14 +6,14 @@ use api_sync_engine::folder::{Report, SyncState};
 use node_base::Duration;
 
 use super::checks::{CONVERGENCE, Finding, TRUE_STATUS, differences, violation};
-use super::device::{Device, status};
+use super::device::{Device, Root, status};
 use super::server::ServerView;
 use super::{NAMES, Office, SHARES, SYNCED, Tree, is_within, share_of};
 use crate::check::{Violation, facts_of};
 
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Allows for two of the engine's longest pauses between retries, but not for its periodic scan.
-const SETTLES_WITHIN: Duration = Duration::from_secs(150);
+pub(super) const SETTLES_WITHIN: Duration = Duration::from_secs(150);
 /// How long a client may be unaware of a change: its long poll can be pausing between retries.
 const UNAWARE_MAX: Duration = Duration::from_secs(40);
 
@@ -29,15 +29,16 @@ impl Office {
             self.cluster.sleep(if settled_since.is_some() { quiet } else { pause }).await;
             let (view, now) = (Box::pin(self.view()).await, self.cluster.now());
             let (mut unsettled, mut untrue) = (Vec::new(), Vec::new());
-            for (device, share) in self.users.devices.iter().flat_map(|it| [(it, 0), (it, 1)]) {
-                let (name, report) = (NAMES[device.index], device.report(share));
-                let mut findings = compare(device, share, &view);
+            for (device, at) in self.users.devices.iter().flat_map(|it| [(it, 0), (it, 1)]) {
+                let Some(root) = device.state().roots.get(at).copied() else { continue };
+                let (name, report) = (NAMES[device.index], device.report(at));
+                let mut findings = compare(device, root, &view);
                 let shown = report.as_ref().map_or("not running".to_owned(), status);
-                let hidden = watches[device.index][share].observe(report.as_ref(), &findings, now);
+                let hidden = watches[device.index][at].observe(report.as_ref(), &findings, now);
                 let summary = format!("device {name} reports {shown}, but on its disk");
                 untrue.extend(violation(TRUE_STATUS, &summary, hidden));
                 if report.is_none_or(|it| it.state != SyncState::UpToDate) {
-                    findings.push((SHARES[share].to_owned(), "is not up to date".to_owned()));
+                    findings.push((root.name.to_owned(), "is not up to date".to_owned()));
                 }
                 let summary = format!("device {name} ({shown}) differs from the server");
                 unsettled.extend(violation(CONVERGENCE, &summary, &findings));
@@ -71,17 +72,34 @@ impl Office {
     }
 }
 
-/// Compares a device's folder with what its user may read and has selected.
-fn compare(device: &Device, share: usize, view: &ServerView) -> Vec<Finding> {
+/// Compares a device's folder with what its user may read and has selected. A shared folder
+/// belongs only in its own synced folder.
+fn compare(device: &Device, root: Root, view: &ServerView) -> Vec<Finding> {
     let excluded = device.state().excluded.clone();
     let selected = |mut tree: Tree| {
         tree.retain(|path, _| {
-            is_within(path, SHARES[share]) && !excluded.iter().any(|top| is_within(path, top))
+            is_within(path, root.name) && !excluded.iter().any(|top| is_within(path, top))
         });
         tree
     };
-    let mut expected = selected(view.tree.clone());
-    expected.retain(|path, _| !view.denied[device.index].contains(path));
+    let path_of = |root: &Root| match root.item {
+        Some(item) => view.ids.iter().find(|it| *it.1 == item).map(|it| it.0.as_str()),
+        None => Some(root.name),
+    };
+    let Some(top) = path_of(&root) else {
+        return vec![(root.name.to_owned(), "is gone from the server".to_owned())];
+    };
+    let roots = device.state().roots.clone();
+    let inner = Vec::from_iter(roots.iter().filter_map(path_of).filter(|it| !is_within(top, it)));
+    let is_expected = |(path, _): &(&String, &Option<String>)| {
+        is_within(path, top)
+            && !view.denied[device.index].contains(*path)
+            && !inner.iter().any(|inner| is_within(path, inner))
+    };
+    let local = |(path, content): (&String, &Option<String>)| {
+        (format!("{}{}", root.name, &path[top.len()..]), content.clone())
+    };
+    let expected = selected(view.tree.iter().filter(is_expected).map(local).collect());
     differences(&expected, &selected(device.tree(SYNCED)))
 }
 

@@ -9,4 +9,5 @@ mod guards;
 pub(crate) mod harness;
 mod login_item;
 mod process;
+mod sharing;
 mod wipe;

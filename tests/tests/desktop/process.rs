@@ -41,6 +41,8 @@ fn settings_are_validated_and_survive_a_kill() {
         "download_bytes_per_second": null,
         "proxy": {"mode": "none"},
         "start_at_login": true,
+        "mute_inbox": true,
+        "language": "nl",
     });
     app.call("PUT /api/settings", settings.clone());
     for wrong in [

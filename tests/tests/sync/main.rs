@@ -12,4 +12,5 @@ mod concurrency;
 mod guard;
 mod identity;
 mod interruptions;
+mod sharing;
 mod team;

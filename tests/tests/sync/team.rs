@@ -10,7 +10,7 @@ use tests::tree::{Tree, differences, digest};
 use tests::{Device, Ran, Running, SyncNode, wait, wait_until_resolved};
 
 /// A static is never dropped, so it holds the node weakly and the last test ends the process.
-fn node() -> Arc<SyncNode> {
+pub(crate) fn node() -> Arc<SyncNode> {
     static NODE: Mutex<Weak<SyncNode>> = Mutex::new(Weak::new());
     let mut slot = NODE.lock().expect("the node started");
     let node = slot.upgrade().unwrap_or_else(|| Arc::new(SyncNode::start()));

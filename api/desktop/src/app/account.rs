@@ -98,7 +98,11 @@ impl App {
             _ => tracing::info!(signed_in = saved.is_some(), "the saved sign-in has changed"),
         }
         supervisor.stop(|_| true).await;
-        self.state.send_modify(|state| (state.session, state.is_rejected) = (saved.clone(), false));
+        self.state.send_modify(|state| {
+            (state.session, state.is_rejected) = (saved.clone(), false);
+            state.inbox.clear();
+        });
+        self.inbox_due.notify_one();
         if let Some(session) = saved.filter(|session| session.user.is_none()) {
             self.world.spawn(self.clone().fetch_user(session));
         }

@@ -19,6 +19,7 @@ pub(super) const FOLDERS_MAX: usize = 100;
 #[derive(Deserialize)]
 pub(crate) struct NewFolder {
     path: String,
+    /// The id of a share, or of a shared folder or file.
     share_id: String,
     remote_path: Option<String>,
     /// The size of the first download.
@@ -42,7 +43,7 @@ impl App {
         })
     }
 
-    /// Returns the session, the share's id and the path in the share for a path in a folder.
+    /// Returns the session, the id of a root on the server and the path below it.
     pub(crate) async fn remote_location(
         &self,
         id: &str,
@@ -53,10 +54,10 @@ impl App {
         if !settings.identity.is_same(&session.identity) {
             return Err(snapshot::other_account());
         }
-        let root = match &known.folder_id {
-            Some(folder_id) => self.observe(session.folder_path(folder_id).await)?,
-            None => snapshot::remote_path(&known),
-        };
+        if let Some(item_id) = known.folder_id {
+            return Ok((session, item_id, path.to_owned()));
+        }
+        let root = snapshot::remote_path(&known);
         Ok((session, known.share_id, format!("{root}/{path}").trim_matches('/').to_owned()))
     }
 
@@ -83,7 +84,7 @@ impl App {
         let session = self.session()?;
         // Nothing is created for a place that cannot be read.
         self.observe(session.list(&new.share_id, remote_path).await)?;
-        let folder_id = self.observe(session.folder_id(&new.share_id, remote_path).await)?;
+        let folder_id = self.observe(session.item_id(&new.share_id, remote_path).await)?;
         let remote =
             RemoteFolder { servers: session.addresses(), share_id: new.share_id, folder_id };
         let mut supervisor = self.supervisor.lock().await;
@@ -146,6 +147,8 @@ impl App {
             settings.folders.remove(id);
             settings.removed.extend((!is_forgotten).then(|| id.to_owned()));
         };
+        // Another folder may have left its item out.
+        supervisor.wake_all();
         self.save(remove).await
     }
 

@@ -3,6 +3,7 @@
 mod account;
 mod adopt;
 mod folders;
+mod inbox;
 mod supervisor;
 mod wipe;
 
@@ -12,7 +13,7 @@ use api_sync::account::{Account, ProxyChoice};
 use api_sync::autostart;
 use api_sync::control::AppFiles;
 use node_world::{Task, World};
-use tokio::sync::{Mutex, watch};
+use tokio::sync::{Mutex, Notify, watch};
 
 use crate::access::Access;
 use crate::app::supervisor::Supervisor;
@@ -29,6 +30,8 @@ pub(crate) struct App {
     pub(crate) access: Access,
     /// Never locked during I/O, so the page and the tray respond while a disk hangs.
     pub(crate) state: watch::Sender<State>,
+    /// Makes the app look into the inbox now.
+    pub(crate) inbox_due: Notify,
     account: Account,
     /// Locked for the length of every operation that starts or stops folders.
     supervisor: Mutex<Supervisor>,
@@ -52,6 +55,7 @@ impl App {
             access: Access::new(&world, port),
             account: Account::new(world.clone()),
             state: watch::Sender::new(state),
+            inbox_due: Notify::new(),
             supervisor: Mutex::default(),
             saving: Mutex::default(),
             sign_in: Mutex::default(),
@@ -89,6 +93,9 @@ impl App {
         }
         if new.proxy != old.proxy {
             supervisor.wake_all();
+        }
+        if new.mute_inbox {
+            self.state.send_modify(|state| state.inbox.clear());
         }
         self.save(|settings| settings.preferences = new).await
     }

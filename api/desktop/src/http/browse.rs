@@ -7,19 +7,42 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::http::wire::{AppState, Body, Parameters, PathRequest, Reply};
-use crate::model::{LocalListing, Share};
+use crate::model::{LocalListing, Share, ShareKind};
 use crate::paths;
 
 type Query = Parameters<PathRequest>;
 
 pub(super) async fn shares(app: AppState) -> Reply<Vec<Share>> {
-    let shares = app.observe(app.session()?.shares().await)?;
+    let session = app.session()?;
+    let shares = app.observe(session.shares().await)?;
+    let shared = app.observe(session.shared_roots().await)?;
     let mut taken: Vec<String> = app.snapshot().folders.into_iter().map(|it| it.path).collect();
-    let shares = shares.into_iter().map(move |share| {
-        let name = if share.personal { "My files" } else { &share.name };
+    let shares = shares.into_iter().map(|share| Share {
+        id: share.id,
+        name: share.name,
+        kind: ShareKind::Share,
+        personal: share.personal,
+        shared_by: None,
+        suggested_path: String::new(),
+    });
+    let shared = shared.into_iter().map(|item| Share {
+        id: item.id,
+        name: item.name,
+        kind: if item.is_file { ShareKind::File } else { ShareKind::Folder },
+        personal: false,
+        shared_by: item.shared_by,
+        suggested_path: String::new(),
+    });
+    let shares = shares.chain(shared).map(move |share| {
+        let name = match share.kind {
+            _ if share.personal => "My files",
+            // A folder with an extension would look like the file.
+            ShareKind::File => share.name.rsplit_once('.').map_or(&*share.name, |it| it.0),
+            ShareKind::Share | ShareKind::Folder => &share.name,
+        };
         let suggested_path = paths::suggest(name, &taken);
         taken.push(suggested_path.clone());
-        Share { id: share.id, name: share.name, personal: share.personal, suggested_path }
+        Share { suggested_path, ..share }
     });
     Ok(Json(app.world.blocking(move || shares.collect()).await))
 }
@@ -39,13 +62,13 @@ pub(super) async fn folder_entries(
     id: Path<String>,
     query: Query,
 ) -> Reply<Listing> {
-    let (session, share_id, path) = app.remote_location(&id, &query.0.path).await?;
-    app.observe(session.list(&share_id, &path).await).map(Json)
+    let (session, root_id, path) = app.remote_location(&id, &query.0.path).await?;
+    app.observe(session.list(&root_id, &path).await).map(Json)
 }
 
 pub(super) async fn folder_sizes(app: AppState, id: Path<String>, query: Query) -> Reply<Sizes> {
-    let (session, share_id, path) = app.remote_location(&id, &query.0.path).await?;
-    app.observe(session.sizes(&share_id, &path).await).map(Json)
+    let (session, root_id, path) = app.remote_location(&id, &query.0.path).await?;
+    app.observe(session.sizes(&root_id, &path).await).map(Json)
 }
 
 #[derive(Deserialize)]
@@ -56,12 +79,12 @@ pub(super) struct LinkRequest {
 }
 
 pub(super) async fn link(app: AppState, id: Path<String>, Body(body): Body<LinkRequest>) -> Reply {
-    let (session, share_id, path) = app.remote_location(&id, &body.path).await?;
+    let (session, root_id, path) = app.remote_location(&id, &body.path).await?;
     let (url, expires_ms, warnings) = if body.public {
-        let link = app.observe(session.public_link(&share_id, &path).await)?;
+        let link = app.observe(session.public_link(&root_id, &path).await)?;
         (link.url, link.expires_ms, link.warnings)
     } else {
-        (app.observe(session.web_url(&share_id, &path).await)?, None, Vec::new())
+        (app.observe(session.web_url(&root_id, &path).await)?, None, Vec::new())
     };
     Ok(Json(json!({"url": url, "expires_ms": expires_ms, "warnings": warnings})))
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use api_sync::account::Popup;
+
 use crate::model::Alert;
 use crate::tray::menu::one_line;
 
@@ -32,10 +34,58 @@ impl Notified {
     }
 }
 
+/// The current inbox entries that the user has been notified of.
+#[derive(Default)]
+pub(super) struct Announced(Vec<Popup>);
+
+impl Announced {
+    /// Calls `show` with each new entry, its title and its text. One stays new if it returns false.
+    pub(super) fn update(
+        &mut self,
+        inbox: &[Popup],
+        mut show: impl FnMut(&Popup, &str, &str) -> bool,
+    ) {
+        self.0.retain(|popup| inbox.contains(popup));
+        for popup in inbox {
+            let title = one_line(&popup.title, TITLE_CHARS_MAX);
+            if !self.0.contains(popup)
+                && show(popup, &title, &one_line(&popup.text, TEXT_CHARS_MAX))
+            {
+                self.0.push(popup.clone());
+            }
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::Notified;
+    use api_sync::account::Popup;
+
+    use super::{Announced, Notified};
     use crate::model::Alert;
+
+    #[test]
+    fn each_inbox_entry_is_shown_once_as_one_line() {
+        let popup = |id: &u64| {
+            let (title, text) = (format!("a\n{id}"), String::new());
+            Popup { id: *id, title, text, action: String::new(), url: String::new() }
+        };
+        let mut announced = Announced::default();
+        let cases: [(&[u64], bool, &[&str]); 4] = [
+            (&[1], false, &["a 1"]),
+            (&[1, 2], true, &["a 1", "a 2"]),
+            (&[1, 2], true, &[]),
+            (&[2, 3], true, &["a 3"]),
+        ];
+        for (ids, is_delivered, expected) in cases {
+            let mut shown = Vec::new();
+            announced.update(&ids.iter().map(popup).collect::<Vec<_>>(), |_, title, _| {
+                shown.push(title.to_owned());
+                is_delivered
+            });
+            assert_eq!(shown, expected, "{ids:?}");
+        }
+    }
 
     #[test]
     fn each_cause_is_shown_once_while_it_lasts() {

@@ -27,7 +27,7 @@ pub(crate) fn run(mut handle: Handle) {
     // At login the panel may start after us.
     let tray = tray.assume_sni_available(true).spawn();
     let tray = tray.inspect_err(|error| tracing::warn!(%error, "cannot show the tray icon")).ok();
-    let mut alerts = Vec::new();
+    let (mut alerts, mut inbox) = (Vec::new(), Vec::new());
     while let Some(snapshot) = handle.wait_for_change() {
         let view = View::of(&snapshot);
         if let Some(tray) = tray.as_ref().filter(|_| view != shown) {
@@ -37,6 +37,10 @@ pub(crate) fn run(mut handle: Handle) {
         if snapshot.alerts != alerts {
             alerts = snapshot.alerts;
             notifier.update(&alerts);
+        }
+        if snapshot.inbox != inbox {
+            inbox = snapshot.inbox;
+            notifier.announce(&inbox);
         }
     }
     notifier.update(&[]);

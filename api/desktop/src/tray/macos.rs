@@ -41,7 +41,7 @@ fn run_loop(handle: Handle) -> Result<(), Box<dyn Error>> {
             {
                 app.sendEvent(&event);
             }
-            tray.refresh(|title, text| {
+            tray.refresh(|title, text, _| {
                 notify(title, text);
                 true
             });

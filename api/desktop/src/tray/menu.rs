@@ -22,6 +22,8 @@ pub(super) enum Action {
     OpenPage,
     OpenWebApp,
     OpenFolder(String),
+    /// With its URL.
+    OpenInboxEntry(String),
     SetPaused(bool),
     Quit,
 }
@@ -32,6 +34,7 @@ impl Action {
             Self::OpenPage => handle.open_page(),
             Self::OpenWebApp => handle.open_web_app(),
             Self::OpenFolder(id) => handle.open_folder(id),
+            Self::OpenInboxEntry(url) => handle.open_inbox_entry(url),
             Self::SetPaused(is_paused) => handle.set_paused(*is_paused),
             Self::Quit => handle.quit(),
         }
@@ -51,7 +54,10 @@ impl View {
         } else {
             item("Pause syncing", Action::SetPaused(true))
         };
-        let mut groups = vec![pages, folders.collect(), vec![pause, item("Quit", Action::Quit)]];
+        let inbox = snapshot.inbox.iter().rev();
+        let inbox = inbox.map(|it| item(&it.title, Action::OpenInboxEntry(it.url.clone())));
+        let last = vec![pause, item("Quit", Action::Quit)];
+        let mut groups = vec![pages, inbox.collect(), folders.collect(), last];
         groups.retain(|group| !group.is_empty());
         let summary = one_line(summarize(snapshot), LABEL_CHARS_MAX);
         Self { status: snapshot.status, summary, groups }

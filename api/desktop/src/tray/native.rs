@@ -8,7 +8,7 @@ use tray_icon::menu::{Menu, MenuEvent, MenuId, MenuItem, PredefinedMenuItem};
 use tray_icon::{Icon, TrayIcon, TrayIconBuilder, TrayIconEvent};
 
 use crate::handle::Handle;
-use crate::tray::alerts::Notified;
+use crate::tray::alerts::{Announced, Notified};
 use crate::tray::icon;
 use crate::tray::menu::{Action, View};
 
@@ -21,6 +21,10 @@ pub(super) struct Tray {
     /// `None` while the system does not accept the icon, as before the taskbar has started.
     shown: Option<View>,
     notified: Notified,
+    announced: Announced,
+    /// What a click on the latest notification does.
+    #[cfg_attr(not(windows), allow(dead_code, reason = "macOS does not report clicks"))]
+    pub(super) on_click: Action,
     is_stopping: Arc<AtomicBool>,
 }
 
@@ -30,8 +34,19 @@ impl Tray {
         TrayIconEvent::set_event_handler(Some(drop));
         let image = draw(&View::of(&handle.snapshot()), icon_size)?;
         let icon = TrayIconBuilder::new().with_icon(image).build()?;
-        let (menu, actions, notified, is_stopping) = Default::default();
-        Ok(Self { icon, menu, handle, icon_size, actions, shown: None, notified, is_stopping })
+        let (menu, actions, notified, announced, is_stopping) = Default::default();
+        Ok(Self {
+            icon,
+            menu,
+            handle,
+            icon_size,
+            actions,
+            shown: None,
+            notified,
+            announced,
+            on_click: Action::OpenPage,
+            is_stopping,
+        })
     }
 
     /// Calls `wake` from another thread when a refresh is due, with true if the client is stopping.
@@ -56,8 +71,9 @@ impl Tray {
         self.is_stopping.load(Ordering::SeqCst)
     }
 
-    /// Performs what the user chose in the menu, and shows the current state.
-    pub(super) fn refresh(&mut self, notify: impl FnOnce(&str, &str) -> bool) {
+    /// Performs what the user chose in the menu, and shows the current state. `notify` gets a
+    /// title, a text, and whether it is a warning.
+    pub(super) fn refresh(&mut self, notify: impl Fn(&str, &str, bool) -> bool) {
         for event in MenuEvent::receiver().try_iter() {
             if let Some((_, action)) = self.actions.iter().find(|(id, _)| *id == event.id) {
                 action.perform(&self.handle);
@@ -71,7 +87,15 @@ impl Tray {
                 result.inspect_err(|error| tracing::debug!(%error, "cannot update the tray"));
             self.shown = result.is_ok().then_some(view);
         }
-        self.notified.update(&snapshot.alerts, notify);
+        self.announced.update(&snapshot.inbox, |popup, title, text| {
+            self.on_click = Action::OpenInboxEntry(popup.url.clone());
+            // Windows takes an empty text for the removal of a notification.
+            notify(title, if text.is_empty() { &popup.action } else { text }, false)
+        });
+        self.notified.update(&snapshot.alerts, |title, text| {
+            self.on_click = Action::OpenPage;
+            notify(title, text, true)
+        });
     }
 
     fn show(&mut self, view: &View) -> Result<(), Box<dyn Error>> {

@@ -1,17 +1,18 @@
 //! Notifications on Linux, by the Desktop Notifications Specification of freedesktop.org.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::IsTerminal;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use api_sync::account::Popup;
 use zbus::blocking::{Connection, MessageIterator, connection};
 use zbus::zvariant::Value;
 
 use crate::handle::Handle;
 use crate::model::Alert;
-use crate::tray::alerts::Notified;
+use crate::tray::alerts::{Announced, Notified};
 
 /// The name of both the service and its interface.
 const SERVICE: &str = "org.freedesktop.Notifications";
@@ -19,14 +20,20 @@ const PATH: &str = "/org/freedesktop/Notifications";
 /// The name of the desktop entry and of its icon.
 const ENTRY: &str = "scaidrive-desktop";
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// How many notifications of inbox entries can still be clicked.
+const CLICKABLE_MAX: usize = 50;
 
-/// Keeps at most one notification on the screen, and withdraws it when no alert is left.
+/// Keeps at most one notification for alerts on the screen, and withdraws it when none is left.
+/// Each inbox entry gets one of its own.
 pub(super) struct Notifier {
     app: Handle,
     bus: Connection,
     notified: Mutex<Notified>,
     /// The service's id of that notification, or 0.
     shown: AtomicU32,
+    announced: Mutex<Announced>,
+    /// The service's ids of the latest notifications of inbox entries, with their URLs.
+    clickable: Mutex<VecDeque<(u32, String)>>,
 }
 
 impl Notifier {
@@ -36,19 +43,31 @@ impl Notifier {
             bus: connect()?,
             notified: Mutex::default(),
             shown: 0.into(),
+            announced: Mutex::default(),
+            clickable: Mutex::default(),
         });
         this.listen(&format!("interface='{SERVICE}',member='ActionInvoked'"), |this, signal| {
-            let clicked = signal.body().deserialize::<(u32, String)>();
-            if clicked.is_ok_and(|(id, _)| id == this.shown.load(Ordering::Relaxed)) {
+            let Ok((id, _)) = signal.body().deserialize::<(u32, String)>() else { return };
+            let entry = this.clickable().iter().find(|entry| entry.0 == id).cloned();
+            if let Some((_, url)) = entry {
+                this.app.open_inbox_entry(&url);
+            } else if id == this.shown.load(Ordering::Relaxed) {
                 this.app.open_page();
             }
         })?;
         // At login the service may start after us.
         this.listen(&format!("member='NameOwnerChanged',arg0='{SERVICE}'"), |this, signal| {
             match signal.body().deserialize::<(&str, &str, &str)>() {
-                Ok((_, "", _)) => this.update(&this.app.snapshot().alerts),
-                // The next service may give our id to another program's notification.
-                _ => this.shown.store(0, Ordering::Relaxed),
+                Ok((_, "", _)) => {
+                    let snapshot = this.app.snapshot();
+                    this.update(&snapshot.alerts);
+                    this.announce(&snapshot.inbox);
+                }
+                // The next service may give our ids to other programs' notifications.
+                _ => {
+                    this.shown.store(0, Ordering::Relaxed);
+                    this.clickable().clear();
+                }
             }
         })?;
         Ok(this)
@@ -83,6 +102,25 @@ impl Notifier {
         if alerts.is_empty() {
             self.withdraw();
         }
+    }
+
+    pub(super) fn announce(&self, inbox: &[Popup]) {
+        let mut announced = self.announced.lock().unwrap_or_else(PoisonError::into_inner);
+        announced.update(inbox, |popup, title, text| {
+            let remember = |id| {
+                let mut clickable = self.clickable();
+                clickable.push_front((id, popup.url.clone()));
+                clickable.truncate(CLICKABLE_MAX);
+            };
+            notify(&self.bus, title, text, &["default", &popup.action])
+                .map(remember)
+                .inspect_err(|error| tracing::info!(%error, "cannot show a notification"))
+                .is_ok()
+        });
+    }
+
+    fn clickable(&self) -> MutexGuard<'_, VecDeque<(u32, String)>> {
+        self.clickable.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn withdraw(&self) {

@@ -8,8 +8,8 @@ use tray_icon::menu::ContextMenu;
 use windows_sys::Win32::Foundation::{HWND, LPARAM, LRESULT, WPARAM};
 use windows_sys::Win32::System::Console::{ATTACH_PARENT_PROCESS, AttachConsole};
 use windows_sys::Win32::UI::Shell::{
-    DefSubclassProc, NIF_INFO, NIIF_WARNING, NIM_MODIFY, NIN_BALLOONUSERCLICK, NOTIFYICONDATAW,
-    SetWindowSubclass, Shell_NotifyIconW,
+    DefSubclassProc, NIF_INFO, NIIF_INFO, NIIF_WARNING, NIM_MODIFY, NIN_BALLOONUSERCLICK,
+    NOTIFYICONDATAW, SetWindowSubclass, Shell_NotifyIconW,
 };
 use windows_sys::Win32::UI::WindowsAndMessaging::{
     DispatchMessageW, GetMessageW, GetSystemMetrics, MB_ICONERROR, MSG, MessageBoxW, PostMessageW,
@@ -28,7 +28,7 @@ const ICON_ID_MAX: u32 = 8;
 /// Messages from here on are registered by name, such as the one for a new taskbar.
 const REGISTERED_MIN: u32 = 0xc000;
 const SHOW_MENU: u32 = WM_APP;
-const OPEN_PAGE: u32 = WM_APP + 1;
+const CLICKED: u32 = WM_APP + 1;
 const QUIT: u32 = WM_APP + 2;
 
 /// Shows the icon until the client stops. Without a desktop it returns at once.
@@ -54,11 +54,11 @@ fn run_loop(handle: &Handle) -> Result<(), Box<dyn Error>> {
     while !tray.is_stopping() && unsafe { GetMessageW(&mut message, null_mut(), 0, 0) } > 0 {
         match (message.hwnd == window, message.message) {
             (true, SHOW_MENU) => _ = unsafe { tray.menu.show_context_menu_for_hwnd(address, None) },
-            (true, OPEN_PAGE) => handle.open_page(),
+            (true, CLICKED) => tray.on_click.perform(handle),
             (true, QUIT) => handle.quit(),
             _ => _ = unsafe { DispatchMessageW(&message) },
         }
-        tray.refresh(|title, text| notify(window, title, text));
+        tray.refresh(|title, text, is_warning| notify(window, title, text, is_warning));
     }
     Ok(())
 }
@@ -76,7 +76,7 @@ unsafe extern "system" fn intercept(
 ) -> LRESULT {
     match (message, second as u32) {
         (ICON_EVENT, WM_LBUTTONUP | WM_RBUTTONUP) => post(window, SHOW_MENU),
-        (ICON_EVENT, NIN_BALLOONUSERCLICK) => post(window, OPEN_PAGE),
+        (ICON_EVENT, NIN_BALLOONUSERCLICK) => post(window, CLICKED),
         (ICON_EVENT, _) => {}
         (WM_CLOSE, _) => post(window, QUIT),
         _ => {
@@ -95,12 +95,12 @@ fn post(window: HWND, message: u32) {
 }
 
 #[expect(unsafe_code, reason = "the structure has its size, and its strings end in NUL")]
-fn notify(window: HWND, title: &str, text: &str) -> bool {
+fn notify(window: HWND, title: &str, text: &str, is_warning: bool) -> bool {
     let data = NOTIFYICONDATAW {
         cbSize: size_of::<NOTIFYICONDATAW>() as u32,
         hWnd: window,
         uFlags: NIF_INFO,
-        dwInfoFlags: NIIF_WARNING,
+        dwInfoFlags: if is_warning { NIIF_WARNING } else { NIIF_INFO },
         szInfoTitle: wide(title),
         szInfo: wide(text),
         ..NOTIFYICONDATAW::default()

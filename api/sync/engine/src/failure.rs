@@ -156,6 +156,11 @@ impl Failure {
         matches!(&*self.cause, Cause::Call(error) if error.is_suspended())
     }
 
+    /// Whether a shared item is out of reach. A continuous sync waits for it to return.
+    pub fn is_access_lost(&self) -> bool {
+        matches!(&*self.cause, Cause::AccessLost(_))
+    }
+
     pub fn is_in_use(&self) -> bool {
         self.kind == FailureKind::InUse
     }

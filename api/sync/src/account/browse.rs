@@ -1,12 +1,13 @@
-//! Lists shares and remote folders, and counts their sizes.
+//! Lists shares, shared items and remote folders, and counts their sizes.
 //!
-//! A path starts at the share's root and has forward slashes; the root is the empty string.
+//! A path starts at a root and has forward slashes; the root itself is the empty string. A root is
+//! a share, a folder or a file, given by its id.
 
 use std::collections::BTreeMap;
 
 use api_client::Lookup;
 use api_types::v1::Item;
-use api_types::v1::folders::{ChildrenQuery, FolderQuery, ROOT};
+use api_types::v1::folders::{ChildrenQuery, ROOT};
 use api_types::v1::shares::ShareType;
 use api_types::v1::sync::{SnapshotLine, SnapshotQuery};
 use node_base::limits::CHILDREN_PAGE_MAX;
@@ -14,6 +15,7 @@ use serde::Serialize;
 
 use crate::account::session::Session;
 use crate::failure::{Exit, Failure};
+use crate::remote::items;
 
 /// The most children that are listed or have their sizes counted.
 const ENTRIES_MAX: usize = 5_000;
@@ -24,6 +26,17 @@ pub struct RemoteShare {
     pub name: String,
     /// It is this user's personal share.
     pub personal: bool,
+}
+
+/// A folder or file that is shared with the user by itself.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct SharedRoot {
+    pub id: String,
+    /// It stays the same when the owner renames the item.
+    pub name: String,
+    pub is_file: bool,
+    /// The name of the user who shared it.
+    pub shared_by: Option<String>,
 }
 
 /// The children of a folder, folders first.
@@ -88,16 +101,49 @@ impl Session {
         Ok(shares)
     }
 
-    /// Returns the item at a path, or `None` for the root.
-    pub(super) async fn find(&self, share_id: &str, path: &str) -> Result<Option<Item>, Failure> {
-        if names(path).next().is_none() {
-            return Ok(None);
+    /// Lists the items that are shared with the user, by name.
+    ///
+    /// # Errors
+    /// If the request fails.
+    pub async fn shared_roots(&self) -> Result<Vec<SharedRoot>, Failure> {
+        let all = self.client.shared_items().await?.into_iter().map(|shared| SharedRoot {
+            id: shared.item.id().to_owned(),
+            name: shared.mount_name,
+            is_file: matches!(shared.item, Item::File(_)),
+            shared_by: shared.shared_by_name,
+        });
+        let mut all: Vec<SharedRoot> = all.collect();
+        all.sort_by_cached_key(|root| root.name.to_lowercase());
+        Ok(all)
+    }
+
+    /// Returns the item at a path, or `None` for a share's root. A file is at every path below it,
+    /// because its local name may differ from the server's.
+    pub(super) async fn find(&self, root_id: &str, path: &str) -> Result<Option<Item>, Failure> {
+        let is_share = root_id.starts_with("shr_");
+        let root = if is_share { None } else { Some(self.client.item(root_id).await?) };
+        if names(path).next().is_none() || matches!(root, Some(Item::File(_))) {
+            return Ok(root);
         }
-        let absolute: String = names(path).flat_map(|name| ["/", name]).collect();
-        match self.client.lookup(share_id, &absolute).await? {
+        let missing = || {
+            Failure::not_found(format!("{path} is not on the server"))
+                .hint("if it is new, wait until it has been uploaded")
+        };
+        if let Some(root) = root.as_ref().filter(|it| items::has_hidden_folder(items::path(it))) {
+            let mut at = root.clone();
+            for name in names(path) {
+                let Item::Folder(folder) = &at else { return Err(missing()) };
+                let children = self.client.all_children(&folder.share_id, &folder.id).await?;
+                at = children.into_iter().find(|it| it.name() == name).ok_or_else(missing)?;
+            }
+            return Ok(Some(at));
+        }
+        let (share_id, start) =
+            root.as_ref().map_or((root_id, ""), |it| (items::share_id(it), items::path(it)));
+        let below: String = names(path).flat_map(|name| ["/", name]).collect();
+        match self.client.lookup(share_id, &format!("{start}{below}")).await? {
             Lookup::Found(item) => Ok(Some(*item)),
-            Lookup::Missing => Err(Failure::not_found(format!("{path} is not on the server"))
-                .hint("if it is new, wait until it has been uploaded")),
+            Lookup::Missing => Err(missing()),
             Lookup::Unsupported => {
                 Err(Failure::new(Exit::Failed, "the server is too old for this")
                     .hint("ask its administrator to upgrade it"))
@@ -105,33 +151,39 @@ impl Session {
         }
     }
 
-    /// Returns the id of the folder at a path, or `None` for the root.
+    /// Returns the id of what can be synced at a path: a folder, or a root that is a file. `None`
+    /// stands for a share's root.
     ///
     /// # Errors
-    /// If no readable folder is there, or a request fails.
-    pub async fn folder_id(&self, share_id: &str, path: &str) -> Result<Option<String>, Failure> {
-        match self.find(share_id, path).await? {
-            None => Ok(None),
-            Some(Item::Folder(folder)) => Ok(Some(folder.id)),
-            Some(Item::File(_)) => Err(Failure::usage(format!("{path} is not a folder"))),
+    /// If no such item is there, or a request fails.
+    pub async fn item_id(&self, root_id: &str, path: &str) -> Result<Option<String>, Failure> {
+        Ok(self.find_container(root_id, path).await?.map(|item| item.id().to_owned()))
+    }
+
+    async fn find_container(&self, root_id: &str, path: &str) -> Result<Option<Item>, Failure> {
+        match Box::pin(self.find(root_id, path)).await? {
+            Some(Item::File(file)) if file.id != root_id => {
+                Err(Failure::usage(format!("{path} is not a folder")))
+            }
+            found => Ok(found),
         }
     }
 
-    /// Returns a folder's current path.
+    /// Lists a folder. A root that is a file lists itself.
     ///
     /// # Errors
-    /// If the request fails.
-    pub async fn folder_path(&self, folder_id: &str) -> Result<String, Failure> {
-        let folder = self.client.folder(folder_id, &FolderQuery { share_id: None }).await?;
-        Ok(folder.path.trim_start_matches('/').to_owned())
-    }
-
-    /// # Errors
-    /// As [`Session::folder_id`].
-    pub async fn list(&self, share_id: &str, path: &str) -> Result<Listing, Failure> {
-        let folder = self.folder_id(share_id, path).await?;
+    /// As [`Session::item_id`].
+    pub async fn list(&self, root_id: &str, path: &str) -> Result<Listing, Failure> {
+        let (share_id, folder) = match self.find_container(root_id, path).await? {
+            None => (root_id.to_owned(), None),
+            Some(Item::Folder(folder)) => (folder.share_id, Some(folder.id)),
+            Some(Item::File(file)) => {
+                let entry = Entry { name: file.name, is_folder: false, bytes: Some(file.size) };
+                return Ok(Listing { entries: vec![entry], truncated: false });
+            }
+        };
         let mut query = ChildrenQuery {
-            share_id: Some(share_id.to_owned()),
+            share_id: Some(share_id),
             limit: Some(CHILDREN_PAGE_MAX),
             ..ChildrenQuery::default()
         };
@@ -157,13 +209,18 @@ impl Session {
     /// include old versions, the trash and unreadable files.
     ///
     /// # Errors
-    /// As [`Session::folder_id`].
-    pub async fn sizes(&self, share_id: &str, path: &str) -> Result<Sizes, Failure> {
+    /// As [`Session::item_id`].
+    pub async fn sizes(&self, root_id: &str, path: &str) -> Result<Sizes, Failure> {
         let _permit = self.size_counts.acquire().await;
-        let folder_id = self.folder_id(share_id, path).await?;
-        let query = SnapshotQuery { share_id: share_id.to_owned(), folder_id };
-        let mut lines = self.client.snapshot(&query).await?;
-        let (mut sizes, depth) = (Sizes::default(), names(path).count());
+        let (share_id, folder_id, depth) = match self.find_container(root_id, path).await? {
+            None => (root_id.to_owned(), None, 0),
+            Some(Item::Folder(it)) => (it.share_id, Some(it.id), names(&it.path).count()),
+            Some(Item::File(file)) => {
+                return Ok(Sizes { bytes: file.size, files: 1, ..Sizes::default() });
+            }
+        };
+        let mut lines = self.client.snapshot(&SnapshotQuery { share_id, folder_id }).await?;
+        let mut sizes = Sizes::default();
         while let Some(line) = lines.next().await? {
             match line {
                 SnapshotLine::Item(Item::File(file)) => {

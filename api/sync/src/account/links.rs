@@ -32,9 +32,9 @@ impl Session {
     ///
     /// # Errors
     /// If the item is not on the server, or the request fails.
-    pub async fn web_url(&self, share_id: &str, path: &str) -> Result<String, Failure> {
-        Ok(match self.find(share_id, path).await? {
-            None => format!("{}/files/{share_id}", self.server),
+    pub async fn web_url(&self, root_id: &str, path: &str) -> Result<String, Failure> {
+        Ok(match Box::pin(self.find(root_id, path)).await? {
+            None => format!("{}/files/{root_id}", self.server),
             Some(Item::Folder(folder)) => format!("{}/open/folder/{}", self.server, folder.id),
             Some(Item::File(file)) => format!("{}/open/file/{}", self.server, file.id),
         })
@@ -44,11 +44,11 @@ impl Session {
     ///
     /// # Errors
     /// As [`Session::web_url`], or if permissions or the tenant's policy forbid such a link.
-    pub async fn public_link(&self, share_id: &str, path: &str) -> Result<PublicLink, Failure> {
-        let (kind, id) = match self.find(share_id, path).await? {
-            None => (ResourceType::Share, share_id.to_owned()),
-            Some(Item::Folder(folder)) => (ResourceType::Folder, folder.id),
-            Some(Item::File(file)) => (ResourceType::File, file.id),
+    pub async fn public_link(&self, root_id: &str, path: &str) -> Result<PublicLink, Failure> {
+        let (kind, id, share_id) = match Box::pin(self.find(root_id, path)).await? {
+            None => (ResourceType::Share, root_id.to_owned(), root_id.to_owned()),
+            Some(Item::Folder(folder)) => (ResourceType::Folder, folder.id, folder.share_id),
+            Some(Item::File(file)) => (ResourceType::File, file.id, file.share_id),
         };
         let (resource_id, status) = (Some(id.clone()), Some(LinkStatus::Active));
         let filter = LinksQuery { resource_id, status, ..LinksQuery::default() };
@@ -58,7 +58,7 @@ impl Session {
         let link = match existing {
             Some(link) => link,
             None => {
-                let (share_id, options) = (share_id.to_owned(), PatchLink::default());
+                let options = PatchLink::default();
                 let request = CreateLink::new((kind, id), share_id, LinkType::Download, options);
                 self.client.create_link(&request).await?
             }

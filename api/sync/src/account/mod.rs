@@ -5,6 +5,7 @@ mod browse;
 mod callback;
 pub(crate) mod connector;
 mod discover;
+mod inbox;
 mod links;
 pub(crate) mod proxy;
 mod session;
@@ -24,8 +25,9 @@ use api_types::v1::sign_in::SignInChoice;
 use node_base::{Duration, limits};
 use node_world::World;
 
-pub use self::browse::{Entry, Listing, RemoteShare, Sizes};
+pub use self::browse::{Entry, Listing, RemoteShare, SharedRoot, Sizes};
 use self::connector::Connector;
+pub use self::inbox::{InboxNews, InboxPosition, Popup};
 pub use self::links::PublicLink;
 pub use self::proxy::ProxyChoice;
 use self::proxy::ProxySelector;

@@ -26,7 +26,8 @@ Examples:
   scaidrive sync team Team
 
 Paths on the server are written SHARE:/PATH, such as Team:/reports/may.pdf. SHARE is a share's \
-name or id.
+name or id. What others have shared with you is in 'Shared with me:/NAME'. The id of a file or \
+folder can take the place of SHARE.
 
 Exit codes: 0 success, 1 failure, 2 wrong usage, 3 not signed in or permission denied, 4 not \
 found, 5 conflict or already exists, 6 server unavailable or item locked, 7 quota or budget \
@@ -80,8 +81,9 @@ A URL without a scheme means https. On localhost, plain http is used if the port
         /// Your e-mail address, which selects your organization's identity provider
         #[arg(long, value_name = "ADDRESS")]
         email: Option<String>,
-        /// Sign in with a password in the browser, even if there is an identity provider
-        #[arg(long, conflicts_with = "email")]
+        /// Sign in with a password in the browser, even if there is an identity provider; or as a
+        /// guest, with a mailed code
+        #[arg(long, visible_alias = "guest", conflicts_with = "email")]
         with_password: bool,
     },
     /// Remove the saved sign-in from this machine, and revoke it
@@ -109,6 +111,7 @@ Old versions and the trash count as used space.")]
 Examples:
   scaidrive sync ./team Team --exclude target
   scaidrive sync ./team Team --once
+  scaidrive sync ./plans 'Shared with me:/Plans'
   scaidrive sync ./team Team --install")]
     Sync(SyncArguments),
     /// Pause syncing in the desktop app
@@ -180,6 +183,32 @@ Examples:
         #[command(subcommand)]
         command: ShareCommand,
     },
+    /// Share files and folders with people, and answer requests for access
+    #[command(after_help = "\
+Examples:
+  scaidrive sharing add Team:/reports bob@example.com --role contributor
+  scaidrive sharing list Team:/reports")]
+    Sharing {
+        #[command(subcommand)]
+        command: crate::cli::sharing_args::SharingCommand,
+    },
+    /// Report who has access, and preview changes to it
+    Access(crate::cli::access_args::AccessArguments),
+    /// List, add and resolve the comments on a file
+    #[command(after_help = "Example:\n  scaidrive comment add Team:/plan.odt \"Is this final?\"")]
+    Comment {
+        #[command(subcommand)]
+        command: crate::cli::comments::CommentCommand,
+    },
+    /// List your unread notices, mark them as read, and choose which are mailed
+    #[command(after_help = "Examples:\n  scaidrive inbox\n  scaidrive inbox read")]
+    Inbox(crate::cli::commands::notices::InboxArguments),
+    /// Get digests of the changes to a file, folder or share
+    #[command(after_help = "\
+Examples:
+  scaidrive follow Team:/Plans
+  scaidrive follow --stop Team:/Plans")]
+    Follow(crate::cli::commands::notices::FollowArguments),
     /// Show, change and explain permissions on files and folders
     #[command(after_help = "\
 Examples:

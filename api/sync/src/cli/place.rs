@@ -1,21 +1,43 @@
 //! `SHARE[:/path]`: what people write, and what it stands for on the server.
+//!
+//! `Shared with me:/NAME` and an item's id can stand for the start of a path too.
+
+mod shared;
 
 use api_client::{Client, Lookup};
 use api_types::v1::Item;
 use api_types::v1::folders::ROOT;
-use api_types::v1::shares::{NamePolicyName, Share};
+use api_types::v1::shares::Share;
 use node_base::{Name, NameKey, NamePolicy};
 
+use self::shared::Anchor;
+pub(crate) use self::shared::{is_item_id, shared_list};
 use crate::cli::input;
 use crate::failure::{Exit, Failure};
+use crate::remote::items;
 
 /// A share, and a way down into it.
 #[derive(Debug, Clone)]
 pub(crate) struct Place {
-    pub(crate) share: Share,
+    pub(crate) share: ShareLabel,
+    start: Start,
     pub(crate) names: Vec<String>,
     /// It was written with a slash at its end: a folder is meant.
     pub(crate) is_folder: bool,
+}
+
+/// The share of a place. The user may be unable to read its record.
+#[derive(Debug, Clone)]
+pub(crate) struct ShareLabel {
+    pub(crate) id: String,
+    /// What is shown before the colon.
+    pub(crate) name: String,
+}
+
+#[derive(Debug, Clone)]
+enum Start {
+    Share(Box<Share>),
+    Item(Box<Anchor>),
 }
 
 /// What is at a place.
@@ -61,13 +83,87 @@ impl Place {
                 .hint("write the full path from the share's root, without '.' and '..'"));
         }
         let is_folder = path.is_empty() || path.ends_with('/');
-        Ok(Self { share: find_share(client, share, text).await?, names, is_folder })
+        let start = match Box::pin(shared::find_anchor(client, share, &names)).await? {
+            Some(anchor) => Start::Item(Box::new(anchor)),
+            None => match find_share(client, share, text).await {
+                Err(failure) if failure.exit == Exit::NotFound => {
+                    let anchor = Box::pin(shared::in_closed_share(client, share, &names, failure));
+                    Start::Item(Box::new(anchor.await?))
+                }
+                found => Start::Share(Box::new(found?)),
+            },
+        };
+        let (id, name) = match &start {
+            Start::Share(share) => (share.id.as_str(), share.name.as_str()),
+            Start::Item(anchor) => (items::share_id(&anchor.item), share),
+        };
+        let share = ShareLabel { id: id.to_owned(), name: name.to_owned() };
+        Ok(Self { share, start, names, is_folder })
+    }
+
+    fn anchor(&self) -> Option<&Anchor> {
+        match &self.start {
+            Start::Share(_) => None,
+            Start::Item(anchor) => Some(anchor),
+        }
+    }
+
+    /// Returns the item at which the path starts, unless it starts at a share's root.
+    pub(crate) fn start_item(&self) -> Option<&Item> {
+        self.anchor().map(|anchor| &anchor.item)
+    }
+
+    /// Whether the path starts at an item of the list of shared items.
+    pub(crate) fn is_shared(&self) -> bool {
+        self.anchor().is_some_and(|anchor| anchor.depth > 0)
+    }
+
+    pub(crate) fn is_share_root(&self) -> bool {
+        self.anchor().is_none() && self.names.is_empty()
+    }
+
+    /// Returns the share's record, for a command that concerns an entire share.
+    pub(crate) fn whole_share(&self) -> Result<&Share, Failure> {
+        match &self.start {
+            Start::Share(share) => Ok(share),
+            Start::Item(_) => {
+                Err(Failure::usage(format!("{} is a file or folder, not a share", self.shown()))
+                    .hint("list your shares: scaidrive shares"))
+            }
+        }
+    }
+
+    /// Refuses to delete or move a shared item by its name in the list, as if to tidy that list.
+    pub(crate) fn refuse_shared_item(&self) -> Result<(), Failure> {
+        match self.anchor().filter(|it| it.depth > 0 && it.depth == self.names.len()) {
+            Some(Anchor { item, .. }) => {
+                let text = format!("{} is shared with you, and stays in its place", self.shown());
+                let hint = format!("to do this for everyone, name it by its id: {}", item.id());
+                Err(Failure::new(Exit::NotAllowed, text).hint(hint))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Converts a path that the server shows into what follows the colon here. Returns `None` for a
+    /// path outside the item at which this place starts.
+    pub(crate) fn written_path(&self, server_path: &str) -> Option<String> {
+        let Some(anchor) = self.anchor() else { return Some(server_path.to_owned()) };
+        let rest = server_path.strip_prefix(items::path(&anchor.item))?;
+        let start: String =
+            self.names[..anchor.depth].iter().flat_map(|it| ["/", it.as_str()]).collect();
+        (rest.is_empty() || rest.starts_with('/')).then(|| start + rest)
+    }
+
+    /// The names below the share's root, or below the item at which the path starts.
+    fn names_below_start(&self) -> &[String] {
+        &self.names[self.anchor().map_or(0, |anchor| anchor.depth)..]
     }
 
     pub(crate) fn policy(&self) -> NamePolicy {
-        match self.share.settings.name_policy {
-            NamePolicyName::Any => NamePolicy::Any,
-            NamePolicyName::Portable => NamePolicy::Portable,
+        match &self.start {
+            Start::Share(share) => items::name_policy(share.settings.name_policy),
+            Start::Item(anchor) => anchor.policy,
         }
     }
 
@@ -81,9 +177,10 @@ impl Place {
         format!("{}:/{}", self.share.name, self.names.join("/"))
     }
 
-    /// The place that this one is in, and its last name; nothing for the root.
+    /// The place that this one is in, and its last name; nothing for the start of a path.
     pub(crate) fn split_last(&self) -> Option<(Self, &str)> {
-        let (last, above) = self.names.split_last()?;
+        let (last, above) =
+            self.names.split_last().filter(|_| !self.names_below_start().is_empty())?;
         let above = Self { names: above.to_vec(), is_folder: true, ..self.clone() };
         Some((above, last))
     }
@@ -97,10 +194,11 @@ impl Place {
 
     /// What is there; nothing if nothing is.
     pub(crate) async fn look(&self, client: &Client) -> Result<Option<Found>, Failure> {
-        if self.names.is_empty() {
-            return Ok(Some(Found::Root));
+        let (start, names) = (self.start_item().map_or("", items::path), self.names_below_start());
+        if names.is_empty() || items::has_hidden_folder(start) {
+            return self.walk(client).await;
         }
-        match client.lookup(&self.share.id, &format!("/{}", self.names.join("/"))).await? {
+        match client.lookup(&self.share.id, &format!("{start}/{}", names.join("/"))).await? {
             Lookup::Found(item) => Ok(Some(Found::Item(*item))),
             Lookup::Missing => Ok(None),
             Lookup::Unsupported => self.walk(client).await,
@@ -109,12 +207,12 @@ impl Place {
 
     /// Finds the path by listing each folder along it.
     async fn walk(&self, client: &Client) -> Result<Option<Found>, Failure> {
-        let mut at = Found::Root;
-        for name in &self.names {
+        let mut at = self.start_item().cloned().map_or(Found::Root, Found::Item);
+        for name in self.names_below_start() {
             let Some(folder) = at.folder_id() else { return Ok(None) };
             let wanted = self.key(name);
-            let items = client.all_children(&self.share.id, folder).await?;
-            match items.into_iter().find(|item| self.key(item.name()) == wanted) {
+            let children = client.all_children(&self.share.id, folder).await?;
+            match children.into_iter().find(|item| self.key(item.name()) == wanted) {
                 Some(item) => at = Found::Item(item),
                 None => return Ok(None),
             }

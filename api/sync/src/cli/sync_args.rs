@@ -9,7 +9,7 @@ pub(crate) struct SyncArguments {
     /// The local folder; it must exist
     #[arg(value_name = "DIR", value_parser = crate::cli::input::local_path())]
     pub(crate) folder: PathBuf,
-    /// The share, or a folder in it
+    /// The share, a folder in it, or a folder or file that is shared with you
     #[arg(value_name = "SHARE[:/PATH]")]
     pub(crate) place: String,
     /// Sync once and exit; without it, keep watching for changes

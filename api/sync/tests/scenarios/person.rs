@@ -124,6 +124,7 @@ impl Person {
                 share_id: self.share_id.clone(),
             },
             folder_id: None,
+            file: None,
             policy: NamePolicy::Portable,
             filters: FilterChange {
                 exclude: Some(self.exclude.clone()),

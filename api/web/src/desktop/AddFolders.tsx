@@ -29,7 +29,7 @@ const nameOf = (share: Share) => (share.personal ? shellText.myFiles : share.nam
 const checkLocation = (path: string) =>
   call<LocalCheck>('GET', `/local/check?path=${encodeURIComponent(path)}`);
 
-function Location({ path, isShared }: { path: string; isShared: boolean }) {
+function Location({ path, share }: { path: string; share: Share }) {
   const { data, error } = useQuery({
     queryKey: ['location', path],
     queryFn: () => checkLocation(path),
@@ -46,9 +46,10 @@ function Location({ path, isShared }: { path: string; isShared: boolean }) {
           </>
         )}
       </p>
-      {data?.exists && !data.is_empty && (
+      {share.kind === 'file' && <p className="muted">{text.singleFile}</p>}
+      {share.kind !== 'file' && data?.exists && !data.is_empty && (
         <p className="notice notice-warning" role="status">
-          {isShared ? text.mergeShared : text.merge}
+          {share.personal ? text.merge : text.mergeShared}
         </p>
       )}
       <ErrorNotice error={error} />
@@ -89,8 +90,15 @@ function ShareRow({ share, choice, onChange }: ShareRowProps) {
           checked={choice.isChecked}
           onChange={(event) => set({ isChecked: event.target.checked })}
         />
-        <FileIcon item={{ type: share.personal ? 'folder' : 'share', name }} size={24} />
-        <strong className="grow truncate">{name}</strong>
+        <FileIcon item={{ type: share.personal ? 'folder' : share.kind, name }} size={24} />
+        <span className="grow share-name">
+          <strong className="truncate">{name}</strong>
+          {share.kind !== 'share' && (
+            <span className="small muted truncate">
+              {share.shared_by ? text.sharedBy(share.shared_by) : text.shared}
+            </span>
+          )}
+        </span>
         <span className="small muted">
           {size &&
             (size.selected < size.total
@@ -100,13 +108,15 @@ function ShareRow({ share, choice, onChange }: ShareRowProps) {
       </label>
       {choice.isChecked && (
         <div className="share-details small">
-          <Location path={choice.path} isShared={!share.personal} />
+          <Location path={choice.path} share={share} />
           <Button variant="ghost" className="accent" onClick={chooseLocation}>
             {text.location}
           </Button>
-          <Button variant="ghost" className="accent" onClick={chooseFolders}>
-            {desktopText.selection.open}
-          </Button>
+          {share.kind !== 'file' && (
+            <Button variant="ghost" className="accent" onClick={chooseFolders}>
+              {desktopText.selection.open}
+            </Button>
+          )}
         </div>
       )}
       {dialogs.element}
@@ -148,7 +158,7 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
       await onDone();
     },
   });
-  const synced = state.folders.filter((it) => !it.remote_path).map((it) => it.share_id);
+  const synced = state.folders.flatMap((it) => it.item_id ?? (it.remote_path ? [] : it.share_id));
   const shares = add.isPending
     ? add.variables
     : props.shares.filter(({ id }) => !synced.includes(id));
@@ -181,7 +191,7 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
   );
 }
 
-/** Offers the shares that are not synced yet. */
+/** Offers the shares and shared items that are not synced yet. */
 export function AddFolders(props: AddFoldersProps) {
   const query = useQuery({
     queryKey: ['shares'],

@@ -78,11 +78,12 @@ function FolderMenu({ folder }: { folder: Folder }) {
       <RowMenu
         name={folder.name}
         items={[
-          isReachable && {
-            label: desktopText.selection.open,
-            icon: ListChecks,
-            onSelect: chooseFolders,
-          },
+          isReachable &&
+            !folder.is_single_file && {
+              label: desktopText.selection.open,
+              icon: ListChecks,
+              onSelect: chooseFolders,
+            },
           isReachable && { label: desktopText.link.title, icon: Link2, onSelect: copyLink },
           {
             label: isPaused ? text.resume : text.pause,

@@ -57,6 +57,15 @@ export function SettingsPage({ state }: { state: Snapshot }) {
     ['state'],
     (value) => saveSettings(state, { start_at_login: value }),
   );
+  const [showsInbox, setShowsInbox] = useOptimisticValue(
+    !state.settings.mute_inbox,
+    ['state'],
+    (value) => saveSettings(state, { mute_inbox: !value }),
+  );
+  const chooseLanguage = async (language: string | null) => {
+    await saveSettings(state, { language });
+    switchLanguage(language);
+  };
   const confirmed = (route: string, submitLabel: string, title: string, message: string) => {
     const onSubmit = () => change('POST', route);
     const confirm = () => dialogs.confirm({ title, message, submitLabel, refreshes: [], onSubmit });
@@ -83,9 +92,14 @@ export function SettingsPage({ state }: { state: Snapshot }) {
           checked={startsAtLogin}
           onChange={(event) => setStartsAtLogin(event.target.checked)}
         />
+        <Checkbox
+          label={text.inbox}
+          checked={showsInbox}
+          onChange={(event) => setShowsInbox(event.target.checked)}
+        />
       </Section>
       <Section card title={languageText.title}>
-        <LanguageForm onChoose={switchLanguage} />
+        <LanguageForm onChoose={chooseLanguage} />
       </Section>
       <Network state={state} />
       <div className="row">

@@ -31,6 +31,8 @@ export interface Folder extends Selection {
   name: string;
   path: string;
   share_id: string;
+  item_id: string | null;
+  is_single_file: boolean;
   remote_path: string;
   status:
     | 'up_to_date'
@@ -77,12 +79,16 @@ export interface Preferences {
   download_bytes_per_second: number | null;
   proxy: { mode: 'system' | 'none' } | { mode: 'manual'; url: string };
   start_at_login: boolean;
+  mute_inbox: boolean;
+  language: string | null;
 }
 
 export interface Share {
   id: string;
   name: string;
+  kind: 'share' | 'folder' | 'file';
   personal: boolean;
+  shared_by: string | null;
   suggested_path: string;
 }
 

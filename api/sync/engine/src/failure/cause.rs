@@ -63,6 +63,12 @@ pub enum Cause {
     OwnerUnknown,
     #[error("{0} was deleted or moved on the server")]
     RemoteGone(String),
+    #[error("the synced item was moved on the server, or its permissions changed")]
+    RemoteChanged,
+    #[error("you no longer have access to {0}: it is not shared with you any more, or was deleted")]
+    AccessLost(String),
+    #[error("{place} is already synced on this computer, at {path}")]
+    SyncedElsewhere { place: String, path: PathBuf },
 
     #[error("--exclude: {0}")]
     InvalidExclude(globset::Error),
@@ -132,6 +138,7 @@ impl Cause {
             | Self::NoSuchFolder(_)
             | Self::StateGone
             | Self::RemoteGone(_)
+            | Self::AccessLost(_)
             | Self::UnknownSelection(_)
             | Self::AlreadyDecided
             | Self::ItemGone(_) => Exit::NotFound,
@@ -150,6 +157,8 @@ impl Cause {
             | Self::InsideSynced { .. }
             | Self::ContainsSynced { .. }
             | Self::WrongFolder(..)
+            | Self::SyncedElsewhere { .. }
+            | Self::RemoteChanged
             | Self::DiskMissing
             | Self::HeldChanged
             | Self::NameTaken(_)
@@ -188,7 +197,15 @@ impl Cause {
             Self::UnknownSelection(_) => {
                 "give its path relative to the synced folder, for example docs/2026"
             }
-            Self::MovingTooFast => "sync again",
+            Self::AccessLost(_) => {
+                "your local files and changes are kept, and sync continues when access returns; \
+                 ask the person who shared it"
+            }
+            Self::SyncedElsewhere { .. } => {
+                "work with it there; to keep it in another place, move its synced folder, or \
+                 leave it out of the one that contains it"
+            }
+            Self::MovingTooFast | Self::RemoteChanged => "sync again",
             Self::ReplacementUnsent { .. } => {
                 "to delete it anyway, run sync with --once --accept-deletions"
             }

@@ -178,7 +178,7 @@ fn feeds_itself(host: &Host, outer: &(&Record, Selection), inner: &(&Record, Sel
     })
 }
 
-fn takes(host: &Host, root: &Path, selection: &Selection, folder: &Path) -> bool {
+pub(super) fn takes(host: &Host, root: &Path, selection: &Selection, folder: &Path) -> bool {
     let (mut selection, mut path) = (selection.clone(), String::new());
     if let Ok(Some(patterns)) = host.read_small(&root.join(IGNORE_FILE), 1 << 20) {
         selection.ignore(&String::from_utf8_lossy(&patterns));

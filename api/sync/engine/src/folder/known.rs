@@ -26,6 +26,8 @@ pub struct KnownFolder {
     pub share_id: String,
     /// `None` for an entire share, or if an earlier release's state does not show it.
     pub folder_id: Option<String>,
+    /// The name of the only synced file, whose id is then in `folder_id`.
+    pub file_name: Option<String>,
     /// The remote folder's last known name: `Team:/plans`.
     pub place: String,
     pub last_sync_ms: Option<i64>,
@@ -49,6 +51,7 @@ impl KnownFolder {
             owners: record.owners.clone(),
             share_id: record.share_id.clone().unwrap_or_default(),
             folder_id: record.folder_id.clone().filter(|id| !id.is_empty()),
+            file_name: record.file_name.clone(),
             place: record.place.clone(),
             last_sync_ms: status.last_sync_ms,
             select: status.select,

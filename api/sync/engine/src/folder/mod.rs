@@ -1,5 +1,6 @@
 //! Synced folders: finding and opening them, and syncing one continuously.
 
+mod access;
 pub mod actions;
 pub mod adopt;
 pub mod check;
@@ -9,6 +10,7 @@ pub mod evict;
 mod handle;
 mod known;
 pub mod locate;
+mod neighbours;
 pub mod open;
 mod publisher;
 mod rate;

@@ -1,6 +1,7 @@
 //! Opens a local folder with its state, for syncing with a remote folder.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_client::Client;
@@ -8,7 +9,9 @@ use node_base::Timestamp;
 use node_world::World;
 
 use crate::failure::Failure;
+use crate::folder::access::Access;
 use crate::folder::known::KnownFolder;
+use crate::folder::neighbours::{self, Containers};
 use crate::folder::registry::{Record, Registry, identity, push_latest};
 use crate::folder::target::{self, Target};
 use crate::folder::{check, claim, wipe};
@@ -17,16 +20,19 @@ use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::{Memory, Pair, SLICE_ENTRIES};
 use crate::reconcile::sync;
 use crate::remote::device::Device;
+use crate::remote::feed::SingleFile;
 use crate::state::status::{FolderStatus, LISTED_MAX, Refused, StatusFile};
-use crate::state::{SMALL_CACHE_BYTES, State};
+use crate::state::{Edit, SMALL_CACHE_BYTES, State};
 use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
 
-/// A share, or a folder in it.
+/// A share, a folder in it, or a shared file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteFolder {
     pub servers: Vec<String>,
+    /// Not needed with `folder_id`.
     pub share_id: String,
+    /// The id of a folder, or of a single file.
     pub folder_id: Option<String>,
 }
 
@@ -36,6 +42,7 @@ pub struct SyncedFolder {
     pub state: Arc<State>,
     /// What the user should know about the opening.
     pub notices: Vec<String>,
+    pub(super) access: Access,
     id: String,
     record: Mutex<Record>,
     record_file: PathBuf,
@@ -70,13 +77,14 @@ impl SyncedFolder {
         cache_bytes: usize,
     ) -> Result<Self, Failure> {
         Box::pin(target::find_shares(world, host, client, &root, &target)).await?;
+        let containers = Box::pin(neighbours::containers(client, &target)).await?;
         let (now, host) = (world.wall(), host.clone());
         let open = move || {
             let mut registry = Registry::lock(&host)?;
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
             let mut record = claim::by_path(&mut registry, &root, remote, now)?;
             push_latest(&mut record.paths, root.into());
-            Self::new(&mut registry, record, target, cache_bytes)
+            Self::new(&mut registry, record, target, &containers, cache_bytes)
         };
         world.blocking(open).await
     }
@@ -92,13 +100,13 @@ impl SyncedFolder {
         let (id, now, owned) = (id.to_owned(), world.wall(), host.clone());
         let record =
             world.blocking(move || claim::by_id(&mut Registry::lock(&owned)?, &id, now)).await?;
-        let target = Box::pin(Target::of(client, &record)).await?;
+        let target = Box::pin(Target::of(host, client, &record)).await?;
         let host = host.clone();
         let open = move || {
             let mut registry = Registry::lock(&host)?;
             // It may have been moved or forgotten during the request.
             let record = claim::by_id(&mut registry, &record.id, now)?;
-            Self::new(&mut registry, record, target, cache_bytes)
+            Self::new(&mut registry, record, target, &Containers::new(), cache_bytes)
         };
         world.blocking(open).await
     }
@@ -107,6 +115,7 @@ impl SyncedFolder {
         registry: &mut Registry,
         mut record: Record,
         target: Target,
+        containers: &Containers,
         cache_bytes: usize,
     ) -> Result<Self, Failure> {
         let host = &registry.host.clone();
@@ -115,9 +124,17 @@ impl SyncedFolder {
         if record.identity.is_none() || record.is_at(host, &root) {
             record.identity.clone_from(&identity);
         }
+        let has_changed_share = record.share_id.as_ref().is_some_and(|id| *id != target.share_id);
         target.describe(&mut record);
+        if registry.records.iter().all(|known| known.id != id) {
+            neighbours::refuse_second_path(registry, &record, containers)?;
+        }
         let mut notices = check::nesting(registry, &record, &target.filters)?;
         let state = Arc::new(registry.open_state(&record, cache_bytes)?);
+        if has_changed_share {
+            // The item has been moved, and a cursor belongs to one share.
+            state.write(&[Edit::Cursor(None)])?;
+        }
         wipe::unmark(registry, &id)?;
         registry.save(&record)?;
         let status_file = StatusFile::open(host, &registry.file(&id, "redb"), &names(&record))?;
@@ -125,6 +142,9 @@ impl SyncedFolder {
             format!("{} was moved to {}; sync continues there.", from.display(), root.display())
         };
         notices.extend(status_file.moved_from.iter().map(moved));
+        let file =
+            record.file_name.clone().map(|name| SingleFile { id: target.folder_id.clone(), name });
+        let neighbours = neighbours::find(registry, &record, &state)?;
         let pair = Pair {
             host: host.clone(),
             root,
@@ -133,7 +153,8 @@ impl SyncedFolder {
                 platform: host.platform(),
                 share_id: target.share_id,
             },
-            folder_id: Some(target.folder_id).filter(|id| !id.is_empty()),
+            folder_id: Some(target.folder_id).filter(|id| !id.is_empty() && file.is_none()),
+            file,
             policy: target.policy,
             filters: target.filters,
             own_folders: host.own_folders()?,
@@ -141,10 +162,11 @@ impl SyncedFolder {
             accept_deletions: false,
             merge: false,
             slice_entries: SLICE_ENTRIES,
-            memory: Memory { identity, ..Memory::default() },
+            memory: Memory { identity, neighbours, ..Memory::default() },
         };
         let (record, record_file) = (Mutex::new(record), registry.file(&id, "folder"));
-        Ok(Self { pair, state, notices, id, record, record_file, status_file })
+        let access = Access::default();
+        Ok(Self { pair, state, notices, access, id, record, record_file, status_file })
     }
 
     /// Runs a single round, and records its outcome.
@@ -153,7 +175,8 @@ impl SyncedFolder {
     /// The round could not run to its end. The problems of single items are in the outcome.
     pub async fn sync_once(&self, world: &World, client: &Client) -> Result<Outcome, Failure> {
         let engine = Engine::new(client.clone(), world.clone(), self.pair.host.clone());
-        let outcome = sync::once(&engine, &self.pair, &self.state).await;
+        let round = Box::pin(sync::once(&engine, &self.pair, &self.state));
+        let outcome = self.checking_access(client, round).await;
         engine.world.close().await;
         outcome.and_then(|outcome| self.record(&outcome, world.wall()).map(|()| outcome))
     }
@@ -171,9 +194,10 @@ impl SyncedFolder {
         )
     }
 
-    /// Returns whether the folder has left its path, or its state could not be written.
+    /// Returns whether the folder or its item has moved, or its state could not be written.
     pub fn needs_reopen(&self) -> bool {
         self.state.has_failed()
+            || self.access.is_outdated.load(Ordering::Relaxed)
             || identity(&self.pair.host, &self.pair.root) != self.pair.memory.identity
     }
 
@@ -182,7 +206,7 @@ impl SyncedFolder {
         self.pair.memory.identity.as_ref().map(|it| self.state.anchor(&self.pair.root, it))
     }
 
-    fn lock_record(&self) -> MutexGuard<'_, Record> {
+    pub(super) fn lock_record(&self) -> MutexGuard<'_, Record> {
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -215,6 +239,7 @@ impl SyncedFolder {
             Some(Refused { path: path.to_owned(), reason: problem.line() })
         });
         let filters = self.state.filters()?;
+        let elsewhere = outcome.elsewhere.iter().take(LISTED_MAX);
         self.status_file.write(&FolderStatus {
             last_sync_ms: Some(now.millis()),
             pending: (outcome.problems.len() + outcome.transferring)
@@ -225,6 +250,7 @@ impl SyncedFolder {
             conflicts: listed(&outcome.copies),
             select: filters.select.into_iter().map(|folder| folder.path).collect(),
             exclude: filters.exclude,
+            elsewhere: elsewhere.map(|(at, to)| (at.clone(), to.display().to_string())).collect(),
             ..names(&record)
         })
     }

@@ -35,8 +35,13 @@ pub struct Record {
     pub owners: Vec<Owner>,
     /// The first release did not store it; `items` then lead to it.
     pub share_id: Option<String>,
-    /// Empty for the share's root, and `None` if it is unknown.
+    /// Empty for the share's root, and `None` if it is unknown. With `file_name`, a file's id.
     pub folder_id: Option<String>,
+    /// The local name of a shared file that is synced without its folder.
+    pub(super) file_name: Option<String>,
+    /// The item was shared with the user by itself. It is synced at one path only, and its sync
+    /// waits when access ends.
+    pub(super) is_shared: bool,
     pub(super) items: Vec<(String, bool)>,
     /// The remote folder's name when it was last opened: `Team:/plans`.
     pub(super) place: String,
@@ -92,6 +97,10 @@ impl Record {
     }
 
     pub fn syncs_with(&self, share_id: &str, folder_id: &str) -> bool {
+        // An item keeps its id in another share.
+        if !folder_id.is_empty() && self.folder_id.as_deref() == Some(folder_id) {
+            return true;
+        }
         let has_id = |root| first_id(root, share_id, folder_id) == self.id;
         self.share_id.as_deref() == Some(share_id)
             && self

@@ -243,10 +243,12 @@ impl<F: Frontend> Rounds<'_, F> {
         transfers: &mut RunningTransfers,
         session: &mut Session,
     ) -> (Option<Result<Outcome, Failure>>, Option<Signal>) {
+        session.folder.refresh_neighbours();
         let (engine, page, folder) =
             (&transfers.engine.clone(), session.page.take(), &session.folder);
         let mut round = Box::pin(async {
-            let mut outcome = sync::round(&folder.pair, &folder.state, transfers, page).await?;
+            let round = Box::pin(sync::round(&folder.pair, &folder.state, transfers, page));
+            let mut outcome = folder.checking_access(&engine.client, round).await?;
             if !outcome.held.is_paused {
                 let others = || {
                     let others =

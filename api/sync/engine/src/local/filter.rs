@@ -81,6 +81,8 @@ pub struct Selection {
     selected: Vec<String>,
     ignored: Option<Gitignore>,
     skips_leftovers: bool,
+    /// The name of the only file that is synced. The files beside it are scanned, to be reported.
+    single_file: Option<String>,
     /// This program's own folders, as absolute paths.
     pub(super) own: Vec<PathBuf>,
 }
@@ -119,6 +121,12 @@ impl Selection {
         Self { skips_leftovers, ..self }
     }
 
+    /// Leaves out all folders, if only the file with this name is synced.
+    #[must_use]
+    pub fn for_single_file(self, name: Option<&str>) -> Self {
+        Self { single_file: name.map(|name| normalised(name).into_owned()), ..self }
+    }
+
     /// Adds the patterns of an ignore file. Returns what is wrong with the lines that were skipped.
     pub fn ignore(&mut self, text: &str) -> Vec<String> {
         let (mut builder, mut errors) = (GitignoreBuilder::new("."), Vec::new());
@@ -145,6 +153,9 @@ impl Selection {
     /// Whether `path` is synced, given that the folders above it are.
     pub fn takes(&self, path: &str, is_folder: bool) -> bool {
         let path = &*normalised(path);
+        if self.single_file.as_ref().is_some_and(|name| is_folder || name == path) {
+            return !is_folder;
+        }
         let within = |outer: &str, inner: &str| {
             inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };

@@ -1,7 +1,8 @@
 //! The filters of a pass: the remembered ones, changed by the run's flags, with selected folders
 //! followed to where they are now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use api_sync_core::{Base, Inode, Step, rename, split};
 use node_base::sha256;
@@ -29,6 +30,10 @@ pub(super) struct ActiveFilters {
     pub(super) selection: Selection,
     /// What is wrong with the ignore file.
     pub(super) warnings: Vec<LeftAlone>,
+    /// The other synced folders to which shared items are left, by the items' paths on the server.
+    pub(super) elsewhere: BTreeMap<String, PathBuf>,
+    /// Those of the paths that were not left out before.
+    pub(super) newly_elsewhere: Vec<String>,
     /// The inodes of the selected folders.
     inodes: Vec<Inode>,
     /// Everything that the selection is made from.
@@ -51,20 +56,44 @@ impl ActiveFilters {
                 inodes.push(was.inode());
             }
         }
+        let (mut elsewhere, mut newly_elsewhere) = (BTreeMap::new(), Vec::new());
+        for (id, folder) in &pair.memory.neighbours {
+            let Some(path) = view.nodes.path(root, id)?.filter(|it| !it.is_empty()) else {
+                continue;
+            };
+            // What is here already stays, because it may have changes that were not sent.
+            let is_known = stored.elsewhere.contains(id);
+            if is_known || synced(&view, root, id)?.is_none() {
+                current.elsewhere.insert(id.clone());
+                newly_elsewhere.extend((!is_known).then(|| path.clone()));
+                elsewhere.insert(path, folder.clone());
+            }
+        }
         let mut selection = Selection::new(&current.exclude, &paths)
             .map_err(Cause::InvalidExclude)?
             .without(pair.own_folders.clone())
+            .for_single_file(pair.file.as_ref().map(|file| file.name.as_str()))
             .skipping_leftovers(!current.no_default_excludes);
         let ignored = ignore_file(pair)?;
         paths.sort();
         paths.dedup();
         let patterns = (&current.exclude, current.no_default_excludes, &ignored);
-        let sources = format!("{:?}", (patterns, paths, &pair.own_folders, pair.policy));
+        let mut sources = format!("{:?}", (patterns, paths, &pair.own_folders, pair.policy));
+        sources.extend(elsewhere.keys().flat_map(|path| ["\0\0", path.as_str()]));
         let errors = ignored.map(|text| selection.ignore(&text)).unwrap_or_default();
         let warning =
             |reason| LeftAlone { path: IGNORE_FILE.to_owned(), reason, is_content: false };
         let warnings = errors.into_iter().map(warning).collect();
-        Ok(Self { stored, current, selection, warnings, inodes, sources })
+        Ok(Self {
+            stored,
+            current,
+            selection,
+            warnings,
+            elsewhere,
+            newly_elsewhere,
+            inodes,
+            sources,
+        })
     }
 
     /// Returns a digest of the settings that decide whether the trees agree in a folder. The
@@ -160,6 +189,7 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
         select: select.unwrap_or_else(|| stored.select.clone()),
         no_default_excludes: change.no_default_excludes.unwrap_or(stored.no_default_excludes),
         unchecked: stored.unchecked.clone(),
+        elsewhere: BTreeSet::new(),
     }
 }
 

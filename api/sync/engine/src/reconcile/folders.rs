@@ -1,11 +1,11 @@
 //! Reads the children of one folder from all three trees, and corrects their base entries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{Base, Local, Remote, Trees, join};
+use api_sync_core::{Base, Local, Remote, Trees, is_within, join};
 
 use crate::local::filter::Selection;
 use crate::local::scan::Scan;
@@ -22,6 +22,8 @@ pub(super) struct FolderReader {
     /// The id of the synced folder; empty for the share's root.
     pub(super) root_id: String,
     pub(super) selection: Selection,
+    /// The paths of the server's items that are left to other synced folders.
+    pub(super) elsewhere: BTreeSet<String>,
     /// The time since the previous scan, in milliseconds.
     pub(super) window: Option<RangeInclusive<i64>>,
     /// Not yet written.
@@ -52,11 +54,16 @@ impl FolderReader {
             self.edits.extend((!is_kept).then(|| Edit::Exclude { path: path.clone() }));
             is_kept
         });
-        if is_selected && let Some(Remote::Folder(id)) = view.nodes.find(&self.root_id, folder)? {
+        if is_selected
+            && !is_within(&self.elsewhere, folder)
+            && let Some(Remote::Folder(id)) = view.nodes.find(&self.root_id, folder)?
+        {
             let mut remote = Vec::new();
             for (name, item) in view.nodes.children(&id)? {
                 let path = join(folder, &name);
-                if takes(&path, item.is_folder()) {
+                if self.elsewhere.contains(&path) {
+                    trees.left_there.insert(path);
+                } else if takes(&path, item.is_folder()) {
                     remote.push((path, item));
                 } else if item.is_folder() || !self.selection.is_leftover(&path) {
                     // A `.DS_Store` on the server does not keep its folder from being deleted.

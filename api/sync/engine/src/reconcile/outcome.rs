@@ -31,6 +31,8 @@ pub struct Outcome {
     pub new_copies: BTreeMap<String, String>,
     /// All conflict copies in the folder.
     pub copies: Vec<String>,
+    /// The other synced folders that hold shared items of this one, by the items' paths.
+    pub elsewhere: BTreeMap<String, PathBuf>,
     /// How many files went to the local trash, by its folder.
     pub trashed: BTreeMap<PathBuf, usize>,
     /// How long it took to find that nothing more can be started.

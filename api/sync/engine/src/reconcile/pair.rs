@@ -13,6 +13,7 @@ use crate::host::Host;
 use crate::local::index::Index;
 use crate::local::watcher::Watcher;
 use crate::remote::device::Device;
+use crate::remote::feed::SingleFile;
 
 /// The value of [`Pair::slice_entries`] outside tests.
 pub const SLICE_ENTRIES: usize = 12_288;
@@ -23,6 +24,8 @@ pub struct Pair {
     pub device: Device,
     /// The synced folder of the share; `None` for all of it.
     pub folder_id: Option<String>,
+    /// Is synced instead of the share or a folder.
+    pub file: Option<SingleFile>,
     pub policy: NamePolicy,
     pub filters: FilterChange,
     /// This program's own folders, which are never synced.
@@ -66,6 +69,10 @@ pub struct Memory {
     pub is_restless: bool,
     /// Since when deletions have waited for another synced folder to claim their items.
     pub deleting_since: Mutex<Option<Instant>>,
+    /// Since when a single file has been missing locally.
+    pub missing_since: Mutex<Option<Instant>>,
+    /// The other synced folders that hold a shared item, by the item's id.
+    pub neighbours: BTreeMap<String, PathBuf>,
     /// Steps that the server refused. They are reported again and not retried.
     pub refused: BTreeMap<Step, Failure>,
     /// Since when, in milliseconds, changes may have been missed.

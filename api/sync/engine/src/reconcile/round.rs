@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_sync_core::{Remote, Trees, folded, is_within};
@@ -11,7 +12,7 @@ use crate::failure::Failure;
 use crate::local::disk::Habits;
 use crate::local::filter::Selection;
 use crate::local::index::Index;
-use crate::local::scan::Scan;
+use crate::local::scan::{LeftAlone, Scan};
 use crate::reconcile::compare::Comparison;
 use crate::reconcile::filters::ActiveFilters;
 use crate::reconcile::folders::FolderReader;
@@ -33,6 +34,10 @@ pub(super) struct Round {
     pub(super) is_sliced: bool,
     /// In the first slice, the conflict copies in all folders.
     pub(super) copies: Vec<String>,
+    /// In the first slice, the other synced folders that hold the items of `left_elsewhere`.
+    pub(super) neighbours: BTreeMap<String, PathBuf>,
+    /// The paths of the server's items that are left to other synced folders.
+    pub(super) left_elsewhere: BTreeSet<String>,
     pub(super) selection: Selection,
     /// The chunks of local files that turned out to have the server's content.
     pub(super) known: BTreeMap<String, Vec<Chunk>>,
@@ -76,6 +81,11 @@ pub(super) async fn first(
     };
     let mut round = Round::new(engine, &comparison, slice, habits);
     (round.is_first, round.is_sliced) = (true, !comparison.later.is_empty());
+    for path in &filters.newly_elsewhere {
+        let folder = filters.elsewhere[path].display();
+        engine.warn(format!("{path} is left out here, because it is already synced at {folder}"));
+    }
+    round.neighbours = filters.elsewhere;
     let notes = comparison.index.notes();
     round.scan.left_alone = [notes.left_alone, filters.warnings].concat();
     (round.scan.problems, round.copies) = (notes.problems, notes.copies);
@@ -130,6 +140,7 @@ fn reader(
         root: pair.root.clone(),
         root_id: pair.root_id().to_owned(),
         selection: filters.selection.clone(),
+        elsewhere: filters.elsewhere.keys().cloned().collect(),
         window,
         edits: Vec::new(),
     }
@@ -145,6 +156,8 @@ impl Round {
             is_first: false,
             is_sliced: true,
             copies: Vec::new(),
+            neighbours: BTreeMap::new(),
+            left_elsewhere: comparison.reader.elsewhere.clone(),
             selection: comparison.reader.selection.clone(),
             known: BTreeMap::new(),
             protection: Protection::default(),
@@ -165,6 +178,17 @@ impl Round {
         } else {
             self.trees.leave_out(|path| is_within(paths, path));
         }
+    }
+
+    /// Leaves out the new local items whose names belong to items of other synced folders.
+    pub(super) fn leave_out_namesakes(&mut self) -> Vec<LeftAlone> {
+        let Trees { local, base, .. } = &self.trees;
+        let is_new = |path: &&String| local.contains_key(*path) && !base.contains_key(*path);
+        let paths: BTreeSet<String> = self.left_elsewhere.iter().filter(is_new).cloned().collect();
+        self.leave_out(&paths);
+        let reason = "a shared item has this name, and is synced in another folder";
+        let note = |path| LeftAlone { path, reason: reason.to_owned(), is_content: true };
+        paths.into_iter().map(note).collect()
     }
 
     /// The id of a folder on the server.

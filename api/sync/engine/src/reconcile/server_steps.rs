@@ -147,6 +147,12 @@ fn take(
     let path = step.path().to_owned();
     let code = result.error.as_ref().map(|error| error.code);
     let is_gone = matches!(code, Some(ErrorCode::NotFound | ErrorCode::Trashed));
+    // The server says the same of an item that it hides, or has in another share. If that happened
+    // to the entire synced folder, the deletion must be sent again later.
+    let is_unseen = is_gone || (result.status == ApplyStatus::Applied && result.resource.is_none());
+    if is_unseen && executor.pair.folder_id.is_some() && matches!(step, Step::DeleteRemote { .. }) {
+        return Err(TransferError::ChangedThere(path));
+    }
     match (result.status, step) {
         (ApplyStatus::Applied, _)
         | (ApplyStatus::Conflict, Step::MoveRemote { wanted: Some(_), .. }) => {}

@@ -4,6 +4,8 @@
 //! sides agree on where each item is. It plans only the folders that changed, in slices.
 //! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
+mod single_file;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -243,7 +245,7 @@ impl<'a> Run<'a> {
             page: None,
             transfers,
             has_postponed: false,
-            feed: Feed::new(share_id, pair.folder_id.clone()),
+            feed: Feed::new(share_id, pair.folder_id.clone()).with_single_file(pair.file.clone()),
             history,
             arrivals: Arrivals::new(engine, pair, state)?,
             habits,
@@ -330,6 +332,9 @@ impl<'a> Run<'a> {
         let before = round.trees.local.keys().filter_map(|at| self.restored_over.get_key_value(at));
         round.trees.before = before.map(|(path, base)| (path.clone(), base.clone())).collect();
         let mut options = self.options(is_other_folder)?;
+        if let Some(file) = &pair.file {
+            return Box::pin(self.single_file(round, scanned, &options, &file.name)).await;
+        }
         let mut skipped = leave_out_names(&mut round.trees, &options);
         if self.transfers.cancel_outdated(&round).await?
             || self.resume_saves(&mut round).await?
@@ -352,6 +357,7 @@ impl<'a> Run<'a> {
         self.content_passes += usize::from(round.is_first);
         arrangement.frozen.extend(round.scan.blocked.iter().cloned());
         round.leave_out(&arrangement.frozen);
+        let namesakes = round.leave_out_namesakes();
         self.leave_out_transfers(&mut round);
         exempt_from_guard(pair, &mut round, &mut options);
         answers::compare(engine, pair, state, &mut round).await?;
@@ -364,6 +370,7 @@ impl<'a> Run<'a> {
         round.complete_since = self.since.filter(|_| is_complete);
         skipped.append(&mut plan.skipped);
         self.report(&round, &plan, skipped);
+        self.outcome.left_alone.extend(namesakes);
         if self.transfers.is_empty() {
             clear_parts(&pair.host, &round.scan.parts, &plan);
         }
@@ -403,7 +410,7 @@ impl<'a> Run<'a> {
             self.content_passes -= 1;
             return Ok(Progress::Restart);
         }
-        if !plan.steps.is_empty() {
+        if !plan.steps.is_empty() && pair.file.is_none() {
             self.protect(&mut round, &plan.steps, options)?;
         }
         let busy = pair
@@ -588,6 +595,7 @@ impl<'a> Run<'a> {
             outcome.held = HeldDeletions::of(plan);
             outcome.left_alone.clone_from(&round.scan.left_alone);
             outcome.copies.clone_from(&round.copies);
+            outcome.elsewhere.clone_from(&round.neighbours);
             self.unread.clear();
         }
         self.unread.extend_from_slice(&round.scan.problems);

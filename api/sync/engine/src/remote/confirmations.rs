@@ -9,10 +9,12 @@ use api_client::{CallError, Client};
 use api_sync_core::{RemoteFile, split};
 use api_types::v1::ResourceType;
 use api_types::v1::sync::{Change, ChangeType};
+use node_base::Sha256;
 
 use crate::failure::item_status;
 use crate::local::index::CONFLICT_MARK;
 use crate::state::intents::{Intent, IntentBatch, PlannedUpload, RemoteEffect, UploadTarget};
+use crate::state::update::Update;
 use crate::state::{Chunk, Edit, Node, State, StateError};
 
 /// The open intents of one pull.
@@ -87,6 +89,26 @@ impl Confirmations {
         Ok(())
     }
 
+    /// Confirms the effects that the tree shows. The feed of another share has no rows for them.
+    pub(super) fn observe_tree(&mut self, tree: &Update<'_>) -> Result<(), StateError> {
+        for (key, batch) in &self.batches {
+            for (at, intent) in batch.intents.iter().enumerate() {
+                let Intent::Remote(effect) = intent else { continue };
+                let Some((id, node)) = result_in_tree(effect, tree, &self.folders)? else {
+                    continue;
+                };
+                if let RemoteEffect::Folder { path, .. } = effect {
+                    self.folders.insert(path.clone(), id.clone());
+                }
+                if self.matched.insert((*key, at)) {
+                    let (effect, node) = (effect.clone(), Box::new(node));
+                    self.confirmed.push(Intent::Confirmed { effect, id, node });
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn is_row_of(&self, effect: &RemoteEffect, row: &Change) -> bool {
         let is_in = |id: &String| row.parent_id.as_deref().unwrap_or_default() == id;
         match (effect, row.change_type) {
@@ -130,6 +152,48 @@ impl Confirmations {
     }
 }
 
+/// Returns the item that an effect would have left. `folders` has the ids of new folders, by path.
+fn result_in_tree(
+    effect: &RemoteEffect,
+    tree: &Update<'_>,
+    folders: &BTreeMap<String, String>,
+) -> Result<Option<(String, Node)>, StateError> {
+    let id = match effect {
+        RemoteEffect::Upload(upload) => match &upload.target {
+            UploadTarget::NextVersion { id, .. } => Some(id.clone()),
+            UploadTarget::NewFile { parent_id } => tree.child(parent_id, split(&upload.path).1)?,
+            UploadTarget::ConflictCopy { .. } => None,
+        },
+        RemoteEffect::Folder { path, parent_id, .. } => {
+            let (folder, name) = split(path);
+            let parent = parent_id.as_ref().or(folders.get(folder));
+            parent.map(|parent| tree.child(parent, name)).transpose()?.flatten()
+        }
+        RemoteEffect::Move { id, .. } => Some(id.clone()),
+        // The planner forgets what neither side has.
+        RemoteEffect::Deletion { .. } => None,
+    };
+    let Some(id) = id else { return Ok(None) };
+    let Some(node) = tree.get(&id)? else { return Ok(None) };
+    let is_result = match effect {
+        RemoteEffect::Upload(upload) => {
+            let sent = checksum(upload);
+            sent.is_some() && sent == node.file.as_ref().and_then(|file| file.checksum)
+        }
+        RemoteEffect::Move { parent_id, name, .. } => {
+            node.parent.as_ref() == Some(parent_id)
+                && name.as_ref().is_none_or(|name| *name == node.name)
+        }
+        RemoteEffect::Folder { .. } | RemoteEffect::Deletion { .. } => node.file.is_none(),
+    };
+    Ok(is_result.then_some((id, node)))
+}
+
+fn checksum(upload: &PlannedUpload) -> Option<Sha256> {
+    let only_chunk = upload.chunks.first().filter(|_| upload.chunks.len() == 1);
+    upload.checksum.or(only_chunk.map(|chunk| chunk.hash))
+}
+
 /// Returns the row's version if it has the upload's content.
 async fn uploaded_file(
     client: &Client,
@@ -140,8 +204,7 @@ async fn uploaded_file(
         return Ok(None);
     };
     let (id, size) = (row.resource_id.clone(), upload.stamp.size);
-    let only_chunk = upload.chunks.first().filter(|_| upload.chunks.len() == 1);
-    let checksum = upload.checksum.or(only_chunk.map(|chunk| chunk.hash));
+    let checksum = checksum(upload);
     let is_same = match checksum.zip(metadata.checksum_sha256) {
         _ if metadata.size != Some(size) => false,
         Some((sent, stored)) => sent == stored.0,

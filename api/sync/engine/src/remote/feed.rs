@@ -8,6 +8,8 @@
 //! what its snapshot says, and after each snapshot the rows that came meanwhile are taken too,
 //! because a walk can miss what moves while it lasts.
 
+mod root;
+
 use std::collections::BTreeSet;
 
 use api_client::{CallError, Client};
@@ -22,7 +24,8 @@ use node_base::limits::DEPTH_MAX;
 use node_base::{Name, NamePolicy, sha256};
 use node_world::World;
 
-use crate::failure::Failure;
+pub use self::root::SingleFile;
+use crate::failure::{Cause, Failure};
 use crate::remote::confirmations::Confirmations;
 use crate::remote::read_ahead::{FetchedPage, ReadAhead};
 use crate::state::update::Update;
@@ -38,6 +41,8 @@ pub enum PullError {
     Call(#[from] CallError),
     #[error(transparent)]
     State(#[from] StateError),
+    #[error("the synced item has left its share, or cannot be read")]
+    RootGone,
 }
 
 impl From<PullError> for Failure {
@@ -45,6 +50,7 @@ impl From<PullError> for Failure {
         match error {
             PullError::Call(error) => error.into(),
             PullError::State(error) => error.into(),
+            PullError::RootGone => Cause::RemoteChanged.into(),
         }
     }
 }
@@ -73,6 +79,8 @@ pub struct Feed {
     share_id: String,
     /// The folder that is kept in step; nothing for the whole share.
     root: Option<String>,
+    /// Takes the place of `root`.
+    file: Option<SingleFile>,
     /// Folders that were asked for and are none of ours: outside of the root, or closed.
     elsewhere: BTreeSet<String>,
     touched: Touched,
@@ -87,8 +95,15 @@ pub struct Pull<'a> {
     pub tree: Update<'a>,
     stored_cursor: Option<String>,
     cursor: Option<String>,
-    /// A snapshot was taken since the last page of changes.
+    /// A snapshot was taken since the last page of changes, or an item could not be read. The next
+    /// page shows whether that is true of the root as well.
     walked: bool,
+    /// The ids of the readable folders above the root, once a row of this page has needed them.
+    ancestors: Option<BTreeSet<String>>,
+    /// The tree was listed in another share, whose cursor was dropped.
+    has_changed_share: bool,
+    /// A file then turned out to have an older version than the tree had.
+    has_gone_back: bool,
     confirmations: Confirmations,
     _turn: tokio::sync::OwnedMutexGuard<()>,
 }
@@ -96,7 +111,13 @@ pub struct Pull<'a> {
 impl Feed {
     pub fn new(share_id: String, root: Option<String>) -> Self {
         let (elsewhere, touched, edits) = (BTreeSet::new(), Touched::default(), Vec::new());
-        Self { share_id, root, elsewhere, touched, ahead: ReadAhead::default(), edits }
+        Self { share_id, root, file: None, elsewhere, touched, ahead: ReadAhead::default(), edits }
+    }
+
+    /// Limits the tree to one file, if there is one.
+    #[must_use]
+    pub fn with_single_file(self, file: Option<SingleFile>) -> Self {
+        Self { file, ..self }
     }
 
     /// Returns the edits that store what was noted.
@@ -127,6 +148,9 @@ impl Feed {
             stored_cursor: cursor.clone(),
             cursor,
             walked: false,
+            ancestors: None,
+            has_changed_share: false,
+            has_gone_back: false,
             confirmations,
             _turn,
         })
@@ -199,8 +223,13 @@ impl Pull<'_> {
     /// Brings the tree up to date.
     pub async fn run(&mut self, client: &Client) -> Result<Pulled, PullError> {
         let Some(cursor) = self.cursor.clone() else {
+            self.has_changed_share =
+                self.tree.has_children(self.feed.root.as_deref().unwrap_or_default())?;
             self.list(client).await?;
-            return Ok(Pulled::UpToDate);
+            if self.has_changed_share {
+                self.confirmations.observe_tree(&self.tree)?;
+            }
+            return Ok(if self.has_gone_back { Pulled::HistoryLost } else { Pulled::UpToDate });
         };
         match self.follow(client, cursor).await {
             Err(PullError::Call(CallError::Refused(refusal))) if refusal.status == 410 => {
@@ -225,6 +254,11 @@ impl Pull<'_> {
         folder_id: Option<String>,
     ) -> Result<String, PullError> {
         (self.walked, self.feed.touched.is_all) = (true, true);
+        if self.feed.file.is_some() {
+            return Box::pin(self.latest_cursor(client)).await;
+        }
+        // The snapshot of a closed folder succeeds if something below it is readable.
+        let mut lacks_root = folder_id.is_some() && folder_id == self.feed.root;
         let top = folder_id.clone().unwrap_or_default();
         let is_known = self.tree.has_children(&top)?;
         let query = SnapshotQuery { share_id: self.feed.share_id.clone(), folder_id };
@@ -233,6 +267,8 @@ impl Pull<'_> {
         while let Some(line) = lines.next().await? {
             match line {
                 SnapshotLine::Item(item) => {
+                    lacks_root &= item.id() != top;
+                    self.compare_versions(&item)?;
                     listed.extend(is_known.then(|| id_hash(item.id())));
                     batch.extend(self.feed.entry(item));
                 }
@@ -241,6 +277,9 @@ impl Pull<'_> {
             if batch.len() == BATCH {
                 self.tree.put(batch.drain(..))?;
             }
+        }
+        if lacks_root {
+            return Err(PullError::RootGone);
         }
         self.tree.put(batch)?;
         if is_known {
@@ -260,7 +299,7 @@ impl Pull<'_> {
         self.walked = false;
         loop {
             let page = self.feed.ahead.page(client, &query(&cursor, PAGE)).await?;
-            cursor = page.cursor;
+            (cursor, self.ancestors) = (page.cursor, None);
             for change in &page.changes {
                 self.touch(change)?;
                 self.confirmations.observe(client, change).await?;
@@ -278,6 +317,7 @@ impl Pull<'_> {
             self.cursor = Some(cursor.clone());
             let walked = std::mem::take(&mut self.walked);
             if !page.has_more && !walked {
+                Box::pin(self.fetch_single_file(client)).await?;
                 return Ok(self.tree.resolve()?);
             }
         }
@@ -302,6 +342,12 @@ impl Pull<'_> {
 
     /// Applies one row, as what is so now. Whether all has to be looked at again.
     async fn change(&mut self, client: &Client, change: Change) -> Result<bool, PullError> {
+        if self.feed.file.is_some() {
+            return Ok(false);
+        }
+        if self.feed.root.is_some() && Box::pin(self.affects_root(client, &change)).await? {
+            return Ok(true);
+        }
         let id = change.resource_id.clone();
         let is_deleted = change.change_type == ChangeType::Deleted;
         let is_top =
@@ -356,6 +402,7 @@ impl Pull<'_> {
             ResourceType::Share => None,
         };
         let Some(item) = asked.filter(|item| !is_trashed(item)) else {
+            self.walked |= is_ours && self.feed.root.is_some();
             self.tree.remove(id)?;
             return Ok(());
         };
@@ -441,6 +488,7 @@ impl Pull<'_> {
             _ => match seen(client.file(&id).await)? {
                 Some(file) => remote_file(&file),
                 None => {
+                    self.walked |= self.feed.root.is_some();
                     self.tree.remove(&id)?;
                     return Ok(());
                 }

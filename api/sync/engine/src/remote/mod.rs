@@ -3,5 +3,6 @@
 pub(crate) mod confirmations;
 pub mod device;
 pub mod feed;
+pub mod items;
 pub mod read_ahead;
 pub(crate) mod restrictions;

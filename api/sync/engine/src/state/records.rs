@@ -17,6 +17,9 @@ pub struct Filters {
     /// The patterns in `exclude` that sync added when a colleague moved a folder.
     #[serde(default)]
     pub followed: Vec<String>,
+    /// The ids of the shared items that are left to other synced folders.
+    #[serde(default)]
+    pub elsewhere: BTreeSet<String>,
 }
 
 /// A folder that is left out in the desktop client. Each of its paths has an exclude pattern.

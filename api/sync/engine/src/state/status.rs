@@ -3,6 +3,7 @@
 //! A running sync holds its database exclusively, so it writes this summary to a file beside it
 //! after every round.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -38,6 +39,10 @@ pub struct FolderStatus {
     pub conflicts: Vec<String>,
     pub select: Vec<String>,
     pub exclude: Vec<String>,
+    /// The shared item is not accessible any more. Local files and changes are kept.
+    pub is_access_lost: bool,
+    /// The other synced folders that hold shared items of this one, by the items' paths.
+    pub elsewhere: BTreeMap<String, String>,
 }
 
 /// A local change that the server refused.

@@ -44,6 +44,11 @@ impl Update<'_> {
         OpenNodes::open(&self.write)?.path(&self.root, id)
     }
 
+    /// Returns the id of the item with this name in a folder.
+    pub(crate) fn child(&self, folder_id: &str, name: &str) -> Result<Option<String>, StateError> {
+        Ok(OpenNodes::open(&self.write)?.ids(&format!("{folder_id}/{name}"))?.pop())
+    }
+
     pub fn has_children(&self, folder_id: &str) -> Result<bool, StateError> {
         Ok(!OpenNodes::open(&self.write)?.ids(folder_id)?.is_empty())
     }

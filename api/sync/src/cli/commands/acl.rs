@@ -18,7 +18,7 @@ use crate::cli::principal::{Names, Principal};
 use crate::cli::table::Table;
 use crate::failure::Failure;
 
-const ALL: [PermissionName; 6] = [
+pub(super) const ALL: [PermissionName; 6] = [
     PermissionName::Read,
     PermissionName::Write,
     PermissionName::Delete,
@@ -27,17 +27,17 @@ const ALL: [PermissionName; 6] = [
     PermissionName::ManagePermissions,
 ];
 /// The prefix of the id of an entry that stands for a membership of the share.
-const MEMBERSHIP: &str = "member:";
+pub(super) const MEMBERSHIP: &str = "member:";
 
 /// A share, folder or file.
-struct Resource {
+pub(super) struct Resource {
     place: Place,
-    kind: ResourceType,
-    id: String,
+    pub(super) kind: ResourceType,
+    pub(super) id: String,
 }
 
 impl Resource {
-    async fn find(client: &Client, text: &str) -> Result<Self, Failure> {
+    pub(super) async fn find(client: &Client, text: &str) -> Result<Self, Failure> {
         let place = Place::read(client, text).await?;
         let (kind, id) = match place.find(client).await? {
             Found::Root => (ResourceType::Share, place.share.id.clone()),
@@ -57,11 +57,12 @@ impl Resource {
             let share = &self.place.share;
             let path = if id == self.id {
                 self.place.shown()
-            } else if id == share.id {
+            } else if id == share.id && self.place.start_item().is_none() {
                 format!("{}:/", share.name)
             } else {
                 let folder = client.folder(id, &FolderQuery::default()).await;
-                folder.map_or_else(|_| id.to_owned(), |at| format!("{}:{}", share.name, at.path))
+                let path = folder.ok().and_then(|at| self.place.written_path(&at.path));
+                path.map_or_else(|| id.to_owned(), |path| format!("{}:{path}", share.name))
             };
             paths.insert(id, path);
         }
@@ -70,14 +71,14 @@ impl Resource {
 }
 
 /// Whom an entry applies to.
-struct Trustee {
-    kind: PrincipalType,
-    id: Option<String>,
+pub(super) struct Trustee {
+    pub(super) kind: PrincipalType,
+    pub(super) id: Option<String>,
     name: String,
 }
 
 impl Trustee {
-    async fn find(client: &Client, who: &str) -> Result<Self, Failure> {
+    pub(super) async fn find(client: &Client, who: &str) -> Result<Self, Failure> {
         let name = who.trim().to_lowercase();
         let kind = match name.as_str() {
             "everyone" => PrincipalType::Everyone,
@@ -174,7 +175,7 @@ async fn set(desk: &Desk, client: &Client, new: NewEntry) -> Result<(), Failure>
     })
 }
 
-fn includes(argument: PermissionArgument, name: PermissionName) -> bool {
+pub(super) fn includes(argument: PermissionArgument, name: PermissionName) -> bool {
     name == match argument {
         PermissionArgument::Read => PermissionName::Read,
         PermissionArgument::Write => PermissionName::Write,
@@ -261,6 +262,7 @@ async fn explain(
 
 fn reason(row: &Explained, names: &Names, paths: &BTreeMap<&str, String>) -> String {
     match row.reason {
+        Reason::ShareSetting => "the share lets contributors share".to_owned(),
         Reason::NoEntry => "no entry allows it".to_owned(),
         Reason::Administrator => "administrator of the tenant".to_owned(),
         Reason::Owner => "owner of the item, or owner or admin of the share".to_owned(),
@@ -312,7 +314,7 @@ fn trustee_name(kind: PrincipalType, name: &str) -> String {
     }
 }
 
-fn permission_list(names: &[PermissionName]) -> String {
+pub(super) fn permission_list(names: &[PermissionName]) -> String {
     if names.len() == ALL.len() {
         return "all".to_owned();
     }

@@ -26,7 +26,8 @@ pub(crate) async fn mkdir(desk: &Desk, text: &str, parents: bool) -> Result<(), 
         return make_all(&client, &place).await.map(drop);
     }
     let Some((above, name)) = place.split_last() else {
-        return Err(Failure::usage(format!("{} is a share and already exists", place.shown()))
+        let what = if place.is_share_root() { "is a share and " } else { "" };
+        return Err(Failure::usage(format!("{} {what}already exists", place.shown()))
             .hint("name the folder to create, as SHARE:/PATH"));
     };
     let parent = above.find_folder(&client).await.map_err(|failure| match failure.exit {
@@ -120,6 +121,7 @@ async fn remove(
     options: RemoveOptions,
 ) -> Result<(), Failure> {
     let place = Place::read(client, text).await?;
+    place.refuse_shared_item()?;
     let item = place.find_item(client).await?;
     if matches!(item, Item::Folder(_)) && !options.recursive {
         return Err(Failure::usage(format!("{} is a folder", place.shown()))
@@ -178,6 +180,7 @@ pub(crate) async fn mv(desk: &Desk, from: &str, to: &str, yes: bool) -> Result<(
     let client = desk.client()?;
     let source = Place::read(&client, from).await?;
     let target = Place::read(&client, to).await?;
+    source.refuse_shared_item()?;
     let item = source.find_item(&client).await?;
     // A change of case finds the thing itself: it is a new name, not a folder to go into or a file
     // in the way.
@@ -224,8 +227,8 @@ async fn is_itself(client: &Client, target: &Place, item: &Item) -> Result<bool,
 }
 
 async fn rename(client: &Client, target: &Place, item: &Item) -> Result<(), Failure> {
-    let Some(name) = target.names.last() else { return Ok(()) };
-    let name = Patch::Set(name.clone());
+    let Some((_, name)) = target.split_last() else { return Ok(()) };
+    let name = Patch::Set(name.to_owned());
     match item {
         Item::File(file) => {
             let patch = PatchFile { name, ..PatchFile::default() };

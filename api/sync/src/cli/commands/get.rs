@@ -49,7 +49,8 @@ pub(crate) async fn get(
                 return Err(Failure::usage(format!("{} is a folder", place.shown()))
                     .hint("add -r to download the folder and its contents"));
             }
-            let name = place.names.last().unwrap_or(&place.share.name).clone();
+            let start = place.start_item().map_or(place.share.name.as_str(), Item::name);
+            let name = place.names.last().map_or(start, String::as_str).to_owned();
             let target = match target {
                 Some(target) if goes_into(&target, &name) => target.join(checked(&name)?),
                 Some(target) => target,

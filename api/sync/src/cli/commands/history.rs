@@ -1,15 +1,17 @@
 //! Versions and trash.
 
 use api_client::Client;
-use api_types::v1::Item;
+use api_types::v1::shared_items::SharedItem;
 use api_types::v1::versions::TrashEntry;
+use api_types::v1::{Item, ItemType};
 
 use crate::cli::commands::{Desk, change, look};
 use crate::cli::output;
-use crate::cli::place::Place;
+use crate::cli::place::{Place, is_item_id};
 use crate::cli::principal::Names;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::remote::items;
 
 pub(crate) async fn versions(desk: &Desk, text: &str) -> Result<(), Failure> {
     let client = desk.client()?;
@@ -41,9 +43,14 @@ pub(crate) async fn versions(desk: &Desk, text: &str) -> Result<(), Failure> {
 
 pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Result<(), Failure> {
     let client = desk.client()?;
+    if version.is_none() && is_item_id(text) {
+        let kind = if text.starts_with("fil_") { ItemType::File } else { ItemType::Folder };
+        let restored = client.restore_item(kind, text).await?;
+        return desk.output.show(&restored, || vec![format!("restored {}", path_of(&restored))]);
+    }
     let place = Place::read(&client, text).await?;
-    if version.is_none() && place.names.is_empty() {
-        if !place.share.is_deleted {
+    if version.is_none() && place.is_share_root() {
+        if !place.whole_share()?.is_deleted {
             let text = format!("the share {} is not in the trash", place.share.name);
             let hint =
                 "give a deleted share by its id; list deleted files with scaidrive trash SHARE";
@@ -62,17 +69,40 @@ pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Re
             let keys = |path: &str| path.split('/').map(|name| place.key(name)).collect::<Vec<_>>();
             let path = format!("/{}", place.names.join("/"));
             let wanted = keys(&path);
-            let all = client.trash(&place.share.id).await?;
-            let exact = all.iter().find(|item| path_of(item) == path);
-            let item = exact.or_else(|| all.iter().find(|item| keys(path_of(item)) == wanted));
-            let item = item.ok_or_else(|| {
+            let all = list_trash(&client, &place).await?;
+            let exact = all.iter().find(|(at, _)| *at == path);
+            let entry = exact.or_else(|| all.iter().find(|(at, _)| keys(at) == wanted));
+            let item = entry.map(|(_, entry)| &entry.item).ok_or_else(|| {
                 Failure::not_found(format!("{} is not in the trash", place.shown()))
                     .hint("list the trash: scaidrive trash SHARE")
             })?;
             client.restore_item(change::kind(item), item.id()).await?
         }
     };
-    desk.output.show(&restored, || vec![format!("restored {}", path_of(&restored))])
+    let path = path_of(&restored);
+    let path = place.written_path(path).unwrap_or_else(|| path.to_owned());
+    desk.output.show(&restored, || vec![format!("restored {path}")])
+}
+
+/// Lists the trash of a share, or of the folder at which a place starts. Each entry comes with its
+/// path as the user would write it.
+async fn list_trash(client: &Client, place: &Place) -> Result<Vec<(String, TrashEntry)>, Failure> {
+    let all = client.trash_entries(&place.share.id).await?;
+    let with_path = |entry: TrashEntry| Some((place.written_path(path_of(&entry.item))?, entry));
+    let listed: Vec<_> = all.into_iter().filter_map(with_path).collect();
+    let Some(start) = place.start_item() else { return Ok(listed) };
+    // Two shared folders can have one path, because the folders above them are hidden.
+    let is_twin =
+        |it: &SharedItem| it.item.id() != start.id() && path_of(&it.item) == path_of(start);
+    if !client.shared_items().await?.iter().any(is_twin) {
+        return Ok(listed);
+    }
+    let mut own = Vec::new();
+    for (path, entry) in listed {
+        let above = items::readable_ancestors(client, &entry.item).await?;
+        own.extend(above.iter().any(|it| it.id == start.id()).then_some((path, entry)));
+    }
+    Ok(own)
 }
 
 fn path_of(item: &Item) -> &str {
@@ -85,40 +115,41 @@ fn path_of(item: &Item) -> &str {
 pub(crate) async fn trash(desk: &Desk, share: &str, purge: Option<String>) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, share).await?;
-    let all = client.trash_entries(&place.share.id).await?;
+    let all = list_trash(&client, &place).await?;
     if let Some(wanted) = purge {
         return purge_one(&client, &place, &all, &wanted).await;
     }
     if desk.output.json {
-        return all.iter().try_for_each(|entry| desk.output.document(entry));
+        return all.iter().try_for_each(|(_, entry)| desk.output.document(entry));
     }
     if !desk.output.is_terminal() {
-        let line =
-            |TrashEntry { item, .. }: &TrashEntry| format!("{}  {}", item.id(), path_of(item));
-        return all.iter().try_for_each(|entry| desk.output.line(&line(entry)));
+        let mut lines = all.iter().map(|(path, entry)| format!("{}  {path}", entry.item.id()));
+        return lines.try_for_each(|line| desk.output.line(&line));
     }
-    let users = all.iter().filter_map(|entry| entry.deleted_by.as_deref()).collect();
+    let users = all.iter().filter_map(|(_, entry)| entry.deleted_by.as_deref()).collect();
     let names = Names::load(&client, &place.share.id, users).await;
     let mut table = Table::new(&["DELETED", "BY", "SIZE", "PATH", "ID"]).right(&[2]);
-    for TrashEntry { item, deleted_at, deleted_by } in &all {
+    for (path, TrashEntry { item, deleted_at, deleted_by }) in &all {
         let deleted = deleted_at.map_or_else(|| "-".to_owned(), |time| desk.output.time(time));
         let by = deleted_by.as_deref().map_or("-", |id| names.of(id));
-        table.row(&[&deleted, by, &look::size(item), path_of(item), item.id()]);
+        table.row(&[&deleted, by, &look::size(item), path, item.id()]);
     }
-    desk.output.table(&table, &format!("The trash of {} is empty.", place.share.name))
+    let name = if place.start_item().is_some() { place.shown() } else { place.share.name };
+    desk.output.table(&table, &format!("The trash of {name} is empty."))
 }
 
 /// Permanently deletes the one item with this id or exact path.
 async fn purge_one(
     client: &Client,
     place: &Place,
-    trash: &[TrashEntry],
+    trash: &[(String, TrashEntry)],
     wanted: &str,
 ) -> Result<(), Failure> {
     let share = &place.share.name;
     let path = wanted.strip_prefix(&format!("{share}:")).unwrap_or(wanted).trim_matches('/');
-    let is_wanted = |item: &&Item| item.id() == wanted || path_of(item).trim_matches('/') == path;
-    let items: Vec<&Item> = trash.iter().map(|entry| &entry.item).filter(is_wanted).collect();
+    let found =
+        trash.iter().filter(|(at, it)| it.item.id() == wanted || at.trim_matches('/') == path);
+    let items: Vec<&Item> = found.map(|(_, entry)| &entry.item).collect();
     match items.as_slice() {
         [item] => Ok(client.purge_item(change::kind(item), item.id()).await?),
         [] => Err(Failure::not_found(format!("{wanted} is not in the trash of {share}"))

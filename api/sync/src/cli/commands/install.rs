@@ -26,11 +26,17 @@ pub(super) async fn install(desk: &Desk, arguments: &SyncArguments) -> Result<()
     }
     let client = session::client(&desk.world, &Global { token: None, ..desk.global.clone() })?;
     let place = Place::read(&client, &arguments.place).await?;
-    place.find_folder(&client).await?;
+    // By its id, a share or a shared item can be renamed.
+    let remote = if place.start_item().is_some() {
+        format!("{}:/", place.find_item(&client).await?.id())
+    } else {
+        place.find_folder(&client).await?;
+        format!("{}:/{}", place.share.id, place.names.join("/"))
+    };
     Selection::new(&arguments.exclude, &[])
         .map_err(|error| Failure::usage(format!("--exclude: {error}")))?;
     let root = crate::folder::check::root(host(), &arguments.folder)?;
-    let item = autostart::install(&root, &command_line(desk, arguments, &root, &place)?)?;
+    let item = autostart::install(&root, &command_line(desk, arguments, &root, remote)?)?;
     let path = item.path();
     let (folder, shown) = (root.display().to_string(), place.shown());
     let report = json!({"folder": folder, "place": shown, "file": path.display().to_string()});
@@ -60,16 +66,14 @@ pub(super) fn uninstall(desk: &Desk, folder: &Path) -> Result<(), Failure> {
     desk.output.show(&report, || lines)
 }
 
-/// Names the share by its id, so that it can be renamed.
 fn command_line(
     desk: &Desk,
     arguments: &SyncArguments,
     root: &Path,
-    place: &Place,
+    remote: String,
 ) -> Result<Vec<String>, Failure> {
     let program = std::env::current_exe()
         .map_err(|error| Failure::file("locating", Path::new("scaidrive"), &error))?;
-    let remote = format!("{}:/{}", place.share.id, place.names.join("/"));
     let mut words = vec![path_text(&program)?, "sync".to_owned(), path_text(root)?, remote];
     words.extend(arguments.exclude.iter().map(|pattern| format!("--exclude={pattern}")));
     words.extend(arguments.select.iter().map(|folder| format!("--select={folder}")));

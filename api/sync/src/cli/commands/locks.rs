@@ -27,7 +27,7 @@ pub(super) async fn lock(
 pub(super) async fn unlock(desk: &Desk, text: &str, force: bool) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, text).await?;
-    let (id, covering) = if place.names.is_empty() {
+    let (id, covering) = if place.is_share_root() {
         let mut locks = client.share_locks(&place.share.id).await?;
         locks.retain(|lock| lock.resource_id == place.share.id);
         (place.share.id.clone(), locks)
@@ -63,7 +63,9 @@ pub(super) async fn list(desk: &Desk, text: &str) -> Result<(), Failure> {
     let place = Place::read(&client, text).await?;
     let mut locks = client.share_locks(&place.share.id).await?;
     // Keeps the locks on the path, below it, and the recursive ones above it.
-    locks.retain(|lock| {
+    locks.retain_mut(|lock| {
+        let Some(path) = place.written_path(&lock.path) else { return false };
+        lock.path = path;
         let names: Vec<&str> = lock.path.split('/').filter(|name| !name.is_empty()).collect();
         let is_on_path = names.iter().zip(&place.names).all(|(a, b)| place.key(a) == place.key(b));
         is_on_path && (lock.is_recursive || names.len() >= place.names.len())

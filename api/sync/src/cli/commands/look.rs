@@ -3,15 +3,19 @@
 use api_types::Time;
 use api_types::v1::Item;
 use api_types::v1::files::File;
+use api_types::v1::shared_items::SharedItem;
 
 use crate::cli::commands::Desk;
 use crate::cli::output::{self, Output};
-use crate::cli::place::{Found, Place};
+use crate::cli::place::{Found, Place, shared_list};
 use crate::cli::table::Table;
 use crate::failure::Failure;
 
 pub(crate) async fn ls(desk: &Desk, text: &str, long: bool) -> Result<(), Failure> {
     let client = desk.client()?;
+    if let Some(shared) = shared_list(&client, text).await? {
+        return list_shared(desk, shared, long);
+    }
     let place = Place::read(&client, text).await?;
     let found = place.find(&client).await?;
     let mut items = match (&found, found.folder_id()) {
@@ -44,6 +48,31 @@ pub(crate) async fn ls(desk: &Desk, text: &str, long: bool) -> Result<(), Failur
     Ok(())
 }
 
+fn list_shared(desk: &Desk, mut all: Vec<SharedItem>, long: bool) -> Result<(), Failure> {
+    all.sort_by(|a, b| a.mount_name.cmp(&b.mount_name));
+    let (output, is_table) = (desk.output, desk.output.is_terminal() && (long || all.is_empty()));
+    if output.json {
+        return all.iter().try_for_each(|shared| output.document(shared));
+    }
+    let mut table =
+        Table::new(&["SIZE", "MODIFIED", "SHARED BY", "UNTIL", "NAME", "ID"]).right(&[0]);
+    for SharedItem { item, mount_name, shared_by_name, expires_at, .. } in &all {
+        let name =
+            format!("{mount_name}{}", if matches!(item, Item::Folder(_)) { "/" } else { "" });
+        if is_table {
+            let until = expires_at.map_or_else(|| "-".to_owned(), |time| output.time(time));
+            let (time, by) =
+                (output.time(modified(item)), shared_by_name.as_deref().unwrap_or("-"));
+            table.row(&[&size(item), &time, by, &until, &name, item.id()]);
+        } else if long {
+            output.line(&format!("{:>10}  {}  {name}", size(item), modified(item).0))?;
+        } else {
+            output.line(&name)?;
+        }
+    }
+    if is_table { output.table(&table, "Nothing is shared with you.") } else { Ok(()) }
+}
+
 fn name(item: &Item) -> String {
     match item {
         Item::Folder(folder) => format!("{}/", folder.name),
@@ -70,7 +99,7 @@ pub(crate) async fn stat(desk: &Desk, text: &str) -> Result<(), Failure> {
     let place = Place::read(&client, text).await?;
     match place.find(&client).await? {
         Found::Root => {
-            let share = &place.share;
+            let share = place.whole_share()?;
             desk.output.show(share, || {
                 vec![
                     format!("share     {}", share.name),

@@ -23,7 +23,7 @@ pub(crate) fn role(role: RoleName) -> &'static str {
 
 pub(crate) async fn list(desk: &Desk, client: &Client, share: &str) -> Result<(), Failure> {
     let place = Place::read(client, share).await?;
-    let members = client.members(&place.share.id).await?;
+    let members = client.members(&place.whole_share()?.id).await?;
     if desk.output.is_terminal() && !desk.output.json {
         let mut table = Table::new(&["NAME", "TYPE", "ROLE", "EXPIRES", "ID"]);
         for member in &members.members {
@@ -51,7 +51,8 @@ pub(crate) async fn add(
     who: &str,
     new: RoleArgument,
 ) -> Result<(), Failure> {
-    let share = Place::read(client, share).await?.share;
+    let place = Place::read(client, share).await?;
+    let share = place.whole_share()?;
     let principal = Principal::find(client, who).await?;
     let new = match new {
         RoleArgument::Reader => RoleName::Reader,
@@ -83,7 +84,8 @@ pub(crate) async fn remove(
     share: &str,
     who: &str,
 ) -> Result<(), Failure> {
-    let share = Place::read(client, share).await?.share;
+    let place = Place::read(client, share).await?;
+    let share = place.whole_share()?;
     // Who may not sign in any more is not found by their address.
     let members = client.members(&share.id).await?.members;
     let principal = match members.iter().find(|member| member.principal_id == who.trim()) {
@@ -120,7 +122,7 @@ pub(crate) async fn transfer(
         return Err(Failure::usage(format!("{} is a path, not a share", place.shown()))
             .hint("give only the name of the share"));
     }
-    let (mut share, owner) = (place.share, Principal::find(client, who).await?);
+    let (mut share, owner) = (place.whole_share()?.clone(), Principal::find(client, who).await?);
     client.transfer_ownership(ResourceType::Share, &share.id, &owner.id).await?;
     share.owner_id.clone_from(&owner.id);
     desk.output.show(&share, || vec![format!("{} now owns {}", owner.shown(), share.name)])
@@ -130,7 +132,11 @@ pub(crate) async fn transfer(
 pub(super) async fn with_role_hint(desk: &Desk, target: &str, failure: Failure) -> Failure {
     let hint = async {
         let client = desk.client().ok()?;
-        let share = Place::read(&client, target).await.ok()?.share;
+        let place = Place::read(&client, target).await.ok()?;
+        if place.is_shared() {
+            return Some("ask the person who shared it for the contributor role".to_owned());
+        }
+        let share = place.share;
         let mine = client.my_shares().await.ok()?.shares;
         let name = &share.name;
         Some(match mine.iter().find(|mine| mine.id == share.id)?.role {

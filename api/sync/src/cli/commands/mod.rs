@@ -1,5 +1,6 @@
 //! One function for each command.
 
+mod access;
 mod acl;
 mod app_passwords;
 mod audit;
@@ -21,6 +22,7 @@ mod locks;
 mod login;
 mod look;
 mod members;
+pub(crate) mod notices;
 mod offboard;
 mod put;
 mod quota;
@@ -28,6 +30,7 @@ mod retention;
 mod rewind;
 mod search;
 mod shares;
+mod sharing;
 mod sign_in_policy;
 mod status;
 mod stay;
@@ -41,7 +44,7 @@ use node_world::World;
 
 use crate::cli::args::{Arguments, Command, Global};
 use crate::cli::output::{Output, TransferBar};
-use crate::cli::{server_url, session};
+use crate::cli::{comments, server_url, session};
 use crate::failure::{Exit, Failure};
 use crate::native::host;
 use crate::transfer::engine::{Engine, TransferError};
@@ -60,7 +63,7 @@ impl Desk {
         Engine::new(client, self.world.clone(), host().clone()).showing(bar)
     }
 
-    fn client(&self) -> Result<Client, Failure> {
+    pub(crate) fn client(&self) -> Result<Client, Failure> {
         session::client(&self.world, &self.global)
     }
 }
@@ -161,6 +164,11 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Resume { folder } => desktop::set_paused(desk, folder.as_deref(), false),
         Command::Quota => Box::pin(quota::quota(desk)).await,
         Command::Acl { command } => Box::pin(acl::run(desk, command)).await,
+        Command::Access(arguments) => Box::pin(access::run(desk, arguments)).await,
+        Command::Sharing { command } => Box::pin(sharing::run(desk, command)).await,
+        Command::Comment { command } => Box::pin(comments::run(desk, command)).await,
+        Command::Inbox(arguments) => Box::pin(notices::inbox(desk, arguments)).await,
+        Command::Follow(arguments) => Box::pin(notices::follow(desk, arguments)).await,
         Command::Link { command } => Box::pin(links::run(desk, command)).await,
         Command::Audit { command } => Box::pin(audit::run(desk, command)).await,
         Command::Webhook { command } => Box::pin(webhooks::run(desk, command)).await,

@@ -226,6 +226,14 @@ async fn place_file(
         target.created = Some(folder.clone());
         return Ok(Work { source, folder, name: name.to_owned(), there: None });
     }
+    // A new version needs no folder, and that of a shared file may be closed.
+    if let Some(Found::Item(Item::File(file))) = &target.found
+        && target.place.split_last().is_none()
+        && !target.several
+    {
+        let (folder, name) = (ROOT.to_owned(), file.name.clone());
+        return Ok(Work { source, folder, name, there: Some(file.clone()) });
+    }
     match target.place.split_last() {
         Some((above, last)) if !target.several && !target.place.is_folder => {
             let folder = change::make_all(&engine.client, &above).await?;

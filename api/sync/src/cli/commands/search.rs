@@ -4,6 +4,7 @@ use api_client::Client;
 use api_types::v1::ItemType;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::search::{SearchHealth, SearchRequest, SemanticRequest};
+use api_types::v1::shared_items::SharedItem;
 use api_types::v1::users::MyShare;
 use api_types::v1::vectorization::{CreateProvider, ProviderKind};
 
@@ -13,6 +14,7 @@ use crate::cli::place::Place;
 use crate::cli::search_args::SearchArguments;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::remote::items;
 
 const ENABLE_HINT: &str = "an administrator turns it on with: scaidrive search --enable-semantic";
 /// How much of a passage a terminal shows.
@@ -48,9 +50,13 @@ pub(crate) async fn run(desk: &Desk, arguments: SearchArguments) -> Result<(), F
     };
     if let Some(place) = &arguments.place {
         let place = Place::read(&client, place).await?;
-        place.find_folder(&client).await?;
-        request.path_prefix = Some(format!("/{}", place.names.join("/")));
-        request.share_id = Some(place.share.id);
+        let folder_id = place.find_folder(&client).await?;
+        if place.start_item().is_some() {
+            request.folder_id = Some(folder_id);
+        } else {
+            request.path_prefix = Some(format!("/{}", place.names.join("/")));
+            request.share_id = Some(place.share.id);
+        }
     }
     if arguments.semantic {
         search_passages(desk, &client, request).await
@@ -101,9 +107,10 @@ async fn search_passages(
     client: &Client,
     request: SearchRequest,
 ) -> Result<(), Failure> {
-    let SearchRequest { query, share_id, path_prefix, file_type, limit, .. } = request;
+    let SearchRequest { query, share_id, folder_id, path_prefix, file_type, limit, .. } = request;
     let file_types = file_type.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
-    let request = SemanticRequest { query, q: None, share_id, file_types, path_prefix, limit };
+    let request =
+        SemanticRequest { query, q: None, share_id, folder_id, file_types, path_prefix, limit };
     let found = client.search_semantic(&request).await.map_err(|error| match error.code() {
         Some(ErrorCode::NotConfigured) => Failure::from(error).hint(ENABLE_HINT),
         _ => error.into(),
@@ -141,8 +148,12 @@ fn parse_highlight(html: &str) -> Vec<(String, bool)> {
     runs.collect()
 }
 
-/// Returns `SHARE:/PATH`, with the share's id if its name is unknown or ambiguous.
-fn location(shares: &[MyShare], share_id: &str, path: &str) -> String {
+/// Returns `SHARE:/PATH`, with the share's id if its name is unknown or ambiguous. What is in a
+/// shared item is named by that.
+fn location(shares: &[MyShare], shared: &[SharedItem], share_id: &str, path: &str) -> String {
+    if let Some(place) = items::shared_place(shared, share_id, path) {
+        return place;
+    }
     let is_unique = |name: &&str| shares.iter().filter(|share| share.name == *name).count() == 1;
     let name = shares.iter().find(|share| share.id == share_id).map(|share| share.name.as_str());
     format!("{}:{path}", name.filter(is_unique).unwrap_or(share_id))
@@ -154,9 +165,10 @@ async fn print(desk: &Desk, client: &Client, rows: Vec<Row>) -> Result<(), Failu
         return desk.output.note("No matches.");
     }
     let shares = client.my_shares().await?.shares;
+    let shared = client.shared_items().await?;
     let mut table = Table::new(&["PATH", "PAGE", "EXCERPT"]);
     for Row { share_id, path, page, excerpt } in rows {
-        let place = location(&shares, &share_id, &path);
+        let place = location(&shares, &shared, &share_id, &path);
         if !desk.output.is_terminal() {
             let excerpt: String = excerpt.into_iter().map(|(text, _)| text).collect();
             table.row(&[&place, &page.map(|page| page.to_string()).unwrap_or_default(), &excerpt]);
@@ -196,7 +208,7 @@ async fn status(desk: &Desk, client: &Client) -> Result<(), Failure> {
             lines.push(format!("Files whose content is not fully searchable: {}", health.failed));
         }
         for failure in &health.failures {
-            let place = location(&shares, &failure.share_id, &failure.path);
+            let place = location(&shares, &[], &failure.share_id, &failure.path);
             lines.push(format!("  {place}: {}", failure.reason));
         }
         lines

@@ -15,13 +15,20 @@ use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
 
 pub(crate) async fn list(desk: &Desk) -> Result<(), Failure> {
-    let shares = desk.client()?.my_shares().await?;
+    let client = desk.client()?;
+    let shares = client.my_shares().await?;
     if desk.output.json || !desk.output.is_terminal() {
         let line = |share: &MyShare| {
             let (role, used) = (members::role(share.role), size(share.used_bytes));
             format!("{}  {role:<11}  {used:>10}  {}", share.id, share.name)
         };
         return desk.output.show(&shares, || shares.shares.iter().map(line).collect());
+    }
+    let shared = client.shared_items().await.map_or(0, |all| all.len());
+    let shared = (shared > 0)
+        .then(|| format!("Shared with you: {shared}. List them: scaidrive ls 'Shared with me:'"));
+    if let Some(shared) = shared.as_ref().filter(|_| shares.shares.is_empty()) {
+        return desk.output.line(&format!("No shares. {shared}"));
     }
     if shares.shares.is_empty() {
         return desk.output.line("No shares. Create one with: scaidrive share create NAME");
@@ -33,7 +40,8 @@ pub(crate) async fn list(desk: &Desk) -> Result<(), Failure> {
         table.row(&[&share.name, role, &size(share.used_bytes), &quota, &share.id]);
     }
     desk.output.table(&table, "")?;
-    desk.output.line("\nUSED includes old versions and the trash; see scaidrive quota.")
+    desk.output.line("\nUSED includes old versions and the trash; see scaidrive quota.")?;
+    shared.map_or(Ok(()), |line| desk.output.line(&line))
 }
 
 pub(crate) async fn run(desk: &Desk, command: ShareCommand) -> Result<(), Failure> {
@@ -46,8 +54,8 @@ pub(crate) async fn run(desk: &Desk, command: ShareCommand) -> Result<(), Failur
                 return Err(Failure::usage(format!("{} is a path, not a share", place.shown()))
                     .hint("delete files and folders with scaidrive rm"));
             }
-            client.delete_share(&place.share.id, false).await?;
-            let Share { name, id, .. } = &place.share;
+            let Share { name, id, .. } = place.whole_share()?;
+            client.delete_share(id, false).await?;
             desk.output
                 .message(&format!("moved {name} to the trash; to undo: scaidrive restore {id}"));
             Ok(())

@@ -98,7 +98,7 @@ fn lines(output: Output, report: &StatusReport) -> Vec<String> {
 
 fn folder_lines(output: Output, status: &FolderStatus) -> Vec<String> {
     let last = status.last_sync_ms.map(|ms| output.time(Time(Timestamp::from_millis(ms))));
-    let caveat = if status.running && status.problem.is_none() {
+    let caveat = if status.running && status.problem.is_none() && !status.is_access_lost {
         ""
     } else {
         " at the last sync; later changes are not counted"
@@ -111,14 +111,21 @@ fn folder_lines(output: Output, status: &FolderStatus) -> Vec<String> {
         field("pending", &format!("{} changes{caveat}", status.pending)),
     ];
     let refused = status.refused.iter().map(|one| format!("{}: {}", one.path, one.reason));
+    let problem = if status.is_access_lost {
+        Some("you no longer have access; local files and changes are kept".to_owned())
+    } else {
+        status.problem.clone().filter(|_| status.running)
+    };
+    let elsewhere = status.elsewhere.iter().map(|(path, at)| format!("{path} is synced at {at}"));
     let lists = [
-        ("problem", Vec::from_iter(status.problem.clone().filter(|_| status.running))),
+        ("problem", Vec::from_iter(problem)),
         ("held", status.held_deletions.iter().map(|path| format!("deletion of {path}")).collect()),
         ("not synced", refused.collect()),
         ("waiting", status.waiting.iter().map(|one| one.reason.clone()).collect()),
         ("conflict", status.conflicts.clone()),
         ("selected", status.select.clone()),
         ("excluded", status.exclude.clone()),
+        ("left out", elsewhere.collect()),
     ];
     for (label, values) in lists {
         lines.extend(values.iter().take(PATHS_MAX).map(|value| field(label, value)));

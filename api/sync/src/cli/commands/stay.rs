@@ -31,8 +31,13 @@ pub(super) async fn stay(
             Err(failure) if failure.is_suspended() && wipe::is_ordered(desk).await => {
                 return Err(failure);
             }
-            // It may be started before the network is there, or while the tenant is being moved.
-            Err(failure) if failure.exit == Exit::Unavailable || failure.is_suspended() => {
+            // It may be started before the network is there, while the tenant is being moved, or
+            // while an item is not shared.
+            Err(failure)
+                if failure.exit == Exit::Unavailable
+                    || failure.is_suspended()
+                    || failure.is_access_lost() =>
+            {
                 reporter.fail(desk.output, &failure)
             }
             other => break other?,
@@ -122,8 +127,8 @@ impl Frontend for Terminal<'_> {
         }
         // Other hints would say to run the command again.
         let is_local = failure.is_folder_missing() || failure.is_disk_full();
-        let hint =
-            failure.hint.clone().filter(|_| is_local || may_be_moving || failure.is_suspended());
+        let is_waiting = may_be_moving || failure.is_suspended() || failure.is_access_lost();
+        let hint = failure.hint.clone().filter(|_| is_local || is_waiting);
         self.reporter.fail(self.desk.output, &Failure { hint, ..failure });
         self.is_settled = false;
         Ok(())

@@ -34,7 +34,8 @@ pub(crate) async fn sync(desk: &Desk, arguments: SyncArguments) -> Result<(), Fa
     }
     let folder = open(desk, &client, &arguments).await?;
     let engine = desk.engine(client);
-    let outcome = sync::once(&engine, &folder.pair, &folder.state).await;
+    let round = Box::pin(sync::once(&engine, &folder.pair, &folder.state));
+    let outcome = folder.checking_access(&engine.client, round).await;
     engine.progress.finish_and_clear();
     let outcome = outcome?;
     let failure = outcome.failure();
@@ -110,7 +111,7 @@ async fn target(
     let typed = &arguments.place;
     let (share, path) = typed.split_once(":/").unwrap_or((typed.trim_end_matches(':'), ""));
     let name = format!("{share}:/{}", path.trim_matches('/'));
-    let mut found = look_up(client, typed).await;
+    let mut found = Box::pin(look_up(client, typed)).await;
     let renamed = match &found {
         Ok(now) if records.iter().any(|it| it.syncs_with(&now.share_id, &now.folder_id)) => None,
         Ok(_) => records.iter().find(|it| it.names.last() == Some(&name)),
@@ -120,7 +121,7 @@ async fn target(
         Err(_) => None,
     };
     if let Some(record) = renamed {
-        match Target::of(client, record).await {
+        match Box::pin(Target::of(host(), client, record)).await {
             Ok(target) => {
                 let place = &target.place;
                 desk.output.message(&format!("Syncing with {place}, known here as {typed}."));
@@ -140,6 +141,11 @@ async fn target(
 
 async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
     let place = Place::read(client, typed).await?;
+    if place.start_item().is_some() {
+        let item = place.find_item(client).await?;
+        let target = Box::pin(Target::fetch(client, &place.share.id, item.id())).await?;
+        return Ok(Target { is_shared: target.is_shared || place.is_shared(), ..target });
+    }
     let folder_id = match place.find(client).await? {
         Found::Root => String::new(),
         found => match found.folder_id() {
@@ -155,6 +161,8 @@ async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
         policy: place.policy(),
         share_id: place.share.id,
         folder_id,
+        file_name: None,
+        is_shared: false,
         name: None,
         filters: FilterChange::default(),
     })

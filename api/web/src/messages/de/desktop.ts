@@ -34,7 +34,7 @@ export const desktopText = {
     addressHint: 'Die Adresse, unter der Sie ScaiDrive im Browser öffnen.',
     more: 'Weitere Optionen',
     emailHint: 'Nur nötig, wenn Ihre Organisation eine eigene Anmeldeseite hat.',
-    withPassword: 'Mit ScaiDrive-Passwort anmelden',
+    withPassword: 'Mit Passwort oder als Gast anmelden',
     unencrypted: 'Unverschlüsselt verbinden. Ich vertraue diesem Netzwerk.',
     certificate: 'Zertifikatsdatei',
     certificateHint:
@@ -111,8 +111,10 @@ export const desktopText = {
       'Dieser Ordner enthält schon Dateien. Sie werden hochgeladen und für andere im Bereich ' +
       'sichtbar.',
     empty: 'Nichts hinzuzufügen',
-    emptyHint:
-      'Hier erscheinen Bereiche, die Sie in der Web-App erstellen oder denen Sie beitreten.',
+    emptyHint: 'Hier erscheinen Ihre Bereiche und alles, was andere mit Ihnen teilen.',
+    sharedBy: (name: string) => `Geteilt von ${name}`,
+    shared: 'Mit Ihnen geteilt',
+    singleFile: 'Nur diese Datei wird synchronisiert. Sie erhält einen eigenen Ordner.',
   },
   selection: {
     open: 'Ordner auswählen',
@@ -224,6 +226,7 @@ export const desktopText = {
     title: 'Einstellungen',
     general: 'Allgemein',
     startAtLogin: 'ScaiDrive bei der Anmeldung am Computer starten',
+    inbox: 'Über Freigaben, Erwähnungen und Anfragen benachrichtigen',
     version: (version: string) => `ScaiDrive ${version}`,
     quit: 'ScaiDrive beenden',
     quitTitle: 'ScaiDrive beenden?',

@@ -31,7 +31,7 @@ export const desktopText = {
     addressHint: 'The address at which you open ScaiDrive in your browser.',
     more: 'More options',
     emailHint: 'Needed only if your organization has its own sign-in page.',
-    withPassword: 'Sign in with a ScaiDrive password',
+    withPassword: 'Sign in with a password, or as a guest',
     unencrypted: 'Connect without encryption. I trust this network.',
     certificate: 'Certificate file',
     certificateHint: 'Use only a file that your administrator gave you for this server.',
@@ -101,7 +101,10 @@ export const desktopText = {
     mergeShared:
       'This folder already has files. They will be uploaded, and others in the share will see them.',
     empty: 'Nothing to add',
-    emptyHint: 'Shares that you create or join in the web app appear here.',
+    emptyHint: 'Shares that you create or join, and items that others share with you, appear here.',
+    sharedBy: (name: string) => `Shared by ${name}`,
+    shared: 'Shared with you',
+    singleFile: 'Only this file is synced. It gets a folder of its own.',
   },
 
   selection: {
@@ -212,6 +215,7 @@ export const desktopText = {
     title: 'Settings',
     general: 'General',
     startAtLogin: 'Start ScaiDrive when I log in to this computer',
+    inbox: 'Notify me of shared items, mentions and requests',
     version: (version: string) => `ScaiDrive ${version}`,
     quit: 'Quit ScaiDrive',
     quitTitle: 'Quit ScaiDrive?',

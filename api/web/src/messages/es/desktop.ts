@@ -34,7 +34,7 @@ export const desktopText = {
     addressHint: 'La dirección con la que abres ScaiDrive en el navegador.',
     more: 'Más opciones',
     emailHint: 'Solo hace falta si tu organización tiene su propia página de inicio de sesión.',
-    withPassword: 'Iniciar sesión con contraseña de ScaiDrive',
+    withPassword: 'Iniciar sesión con contraseña o como invitado',
     unencrypted: 'Conectar sin cifrado. Confío en esta red.',
     certificate: 'Archivo de certificado',
     certificateHint: 'Usa solo un archivo que te haya dado tu administrador para este servidor.',
@@ -109,7 +109,10 @@ export const desktopText = {
     mergeShared:
       'Esta carpeta ya tiene archivos. Se subirán y los verán los demás miembros del espacio.',
     empty: 'Nada que añadir',
-    emptyHint: 'Aquí aparecen los espacios que creas o a los que te unes en la app web.',
+    emptyHint: 'Aquí aparecen tus espacios y los elementos que otros comparten contigo.',
+    sharedBy: (name: string) => `Compartido por ${name}`,
+    shared: 'Compartido contigo',
+    singleFile: 'Solo se sincroniza este archivo. Tendrá su propia carpeta.',
   },
 
   selection: {
@@ -231,6 +234,7 @@ export const desktopText = {
     title: 'Ajustes',
     general: 'General',
     startAtLogin: 'Abrir ScaiDrive al iniciar sesión en este equipo',
+    inbox: 'Avisarme de elementos compartidos, menciones y solicitudes',
     version: (version: string) => `ScaiDrive ${version}`,
     quit: 'Salir de ScaiDrive',
     quitTitle: '¿Salir de ScaiDrive?',

@@ -36,7 +36,7 @@ export const desktopText = {
     addressHint: 'L’adresse à laquelle vous ouvrez ScaiDrive dans votre navigateur.',
     more: 'Plus d’options',
     emailHint: 'Nécessaire seulement si votre organisation a sa propre page de connexion.',
-    withPassword: 'Se connecter avec un mot de passe ScaiDrive',
+    withPassword: 'Se connecter avec un mot de passe ou en tant qu’invité',
     unencrypted: 'Se connecter sans chiffrement. Je fais confiance à ce réseau.',
     certificate: 'Fichier de certificat',
     certificateHint:
@@ -115,7 +115,10 @@ export const desktopText = {
       'Ce dossier contient déjà des fichiers. Ils seront importés et visibles des autres ' +
       'membres de l’espace.',
     empty: 'Rien à ajouter',
-    emptyHint: 'Les espaces que vous créez ou rejoignez dans l’application web apparaissent ici.',
+    emptyHint: 'Vos espaces et les éléments partagés avec vous apparaissent ici.',
+    sharedBy: (name: string) => `Partagé par ${name}`,
+    shared: 'Partagé avec vous',
+    singleFile: 'Seul ce fichier est synchronisé. Il reçoit son propre dossier.',
   },
 
   selection: {
@@ -236,6 +239,7 @@ export const desktopText = {
     title: 'Paramètres',
     general: 'Général',
     startAtLogin: 'Lancer ScaiDrive à l’ouverture de ma session',
+    inbox: 'M’avertir des partages, des mentions et des demandes',
     version: (version: string) => `ScaiDrive ${version}`,
     quit: 'Quitter ScaiDrive',
     quitTitle: 'Quitter ScaiDrive\u00a0?',

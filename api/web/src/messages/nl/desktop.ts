@@ -32,7 +32,7 @@ export const desktopText = {
     addressHint: 'Het adres waarop je ScaiDrive in je browser opent.',
     more: 'Meer opties',
     emailHint: 'Alleen nodig als je organisatie een eigen inlogpagina heeft.',
-    withPassword: 'Inloggen met een ScaiDrive-wachtwoord',
+    withPassword: 'Inloggen met een wachtwoord of als gast',
     unencrypted: 'Verbinden zonder versleuteling. Ik vertrouw dit netwerk.',
     certificate: 'Certificaatbestand',
     certificateHint:
@@ -104,7 +104,10 @@ export const desktopText = {
       'Deze map bevat al bestanden. Die worden geüpload en zijn dan zichtbaar voor anderen ' +
       'in de ruimte.',
     empty: 'Niets toe te voegen',
-    emptyHint: 'Hier verschijnen ruimtes die je in de webapp maakt of waarvan je lid wordt.',
+    emptyHint: 'Hier verschijnen je ruimtes en de items die anderen met je delen.',
+    sharedBy: (name: string) => `Gedeeld door ${name}`,
+    shared: 'Met je gedeeld',
+    singleFile: 'Alleen dit bestand wordt gesynchroniseerd. Het krijgt een eigen map.',
   },
   selection: {
     open: 'Mappen kiezen',
@@ -216,6 +219,7 @@ export const desktopText = {
     title: 'Instellingen',
     general: 'Algemeen',
     startAtLogin: 'ScaiDrive starten als ik op deze computer inlog',
+    inbox: 'Meldingen tonen bij gedeelde items, vermeldingen en verzoeken',
     version: (version: string) => `ScaiDrive ${version}`,
     quit: 'ScaiDrive afsluiten',
     quitTitle: 'ScaiDrive afsluiten?',

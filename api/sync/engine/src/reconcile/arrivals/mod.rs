@@ -162,7 +162,9 @@ impl<'a> Arrivals<'a> {
         let (pair, state) = (self.pair, Arc::clone(self.state));
         let owner = Owner {
             root: pair.root.clone().into(),
-            identity: state.folder()?.unwrap_or_default(),
+            // Without it, a file that is dragged away counts as copied. A single file must not be
+            // taken from its owner's folder.
+            identity: state.folder()?.filter(|_| pair.file.is_none()).unwrap_or_default(),
             share_id: pair.device.share_id.clone(),
             folder_id: pair.folder_id.clone(),
             restricted: history.restrictions.known().map(str::to_owned).collect(),
@@ -214,6 +216,7 @@ impl<'a> Arrivals<'a> {
             let mut is_handled = false;
             for trace in all {
                 let there = view.nodes.path(self.pair.root_id(), trace.id())?;
+                let there = there.filter(|at| !is_within(&round.left_elsewhere, at));
                 let synced = there.as_ref().map(|at| view.base(at)).transpose()?.flatten();
                 let is_synced =
                     taken.contains(trace.id()) || synced.is_some_and(|it| it.id() == trace.id());

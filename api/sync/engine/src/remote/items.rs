@@ -1,0 +1,86 @@
+//! Where the server's items are, as far as the user can see.
+
+use api_client::{CallError, Client};
+use api_types::v1::Item;
+use api_types::v1::folders::{Folder, FolderQuery};
+use api_types::v1::shared_items::{FOLDER_NAME, SharedItem};
+use api_types::v1::shares::NamePolicyName;
+use node_base::NamePolicy;
+use node_base::limits::DEPTH_MAX;
+
+use crate::failure::item_status;
+
+pub fn share_id(item: &Item) -> &str {
+    match item {
+        Item::File(file) => &file.share_id,
+        Item::Folder(folder) => &folder.share_id,
+    }
+}
+
+pub fn path(item: &Item) -> &str {
+    match item {
+        Item::File(file) => &file.path,
+        Item::Folder(folder) => &folder.path,
+    }
+}
+
+pub fn parent_id(item: &Item) -> Option<&str> {
+    match item {
+        Item::File(file) => file.folder_id.as_deref(),
+        Item::Folder(folder) => folder.parent_id.as_deref(),
+    }
+}
+
+/// Returns whether a path leads through a folder that the user cannot read.
+pub fn has_hidden_folder(path: &str) -> bool {
+    path.split('/').any(|name| name == "…")
+}
+
+pub fn name_policy(name: NamePolicyName) -> NamePolicy {
+    match name {
+        NamePolicyName::Any => NamePolicy::Any,
+        NamePolicyName::Portable => NamePolicy::Portable,
+    }
+}
+
+/// Returns the name policy of a share whose record the user cannot read. If the server does not
+/// say, the stricter policy applies.
+pub fn shared_name_policy(shared: &[SharedItem], share: &str) -> NamePolicy {
+    let mut in_share = shared.iter().filter(|it| share_id(&it.item) == share);
+    in_share.find_map(|it| it.name_policy).map_or(NamePolicy::Portable, name_policy)
+}
+
+/// Returns `Shared with me:/NAME/…` for a path in a share, if exactly one shared item contains it.
+pub fn shared_place(shared: &[SharedItem], share: &str, item_path: &str) -> Option<String> {
+    let mut places = shared.iter().filter(|it| share_id(&it.item) == share).filter_map(|it| {
+        let rest = item_path.strip_prefix(path(&it.item))?;
+        let is_within = rest.is_empty() || rest.starts_with('/');
+        is_within.then(|| format!("{FOLDER_NAME}:/{}{rest}", it.mount_name))
+    });
+    places.next().filter(|_| places.next().is_none())
+}
+
+/// Returns `None` if the server says that the user has nothing to read there.
+pub fn if_readable<T>(response: Result<T, CallError>) -> Result<Option<T>, CallError> {
+    match response {
+        // Without a code, it is a proxy's response.
+        Err(error)
+            if error.code().is_some() && matches!(item_status(&error), Some(403 | 404 | 410)) =>
+        {
+            Ok(None)
+        }
+        other => other.map(Some),
+    }
+}
+
+/// Returns the folders above an item, nearest first, up to one that the user cannot read.
+pub async fn readable_ancestors(client: &Client, item: &Item) -> Result<Vec<Folder>, CallError> {
+    let (mut found, mut next) = (Vec::new(), parent_id(item).map(str::to_owned));
+    while let Some(id) = next.filter(|_| found.len() <= DEPTH_MAX) {
+        let folder = if_readable(client.folder(&id, &FolderQuery::default()).await)?;
+        let Some(folder) = folder else { break };
+        next = folder.parent_id.clone();
+        found.push(folder);
+    }
+    Ok(found)
+}

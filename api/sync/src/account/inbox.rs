@@ -1,0 +1,182 @@
+//! Turns the new entries of the user's inbox into the text of system notifications.
+
+use api_client::Call;
+use api_language::Language;
+use api_types::v1::language::MyLanguage;
+use api_types::v1::notices::{Notice, NoticeType, NoticesQuery};
+use serde::{Deserialize, Serialize};
+
+use crate::account::session::Session;
+use crate::failure::Failure;
+
+/// More new entries than this are shown as one notification.
+const POPUPS_MAX: usize = 3;
+/// How many new entries are counted.
+const COUNTED_MAX: u32 = 100;
+
+/// A notification. Its text is plain, and partly written by other users.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Popup {
+    /// The id of the newest inbox entry that it stands for.
+    pub id: u64,
+    pub title: String,
+    pub text: String,
+    /// The label of its button.
+    pub action: String,
+    /// What it opens. It is always an address on the server.
+    pub url: String,
+}
+
+/// Orders the entries of an inbox. Ids alone start again when the server is restored from a backup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct InboxPosition {
+    created_ms: i64,
+    id: u64,
+}
+
+impl InboxPosition {
+    fn of(notice: &Notice) -> Self {
+        Self { created_ms: notice.created_at.0.millis(), id: notice.id }
+    }
+}
+
+/// What has arrived in the inbox.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct InboxNews {
+    /// Oldest first.
+    pub popups: Vec<Popup>,
+    /// That of the newest entry, if there is a new one.
+    pub position: Option<InboxPosition>,
+    /// The server has no inbox.
+    pub is_unsupported: bool,
+}
+
+impl Session {
+    /// Fetches the unread entries that are newer than `after`. The text is in `language`, or else
+    /// in that of the user's account.
+    ///
+    /// # Errors
+    /// If the request fails.
+    pub async fn inbox_news(
+        &self,
+        after: Option<InboxPosition>,
+        language: Option<&str>,
+    ) -> Result<InboxNews, Failure> {
+        let unread =
+            |limit| NoticesQuery { unread: true, limit: Some(limit), ..Default::default() };
+        let newest = match self.client.notices(&unread(1)).await {
+            Err(error) if error.is_unknown_route() => {
+                return Ok(InboxNews { is_unsupported: true, ..InboxNews::default() });
+            }
+            list => list?.notices.first().map(InboxPosition::of),
+        };
+        if newest <= after {
+            return Ok(InboxNews::default());
+        }
+        let mut notices = self.client.notices(&unread(COUNTED_MAX)).await?.notices;
+        notices.retain(|notice| Some(InboxPosition::of(notice)) > after);
+        let language = match language.and_then(Language::from_tag) {
+            Some(chosen) => chosen,
+            None => self.account_language().await,
+        };
+        Ok(InboxNews {
+            popups: popups(&notices, language, &self.server),
+            position: notices.iter().map(InboxPosition::of).max(),
+            is_unsupported: false,
+        })
+    }
+
+    async fn account_language(&self) -> Language {
+        let saved = self.client.ask::<MyLanguage>(Call::get(&["users", "me", "language"])).await;
+        let tag = saved.ok().and_then(|saved| saved.language.or(saved.browser_language));
+        tag.as_deref().and_then(Language::from_tag).unwrap_or_default()
+    }
+}
+
+/// `notices` has the newest first.
+fn popups(notices: &[Notice], language: Language, server: &str) -> Vec<Popup> {
+    let popup = |notice: &Notice| {
+        // Other text could lead to another host, or pass arguments to the program that opens it.
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-?=&".contains(c);
+        let path = Some(notice.web_path.as_str());
+        let path = path.filter(|path| path.starts_with('/') && path.chars().all(is_plain));
+        Popup {
+            id: notice.id,
+            title: title(notice, language),
+            text: text(notice),
+            action: language.tr("Open in ScaiDrive").to_owned(),
+            url: format!("{server}{}", path.unwrap_or("/")),
+        }
+    };
+    if notices.len() <= POPUPS_MAX {
+        return notices.iter().rev().map(popup).collect();
+    }
+    let count = notices.len() as u64;
+    let newest = popup(&notices[0]);
+    let title = language.tr_with("{count} new notifications", &[("count", &count)]);
+    vec![Popup { title, text: newest.title.clone(), url: format!("{server}/"), ..newest }]
+}
+
+fn title(notice: &Notice, language: Language) -> String {
+    let who = notice.author_name.as_deref().unwrap_or(language.tr("Someone"));
+    let item = notice.resource_name.as_deref().unwrap_or_default();
+    let template = match notice.notice_type {
+        NoticeType::Shared => language.tr("{who} shared {item} with you"),
+        NoticeType::AccessRequested if notice.can_edit => {
+            language.tr("{who} asks for access to change {item}")
+        }
+        NoticeType::AccessRequested => language.tr("{who} asks for access to view {item}"),
+        NoticeType::AccessDeclined => language.tr("Your request for access was declined"),
+        NoticeType::Mentioned => language.tr("{who} mentioned you in a comment on {item}"),
+        NoticeType::Replied => language.tr("{who} replied to a comment on {item}"),
+        NoticeType::Changed => language.tr("Changes in {item}"),
+    };
+    api_language::fill(template, &[("who", &who), ("item", &item)])
+}
+
+fn text(notice: &Notice) -> String {
+    let names: Vec<&str> = notice.changes.iter().map(|change| change.name.as_str()).collect();
+    notice.message.clone().unwrap_or_else(|| names.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use api_language::Language;
+    use api_types::v1::notices::Notice;
+    use serde_json::json;
+
+    use super::popups;
+
+    fn notice(id: u64, web_path: &str) -> Notice {
+        let notice = json!({
+            "id": id, "notice_type": "shared", "created_at": "2026-11-23T14:05:09.000Z",
+            "is_read": false, "resource_type": "folder", "resource_id": "fld_1",
+            "resource_name": "{who}", "author_name": "Ann", "can_edit": true, "changes": [],
+            "has_more_changes": false, "web_path": web_path,
+        });
+        serde_json::from_value(notice).expect("a notice")
+    }
+
+    #[test]
+    fn a_popup_opens_only_the_server() {
+        for (path, opened) in [
+            ("/open/file/fil_1?comment=cmt_1", "https://s/open/file/fil_1?comment=cmt_1"),
+            ("@example.net/", "https://s/"),
+            ("/a\" --flag", "https://s/"),
+        ] {
+            assert_eq!(popups(&[notice(1, path)], Language::English, "https://s")[0].url, opened);
+        }
+    }
+
+    #[test]
+    fn many_entries_become_one_popup() {
+        let shown = |count: u64, language| {
+            let notices: Vec<Notice> = (1..=count).rev().map(|id| notice(id, "/")).collect();
+            Vec::from_iter(popups(&notices, language, "").into_iter().map(|it| (it.id, it.title)))
+        };
+        let shared = |id| (id, "Ann shared {who} with you".to_owned());
+        assert_eq!(shown(0, Language::English), []);
+        assert_eq!(shown(3, Language::English), [1, 2, 3].map(shared));
+        assert_eq!(shown(4, Language::German), [(4, "4 neue Benachrichtigungen".to_owned())]);
+    }
+}
