@@ -36,6 +36,7 @@ mod quotas;
 mod retry;
 mod search;
 mod send;
+mod shared_items;
 mod shares;
 mod sharing;
 mod silence;
