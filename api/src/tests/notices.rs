@@ -169,7 +169,7 @@ fn mail_links_to_the_item_and_only_a_post_unsubscribes() {
 }
 
 #[test]
-fn a_guest_is_told_who_shared_what_and_how_to_sign_in() {
+fn mail_to_a_guest_says_who_shared_what_and_how_to_sign_in() {
     run(|fixture| async move {
         let scene = Box::pin(Scene::new(fixture)).await;
         let id = scene.share_folder("Budget", json!({"email": "gus@example.net"}), "Hi").await;
@@ -179,6 +179,13 @@ fn a_guest_is_told_who_shared_what_and_how_to_sign_in() {
         let link = mail.body.lines().find(|line| line.starts_with(URL)).unwrap();
         assert!(link.contains("/oidc/guest?") && link.contains(&id), "{link}");
         assert!(mail.body.contains("send a code") && !mail.body.contains("plans"), "{}", mail.body);
+
+        let invitation = json!({"email": "ida@example.net", "role": "reader"});
+        let path = format!("/shares/{}/invitations", scene.desk.share);
+        scene.desk.post(&path, invitation).await.expect(201);
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert!(mail.body.contains(&format!("\n{URL}/oidc/guest?")), "{}", mail.body);
+        assert!(mail.body.contains("send a code to ida@example.net"), "{}", mail.body);
     });
 }
 

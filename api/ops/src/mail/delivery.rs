@@ -10,12 +10,15 @@ use node_base::{Duration, Timestamp};
 use raft::Consistency;
 use raft_meta::command::mail::{DeliveryResult, Settle};
 use raft_meta::command::{JobReport, LeaseStatus};
-use raft_meta::query::notice::mail::{ResolvedMail, resolve};
+use raft_meta::query::grant::{self, Invitee};
+use raft_meta::query::notice::mail::resolve;
 use raft_meta::query::{self, mail};
-use raft_meta::table::mail::{MailKey, QueuedMail};
+use raft_meta::table::mail::{MailContent, MailKey, QueuedMail};
 use raft_meta::{Reader, TableError};
 
+use super::text::MailContext;
 use super::{Mailer, OutgoingMail, notice_text, text};
+use crate::accounts::guest_sign_in_path;
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::jobs::{HeldJob, Worker};
@@ -101,20 +104,17 @@ async fn deliver(
         tracing::warn!(%tenant, ?to, attempts, "dropped an e-mail that was not delivered in time");
         report_dropped(ops, &row, "it could not be delivered in time");
         DeliveryResult::Expired
-    } else if let Some(notices) = row.mail.content.as_notice() {
-        let tenant = row.tenant;
-        let read = ops.read_linearizable(move |tables| resolve(tables, now, tenant, notices));
-        match read.await {
-            Ok(Some(resolved)) => attempt(ops, mailer, row, Some(resolved)).await,
+    } else {
+        match look_up(ops, &row, now).await {
+            Ok(Some(context)) => attempt(ops, mailer, row, context).await,
             // The recipient has lost access or turned this mail off, which is no failure.
             Ok(None) => DeliveryResult::Expired,
             Err(error) => {
+                let tenant = row.tenant;
                 tracing::warn!(%tenant, %error, "cannot prepare an e-mail; it will be retried");
                 DeliveryResult::Deferred
             }
         }
-    } else {
-        attempt(ops, mailer, row, None).await
     };
     // Giving up here would send the message again.
     loop {
@@ -130,16 +130,46 @@ fn report_dropped(ops: &Ops, row: &QueuedMail, cause: &str) {
     ops.problems().add_for_a_day(Problem::new(ProblemKind::MailDropped, message).because(cause));
 }
 
+/// Returns `None` for a message that must not be sent any more.
+async fn look_up(
+    ops: &Ops,
+    row: &QueuedMail,
+    now: Timestamp,
+) -> Result<Option<MailContext>, OpError> {
+    let (tenant, mut content) = (row.tenant, &row.mail.content);
+    while let MailContent::Translated { content: inner, .. } = content {
+        content = inner;
+    }
+    match *content {
+        MailContent::Notice(mail) => {
+            let read = ops.read_linearizable(move |tables| resolve(tables, now, tenant, mail));
+            Ok(read.await?.map(MailContext::Notices))
+        }
+        MailContent::Invitation { .. } => {
+            let to = row.mail.to.clone();
+            let read = ops.read_local(move |tables| grant::invitee(tables, tenant, &to));
+            Ok(Some(match read.await? {
+                Invitee::User => MailContext::None,
+                Invitee::Guest(_) => {
+                    MailContext::InvitedGuest(guest_sign_in_path(tenant, &row.mail.to, "/shares"))
+                }
+                Invitee::Unknown => MailContext::InvitedWithoutAccount,
+            }))
+        }
+        _ => Ok(Some(MailContext::None)),
+    }
+}
+
 async fn attempt(
     ops: &Ops,
     mailer: &Mailer,
     mut row: QueuedMail,
-    notices: Option<ResolvedMail>,
+    context: MailContext,
 ) -> DeliveryResult {
-    let (subject, body) = text::render(&row.mail.content, notices.as_ref(), &mailer.public_url);
-    let unsubscribe_url =
-        notices.as_ref().map(|mail| notice_text::unsubscribe_url(mail, &mailer.public_url));
-    if let Some(notices) = notices {
+    let (subject, body) = text::render(&row.mail, &context, &mailer.public_url);
+    let mut unsubscribe_url = None;
+    if let MailContext::Notices(notices) = context {
+        unsubscribe_url = Some(notice_text::unsubscribe_url(&notices, &mailer.public_url));
         row.mail.to = notices.to;
     }
     let (id, date, tenant) = (row.message_id, row.created_at, row.tenant);

@@ -6,7 +6,7 @@ use raft_meta::query::notice::{ChangeView, NoticeView};
 use raft_meta::table::change::ChangeKind;
 use raft_meta::table::notice::NoticeKind;
 
-use super::text::{block_quote, line, minute, quoted};
+use super::text::{block_quote, guest_hint, line, minute, quoted};
 use crate::accounts::guest_sign_in_path;
 
 /// Returns the URL of the page that turns this kind of mail off.
@@ -30,11 +30,7 @@ pub(super) fn render(language: Language, mail: &ResolvedMail, url: &str) -> (Str
         notices => digest(language, notices, mail.has_more, &link),
     };
     if mail.is_guest {
-        body += &language.tr_with(
-            "You need no password. Open the link, and we will send a code to {address} with which \
-             you sign in.",
-            &[("address", &line(&mail.to))],
-        );
+        body += &guest_hint(language, &mail.to);
         body += "\n\n";
     }
     let unsubscribe = language.tr("To stop e-mail of this kind, open");

@@ -5,31 +5,39 @@ use node_base::{Role, Timestamp};
 use raft_meta::outcome::QuotaLevel;
 use raft_meta::query::notice::mail::ResolvedMail;
 use raft_meta::table::budget::{BudgetKind, Period};
-use raft_meta::table::mail::{LinkActivity, MailContent, UsageWarning};
+use raft_meta::table::mail::{LinkActivity, Mail, MailContent, UsageWarning};
 
-/// Returns the subject and the body. A message about notices needs `notices`.
-pub(super) fn render(
-    content: &MailContent,
-    notices: Option<&ResolvedMail>,
-    public_url: &str,
-) -> (String, String) {
-    message(Language::English, content, notices, &format!("{}/", public_url.trim_end_matches('/')))
+/// What a message needs beyond its row in the queue. It is looked up for each attempt.
+pub(super) enum MailContext {
+    None,
+    Notices(ResolvedMail),
+    /// The recipient of an invitation is a guest, who signs in at this path.
+    InvitedGuest(String),
+    /// The recipient of an invitation has no account.
+    InvitedWithoutAccount,
+}
+
+/// Returns the subject and the body.
+pub(super) fn render(mail: &Mail, context: &MailContext, public_url: &str) -> (String, String) {
+    let url = format!("{}/", public_url.trim_end_matches('/'));
+    message(Language::English, &mail.content, (&mail.to, context), &url)
 }
 
 fn message(
     language: Language,
     content: &MailContent,
-    notices: Option<&ResolvedMail>,
+    (to, context): (&str, &MailContext),
     url: &str,
 ) -> (String, String) {
     match content {
         MailContent::Account(mail) => super::account_text::render(language, mail, url),
-        MailContent::Notice(_) => {
-            notices.map(|mail| super::notice_text::render(language, mail, url)).unwrap_or_default()
-        }
+        MailContent::Notice(_) => match context {
+            MailContext::Notices(mail) => super::notice_text::render(language, mail, url),
+            _ => Default::default(),
+        },
         MailContent::Translated { language: tag, content } => {
             let language = Language::from_tag(tag).unwrap_or_default();
-            let (subject, body) = message(language, content, notices, url);
+            let (subject, body) = message(language, content, (to, context), url);
             if language == Language::English {
                 return (subject, body);
             }
@@ -64,11 +72,11 @@ fn message(
             let time = minute(language, *expires_at);
             let filled = |text| fill(text, &[("who", &who), ("share", &share), ("time", &time)]);
             let body = format!(
-                "{} {}\n\n{}{}\n{url}\n\n{}\n",
+                "{} {}\n\n{}{}\n\n{}\n",
                 filled(language.tr("{who} invited you to {share} on ScaiDrive.")),
                 describe_role(language, *role),
                 block_quote(message.as_deref().unwrap_or_default()),
-                language.tr("To accept or decline, sign in with this e-mail address at"),
+                how_to_accept(language, to, context, url),
                 filled(language.tr("The invitation expires on {time}.")),
             );
             (filled(language.tr("{who} invited you to {share}")), body)
@@ -78,6 +86,35 @@ fn message(
             budget_warning(language, warning, (*kind, *period, *resets_at), url)
         }
     }
+}
+
+fn how_to_accept(language: Language, to: &str, context: &MailContext, url: &str) -> String {
+    let sign_in = language.tr("To accept or decline, sign in with this e-mail address at");
+    match context {
+        MailContext::InvitedGuest(path) => {
+            format!(
+                "{sign_in}\n{}{path}\n\n{}",
+                url.trim_end_matches('/'),
+                guest_hint(language, to)
+            )
+        }
+        MailContext::InvitedWithoutAccount => {
+            let hint = language.tr(
+                "This address has no account yet. Ask the sender to have an administrator add it.",
+            );
+            format!("{sign_in}\n{url}\n\n{hint}")
+        }
+        MailContext::None | MailContext::Notices(_) => format!("{sign_in}\n{url}"),
+    }
+}
+
+/// Explains to a guest how to sign in.
+pub(super) fn guest_hint(language: Language, address: &str) -> String {
+    language.tr_with(
+        "You need no password. Open the link, and we will send a code to {address} with which you \
+         sign in.",
+        &[("address", &line(address))],
+    )
 }
 
 fn link_code(language: Language, code: &str, link: Option<&str>, minutes: u32) -> (String, String) {

@@ -35,7 +35,7 @@ const MARKS_MAX: usize = 100;
 /// Notices from one author to one recipient that are mailed within an hour.
 const HOURLY_MAILS_MAX: usize = 20;
 const HOUR: Duration = Duration::from_secs(3_600);
-/// In a full section, an author with this many notices displaces their own and nobody else's.
+/// In a full section, an author with this many notices displaces only their own.
 const AUTHOR_SHARE: usize = SECTION_MAX / 4;
 
 type NoticeKey = <Notices as Table>::Key;

@@ -13,7 +13,6 @@ use crate::table::change::ChangeKind;
 use crate::table::item::ItemId;
 use crate::table::notice::{NOTICE_LIFETIME, Notice, NoticeKind};
 use crate::table::people::{UserStatus, Users};
-use crate::table::sharing::AccessRequests;
 use crate::tables::{Reader, TableError};
 
 /// A notice without anything that its reader may not see.
@@ -138,7 +137,7 @@ fn add_details(
             view.can_edit = permissions.contains(Permission::Write);
             view.web_path = format!("{}?share=1", open_path(target));
             let Some(requester) = notice.author else { return Ok(false) };
-            Ok(table::has::<AccessRequests>(tables, &(viewer.tenant(), target, requester))?
+            Ok(grant::is_requested(tables, viewer.now(), viewer.tenant(), target, requester)?
                 && grant::may_grant(tables, viewer, chain)?)
         }
         (
