@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use tests::tree::{self, Tree, differences, digest};
-use tests::{Client, Ran};
+use tests::{Api, Client, PATIENCE, Ran};
 
 use crate::team::{User, node, poll, wait_until_watching, with_team};
 
@@ -28,7 +28,7 @@ fn with_outsider(is_guest: bool, place: &str, test: impl FnOnce(&Outsider<'_>)) 
             email = email.replace("example.com", "example.net");
         }
         owner.run(&["sharing", "add", place, &email, "--role", "contributor"]);
-        let client = Client::new(&node().server, &email);
+        let client = Client::new(&node().server, &email).with_device("laptop");
         assert_eq!(client.json(&["status"])["user"]["is_guest"] == true, is_guest);
         test(&Outsider { ann, email, client });
     });
@@ -216,6 +216,25 @@ fn a_single_file_takes_every_kind_of_save_and_no_deletion() {
         assert_eq!([read("p"), read(copy.as_str().expect("a copy"))], ["theirs\n", "mine\n"]);
         assert_eq!(bob.owner(&["ls", "Other:"]), "renamed\n");
         bob.assert_empty_trash(&["Team", "Other"]);
+    });
+}
+
+#[test]
+fn an_outsider_sees_their_conflicts_and_no_count_of_other_changes() {
+    with_outsider(false, "Team:/hr/parent", |bob| {
+        bob.shell("mkdir work");
+        bob.sync("work", PARENT);
+        bob.shell("echo mine > work/p");
+        bob.ann.publish("echo theirs > hr/parent/p");
+        bob.sync("work", PARENT);
+        let conflicts = bob.client.run(&["conflicts"]).output;
+        assert!(conflicts.contains("parent/p (conflict of laptop"), "{conflicts}");
+
+        bob.ann.publish("echo 1 > hr/secret; echo 1 > readme; echo 1 > hr/parent/sub/s");
+        let (node, share) = (node(), &bob.ann.device.share);
+        let api = Api::new(&node.server.url, bob.client.token(), PATIENCE);
+        let route = format!("/sync/status?share_id={share}&device_id=dev_laptop");
+        assert_eq!(node.runtime.block_on(api.json(&route))["pending_changes"], 1);
     });
 }
 
