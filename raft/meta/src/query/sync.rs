@@ -1,13 +1,14 @@
 //! Devices, how far each has come, and conflicts.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{ConflictId, DeviceId, Permission, ShareId, Timestamp};
 
 use super::denied::Denied;
-use super::feed::{self, Stream};
+use super::feed::{self, Since, Stream};
 use super::page::{Page, Pager};
-use super::share;
+use super::{share, shared_item};
 use crate::access::{Memo, Verdict, Viewer};
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
@@ -24,7 +25,8 @@ pub struct SyncStatusView {
     pub cursor: String,
     pub position: u64,
     pub last_sync_at: Option<Timestamp>,
-    /// Changes of the share that it has not acknowledged, whoever may READ what they are about.
+    /// Changes of the share that it has not acknowledged. If the viewer cannot READ the share's
+    /// root, only the changes on the next page of the viewer's own feed count.
     pub pending: u64,
     pub has_conflicts: bool,
 }
@@ -59,11 +61,26 @@ pub fn status(
             && conflict.device.as_ref() == Some(device);
         if has_conflicts { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
+    let cursor = feed::cursor_at(tables, viewer, Stream::Share(share), at)?;
+    let root =
+        Chain::root(tables, viewer.tenant(), share)?.ok_or(Refusal::NotFound(Noun::Share))?;
+    let pending = if viewer.mask(tables, &root)?.contains(Permission::Read) {
+        last.saturating_sub(position)
+    } else {
+        let limit = node_base::limits::CHANGES_PAGE_DEFAULT as usize;
+        let page = |since| feed::changes(tables, viewer, Stream::Share(share), since, limit);
+        match page(Since::Cursor(&cursor)) {
+            Err(Denied::Refused(Refusal::Expired(_))) => {
+                page(Since::Beginning)?.changes.len() as u64
+            }
+            page => page?.changes.len() as u64,
+        }
+    };
     Ok(SyncStatusView {
-        cursor: feed::cursor_at(tables, viewer, Stream::Share(share), at)?,
+        cursor,
         position,
         last_sync_at: known.map(|cursor| cursor.synced_at),
-        pending: last.saturating_sub(position),
+        pending,
         has_conflicts,
     })
 }
@@ -128,11 +145,12 @@ pub fn conflicts(
     let shares = match share {
         Some(share) => {
             feed::require_visible(tables, viewer, share)?;
-            vec![share]
+            BTreeSet::from([share])
         }
         None => {
             let all = share::visible(tables, viewer, false, 0, u32::MAX)?;
-            all.items.into_iter().map(|view| view.id).collect()
+            let shared = shared_item::list(tables, viewer)?.into_iter().map(|it| it.share_id);
+            all.items.into_iter().map(|view| view.id).chain(shared).collect()
         }
     };
     let mut found = Vec::new();
