@@ -4,6 +4,8 @@
 //! succeeds then, each earlier refusal was caused by its restriction.
 
 mod keys;
+mod outsiders;
+mod probes;
 mod routes;
 mod scene;
 mod table;

@@ -1,5 +1,6 @@
 //! The server and its users, and the state that each request of the table needs.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -27,15 +28,18 @@ impl Reply {
         serde_json::from_slice(&self.body).unwrap_or_default()
     }
 
-    #[track_caller]
-    fn take(&self, pointer: &str) -> String {
+    fn find(&self, pointer: &str) -> Option<String> {
         let after =
             |text: String| Some(text.split_once(pointer)?.1.split(['<', '"']).next()?.into());
-        let found = match pointer.starts_with('/') {
+        match pointer.starts_with('/') {
             true => self.json().pointer(pointer).and_then(Value::as_str).map(str::to_owned),
             false => after(self.text()),
-        };
-        found.unwrap_or_else(|| panic!("no {pointer} in {self}"))
+        }
+    }
+
+    #[track_caller]
+    fn take(&self, pointer: &str) -> String {
+        self.find(pointer).unwrap_or_else(|| panic!("no {pointer} in {self}"))
     }
 }
 
@@ -53,6 +57,8 @@ pub(super) struct Stage {
     http: reqwest::Client,
     /// By user: a token with all scopes, one that can only read files, and one that cannot.
     tokens: BTreeMap<&'static str, [String; 3]>,
+    /// The tokens of users who were added later.
+    other_tokens: RefCell<BTreeMap<&'static str, String>>,
     constants: BTreeMap<String, String>,
     _home: tempfile::TempDir,
 }
@@ -79,7 +85,7 @@ impl Stage {
         });
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut stage = Self {
-            table: Table::read(),
+            table: Table::read("surfaces.txt"),
             constants: BTreeMap::from([
                 ("url".to_owned(), server.url.clone()),
                 ("block".to_owned(), "x".repeat(2_048)),
@@ -88,6 +94,7 @@ impl Stage {
             runtime: Runtime::new().expect("a runtime"),
             http: reqwest::Client::builder().timeout(PATIENCE).build().expect("a client"),
             tokens: tokens.into(),
+            other_tokens: RefCell::default(),
             _home: home,
         };
         let provider = json!({
@@ -95,10 +102,25 @@ impl Stage {
             "model": "test", "dimension": DIMENSION,
         });
         stage.create("vectorization/providers", provider);
-        let mut scene = stage.scene(0);
-        scene.expand("{ann} {bob} {tenant} {denied} {device}");
-        stage.constants = scene.values;
+        stage.add_constants("{ann} {bob} {tenant} {denied} {device}");
         stage
+    }
+
+    /// Sets variables once for all scenes.
+    pub(super) fn add_constants(&mut self, names: &str) {
+        let mut scene = self.scene(0);
+        scene.expand(names);
+        self.constants = scene.values;
+    }
+
+    /// Signs an existing user in, unless their token still works.
+    pub(super) fn renew_token(&self, name: &'static str, email: &str) {
+        let old = self.other_tokens.borrow().get(name).cloned();
+        if old.is_none_or(|old| {
+            self.send(self.request("GET", "users/me").bearer_auth(old)).status == 401
+        }) {
+            self.other_tokens.borrow_mut().insert(name, self.server.token(email).trim().to_owned());
+        }
     }
 
     pub(super) fn constant(&self, name: &str) -> &str {
@@ -108,7 +130,7 @@ impl Stage {
     pub(super) fn scene(&self, line: usize) -> Scene<'_> {
         let mut values = self.constants.clone();
         values.insert("name".to_owned(), format!("Line{line}"));
-        Scene { stage: self, values }
+        Scene { stage: self, values, caller: "bob", is_lenient: false }
     }
 
     fn request(&self, method: &str, url: &str) -> RequestBuilder {
@@ -121,13 +143,15 @@ impl Stage {
     /// An aborted response is reported as a server error.
     fn send(&self, request: RequestBuilder) -> Reply {
         let reply = self.runtime.block_on(async {
-            let response = request.send().await?;
+            let mut response = request.send().await?;
             let has_retry_after = response.headers().contains_key("retry-after");
-            Ok(Reply {
-                status: response.status().as_u16(),
-                has_retry_after,
-                body: response.bytes().await?.into(),
-            })
+            let status = response.status().as_u16();
+            // This stream has no end.
+            let body = match response.url().path().ends_with("/sync/events") {
+                true => response.chunk().await?.unwrap_or_default(),
+                false => response.bytes().await?,
+            };
+            Ok(Reply { status, has_retry_after, body: body.into() })
         });
         reply.unwrap_or_else(|it: reqwest::Error| Reply {
             status: 500,
@@ -163,9 +187,17 @@ impl Stage {
 pub(super) struct Scene<'a> {
     stage: &'a Stage,
     values: BTreeMap<String, String>,
+    /// Who sends the requests that name no caller.
+    pub(super) caller: &'static str,
+    /// Whether a variable's request may be refused.
+    pub(super) is_lenient: bool,
 }
 
 impl Scene<'_> {
+    pub(super) fn set(&mut self, name: &str, value: &str) {
+        self.values.insert(name.to_owned(), value.to_owned());
+    }
+
     /// Creates everything that a request refers to.
     pub(super) fn prepare(&mut self, row: &Row) {
         self.expand("{scene}");
@@ -204,9 +236,12 @@ impl Scene<'_> {
     fn build(&mut self, row: &Row, token: usize) -> RequestBuilder {
         self.expand(&row.one("needs"));
         let mut request = self.stage.request(&row.method, &self.expand(&row.url));
-        match row.all("as").next().unwrap_or("bob") {
+        match row.all("as").next().unwrap_or(self.caller) {
             "visitor" | "editor" => {}
-            user => request = request.bearer_auth(&self.stage.tokens[user][token]),
+            user => match self.stage.tokens.get(user) {
+                Some(tokens) => request = request.bearer_auth(&tokens[token]),
+                None => request = request.bearer_auth(&self.stage.other_tokens.borrow()[user]),
+            },
         }
         for header in row.all("header") {
             let (name, value) = header.split_once(": ").expect("a header");
@@ -230,7 +265,7 @@ impl Scene<'_> {
     }
 
     /// Replaces the variables in a text. A variable's request is sent when it is first used.
-    fn expand(&mut self, text: &str) -> String {
+    pub(super) fn expand(&mut self, text: &str) -> String {
         let (mut expanded, stage) = (text.to_owned(), self.stage);
         let names = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
         for name in names.filter(|name| name.starts_with(char::is_alphabetic)) {
@@ -238,8 +273,12 @@ impl Scene<'_> {
                 let row = stage.table.variables.get(name).unwrap_or_else(|| panic!("no {name}"));
                 let reply = self.send(row, "setup");
                 let expected = row.all("shows").any(|text| reply.text().contains(text));
-                assert!(reply.status < 300 || expected, "{row}: {reply}");
-                let value = row.all("take").map(|pointer| reply.take(pointer)).collect();
+                assert!(reply.status < 300 || expected || self.is_lenient, "{row}: {reply}");
+                let take = |pointer| match self.is_lenient {
+                    true => reply.find(pointer).unwrap_or_else(|| "0".to_owned()),
+                    false => reply.take(pointer),
+                };
+                let value = row.all("take").map(take).collect();
                 self.values.insert(name.to_owned(), value);
             }
             expanded = expanded.replace(&format!("{{{name}}}"), &self.values[name]);

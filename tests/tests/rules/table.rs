@@ -1,4 +1,4 @@
-//! Reads `surfaces.txt`, which describes its own format.
+//! Reads `surfaces.txt` and `outsiders.txt`, which describe their own formats.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,12 +15,15 @@ pub(super) enum Rule {
     Audit,
 }
 
-const KINDS: [&str; 6] = ["lists", "previews", "reads", "changes", "stores", "destroys"];
+const KINDS: &str = "lists previews reads changes stores destroys \
+    names contents blocked people addresses varies value works open users directory closed";
 const ATTRIBUTES: &str =
-    "as audit body degrades except field file header job needs route shows take";
+    "as audit body degrades except field file header job needs request route shows take";
 
 /// A request.
+#[derive(Clone)]
 pub(super) struct Row {
+    file: &'static str,
     pub(super) line: usize,
     pub(super) kind: String,
     pub(super) method: String,
@@ -29,6 +32,25 @@ pub(super) struct Row {
 }
 
 impl Row {
+    pub(super) fn new(
+        (file, line): (&'static str, usize),
+        (method, url): (&str, &str),
+        attributes: Vec<(String, String)>,
+    ) -> Self {
+        let (kind, method, url) = ("lists".to_owned(), method.to_owned(), url.to_owned());
+        Self { file, line, kind, method, url, attributes }
+    }
+
+    /// Returns the same request from another user, who does not wait for a job that it starts.
+    pub(super) fn sent_by(&self, user: &str) -> Self {
+        let mut row = self.clone();
+        if self.one("as") != "editor" {
+            row.attributes.retain(|(key, _)| key != "as" && key != "job");
+            row.attributes.push(("as".to_owned(), user.to_owned()));
+        }
+        row
+    }
+
     pub(super) fn all<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
         self.attributes.iter().filter(move |(name, _)| name == key).map(|(_, text)| text.as_str())
     }
@@ -65,7 +87,7 @@ impl Row {
 
 impl fmt::Display for Row {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "surfaces.txt:{}: {} {}", self.line, self.method, self.url)
+        write!(f, "{}:{}: {} {}", self.file, self.line, self.method, self.url)
     }
 }
 
@@ -76,16 +98,18 @@ pub(super) struct Table {
 
 /// Returns the numbered lines of a file in this folder, without comments.
 pub(super) fn lines(name: &str) -> Vec<(usize, String)> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/rules").join(name);
+    let package = std::env::var("CARGO_MANIFEST_DIR");
+    let package = package.as_deref().unwrap_or(env!("CARGO_MANIFEST_DIR"));
+    let path = Path::new(package).join("tests/rules").join(name);
     let text = std::fs::read_to_string(path).expect("a table");
     let lines = (1..).zip(text.lines().map(str::to_owned));
     lines.filter(|(_, text)| !text.is_empty() && !text.starts_with('#')).collect()
 }
 
 impl Table {
-    pub(super) fn read() -> Self {
+    pub(super) fn read(file: &'static str) -> Self {
         let mut rows: Vec<Row> = Vec::new();
-        for (line, text) in lines("surfaces.txt") {
+        for (line, text) in lines(file) {
             let split = |text: &str| {
                 let (word, rest) = text.split_once(' ').unwrap_or((text, ""));
                 (word.to_owned(), rest.to_owned())
@@ -95,9 +119,10 @@ impl Table {
                 assert!(ATTRIBUTES.split(' ').any(|known| known == word), "line {line}: {word}");
                 rows.last_mut().expect("a request").attributes.push((word, rest));
             } else {
-                assert!(word.ends_with(':') || KINDS.contains(&&*word), "line {line}: {word}");
+                let is_kind = KINDS.split(' ').any(|known| known == word);
+                assert!(word.ends_with(':') || is_kind, "line {line}: {word}");
                 let (method, url) = split(&rest);
-                rows.push(Row { line, kind: word, method, url, attributes: Vec::new() });
+                rows.push(Row { file, line, kind: word, method, url, attributes: Vec::new() });
             }
         }
         let (variables, cases): (Vec<_>, _) =

@@ -18,6 +18,7 @@ import { api, unwrap } from '../api/client';
 import { myQuotaQuery, useMe } from '../api/queries';
 import { Meter } from '../components/Meter';
 import { useOwnShareId } from '../files/FolderPage';
+import { useMyShares } from '../files/queries';
 import { formatBytes } from '../format';
 import { shellText } from '../messages';
 import { ErrorBoundary } from './ErrorBoundary';
@@ -60,7 +61,10 @@ function MainNavigation({ className }: { className: string }) {
   const [path] = useLocation();
   const ownId = useOwnShareId();
   const [, first, shareId] = path.split('/');
-  const section = first !== 'files' ? `/${first}` : shareId === ownId ? '/' : ownId && '/shares';
+  const shares = useMyShares(me.id).data;
+  const isMember = shares?.some(({ id }) => id === shareId);
+  const inFiles = shareId === ownId ? '/' : isMember || !me.is_guest ? '/shares' : '/shared';
+  const section = first !== 'files' ? `/${first}` : shares && inFiles;
   const conflicts = useQuery({
     queryKey: ['files', 'conflict-count'],
     queryFn: () => unwrap(api.GET('/api/v1/sync/conflicts', { params: { query: { limit: 1 } } })),
@@ -74,13 +78,13 @@ function MainNavigation({ className }: { className: string }) {
   );
   return (
     <nav className={`navigation ${className}`} aria-label={shellText.navigation}>
-      {link('/', FolderOpen, shellText.myFiles)}
-      {link('/shares', Users, shellText.shares)}
+      {!me.is_guest && link('/', FolderOpen, shellText.myFiles)}
+      {(!me.is_guest || !!shares?.length) && link('/shares', Users, shellText.shares)}
       {link('/shared', Inbox, shellText.sharedWithMe)}
       {link('/recent', Clock, shellText.recent)}
       {link('/favorites', Star, shellText.favorites)}
       <hr />
-      {link('/links', Link2, shellText.links)}
+      {!me.is_guest && link('/links', Link2, shellText.links)}
       {link(
         '/conflicts',
         GitCompareArrows,
@@ -90,7 +94,7 @@ function MainNavigation({ className }: { className: string }) {
       {link('/trash', Trash2, shellText.trash)}
       {me.is_admin && <hr />}
       {me.is_admin && link('/admin', Settings, shellText.administration)}
-      <Storage />
+      {!me.is_guest && <Storage />}
     </nav>
   );
 }
