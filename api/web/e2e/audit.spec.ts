@@ -45,8 +45,8 @@ test('webhooks, content rules and the audit export', async ({ page, startNode, c
   const rule = { Name: 'Internal', 'Word or phrase': 'internal only' };
   await submit(dialog(page, 'Add rule'), 'Add rule', rule);
   await choose(page, 'Internal', 'Edit');
-  await submit(dialog(page, 'Edit rule'), 'Save', { Action: 'Block external links' });
-  await expect(row(page, 'internal only')).toContainText('Block external links');
+  await submit(dialog(page, 'Edit rule'), 'Save', { Action: 'Block links and guests' });
+  await expect(row(page, 'internal only')).toContainText('Block links and guests');
   await checkScreen(page, 'admin-content-rules');
 
   await page.getByRole('link', { name: 'Audit log' }).click();

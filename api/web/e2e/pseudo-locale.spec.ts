@@ -50,6 +50,7 @@ const APP = {
 const CONSOLE: Record<string, string[]> = {
   '/admin/users': ['Add user', 'Actions for Боря > Off-board'],
   '/admin/groups': ['Add group'],
+  '/admin/guests': ['Guest limits'],
   '/admin/single-sign-on': ['Add provider'],
   '/admin/directory': ['Connect directory'],
   '/admin/service-accounts': ['Add service account'],

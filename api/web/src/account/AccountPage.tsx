@@ -14,7 +14,7 @@ import { Facts, InlineForm, Section } from '../forms/Forms';
 import { LanguageForm } from '../forms/LanguageForm';
 import { StorageChart, UsageMeter } from '../forms/Usage';
 import { formOptional } from '../forms/values';
-import { accountText as text, devicesText, formsText, languageText } from '../messages';
+import { accountText as text, devicesText, formsText, guestsText, languageText } from '../messages';
 import { NoticeSettings } from '../notices/NoticeSettings';
 import { AppPasswords } from './Credentials';
 import { Devices } from './Devices';
@@ -132,7 +132,9 @@ export default function AccountPage() {
             facts={[
               [formsText.name, me.display_name ?? me.name],
               [formsText.email, me.email],
-              [text.groups, groups || text.noGroups],
+              me.is_guest
+                ? [guestsText.accountType, guestsText.badge]
+                : [text.groups, groups || text.noGroups],
             ]}
           />
         </Section>
@@ -140,7 +142,7 @@ export default function AccountPage() {
           <LanguageForm onChoose={chooseLanguage} />
         </Section>
         <NoticeSettings />
-        <Storage userId={me.id} />
+        {!me.is_guest && <Storage userId={me.id} />}
         <Password email={me.email ?? ''} />
         <SecondFactor />
         <AppPasswords />

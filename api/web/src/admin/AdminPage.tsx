@@ -17,6 +17,7 @@ import { ContentRules } from './ContentRules';
 import { Directory } from './Directory';
 import { Encryption } from './Encryption';
 import { Groups } from './Groups';
+import { Guests } from './Guests';
 import { Jobs } from './Jobs';
 import { LegalHolds } from './LegalHolds';
 import { Overview } from './overview/Overview';
@@ -37,6 +38,7 @@ import { Webhooks } from './Webhooks';
 const VIEWS: Record<PageName, ComponentType> = {
   users: Users,
   groups: Groups,
+  guests: Guests,
   'single-sign-on': SingleSignOn,
   directory: Directory,
   'service-accounts': ServiceAccounts,

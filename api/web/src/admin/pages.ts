@@ -7,6 +7,7 @@ import {
   credentialsText,
   directoryText,
   encryptionText,
+  guestsText,
   holdsText,
   overviewText,
   providersText,
@@ -20,6 +21,7 @@ import { useActsAs } from './roles';
 const PAGES = [
   ['people', 'users', text.users.title, 'tenant_admin'],
   ['people', 'groups', text.groups.title, 'tenant_admin'],
+  ['people', 'guests', guestsText.title, 'tenant_admin'],
   ['people', 'single-sign-on', singleSignOnText.title, 'tenant_admin'],
   ['people', 'directory', directoryText.title, 'tenant_admin'],
   ['people', 'service-accounts', credentialsText.accounts.title, 'tenant_admin'],

@@ -244,12 +244,14 @@ export function FolderPage({ params }: { params: { shareId: string; folderId?: s
   return <Folder key={folderUrl(place)} place={place} />;
 }
 
-/** Sends the user to their own files. */
+/** Sends a user to their own files, and a guest to what was shared with them. */
 export function HomePage() {
+  const me = useMe();
   const ownId = useOwnShareId();
+  const elsewhere = me.is_guest ? '/shared' : '/shares';
   return (
-    <Loaded query={useMyShares(useMe().id)}>
-      {() => <Redirect replace to={ownId ? `/files/${ownId}` : '/shares'} />}
+    <Loaded query={useMyShares(me.id)}>
+      {() => <Redirect replace to={ownId ? `/files/${ownId}` : elsewhere} />}
     </Loaded>
   );
 }

@@ -98,11 +98,12 @@ function ShareMenu({ share }: { share: Share }) {
       <Menu
         trigger={<IconButton icon={Ellipsis} label={filesText.actionsFor(share.name)} />}
         items={[
-          (share.role ?? me.is_admin) && {
-            label: sharesText.members,
-            icon: UserPlus,
-            onSelect: () => setTab('people'),
-          },
+          !me.is_guest &&
+            (share.role ?? me.is_admin) && {
+              label: sharesText.members,
+              icon: UserPlus,
+              onSelect: () => setTab('people'),
+            },
           (canDelete || share.role === 'admin') && {
             label: sharesText.settings,
             icon: Settings,
@@ -184,6 +185,7 @@ function ShareTable({
   shares: Share[];
   isDeleted?: boolean;
 }) {
+  const isGuest = useMe().is_guest;
   const columns: Column<Share>[] = [
     {
       header: filesText.name,
@@ -207,9 +209,10 @@ function ShareTable({
     { header: filesText.owner, hideOnPhone: true, cell: (share) => <Person id={share.owner_id} /> },
     {
       header: filesText.size,
+      hideHeader: isGuest,
       hideOnPhone: true,
       align: 'end',
-      cell: (share) => <Usage share={share} />,
+      cell: (share) => !isGuest && <Usage share={share} />,
     },
     {
       header: filesText.actions,
@@ -271,7 +274,7 @@ export default function SharesPage() {
     </Button>
   );
   return (
-    <Page title={shellText.shares} actions={create}>
+    <Page title={shellText.shares} actions={!me.is_guest && create}>
       <Invitations />
       <Loaded query={useMyShares(me.id)}>
         {(mine) => {
@@ -281,7 +284,11 @@ export default function SharesPage() {
               {shares.length > 0 ? (
                 <ShareTable label={shellText.shares} shares={shares} />
               ) : (
-                <EmptyState icon={Users} title={sharesText.empty} hint={sharesText.emptyHint} />
+                <EmptyState
+                  icon={Users}
+                  title={sharesText.empty}
+                  hint={me.is_guest ? undefined : sharesText.emptyHint}
+                />
               )}
               <OtherShares mine={mine} />
             </>

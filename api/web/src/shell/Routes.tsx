@@ -2,6 +2,7 @@ import { Compass } from 'lucide-react';
 import { lazy } from 'react';
 import { Link, Route, Switch } from 'wouter';
 
+import { useMe } from '../api/queries';
 import { Page } from '../components/Page';
 import { EmptyState } from '../components/States';
 import { FolderPage, HomePage } from '../files/FolderPage';
@@ -23,11 +24,12 @@ const ConnectPage = lazy(() => import('../account/ConnectPage'));
 const AdminPage = lazy(() => import('../admin/AdminPage'));
 
 export function NotFound() {
+  const home = useMe().is_guest ? shellText.sharedWithMe : shellText.myFiles;
   return (
     <Page title={shellText.notFound}>
       <EmptyState icon={Compass} title={shellText.notFoundHint}>
         <Link className="button button-primary" href="/">
-          {shellText.myFiles}
+          {home}
         </Link>
       </EmptyState>
     </Page>
@@ -35,6 +37,7 @@ export function NotFound() {
 }
 
 export function Routes() {
+  const isGuest = useMe().is_guest;
   return (
     <Switch>
       <Route path="/" component={HomePage} />
@@ -47,7 +50,7 @@ export function Routes() {
       <Route path="/trash" component={TrashPage} />
       <Route path="/search" component={SearchPage} />
       <Route path="/conflicts/:id?" component={ConflictsPage} />
-      <Route path="/links" component={LinksPage} />
+      {!isGuest && <Route path="/links" component={LinksPage} />}
       <Route path="/notifications/:tab?" component={NoticesPage} />
       <Route path="/account/*?" component={AccountPage} />
       <Route path="/connect" component={ConnectPage} />

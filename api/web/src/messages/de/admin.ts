@@ -206,7 +206,7 @@ export const adminText = {
       'existiert.',
     links: 'Externe Links',
     linksHint: 'Die Richtlinie gilt auch für bestehende Links.',
-    linksOn: 'Links für Personen ohne Konto erlauben',
+    linksOn: 'Externe Links und Gäste erlauben',
     linkPassword: 'Passwort für jeden Link verlangen',
     linkLifetime: 'Max. Gültigkeit (Tage)',
     rateLimits: 'Anfragelimits',

@@ -74,6 +74,7 @@ export const belongingsText = {
   },
   kinds: {
     device: 'Gerät',
+    guest: 'Gast',
     invitation: 'Einladung',
     password: 'Für einen anderen Benutzer gesetztes Passwort',
     account: 'Konto',

@@ -90,8 +90,8 @@ export const auditTrailText = {
 export const contentRulesText = {
   title: 'Inhaltsregeln',
   description:
-    'Prüfen Sie den Text von Dateien, bevor ein externer Link sie ausliefert. Regeln ' +
-    'gelten auch für bestehende Links.',
+    'Prüfen Sie den Text von Dateien, bevor ein externer Link sie ausliefert oder ein Gast ' +
+    'sie öffnet. Regeln gelten auch für bereits Geteiltes.',
   add: 'Neue Regel',
   edit: 'Regel bearbeiten',
   none: 'Keine Inhaltsregeln',
@@ -107,7 +107,7 @@ export const contentRulesText = {
     regex: 'Beispiel: \\d{3}-\\d{2}-\\d{4}.',
   },
   action: 'Aktion',
-  actions: { warn: 'Warnen', block_external: 'Externe Links blockieren' },
+  actions: { warn: 'Warnen', block_external: 'Links und Gäste blockieren' },
   caseSensitive: 'Groß-/Kleinschreibung beachten',
   unreadable: 'Auch auf nicht lesbare Dateien anwenden',
   unreadableHint: 'Bilder, Scans, verschlüsselte Dokumente und nur teilweise lesbare Dateien.',

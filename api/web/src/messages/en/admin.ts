@@ -184,7 +184,7 @@ export const adminText = {
     dedupHint: 'The wider choice saves traffic, but lets a user test whether some content exists.',
     links: 'External links',
     linksHint: 'The policy also applies to existing links.',
-    linksOn: 'Allow links for people without an account',
+    linksOn: 'Allow external links and guests',
     linkPassword: 'Require a password on every link',
     linkLifetime: 'Longest lifetime (days)',
     rateLimits: 'Rate limits',

@@ -23,6 +23,7 @@ export { encryptionText } from './encryption';
 export { errorsText } from './errors';
 export { filesText } from './files';
 export { formsText } from './forms';
+export { guestsText } from './guests';
 export { languageText } from './language';
 export { linksText } from './links';
 export { locksText } from './locks';

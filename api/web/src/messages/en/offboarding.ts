@@ -68,6 +68,7 @@ export const belongingsText = {
   },
   kinds: {
     device: 'Device',
+    guest: 'Guest',
     invitation: 'Invitation',
     password: 'Password set for another user',
     account: 'Account',

@@ -81,8 +81,8 @@ export const auditTrailText = {
 export const contentRulesText = {
   title: 'Content rules',
   description:
-    'Check the text of files before they leave through an external link. Rules also apply to ' +
-    'existing links.',
+    'Check the text of files before an external link delivers them or a guest opens them. ' +
+    'Rules also apply to what is already shared.',
   add: 'Add rule',
   edit: 'Edit rule',
   none: 'No content rules',
@@ -98,7 +98,7 @@ export const contentRulesText = {
     regex: 'For example, \\d{3}-\\d{2}-\\d{4}.',
   },
   action: 'Action',
-  actions: { warn: 'Warn', block_external: 'Block external links' },
+  actions: { warn: 'Warn', block_external: 'Block links and guests' },
   caseSensitive: 'Match upper and lower case exactly',
   unreadable: 'Also match files that cannot be read',
   unreadableHint: 'Images, scans, encrypted documents and files that can be read only in part.',

@@ -204,7 +204,7 @@ export const adminText = {
       'cierto contenido.',
     links: 'Enlaces externos',
     linksHint: 'La política también se aplica a los enlaces existentes.',
-    linksOn: 'Permitir enlaces para personas sin cuenta',
+    linksOn: 'Permitir enlaces externos e invitados',
     linkPassword: 'Exigir contraseña en todos los enlaces',
     linkLifetime: 'Duración máxima (días)',
     rateLimits: 'Límites de solicitudes',

@@ -69,6 +69,7 @@ export const belongingsText = {
   },
   kinds: {
     device: 'Dispositivo',
+    guest: 'Invitado',
     invitation: 'Invitación',
     password: 'Contraseña asignada a otro usuario',
     account: 'Cuenta',

@@ -87,8 +87,8 @@ export const auditTrailText = {
 export const contentRulesText = {
   title: 'Reglas de contenido',
   description:
-    'Revisa el texto de los archivos antes de que salgan por un enlace externo. Las reglas ' +
-    'también se aplican a los enlaces existentes.',
+    'Revisa el texto de los archivos antes de que salgan por un enlace externo o los abra ' +
+    'un invitado. Las reglas también se aplican a lo ya compartido.',
   add: 'Añadir regla',
   edit: 'Editar regla',
   none: 'No hay reglas de contenido',
@@ -110,7 +110,7 @@ export const contentRulesText = {
     regex: 'Por ejemplo, \\d{3}-\\d{2}-\\d{4}.',
   },
   action: 'Acción',
-  actions: { warn: 'Avisar', block_external: 'Bloquear enlaces externos' },
+  actions: { warn: 'Avisar', block_external: 'Bloquear enlaces e invitados' },
   caseSensitive: 'Distinguir mayúsculas y minúsculas',
   unreadable: 'Aplicar también a archivos ilegibles',
   unreadableHint: 'Imágenes, documentos escaneados o cifrados y archivos legibles solo en parte.',

@@ -206,7 +206,7 @@ export const adminText = {
       'un contenu existe.',
     links: 'Liens externes',
     linksHint: 'La règle s’applique aussi aux liens existants.',
-    linksOn: 'Autoriser les liens pour les personnes sans compte',
+    linksOn: 'Autoriser les liens externes et les invités',
     linkPassword: 'Exiger un mot de passe pour chaque lien',
     linkLifetime: 'Durée maximale (jours)',
     rateLimits: 'Limites de débit',

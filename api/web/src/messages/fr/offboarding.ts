@@ -71,6 +71,7 @@ export const belongingsText = {
   },
   kinds: {
     device: 'Appareil',
+    guest: 'Invité',
     invitation: 'Invitation',
     password: 'Mot de passe défini pour un autre utilisateur',
     account: 'Compte',

@@ -90,8 +90,8 @@ export const auditTrailText = {
 export const contentRulesText = {
   title: 'Règles de contenu',
   description:
-    'Vérifiez le texte des fichiers avant leur diffusion par un lien externe. Les règles ' +
-    's’appliquent aussi aux liens existants.',
+    'Vérifiez le texte des fichiers avant leur diffusion par un lien externe ou leur ' +
+    'ouverture par un invité. Les règles s’appliquent aussi à ce qui est déjà partagé.',
   add: 'Nouvelle règle',
   edit: 'Modifier la règle',
   none: 'Aucune règle de contenu',
@@ -113,7 +113,7 @@ export const contentRulesText = {
     regex: 'Par exemple, \\d{3}-\\d{2}-\\d{4}.',
   },
   action: 'Action',
-  actions: { warn: 'Avertir', block_external: 'Bloquer les liens externes' },
+  actions: { warn: 'Avertir', block_external: 'Bloquer liens et invités' },
   caseSensitive: 'Respecter la casse',
   unreadable: 'Appliquer aussi aux fichiers illisibles',
   unreadableHint: 'Images, scans, documents chiffrés et fichiers partiellement lisibles.',

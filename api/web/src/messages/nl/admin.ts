@@ -204,7 +204,7 @@ export const adminText = {
       'bestaat.',
     links: 'Externe links',
     linksHint: 'Het beleid geldt ook voor bestaande links.',
-    linksOn: 'Links toestaan voor mensen zonder account',
+    linksOn: 'Externe links en gasten toestaan',
     linkPassword: 'Wachtwoord vereisen voor elke link',
     linkLifetime: 'Max. geldigheid (dagen)',
     rateLimits: 'Verzoeklimieten',

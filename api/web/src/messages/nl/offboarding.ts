@@ -72,6 +72,7 @@ export const belongingsText = {
   },
   kinds: {
     device: 'Apparaat',
+    guest: 'Gast',
     invitation: 'Uitnodiging',
     password: 'Wachtwoord ingesteld voor een andere gebruiker',
     account: 'Account',

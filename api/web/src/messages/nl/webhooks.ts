@@ -91,8 +91,8 @@ export const auditTrailText = {
 export const contentRulesText = {
   title: 'Inhoudsregels',
   description:
-    'Controleer de tekst van bestanden voordat ze via een externe link naar buiten gaan. ' +
-    'Regels gelden ook voor bestaande links.',
+    'Controleer de tekst van bestanden voordat een externe link ze levert of een gast ze ' +
+    'opent. Regels gelden ook voor wat al is gedeeld.',
   add: 'Nieuwe regel',
   edit: 'Regel bewerken',
   none: 'Geen inhoudsregels',
@@ -113,7 +113,7 @@ export const contentRulesText = {
     regex: 'Bijvoorbeeld \\d{3}-\\d{2}-\\d{4}.',
   },
   action: 'Actie',
-  actions: { warn: 'Waarschuwen', block_external: 'Externe links blokkeren' },
+  actions: { warn: 'Waarschuwen', block_external: 'Links en gasten blokkeren' },
   caseSensitive: 'Hoofdlettergevoelig',
   unreadable: 'Ook toepassen op onleesbare bestanden',
   unreadableHint:
