@@ -51,7 +51,7 @@ impl<'a> Outsider<'a> {
     fn granted_scene(&self) -> Scene<'a> {
         let mut scene = self.closed_scene();
         scene.is_lenient = false;
-        scene.expand("{grant}");
+        scene.expand("{folder_grant}");
         scene.set("name", "Shared%20with%20me");
         (scene.caller, scene.is_lenient) = (self.name, true);
         scene
@@ -94,7 +94,7 @@ impl<'a> Outsider<'a> {
         let secrets = [self.secrets(false), vec!["contents"]].concat();
         // The URL of the other rows is a credential of Bob's.
         let is_signed_in =
-            |row: &&Row| row.one("as") != "editor" && row.is_subject_to(Rule::Scopes);
+            |row: &&Row| is_users(row) && row.one("as") != "editor" && !row.sends("{direct}");
         for row in stage.table.cases.iter().filter(is_signed_in) {
             let reply = self.send(&mut scene, row, &secrets);
             if is_success(row, &reply) && row.is_subject_to(Rule::Hidden) {
@@ -260,6 +260,7 @@ fn counts(reply: &Reply, varying: &[&str]) -> BTreeMap<String, u64> {
 #[test]
 fn a_guest_and_a_non_member_learn_nothing_outside_their_grant() {
     let (mut stage, mut table) = (Stage::start(), Table::read("outsiders.txt"));
+    assert!(table.variables.keys().all(|name| !stage.table.variables.contains_key(name)));
     stage.table.variables.append(&mut table.variables);
     stage.add_constants("{tenant_setup}");
     let probes = probes(&stage, &table);

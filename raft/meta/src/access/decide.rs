@@ -1,6 +1,7 @@
 //! The pure core: what a list of entries decides for one caller.
 
 use node_base::PermissionSet;
+use node_base::plant::{self, Bug};
 
 use super::{Footing, Viewer};
 use crate::table::acl::{AppliesTo, Effect, Entry, Trustee};
@@ -66,7 +67,7 @@ pub(super) fn bears(entry: &Entry, viewer: &Viewer, level: Level) -> bool {
             Trustee::Everyone | Trustee::CreatorOwner
                 if viewer.is_guest && entry.effect == Effect::Allow =>
             {
-                false
+                entry.trustee == Trustee::Everyone && plant::on(Bug::GuestInEveryone)
             }
             Trustee::Everyone => true,
             Trustee::CreatorOwner => level == Level::Above { is_owner: true },
