@@ -269,6 +269,10 @@ async fn add_acl_entry(
     let target = target_in_path(&kind, &id)?;
     let command = new_entry(target, &new)?;
     let command::permission::AddEntry { trustee, effect, permissions, applies_to, .. } = command;
+    if let (Trustee::User(user), Effect::Allow) = (trustee, effect) {
+        let check = api_http::content_rules::check_new_grant;
+        Box::pin(check(&state.ops, &call, target, vec![user], Vec::new())).await?;
+    }
     let id: AceId = state.ops.propose(&call, command).await?;
     // Made of what was asked for: the caller may have cut itself off from the list.
     let name = principal_name(&state, &call, trustee).await?;
