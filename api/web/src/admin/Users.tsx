@@ -10,13 +10,14 @@ import {
   Trash2,
 } from 'lucide-react';
 
+import { userAccessItem } from '../access/UserAccess';
 import { UserAppPasswords } from '../account/Credentials';
 import { UserSecondFactor } from '../account/SecondFactor';
 import { UserDevices } from '../account/SignedInDevices';
 import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { sessionQuery } from '../api/session';
-import { formText, Select, TextField } from '../components/Field';
+import { Checkbox, formText, Select, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { Time } from '../components/Time';
 import { toast } from '../components/Toast';
@@ -40,12 +41,16 @@ import {
   credentialsText,
   devicesText,
   formsText,
+  guestsText,
   secondFactorText,
+  welcomeText,
 } from '../messages';
 import { LinkAllButton, useLinkItem } from './AccountLinks';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
 import { rankOf } from './roles';
+import { ImportButton } from './UserImport';
+import { sendWelcome, welcomeItem } from './Welcome';
 
 type User = Schemas['User'];
 
@@ -88,7 +93,7 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
     }
     const created = await unwrap(api.POST('/api/v1/admin/users', { body }));
     // The user exists now, so a failure here must not invite submitting the form again.
-    if (hasPasswords) await runAction([], setPassword(dialogs, created));
+    if (form.has('welcome')) await runAction([], sendWelcome(dialogs, created));
   };
   return (
     <EditDialog
@@ -115,9 +120,17 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
         hint={isHigher ? text.higherRole : isSelf ? text.ownRole : undefined}
         options={roles}
         defaultValue={user?.admin_role ?? ''}
-        disabled={isHigher || isSelf}
+        disabled={isHigher || isSelf || user?.is_guest}
       />
       <BytesField name="quota_bytes" label={text.quota} defaultValue={user?.quota_bytes} />
+      {!user && hasPasswords && (
+        <Checkbox
+          name="welcome"
+          label={welcomeText.onCreate}
+          hint={welcomeText.onCreateHint}
+          defaultChecked
+        />
+      )}
     </EditDialog>
   );
 }
@@ -170,13 +183,21 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
       onSubmit: () => api.DELETE(PATH, { params }),
     });
   const isOther = user.id !== me.id;
+  const isGuest = user.is_guest ?? false;
   const isSuspended = user.status === 'suspended';
   return (
     <RowMenu
       name={name}
       items={[
         { label: formsText.edit, icon: Pencil, onSelect: edit },
-        isOther && hasPasswords && { label: text.resetPassword, icon: KeyRound, onSelect: reset },
+        userAccessItem(user.id, name, dialogs),
+        isOther &&
+          user.status === 'active' &&
+          (hasPasswords || isGuest) &&
+          welcomeItem(user, dialogs),
+        isOther &&
+          hasPasswords &&
+          !isGuest && { label: text.resetPassword, icon: KeyRound, onSelect: reset },
         isOther && {
           label: secondFactorText.title,
           icon: ShieldCheck,
@@ -203,6 +224,7 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
 
 export function Users() {
   const dialogs = useDialogs();
+  const hasPasswords = useHasPasswords();
   const search = useFilter('search');
   const status = useFilter<User['status']>('status');
   const role = useFilter<'true' | 'false'>('is_admin');
@@ -221,6 +243,7 @@ export function Users() {
       actions={
         <>
           <LinkAllButton dialogs={dialogs} />
+          <ImportButton {...{ dialogs, hasPasswords }} />
           <AddButton label={text.add} onClick={add} />
         </>
       }
@@ -252,7 +275,12 @@ export function Users() {
           {
             header: text.role,
             hideOnPhone: true,
-            cell: (user) => text.roles[user.admin_role ?? ''],
+            cell: (user) =>
+              user.is_guest ? (
+                <span className="badge">{guestsText.badge}</span>
+              ) : (
+                text.roles[user.admin_role ?? '']
+              ),
           },
           { header: formsText.status, cell: (user) => <StatusBadge status={user.status} /> },
           {
