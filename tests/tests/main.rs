@@ -7,6 +7,7 @@
     reason = "black-box tests handle the machine's files, clocks and processes themselves"
 )]
 
+mod accounts;
 mod addresses;
 mod audit;
 mod backup;

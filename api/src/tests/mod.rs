@@ -1,6 +1,7 @@
 //! Tests of the surface as a whole: each sends requests to the router of a real node.
 
 mod access;
+mod accounts;
 mod cluster;
 mod comments;
 mod connections;

@@ -116,7 +116,8 @@ test('users, groups, tenants, partners and the audit log', async ({ page, admin,
   });
   await checkScreen(page, 'admin-user-form');
   await submit(dialog(page, 'Add user'), 'Add user', { Quota: '5' });
-  const first = await takePassword(page);
+  await expect(page.getByLabel('Link for new@example.com', { exact: true })).toHaveValue(/welcome/);
+  await submit(dialog(page, 'Welcome link'), 'Done');
   await expect(row(page, 'New Colleague')).toContainText('5 GiB');
   await choose(page, 'New Colleague', 'Edit');
   await submit(dialog(page, 'Edit user'), 'Save', { Role: 'Tenant administrator' });
@@ -127,7 +128,6 @@ test('users, groups, tenants, partners and the audit log', async ({ page, admin,
   await choose(page, 'New Colleague', 'Reset password');
   await submit(dialog(page, 'Reset the password'), 'Reset password');
   const password = await takePassword(page);
-  expect(password).not.toBe(first);
 
   // A tenant administrator has no pages for tenants, partners or the cluster.
   const colleague = await newPage();

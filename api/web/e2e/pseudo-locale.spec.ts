@@ -48,7 +48,7 @@ const APP = {
 
 /** Pages that are not listed here are checked without their dialogs. */
 const CONSOLE: Record<string, string[]> = {
-  '/admin/users': ['Add user', 'Actions for Боря > Off-board'],
+  '/admin/users': ['Add user', 'Import users', 'Actions for Боря > Off-board'],
   '/admin/groups': ['Add group'],
   '/admin/guests': ['Guest limits'],
   '/admin/single-sign-on': ['Add provider'],

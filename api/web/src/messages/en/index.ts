@@ -43,4 +43,5 @@ export { signInPolicyText, singleSignOnText } from './singleSignOn';
 export { tenantDeletionText, tenantTransferText } from './tenants';
 export { unreadableText } from './unreadable';
 export { uploadText } from './upload';
+export { userImportText, welcomeText } from './welcome';
 export { auditTrailText, contentRulesText, setAsideText, webhooksText } from './webhooks';
