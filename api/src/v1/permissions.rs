@@ -7,7 +7,7 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::{self, EntryFilter};
 use api_ops::meta::query::permission::{self, EntryView};
 use api_ops::meta::query::{grant, people};
-use api_ops::meta::table::acl::{Target, Trustee};
+use api_ops::meta::table::acl::{Effect, Target, Trustee};
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
 use api_ops::{Call, OpError};
