@@ -17,6 +17,7 @@ use crate::socket::At;
 
 /// The node refuses a larger file.
 const FILE_BYTES_MAX: u64 = 16 << 20;
+const DELIVERIES: [&str; 2] = ["mail", "link"];
 
 #[derive(Debug, Args)]
 pub(crate) struct WelcomeArgs {
@@ -40,7 +41,7 @@ pub(crate) struct UserImportArgs {
     #[arg(long)]
     dry_run: bool,
     /// Mail or print a welcome link for each user who has no way to sign in yet
-    #[arg(long, value_name = "HOW", value_parser = variant_parser::<WelcomeDelivery>(&["mail", "link"]))]
+    #[arg(long, value_parser = variant_parser::<WelcomeDelivery>(&DELIVERIES))]
     welcome: Option<WelcomeDelivery>,
     #[command(flatten)]
     within: TenantFlag,

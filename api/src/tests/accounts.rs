@@ -148,8 +148,9 @@ async fn codes(fixture: &Fixture) -> Vec<String> {
 /// Ann shares a project with the guest. Returns the guest's link to the path `/shared`.
 async fn invite(fixture: &Fixture) -> Value {
     let ann = fixture.token(fixture.ann).await;
-    let share = fixture.call("POST", &ann, "/shares", Some(json!({"name": "Plans"}))).await;
-    let share = share.expect(201).json();
+    let new =
+        json!({"name": "Plans", "share_type": "project", "owner_id": fixture.ann.to_string()});
+    let share = fixture.call("POST", &ann, "/shares", Some(new)).await.expect(201).json();
     let grants = format!("/sharing/share/{}/grants", share["id"].as_str().unwrap());
     let grant = json!({"recipients": [{"email": GUEST}], "role": "reader"});
     let granted = fixture.call("POST", &ann, &grants, Some(grant)).await.expect(200).json();

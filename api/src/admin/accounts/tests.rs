@@ -103,13 +103,15 @@ proptest! {
         encoding in 0..4,
     ) {
         let write = |cells: [&str; 4]| {
-            let cell = |text: &str| match quotes_all || text.contains(['"', '\n']) || text.contains(separator) {
+            let is_special = |text: &str| text.contains(['"', '\n']) || text.contains(separator);
+            let cell = |text: &str| match quotes_all || is_special(text) {
                 true => format!("\"{}\"", text.replace('"', "\"\"")),
                 false => text.to_owned(),
             };
             cells.map(cell).join(separator) + end
         };
-        let (mut text, mut expected, mut line) = (write(["Name", "Note", "E-mail", "Group"]), Vec::new(), 2);
+        let mut text = write(["Name", "Note", "E-mail", "Group"]);
+        let (mut expected, mut line) = (Vec::new(), 2_u64);
         for (at, (name, group, blank)) in people.into_iter().enumerate() {
             let email = format!("user{at}@example.org");
             text += &(end.repeat(blank) + &write([&name, "two\nlines", &email, &group]));

@@ -111,7 +111,10 @@ pub(crate) fn note_new_address(step: &mut Step<'_>, key: AccountKey) -> Result<(
 pub(crate) fn check_grant(step: &Step<'_>, guest: AccountKey) -> Result<(), Stop> {
     let Caller::User(caller) = step.caller else { return Ok(()) };
     let voucher = codes::state(step.reader(), guest)?.vouched_by;
-    if voucher.is_none_or(|voucher| caller.user == voucher || caller.user == guest.1) {
+    if voucher.is_none_or(|voucher| caller.user == voucher || caller.user == guest.1)
+        // Removing the password has ended all that it gave.
+        || !table::has::<Passwords>(step.reader(), &guest)?
+    {
         return Ok(());
     }
     let rule = "belongs to a guest who signed in with a link from another user, so the address is \
@@ -259,7 +262,7 @@ fn accept_code(
 ) -> Result<CodeOutcome, Stop> {
     let row = table::get::<Users>(step.reader(), &key)?;
     let row = row.ok_or(TableError::Invariant("the user of a valid code is missing"))?;
-    let mut is_vouched = codes::state(step.reader(), key)?.vouched_by.is_some();
+    let mut is_vouched = row.is_guest() && codes::state(step.reader(), key)?.vouched_by.is_some();
     let mut status = query::second_factor::status(step.reader(), key)?;
     if is_vouched && status.factor.is_none() {
         // The holder of the address takes the account from anyone who used the inviter's link.
