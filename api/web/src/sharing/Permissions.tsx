@@ -2,10 +2,13 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil, Plus, ShieldOff, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
+import { AccessPreview } from '../access/AccessPreview';
+import { AccessQuestion, confirmAccessChange } from '../access/confirm';
+import { changeOf } from '../access/preview';
 import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
-import { Checkbox, formText } from '../components/Field';
+import { Checkbox } from '../components/Field';
 import { EmptyState, Loaded } from '../components/States';
 import { type Column, Table } from '../components/Table';
 import {
@@ -104,33 +107,43 @@ function setInheritance(target: Target, body: Schemas['SetInheritance']) {
 }
 
 function InheritanceDialog({ target, count, onClose }: DialogProps & { count: number }) {
-  const disable = (form: FormData) => {
-    const copies = formText(form, 'inherited') === 'copy';
-    const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
-    return setInheritance(target, body);
-  };
-  const radio = { type: 'radio', name: 'inherited' };
+  const [copies, setCopies] = useState(true);
+  const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
+  const radio = (value: boolean) => ({
+    type: 'radio',
+    name: 'inherited',
+    checked: copies === value,
+    onChange: () => setCopies(value),
+  });
   return (
     <EditDialog
       title={text.disableInheritance}
       submitLabel={text.disableInheritance}
       refreshes={ACCESS_KEYS}
-      onSubmit={disable}
+      onSubmit={() => setInheritance(target, body)}
       onClose={onClose}
     >
       <fieldset className="choices">
         <legend>{text.inheritedQuestion(count)}</legend>
-        <Checkbox
-          {...radio}
-          value="copy"
-          label={text.convert}
-          hint={text.convertHint}
-          defaultChecked
-        />
-        <Checkbox {...radio} value="remove" label={text.discard} hint={text.discardHint} />
+        <Checkbox {...radio(true)} label={text.convert} hint={text.convertHint} />
+        <Checkbox {...radio(false)} label={text.discard} hint={text.discardHint} />
       </fieldset>
+      <AccessPreview changes={[changeOf(target, { set_inheritance: body })]} />
     </EditDialog>
   );
+}
+
+async function enableInheritance(target: Target): Promise<void> {
+  const body = { inherit_from_parent: true };
+  if (await confirmAccessChange(target, { set_inheritance: body }, text.enableInheritance)) {
+    await runAction(ACCESS_KEYS, setInheritance(target, body));
+  }
+}
+
+async function reviewRemoval(target: Target, entry: Entry): Promise<void> {
+  if (await confirmAccessChange(target, { remove_entries: { id: entry.id } }, formsText.remove)) {
+    removeEntry(target, entry);
+  }
 }
 
 function Source({ entry }: { entry: Entry }) {
@@ -184,7 +197,7 @@ function entryColumns(target: Target, edit: (entry: Entry) => void): Column<Entr
                 label: formsText.remove,
                 icon: Trash2,
                 danger: true,
-                onSelect: () => removeEntry(target, entry),
+                onSelect: () => void reviewRemoval(target, entry),
               },
             ]}
           />
@@ -213,7 +226,7 @@ export function Permissions({ target }: { target: Target }) {
     if (inherit_from_parent) {
       dialogs.open((onClose) => <InheritanceDialog {...{ target, count, onClose }} />);
     } else {
-      void runAction(ACCESS_KEYS, setInheritance(target, { inherit_from_parent: true }));
+      void enableInheritance(target);
     }
   };
   const hasParent = target.type !== 'share';
@@ -251,6 +264,7 @@ export function Permissions({ target }: { target: Target }) {
         )}
       </Loaded>
       {dialogs.element}
+      <AccessQuestion />
     </div>
   );
 }

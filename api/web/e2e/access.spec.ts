@@ -1,0 +1,53 @@
+import { readFile } from 'node:fs/promises';
+
+import { expectNames, item } from './support/app';
+import { checkScreen, expect, test } from './support/fixtures';
+import { button, dialog, openSharing, pick, row, submit } from './support/forms';
+
+test('who has access, and who would gain it', async ({ page, createUser }) => {
+  const owner = await createUser({ name: 'Report Owner' });
+  const partner = await createUser({ name: 'Project Partner' });
+  const share = await owner.createShare('Projects');
+  await owner.putFiles({ 'Shared/brief.txt': 'brief', 'salaries.txt': 'figures' }, share.id);
+  const folder = await owner.item('/Shared', share.id);
+  await owner.api('POST', '/external/links', {
+    resource_type: 'folder',
+    resource_id: folder.id,
+    share_id: share.id,
+    link_type: 'VIEW',
+  });
+  await owner.signIn(page, `/files/${share.id}/${folder.id}`);
+
+  const sharing = await openSharing(page, 'Permissions');
+  await button(sharing, 'Add entry').click();
+  const entry = dialog(page, 'Add entry');
+  await pick(entry, 'User or group', partner.name);
+  const changes = page.getByRole('list', { name: 'Changes in access' });
+  await expect(changes).toHaveText(/Project Partner.*Gains: Read$/);
+  await checkScreen(page, 'access-entry');
+  await submit(entry, 'Save');
+
+  await sharing.getByRole('tab', { name: 'Who has access' }).click();
+  await expect(row(sharing, partner.name)).toContainText(/Read.*Entry on Projects\/Shared/);
+  await expect(row(sharing, 'Link: View only')).toContainText('by Report Owner');
+  await checkScreen(page, 'access-report');
+  const downloading = page.waitForEvent('download');
+  await button(sharing, 'Export as CSV').click();
+  expect(await readFile(await (await downloading).path(), 'utf8')).toContain(partner.email);
+
+  await page.goto(`/files/${share.id}`);
+  const review = dialog(page, 'Review the change in access');
+  await item(page, 'salaries.txt').dragTo(item(page, 'Shared'));
+  await expect(changes).toHaveText(/Link: View only.*Gains: Read.*Project Partner.*Gains: Read/);
+  await checkScreen(page, 'access-move');
+  await submit(review, 'Cancel');
+  expect(await owner.read('/salaries.txt', share.id)).toEqual(Buffer.from('figures'));
+  await item(page, 'salaries.txt').dragTo(item(page, 'Shared'));
+  await submit(review, 'Move here');
+  await expectNames(page, ['Shared']);
+
+  await page.goto('/account');
+  await button(page, 'Access report').click();
+  await expect(row(dialog(page, 'Your access'), 'Projects')).toContainText('Full control');
+  await checkScreen(page, 'access-user');
+});

@@ -1,0 +1,122 @@
+// Who would gain or lose access through a change.
+
+import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
+
+import type { Schemas } from '../api/client';
+import { errorMessage } from '../api/errors';
+import { Button } from '../components/Button';
+import type { Item, Place } from '../files/items';
+import { Identity } from '../forms/Identity';
+import { useDebounced } from '../forms/Picker';
+import { accessText as text, commonText } from '../messages';
+import { describeAccess, type Permission } from '../sharing/entries';
+import { type Change, fetchPreview, FIRST_ENTRIES, movesOf, type Preview } from './preview';
+import { Subject, subjectKey } from './subjects';
+
+/** The most entries that the server returns at once. */
+const ENTRIES_MAX = 10_000;
+
+function Delta({ change }: { change: Schemas['AccessDelta'] }) {
+  const only = (below: Permission[], here: Permission[]) => below.filter((p) => !here.includes(p));
+  const lines: [(permissions: string) => string, Permission[], string][] = [
+    [text.gains, change.gained, 'access-gain'],
+    [text.gainsInside, only(change.gained_below, change.gained), 'access-gain'],
+    [text.loses, change.lost, 'danger'],
+    [text.losesInside, only(change.lost_below, change.lost), 'danger'],
+  ];
+  return (
+    <span className="access-lines small">
+      {lines.map(
+        ([describe, permissions, className], at) =>
+          permissions.length > 0 && (
+            <span key={at} className={className}>
+              {describe(describeAccess(permissions))}
+            </span>
+          ),
+      )}
+    </span>
+  );
+}
+
+function summaryOf(preview: Preview): string {
+  const { disclosure, others_gain, others_lose, total, own, is_complete } = preview;
+  if (total > 0) return text.affected(total);
+  if (others_gain) return others_lose ? text.othersChange : text.othersGain;
+  if (others_lose) return text.othersLose;
+  if (!is_complete) return '';
+  if (disclosure === 'own') return own ? '' : text.yoursStays;
+  return own ? text.onlyYours : text.noChange;
+}
+
+function Outcome({ preview, onMore }: { preview: Preview; onMore: () => void }) {
+  const { own, entries, total, rejected, is_complete, assumes_ownership } = preview;
+  const affectsOthers = preview.others_gain || preview.others_lose;
+  return (
+    <>
+      <p role="status" className={affectsOthers ? 'notice notice-warning' : 'small muted'}>
+        {summaryOf(preview)}
+      </p>
+      {!is_complete && <p className="notice notice-warning">{text.incomplete}</p>}
+      {rejected.length > 0 && <p className="small muted">{text.rejected(rejected.length)}</p>}
+      {(own ?? entries.length > 0) && (
+        <ul className="plain-list rows access-changes" aria-label={text.changes} tabIndex={0}>
+          {own && (
+            <li>
+              <Identity type="user" name={commonText.you} />
+              <Delta change={own} />
+            </li>
+          )}
+          {entries.map((entry) => (
+            <li key={subjectKey(entry)}>
+              <Subject {...entry} />
+              <Delta change={entry.change} />
+            </li>
+          ))}
+        </ul>
+      )}
+      {entries.length < total && (
+        <div className="row">
+          <span className="small muted">{text.notShown(total - entries.length)}</span>
+          {entries.length < ENTRIES_MAX && <Button onClick={onMore}>{commonText.showMore}</Button>}
+        </div>
+      )}
+      {assumes_ownership && <p className="small muted">{text.assumesOwnership}</p>}
+    </>
+  );
+}
+
+/** Shows whose access `changes` would alter. `known` is a result that the caller has already. */
+export function AccessPreview({ changes, known }: { changes: Change[]; known?: Preview }) {
+  const wanted = JSON.stringify(changes);
+  const settled = useDebounced(wanted);
+  const [limit, setLimit] = useState(FIRST_ENTRIES);
+  // Not under `access`: the change makes those queries refetch, and it cannot be tried twice.
+  const query = useQuery({
+    queryKey: ['access-preview', settled, limit],
+    queryFn: () => fetchPreview(JSON.parse(settled) as Change[], limit),
+    enabled: settled !== '[]',
+    initialData: limit === FIRST_ENTRIES ? known : undefined,
+    staleTime: Infinity,
+    gcTime: 0,
+  });
+  if (changes.length === 0) return null;
+  // The result for earlier input must not pass for the current one.
+  const isCurrent = settled === wanted;
+  const more = () => setLimit(Math.min(limit * 10, ENTRIES_MAX));
+  return (
+    <div className="choices access-preview">
+      {isCurrent && query.data ? (
+        <Outcome preview={query.data} onMore={more} />
+      ) : isCurrent && query.isError ? (
+        <p className="notice notice-warning">{text.failed(errorMessage(query.error))}</p>
+      ) : (
+        <p className="small muted">{text.checking}</p>
+      )}
+    </div>
+  );
+}
+
+export function MovePreview({ items, place }: { items: Item[]; place: Place }) {
+  return <AccessPreview changes={movesOf(items, place)} />;
+}

@@ -1,0 +1,71 @@
+// Asks before a change that alters who has access.
+
+import { lazy, Suspense, useEffect, useId } from 'react';
+
+import { ApiError } from '../api/errors';
+import { createStore, useStore } from '../store';
+import {
+  type Change,
+  changeOf,
+  type Edit,
+  fetchPreview,
+  needsReview,
+  type Preview,
+} from './preview';
+
+const ReviewDialog = lazy(() => import('./ReviewDialog'));
+
+export interface Question {
+  changes: Change[];
+  /** Missing if the request failed. */
+  preview?: Preview;
+  submitLabel: string;
+  resolve: (isConfirmed: boolean) => void;
+}
+
+const question = createStore<Question | undefined>(undefined);
+const hosts = createStore<string[]>([]);
+
+/** Returns whether to go on with the changes. It asks only if they alter access. */
+export async function confirmChanges(changes: Change[], submitLabel: string): Promise<boolean> {
+  if (changes.length === 0) return true;
+  let preview: Preview | undefined;
+  try {
+    preview = await fetchPreview(changes);
+    if (!needsReview(preview)) return true;
+  } catch (error) {
+    // The change itself is refused for the same reason, and reports that.
+    if (error instanceof ApiError && error.status < 500 && !error.isTransient) return true;
+  }
+  question.get()?.resolve(false);
+  return new Promise((resolve) => question.set({ changes, preview, submitLabel, resolve }));
+}
+
+export function confirmAccessChange(
+  target: Parameters<typeof changeOf>[0],
+  edit: Edit,
+  submitLabel: string,
+): Promise<boolean> {
+  return confirmChanges([changeOf(target, edit)], submitLabel);
+}
+
+/** Shows the question. Render one inside a dialog that asks, so that the two are nested. */
+export function AccessQuestion() {
+  const id = useId();
+  const current = useStore(question);
+  const isNewest = useStore(hosts).at(-1) === id;
+  useEffect(() => {
+    hosts.set([...hosts.get(), id]);
+    return () => hosts.set(hosts.get().filter((other) => other !== id));
+  }, [id]);
+  if (!current || !isNewest) return null;
+  const resolve = (isConfirmed: boolean) => {
+    question.set(undefined);
+    current.resolve(isConfirmed);
+  };
+  return (
+    <Suspense>
+      <ReviewDialog {...current} resolve={resolve} />
+    </Suspense>
+  );
+}

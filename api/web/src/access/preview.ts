@@ -1,0 +1,32 @@
+import { api, type Schemas, unwrap } from '../api/client';
+import { type Item, type Place, ROOT } from '../files/items';
+
+export type Change = Schemas['AccessChange'];
+export type Preview = Schemas['AccessPreview'];
+/** A change without the resource that it applies to. */
+export type Edit = Omit<Change, 'resource_type' | 'resource_id'>;
+
+/** The most changes that the server tries in one request. */
+const CHANGES_MAX = 1000;
+export const FIRST_ENTRIES = 50;
+
+export function changeOf(resource: { type: Change['resource_type']; id: string }, edit: Edit) {
+  return { resource_type: resource.type, resource_id: resource.id, ...edit };
+}
+
+export function movesOf(items: Item[], { shareId, folderId }: Place): Change[] {
+  const move_to = folderId === ROOT ? { target_share_id: shareId } : { target_folder_id: folderId };
+  return items.map((item) => changeOf(item, { move_to }));
+}
+
+export async function fetchPreview(changes: Change[], limit = FIRST_ENTRIES): Promise<Preview> {
+  const body = { changes: changes.slice(0, CHANGES_MAX), limit };
+  const preview = await unwrap(api.POST('/api/v1/permissions/preview', { body }));
+  return { ...preview, is_complete: preview.is_complete && changes.length <= CHANGES_MAX };
+}
+
+/** Whether a change needs a second look: it may alter others' access, or lock the user out. */
+export function needsReview({ others_gain, others_lose, own, is_complete }: Preview): boolean {
+  const losesSight = !!own && [...own.lost, ...own.lost_below].includes('READ');
+  return others_gain || others_lose || losesSight || !is_complete;
+}

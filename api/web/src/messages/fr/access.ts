@@ -1,0 +1,70 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+import { plural } from './plural';
+
+export const accessText = {
+  title: 'Qui a accès',
+  find: 'Rechercher un utilisateur',
+  exportCsv: 'Exporter en CSV',
+  who: 'Utilisateur ou lien',
+  why: 'Motif',
+  place: 'Espace, dossier ou fichier',
+  noMatch: 'Aucun utilisateur correspondant n’a accès.',
+  itemHint:
+    'Les éléments dotés de leurs propres autorisations peuvent différer. Chacun a son rapport.',
+  partial: 'Tout n’est pas affiché. L’export est complet.',
+  guest: 'Invité',
+  serviceAccount: 'Compte de service',
+  suspended: 'Suspendu',
+  blocked: 'Connexion impossible',
+  link: (type: string) => `Lien\u00a0: ${type}`,
+  linkOrigin: (place: string, name: string) => `Vers ${place}, par ${name}`,
+  password: 'Mot de passe',
+  allowList: 'Liste d’autorisation',
+  contents: (access: string) => `Contenu\u00a0: ${access}`,
+  ownContents: (access: string) => `Ses propres éléments\u00a0: ${access}`,
+  ends: (date: string) => `Prend fin le ${date}`,
+  until: (date: string) => `jusqu’au ${date}`,
+  byEntry: (place: string) => `Entrée sur ${place}`,
+  byRole: (role: string) => `Rôle dans l’espace\u00a0: ${role}`,
+  throughGroup: (name: string) => `par le groupe ${name}`,
+  throughAGroup: 'par un groupe',
+  reasons: {
+    public: 'L’espace est public',
+    item_owner: 'Propriétaire de l’élément',
+    share_manager: 'Propriétaire ou admin de l’espace',
+    share_setting: 'L’espace permet aux contributeurs de partager',
+    administrator: 'Rôle d’administrateur (journalisé)',
+  },
+
+  report: 'Rapport d’accès',
+  userTitle: (name: string) => `Accès de ${name}`,
+  userHint:
+    'Chaque ligne vaut pour tout son contenu, sauf si une autre ligne en dispose autrement.',
+  blockedHint: 'Ce compte ne peut pas se connecter, ni donc utiliser ces autorisations.',
+  nothing: 'Aucun accès à un espace, un dossier ou un fichier.',
+  ownTitle: 'Vos accès',
+  ownHint: 'Les espaces, dossiers et fichiers auxquels vous avez accès, et pourquoi.',
+
+  review: 'Vérifier le changement d’accès',
+  changes: 'Changements d’accès',
+  checking: 'Vérification des accès qui changent…',
+  failed: (reason: string) => `L’effet sur les accès n’a pas pu être vérifié. ${reason}`,
+  noChange: 'Les accès restent les mêmes pour tous.',
+  onlyYours: 'Seul votre propre accès change.',
+  yoursStays: 'Votre accès reste le même.',
+  affected: (count: number) =>
+    'L’accès change pour ' +
+    `${plural(count, 'autre utilisateur ou lien', 'autres utilisateurs ou liens')}.`,
+  othersGain: 'D’autres utilisateurs ou liens obtiennent un accès.',
+  othersLose: 'D’autres utilisateurs ou liens perdent un accès.',
+  othersChange: 'Certains utilisateurs ou liens obtiennent un accès, d’autres en perdent.',
+  gains: (access: string) => `Obtient\u00a0: ${access}`,
+  loses: (access: string) => `Perd\u00a0: ${access}`,
+  gainsInside: (access: string) => `Obtient sur le contenu\u00a0: ${access}`,
+  losesInside: (access: string) => `Perd sur le contenu\u00a0: ${access}`,
+  notShown: (count: number) => `et ${count.toLocaleString('fr')} de plus`,
+  rejected: (count: number) =>
+    `Sans compter ${plural(count, 'élément impossible', 'éléments impossibles')} à déplacer ici.`,
+  incomplete: 'Ce changement est trop vaste pour être vérifié. D’autres accès peuvent changer.',
+  assumesOwnership: 'Certains changements ne valent que pour ceux qui y possèdent des éléments.',
+};
