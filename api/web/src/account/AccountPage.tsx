@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 
+import { OwnAccess } from '../access/UserAccess';
 import { api, unwrap } from '../api/client';
 import { UserError } from '../api/errors';
 import { chooseLanguage } from '../api/language';
@@ -146,6 +147,7 @@ export default function AccountPage() {
         <Password email={me.email ?? ''} />
         <SecondFactor />
         <AppPasswords />
+        <OwnAccess id={me.id} />
         <Section card title={devicesText.title} description={devicesText.hint}>
           <SignedInDevices />
         </Section>

@@ -1,4 +1,6 @@
 // Changes to items. Each shows its result at once, and takes it back if the server refuses.
+import { confirmChanges } from '../access/confirm';
+import { movesOf } from '../access/preview';
 import { api, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
@@ -112,8 +114,16 @@ export function canMoveTo(item: Item, place: Place): boolean {
   return item.id !== place.folderId && !isSamePlace(parentOf(item), place);
 }
 
-export async function moveItems(items: Item[], place: Place, placeName: string): Promise<void> {
+/** Asks first if the move changes access, unless the user has seen that already. */
+export async function moveItems(
+  items: Item[],
+  place: Place,
+  placeName: string,
+  { isPreviewed = false } = {},
+): Promise<void> {
   const movable = items.filter((item) => canMoveTo(item, place));
+  const label = filesText.pickerSubmit.move;
+  if (!isPreviewed && !(await confirmChanges(movesOf(movable, place), label))) return;
   if (!(await confirmRemoval(movable, place))) return;
   const moved = await applyToEach(movable, (item) => moveItem(item, place), [...LISTS, 'folder']);
   const [first] = moved;

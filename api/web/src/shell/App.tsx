@@ -5,6 +5,7 @@ import { CircleCheck, LogOut } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Route, Router, Switch } from 'wouter';
 
+import { AccessQuestion } from '../access/confirm';
 import { BASE } from '../api/base';
 import { adoptLanguage } from '../api/language';
 import { meQuery, queryClient } from '../api/queries';
@@ -98,6 +99,7 @@ export function App() {
         </Route>
       </Switch>
       <SourceWarningDialog />
+      <AccessQuestion />
       <Toaster />
     </Router>
   );

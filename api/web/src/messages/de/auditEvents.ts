@@ -1,5 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access_report.exported': 'Zugriffsbericht exportiert',
+  'access_report.viewed': 'Zugriffsbericht angesehen',
   'api_key.created': 'API-Schlüssel erstellt',
   'api_key.revoked': 'API-Schlüssel widerrufen',
   'app_password.created': 'App-Passwort erstellt',

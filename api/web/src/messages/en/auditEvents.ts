@@ -1,5 +1,7 @@
 /** The titles of audit events that read like their names. `adminText.audit` has the others. */
 export const auditEventsText = {
+  'access_report.exported': 'Access report exported',
+  'access_report.viewed': 'Access report viewed',
   'api_key.created': 'API key created',
   'api_key.revoked': 'API key revoked',
   'app_password.created': 'App password created',

@@ -1,4 +1,5 @@
 // The English catalogue. A translation is a folder beside this one, with the same exports.
+export { accessText } from './access';
 export { accountText } from './account';
 export { accountLinksText } from './accountLinks';
 export { adminText } from './admin';

@@ -1,5 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access_report.exported': 'Informe de acceso exportado',
+  'access_report.viewed': 'Informe de acceso consultado',
   'api_key.created': 'Clave de API creada',
   'api_key.revoked': 'Clave de API revocada',
   'app_password.created': 'Contraseña de aplicación creada',

@@ -1,5 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access_report.exported': 'Rapport d’accès exporté',
+  'access_report.viewed': 'Rapport d’accès consulté',
   'api_key.created': 'Clé d’API créée',
   'api_key.revoked': 'Clé d’API révoquée',
   'app_password.created': 'Mot de passe d’application créé',

@@ -1,5 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access_report.exported': 'Toegangsrapport geëxporteerd',
+  'access_report.viewed': 'Toegangsrapport bekeken',
   'api_key.created': 'API-sleutel gemaakt',
   'api_key.revoked': 'API-sleutel ingetrokken',
   'app_password.created': 'App-wachtwoord gemaakt',
