@@ -16,6 +16,7 @@ pub fn sharing(view: rows::Sharing) -> Sharing {
         grantable_roles: view.roles.into_iter().map(role).collect(),
         contributors_can_share: view.contributors_can_share,
         has_denials: view.has_denials,
+        awaits_upgrade: view.awaits_upgrade,
         grants: view.grants.into_iter().map(grant).collect(),
         requests: view.requests.into_iter().map(request).collect(),
     }

@@ -1,8 +1,14 @@
+import type { Page } from '@playwright/test';
+
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, openSharing, pick, row, submit } from './support/forms';
 import type { Schemas } from './support/user';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
+const ADD = 'Add people, groups or e-mail addresses';
+
+const review = (page: Page, action: string) =>
+  submit(dialog(page, 'Review the change in access'), action);
 
 test('members, invitations and the settings of a share', async ({ page, createUser, newPage }) => {
   const owner = await createUser({ name: 'Share Owner' });
@@ -19,27 +25,29 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   await owner.signIn(page, `/files/${share.id}`);
   const sharing = await openSharing(page, 'People');
 
-  await pick(sharing, 'Add a user or group', member.name);
+  await pick(sharing, ADD, member.name);
   await page.keyboard.press('Tab');
   await page.keyboard.press('ArrowDown');
-  await page.keyboard.press('Tab');
-  await page.keyboard.press('Enter');
+  await button(sharing, 'Share').press('Enter');
   await expect(sharing.getByLabel('Role of Design Lead')).toHaveValue('contributor');
   await fill(sharing, { 'Role of Design Lead': 'Admin' });
+  await review(page, 'Save');
   await expect.poll(memberships).toMatchObject({ role: 'admin' });
   await choose(sharing, member.name, 'Set end date');
   await submit(dialog(page, 'End date'), 'Save', { 'Last day of access': '2099-03-04' });
   await expect(sharing).toContainText('Access ends Mar 4, 2099');
   await choose(sharing, member.name, 'Remove');
+  await review(page, 'Remove');
   await expect.poll(memberships).toBeUndefined();
   await button(page, 'Undo').click();
   await expect(sharing).toContainText('Access ends Mar 4, 2099');
 
   for (const email of [guest.email, 'mistake@example.com']) {
-    await button(sharing, 'Invite by e-mail').click();
-    const fields = { 'E-mail address': email, Role: 'Contributor', Message: MARKUP };
-    await submit(dialog(page, 'Invite by e-mail'), 'Invite', fields);
+    const invitation = { email, role: 'contributor', message: MARKUP };
+    await owner.api('POST', `/shares/${share.id}/invitations`, invitation);
   }
+  await page.reload();
+  await openSharing(page, 'People');
   await choose(sharing, 'mistake@example.com', 'Revoke');
   await expect(sharing).not.toContainText('mistake@example.com');
   await choose(sharing, guest.email, 'Send again');
@@ -60,6 +68,7 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   await expect(guestPage.getByRole('tab')).toHaveText(['People', 'Links', 'Effective access']);
 
   await fill(sharing, { 'Everyone in the organization can read this share': true });
+  await review(page, 'Save');
   // The settings form is reset when a change of the share arrives.
   await expect
     .poll(() => owner.api('GET', `/shares/${share.id}`))
@@ -85,6 +94,60 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   await expect(button(page, 'Share folder')).toBeFocused();
   // Other specs share this tenant, and would see a public share.
   await owner.api('PATCH', `/shares/${share.id}`, { is_public: false });
+});
+
+test('a folder is shared with a colleague and a guest, and others ask for access', async ({
+  page,
+  createUser,
+  newPage,
+  consoleErrors,
+}) => {
+  consoleErrors.allow(/404.*\/api\/v1\/folders\//);
+  const owner = await createUser({ name: 'Offer Author' });
+  const colleague = await createUser({ name: 'Sales Colleague' });
+  const stranger = await createUser({ name: 'Curious Accountant' });
+  await owner.putFiles({ 'Offers/spring.txt': 'prices', 'Private/notes.txt': 'mine' });
+  await owner.signIn(page, `/files/${owner.shareId}`);
+  await row(page, 'Offers').getByRole('checkbox').check();
+  await expect(page.getByRole('button', { name: /^Share( folder)?$/ })).toHaveText(['Share']);
+  await button(page, 'Share').click();
+  const sharing = dialog(page, 'Share “Offers”');
+  await pick(sharing, ADD, colleague.name);
+  await pick(sharing, ADD, 'customer@example.net');
+  await fill(sharing, { Role: 'Contributor', Message: MARKUP, 'Last day of access': '2099-03-04' });
+  await checkScreen(page, 'sharing-add');
+  await button(sharing, 'Share').click();
+  const guest = sharing.getByRole('listitem').filter({ hasText: 'Guest' });
+  await expect(guest).toContainText(/Access ends Mar 4, 2099 · Shared by Offer Author/);
+  await expect(sharing.getByLabel('Role of Sales Colleague')).toHaveValue('contributor');
+  // The node has no mail server.
+  await expect(sharing.getByRole('textbox', { name: /customer@example.net/ })).toHaveValue(/^http/);
+  const address = await sharing.getByRole('textbox', { name: 'Address', exact: true }).inputValue();
+  await checkScreen(page, 'sharing-added');
+  await page.keyboard.press('Escape');
+  await expect(row(page, 'Offers').getByRole('img', { name: /^Shared with/ })).toHaveCount(2);
+  await expect(row(page, 'Private').getByRole('img', { name: /^Shared/ })).toHaveCount(0);
+  await checkScreen(page, 'sharing-marks');
+
+  const other = await newPage();
+  await stranger.signIn(other, new URL(address).pathname);
+  await expect(other.getByRole('main')).not.toContainText('Offers');
+  await button(other, 'Ask for access').waitFor();
+  await checkScreen(other, 'sharing-no-access');
+  await button(other, 'Ask for access').click();
+  await submit(dialog(other, 'Ask for access'), 'Send request', { Message: MARKUP });
+  await page.goto(`${address}?share=1`);
+  await expect(sharing.getByRole('region', { name: 'Requests for access' })).toContainText(MARKUP);
+  await checkScreen(page, 'sharing-request');
+  await button(sharing, 'Approve').click();
+  await expect(sharing.getByLabel('Role of Curious Accountant')).toHaveValue('reader');
+  await button(other, 'Try again').click();
+  await expect(row(other, 'spring.txt')).toBeVisible();
+  await button(other, 'Ask to edit').click();
+  await submit(dialog(other, 'Ask to edit'), 'Send request');
+  await page.reload();
+  await button(sharing, 'Decline').click();
+  await expect(page.getByText('Declined the request of Curious Accountant')).toBeVisible();
 });
 
 test('permission entries, inheritance, effective access and owner', async ({
@@ -117,8 +180,8 @@ test('permission entries, inheritance, effective access and owner', async ({
   const sharing = await openSharing(page, 'People');
   const openTab = (name: string) => sharing.getByRole('tab', { name }).click();
 
-  await pick(sharing, 'Add a user or group', auditor.name);
-  await button(sharing, 'Add').click();
+  await pick(sharing, ADD, auditor.name);
+  await button(sharing, 'Share').click();
   await expect(sharing.getByLabel('Role of External Auditor')).toHaveValue('reader');
   await checkScreen(page, 'sharing-folder');
 
@@ -149,6 +212,7 @@ test('permission entries, inheritance, effective access and owner', async ({
   await submit(dialog(page, 'Edit entry'), 'Save', { 'Applies to': 'Subfolders and files only' });
   await expect(row(sharing, auditor.name)).toHaveText([/Subfolders and files only/]);
   await choose(sharing, 'Allow External Auditor', 'Remove');
+  await review(page, 'Remove');
   await expect(row(sharing, auditor.name)).toHaveCount(0);
 
   await openTab('Effective access');
@@ -166,6 +230,7 @@ test('permission entries, inheritance, effective access and owner', async ({
   await submit(inheritance, 'Disable inheritance', { 'Remove them': true });
   expect(await permissionsOf(clerk)).toEqual([]);
   await button(sharing, 'Enable inheritance').click();
+  await review(page, 'Enable inheritance');
   await button(sharing, 'Disable inheritance').click();
   await submit(inheritance, 'Disable inheritance');
   await expect(row(sharing, 'None (copied)')).toHaveCount(3);

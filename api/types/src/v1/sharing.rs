@@ -108,6 +108,9 @@ pub struct Sharing {
     pub grants: Vec<AccessGrant>,
     /// The requests that the caller can answer.
     pub requests: Vec<AccessRequest>,
+    /// True until every node is upgraded. Meanwhile, only the routes for members and ACL entries
+    /// change access.
+    pub awaits_upgrade: bool,
 }
 
 /// Who may share in a share.

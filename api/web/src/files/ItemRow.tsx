@@ -3,7 +3,9 @@ import type { DragEvent, MouseEvent } from 'react';
 
 import { IconButton } from '../components/Button';
 import { commonText, filesText } from '../messages';
+import { SharingMarks } from '../sharing/SharingMarks';
 import { hasModifier } from '../shell/keys';
+import { useVersionDrop } from '../upload/version';
 import type { ItemColumn } from './columns';
 import { startDrag, useDropTarget } from './drag';
 import { FileIcon, Thumbnail } from './FileIcon';
@@ -29,9 +31,11 @@ function useItemProps({ id, index, item, selection, onOpen, onMenu }: ItemProps)
     onOpen && item.type === 'folder' ? placeOf(item) : undefined,
     item.name,
   );
+  const versionDrop = useVersionDrop(onOpen ? item : undefined);
   const isOnControl = (event: MouseEvent) => !!(event.target as Element).closest('button, label');
   return {
     ...drop,
+    ...versionDrop,
     id,
     'aria-selected': selection.has(item),
     'data-cursor': selection.cursor === index || undefined,
@@ -101,6 +105,7 @@ function Name({ item, isFavorite, onOpen }: ItemProps) {
           {item.name}
         </span>
       )}
+      {onOpen && <SharingMarks id={item.id} />}
       <LockMark item={item} />
       {isFavorite && (
         <Star size={14} className="item-star" role="img" aria-label={filesText.favorite} />

@@ -1,30 +1,49 @@
 import { useQuery } from '@tanstack/react-query';
-import { Redirect } from 'wouter';
+import { lazy, Suspense } from 'react';
+import { Redirect, useSearchParams } from 'wouter';
 
 import { Page } from '../components/Page';
 import { Loaded } from '../components/States';
 import { filesText } from '../messages';
-import { type Item, parentOf } from './items';
-import { openUrl, revealUrl } from './paths';
-import { canRead, fetchItem, resourceOf } from './queries';
+import { ItemError } from '../sharing/AskForAccess';
+import { parentOf } from './items';
+import { itemUrl, openUrl, revealUrl } from './paths';
+import { canRead, fetchItem, type Resource, resourceOf } from './queries';
 
-async function locate(type: Item['type'], id: string): Promise<string> {
+const OpenSharing = lazy(() => import('../sharing/OpenSharing'));
+
+async function locate({ type, id }: Resource, comment: string | null): Promise<string> {
+  if (type === 'share') return itemUrl(type, id);
   const item = await fetchItem(type, id);
   if (item.type === 'folder') return openUrl(item);
   const hasFolder = await canRead(resourceOf(parentOf(item)));
-  return hasFolder ? `${revealUrl(item)}&preview=${id}` : `/shared?preview=${id}`;
+  const query = new URLSearchParams({ preview: id, ...(comment && { comment }) });
+  return hasFolder ? `${revealUrl(item)}&${query}` : `/shared?${query}`;
 }
 
-/** Finds an item by its id, wherever it is now, and opens it. */
-export function OpenPage({ params }: { params: { type: string; id: string } }) {
+function OpenItem({ resource, comment }: { resource: Resource; comment: string | null }) {
   const url = useQuery({
-    queryKey: ['locate', params.id],
-    queryFn: () => locate(params.type === 'folder' ? 'folder' : 'file', params.id),
+    queryKey: ['locate', resource.id, comment],
+    queryFn: () => locate(resource, comment),
     gcTime: 0,
   });
+  if (url.isError) return <ItemError resource={resource} error={url.error} onRetry={url.refetch} />;
+  return <Loaded query={url}>{(to) => <Redirect replace to={to} />}</Loaded>;
+}
+
+/** Finds an item by its id, wherever it is now, and opens it or, with `?share`, its sharing. */
+export function OpenPage({ params: { type, id } }: { params: { type: string; id: string } }) {
+  const [search] = useSearchParams();
+  const resource: Resource = { type: type === 'folder' || type === 'share' ? type : 'file', id };
   return (
     <Page title={filesText.open}>
-      <Loaded query={url}>{(to) => <Redirect replace to={to} />}</Loaded>
+      <Suspense>
+        {search.has('share') ? (
+          <OpenSharing resource={resource} />
+        ) : (
+          <OpenItem resource={resource} comment={search.get('comment')} />
+        )}
+      </Suspense>
     </Page>
   );
 }

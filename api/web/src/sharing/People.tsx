@@ -1,18 +1,19 @@
-import { useMutation, useQuery } from '@tanstack/react-query';
-import { CalendarClock, UserMinus, X } from 'lucide-react';
-import { useState } from 'react';
+import { useQuery } from '@tanstack/react-query';
+import { CalendarClock, UserMinus } from 'lucide-react';
 
-import { api, fetchAll, type Schemas } from '../api/client';
-import { errorMessage } from '../api/errors';
-import { mySharesQuery } from '../api/queries';
-import { Button, IconButton } from '../components/Button';
+import { confirmAccessChange } from '../access/confirm';
+import { BASE } from '../api/base';
+import { api, type Schemas } from '../api/client';
+import { useMe } from '../api/queries';
+import { Button } from '../components/Button';
 import { Checkbox, Select, TextField } from '../components/Field';
 import { Loaded } from '../components/States';
 import { toast } from '../components/Toast';
+import { itemUrl } from '../files/paths';
 import { formatDate } from '../format';
+import { CopyField } from '../forms/Fields';
 import {
   EditDialog,
-  refresh,
   RowMenu,
   runAction,
   Section,
@@ -20,113 +21,94 @@ import {
   useOptimisticValue,
 } from '../forms/Forms';
 import { Identity, Name } from '../forms/Identity';
-import { type Choice, Picker, requireChoice } from '../forms/Picker';
 import { formDeadline, toDateField } from '../forms/values';
-import { commonText, formsText, permissionsText, sharingText as text } from '../messages';
 import {
-  describeAccess,
-  type Entry,
-  isExplicit,
-  principalName,
-  removeEntry,
-  type Role,
-  ROLE_PERMISSIONS,
-  roleOf,
-  ROLES,
-  saveEntry,
-} from './entries';
+  commonText,
+  formsText,
+  grantsText,
+  permissionsText,
+  sharingText as text,
+} from '../messages';
+import { AddPeople } from './AddPeople';
+import { describeAccess, type Role, roleOptions } from './entries';
+import { type Grant, grantsOf, SHARING_PATH, sharingQuery } from './grants';
+import RequestDialog from './RequestDialog';
 import { ShareInvitations } from './ShareInvitations';
-import { ACCESS_KEYS, aclQuery, patchShare, shareQuery, type Target } from './target';
+import { ACCESS_KEYS, patchShare, resourceParams, shareQuery, type Target } from './target';
 
-type Member = Schemas['Member'];
-
-const ROLE_OPTIONS = ROLES.map((value) => ({ value, label: text.roles[value] }));
-
-interface PeopleProps {
+interface Props {
   target: Target;
-  canManage: boolean;
+  sharing: Schemas['Sharing'];
 }
 
-function RoleSelect(props: { name: string; role: Role; save: (role: Role) => Promise<unknown> }) {
-  const [role, setRole] = useOptimisticValue(props.role, ACCESS_KEYS, props.save);
+function nameOf({ principal_type: type, name }: Grant): string {
+  return type === 'user' || type === 'group'
+    ? (name ?? permissionsText.deletedPrincipal)
+    : permissionsText.principals[type];
+}
+
+function GrantIdentity({ grant }: { grant: Grant }) {
+  const { principal_type, email, expires_at, granted_by_name, granted_at, inherited_from } = grant;
+  const name = nameOf(grant);
+  const hasEnded = expires_at != null && Date.parse(expires_at) < Date.now();
+  const facts = [
+    principal_type === 'group' && formsText.group,
+    email !== name && email,
+    expires_at && (hasEnded ? text.accessEnded : text.accessEnds(formatDate(expires_at))),
+    !inherited_from &&
+      grant.granted_by !== grant.principal_id &&
+      granted_by_name &&
+      granted_at &&
+      grantsText.sharedBy(granted_by_name, formatDate(granted_at)),
+    inherited_from && text.inheritedFrom,
+  ];
+  const detail = (
+    <>
+      {grant.is_guest && <span className="badge badge-warning">{grantsText.guest}</span>}{' '}
+      {facts.filter(Boolean).join(' · ')}{' '}
+      {inherited_from && <Name id={inherited_from} fallback={permissionsText.aParent} />}
+    </>
+  );
+  return <Identity type={principal_type} name={name} detail={detail} />;
+}
+
+function RoleSelect({ target, sharing, grant, role }: Props & { grant: Grant; role: Role }) {
+  const principal_id = grant.principal_id ?? '';
+  const [shown, setShown] = useOptimisticValue(role, ACCESS_KEYS, async (next) => {
+    const change = { update_grant: { principal_id, role: next } };
+    if (sharing.awaits_upgrade || (await confirmAccessChange(target, change, commonText.save)))
+      await grantsOf(target, sharing).change(principal_id, { role: next });
+  });
+  const offered = sharing.grantable_roles.filter((one) => one !== 'admin' || !grant.is_guest);
   return (
     <Select
-      label={text.roleOf(props.name)}
+      label={text.roleOf(nameOf(grant))}
       hideLabel
-      options={ROLE_OPTIONS}
-      value={role}
-      onChange={(event) => setRole(event.target.value as Role)}
+      options={roleOptions([...new Set([...offered, role])])}
+      value={shown}
+      onChange={(event) => setShown(event.target.value as Role)}
     />
   );
 }
 
-type Add = (
-  principal: Pick<Member, 'principal_type' | 'principal_id'>,
-  role: Role,
-) => Promise<unknown>;
-
-function AddPeople({ add }: { add: Add }) {
-  const [choice, setChoice] = useState<Choice | null>(null);
-  const [role, setRole] = useState<Role>('reader');
-  const adding = useMutation({
-    mutationFn: async () => {
-      const { type, id } = requireChoice(choice);
-      await add({ principal_type: type === 'group' ? 'group' : 'user', principal_id: id }, role);
-      setChoice(null);
-      await refresh(ACCESS_KEYS);
-    },
-  });
-  return (
-    <form
-      className="choices"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (!adding.isPending) adding.mutate();
-      }}
-    >
-      <div className="toolbar-form">
-        <Picker label={text.addPeople} value={choice} onChange={setChoice} />
-        <Select
-          label={text.role}
-          options={ROLE_OPTIONS}
-          value={role}
-          onChange={(event) => setRole(event.target.value as Role)}
-        />
-        <Button type="submit" variant="primary" busy={adding.isPending}>
-          {formsText.add}
-        </Button>
-      </div>
-      <p className="small muted">{text.roleHints[role]}</p>
-      {adding.isError && (
-        <p className="notice notice-danger" role="alert">
-          {errorMessage(adding.error)}
-        </p>
-      )}
-    </form>
-  );
-}
-
-function addMember(id: string, body: Schemas['AddMember']) {
-  return api.POST('/api/v1/shares/{id}/members', { params: { path: { id } }, body });
-}
-
-function MemberRow(props: { shareId: string; member: Member; canManage: boolean }) {
-  const { shareId, member, canManage } = props;
-  const { principal_type, principal_id, role, expires_at } = member;
+function GrantMenu({ target, sharing, grant }: Props & { grant: Grant }) {
   const dialogs = useDialogs();
-  const name = member.principal_name ?? permissionsText.deletedPrincipal;
-  const path = '/api/v1/shares/{id}/members/{principal_id}';
-  const params = { path: { id: shareId, principal_id } };
-  const patch = (body: Schemas['PatchMember']) => api.PATCH(path, { params, body });
-  const remove = () => {
-    const restore = () => addMember(shareId, { principal_type, principal_id, role, expires_at });
-    const action = {
-      label: commonText.undo,
-      onSelect: () => void runAction(ACCESS_KEYS, restore()),
-    };
-    void runAction(ACCESS_KEYS, api.DELETE(path, { params }), () =>
-      toast(text.removed(name), { action }),
-    );
+  const grants = grantsOf(target, sharing);
+  const { role, expires_at } = grant;
+  const [name, principal_id] = [nameOf(grant), grant.principal_id ?? ''];
+  const remove = async () => {
+    const change = { remove_grant: principal_id };
+    if (!sharing.awaits_upgrade && !(await confirmAccessChange(target, change, formsText.remove)))
+      return;
+    await grants.remove(principal_id);
+    const restore = (old: Schemas['RoleName']) => () =>
+      void runAction(
+        ACCESS_KEYS,
+        grants.create({ recipients: [{ principal_id }], role: old, expires_at }),
+      );
+    toast(text.removed(name), {
+      action: role ? { label: commonText.undo, onSelect: restore(role) } : undefined,
+    });
   };
   const setEnd = () =>
     dialogs.open((onClose) => (
@@ -134,7 +116,9 @@ function MemberRow(props: { shareId: string; member: Member; canManage: boolean 
         title={text.endTitle(name)}
         refreshes={ACCESS_KEYS}
         onClose={onClose}
-        onSubmit={(form) => patch({ expires_at: formDeadline(form, 'expires_at', expires_at) })}
+        onSubmit={(form) =>
+          grants.change(principal_id, { expires_at: formDeadline(form, 'expires_at', expires_at) })
+        }
       >
         <TextField
           type="date"
@@ -142,164 +126,166 @@ function MemberRow(props: { shareId: string; member: Member; canManage: boolean 
           label={text.lastDay}
           hint={text.lastDayHint}
           min={toDateField(Date.now())}
+          max="9999-12-30"
           defaultValue={toDateField(expires_at)}
         />
       </EditDialog>
     ));
-  const hasEnded = expires_at != null && Date.parse(expires_at) < Date.now();
-  const end = expires_at && (hasEnded ? text.accessEnded : text.accessEnds(formatDate(expires_at)));
-  const detail = [principal_type === 'group' && formsText.group, end].filter(Boolean).join(' · ');
+  const onRemove = () => void runAction(ACCESS_KEYS, remove());
+  return (
+    <>
+      <RowMenu
+        name={name}
+        items={[
+          { label: text.setEnd, icon: CalendarClock, onSelect: setEnd },
+          { label: formsText.remove, icon: UserMinus, danger: true, onSelect: onRemove },
+        ]}
+      />
+      {dialogs.element}
+    </>
+  );
+}
+
+function GrantRow(props: Props & { grant: Grant }) {
+  const { role, can_change, permissions } = props.grant;
   return (
     <li>
-      <Identity type={principal_type} name={name} detail={detail} />
-      {canManage && role !== 'owner' ? (
-        <>
-          <RoleSelect name={name} role={role} save={(next) => patch({ role: next })} />
-          <RowMenu
-            name={name}
-            items={[
-              { label: text.setEnd, icon: CalendarClock, onSelect: setEnd },
-              { label: formsText.remove, icon: UserMinus, danger: true, onSelect: remove },
-            ]}
-          />
-        </>
+      <GrantIdentity grant={props.grant} />
+      {can_change && role && role !== 'owner' ? (
+        <RoleSelect {...props} role={role} />
       ) : (
-        <span className="muted fixed-role">{text.roles[role]}</span>
+        <span className={can_change ? 'muted' : 'muted fixed-role'}>
+          {role ? text.roles[role] : describeAccess(permissions)}
+        </span>
       )}
-      {dialogs.element}
+      {can_change && <GrantMenu {...props} />}
     </li>
   );
 }
 
-function MemberList({ shareId, canManage }: { shareId: string; canManage: boolean }) {
-  const members = useQuery({
-    queryKey: ['access', 'members', shareId],
-    queryFn: () =>
-      fetchAll(
-        (query) =>
-          api.GET('/api/v1/shares/{id}/members', { params: { path: { id: shareId }, query } }),
-        (page) => page.members,
-      ),
-  });
-  const ownerFirst = (one: Member, other: Member) =>
+function GrantList({ target, sharing }: Props) {
+  const order = (one: Grant, other: Grant) =>
+    Number(!!one.inherited_from) - Number(!!other.inherited_from) ||
     Number(other.role === 'owner') - Number(one.role === 'owner') ||
-    (one.principal_name ?? '').localeCompare(other.principal_name ?? '');
+    nameOf(one).localeCompare(nameOf(other));
+  const keyOf = (grant: Grant) =>
+    [grant.principal_id ?? grant.principal_type, grant.inherited_from, grant.can_change].join();
+  if (sharing.grants.length === 0 && !sharing.has_denials) return null;
   return (
-    <Section title={text.members} level={3}>
-      <Loaded query={members}>
-        {(list) => (
-          <ul className="plain-list rows">
-            {list.toSorted(ownerFirst).map((member) => (
-              <MemberRow key={member.principal_id} {...{ shareId, member, canManage }} />
-            ))}
-          </ul>
-        )}
-      </Loaded>
+    <Section title={target.type === 'share' ? text.members : text.peopleWithAccess} level={3}>
+      <ul className="plain-list rows">
+        {sharing.grants.toSorted(order).map((grant) => (
+          <GrantRow key={keyOf(grant)} {...{ target, sharing, grant }} />
+        ))}
+      </ul>
+      {sharing.has_denials && <p className="notice">{text.hasOtherEntries}</p>}
     </Section>
   );
 }
 
-/** What a user who cannot manage access sees. Only members may list the members. */
-function ReadOnlyPeople({ shareId }: { shareId: string }) {
-  const isMember = useQuery(mySharesQuery).data?.some((share) => share.id === shareId);
+function RequestRow({ target, request }: { target: Target; request: Schemas['AccessRequest'] }) {
+  const { user_id, email, role, message } = request;
+  const name = request.name ?? email ?? '';
+  const path = `${SHARING_PATH}/requests/{user_id}` as const;
+  const params = { path: { ...resourceParams(target).path, user_id } };
+  const answer = (call: Promise<unknown>, done: string) =>
+    void runAction([...ACCESS_KEYS, 'notices'], call, () => toast(done));
+  const approve = () =>
+    answer(api.POST(`${path}/approve`, { params, body: {} }), grantsText.approved(name));
+  const decline = () => answer(api.DELETE(path, { params }), grantsText.declined(name));
+  const wish = role === 'reader' ? grantsText.asksToView : grantsText.asksToEdit;
   return (
-    <div className="stack">
-      <p className="notice">{text.cannotManage}</p>
-      {isMember && <MemberList shareId={shareId} canManage={false} />}
-    </div>
-  );
-}
-
-function PublicSwitch({ share }: { share: Schemas['Share'] }) {
-  const [isPublic, setPublic] = useOptimisticValue(share.is_public, ACCESS_KEYS, (is_public) =>
-    patchShare(share.id, { is_public }),
-  );
-  return (
-    <Checkbox
-      label={text.isPublic}
-      checked={isPublic}
-      onChange={(event) => setPublic(event.target.checked)}
-    />
-  );
-}
-
-/** The members of a share. */
-export function Members({ target, canManage }: PeopleProps) {
-  const share = useQuery({ ...shareQuery(target.id), enabled: canManage }).data;
-  if (!canManage) return <ReadOnlyPeople shareId={target.id} />;
-  return (
-    <div className="stack">
-      <AddPeople add={(principal, role) => addMember(target.id, { ...principal, role })} />
-      <MemberList shareId={target.id} canManage />
-      {share && <PublicSwitch share={share} />}
-      <ShareInvitations shareId={target.id} roleOptions={ROLE_OPTIONS} />
-    </div>
-  );
-}
-
-function EntryRow({ target, entry }: { target: Target; entry: Entry }) {
-  const name = principalName(entry);
-  const role = roleOf(entry.permissions);
-  const save = (next: Role) =>
-    saveEntry(target, { ...entry, permissions: ROLE_PERMISSIONS[next] }, entry);
-  const source = entry.inherited_from && (
-    <>
-      {text.inheritedFrom} <Name id={entry.inherited_from} fallback={permissionsText.aParent} />
-    </>
-  );
-  return (
-    <li>
-      <Identity type={entry.principal_type} name={name} detail={source} />
-      {role && isExplicit(entry) ? (
-        <RoleSelect name={name} role={role} save={save} />
-      ) : (
-        <span className={isExplicit(entry) ? 'muted' : 'muted fixed-role'}>
-          {role ? text.roles[role] : describeAccess(entry.permissions)}
-        </span>
-      )}
-      {isExplicit(entry) && (
-        <IconButton
-          icon={X}
-          label={text.removeNamed(name)}
-          onClick={() => removeEntry(target, entry)}
-        />
-      )}
+    <li className="access-request">
+      <div>
+        <Identity type="user" name={name} detail={[email, wish].filter(Boolean).join(' · ')} />
+        {message && <p className="small">{message}</p>}
+      </div>
+      <Button onClick={decline}>{text.decline}</Button>
+      <Button variant="primary" onClick={approve}>
+        {grantsText.approve}
+      </Button>
     </li>
   );
 }
 
-/** The allow entries of a file or folder, presented as roles. */
-export function ItemPeople({ target, canManage }: PeopleProps) {
-  const acl = useQuery({ ...aclQuery(target), enabled: canManage });
-  if (!canManage) return <ReadOnlyPeople shareId={target.shareId} />;
-  const add: Add = (principal, role) =>
-    saveEntry(target, {
-      ...principal,
-      ace_type: 'allow',
-      applies_to: 'this_and_children',
-      permissions: ROLE_PERMISSIONS[role],
-    });
-  const allows = (entry: Entry) => entry.ace_type === 'allow' && entry.permissions.length > 0;
+function ShareSwitches({ target, sharing, isPublic }: Props & { isPublic: boolean }) {
+  const [showsPublic, setPublic] = useOptimisticValue(isPublic, ACCESS_KEYS, async (is_public) => {
+    if (await confirmAccessChange(target, { set_public: is_public }, commonText.save))
+      await patchShare(target.id, { is_public });
+  });
+  const [canShare, setCanShare] = useOptimisticValue(
+    sharing.contributors_can_share,
+    ACCESS_KEYS,
+    (contributors_can_share) =>
+      api.PUT('/api/v1/shares/{id}/sharing-settings', {
+        params: { path: { id: target.id } },
+        body: { contributors_can_share },
+      }),
+  );
   return (
-    <div className="stack">
-      <AddPeople add={add} />
-      <Section title={text.peopleWithAccess} level={3}>
-        <Loaded query={acl}>
-          {({ entries }) => (
-            <>
+    <div className="choices">
+      <Checkbox
+        label={text.isPublic}
+        checked={showsPublic}
+        onChange={(event) => setPublic(event.target.checked)}
+      />
+      <Checkbox
+        label={grantsText.contributorsShare}
+        hint={grantsText.contributorsShareHint}
+        checked={canShare}
+        onChange={(event) => setCanShare(event.target.checked)}
+      />
+    </div>
+  );
+}
+
+function CannotShare({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
+  const dialogs = useDialogs();
+  const ask = () =>
+    dialogs.open((onClose) => <RequestDialog resource={target} hasAccess onClose={onClose} />);
+  return (
+    <div className="row wrap">
+      <p className="notice grow">{text.cannotManage}</p>
+      {!mine.can_write && <Button onClick={ask}>{grantsText.askToEdit}</Button>}
+      {dialogs.element}
+    </div>
+  );
+}
+
+/** Whom a share, folder or file is shared with. */
+export function People({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
+  const isGuest = !!useMe().is_guest;
+  const managesShare = mine.can_manage_permissions && target.type === 'share';
+  const query = useQuery({ ...sharingQuery(target), enabled: !isGuest });
+  const share = useQuery({ ...shareQuery(target.id), enabled: managesShare }).data;
+  if (isGuest) return <CannotShare {...{ target, mine }} />;
+  const address = location.origin + BASE + itemUrl(target.type, target.id);
+  return (
+    <Loaded query={query}>
+      {(sharing) => (
+        <div className="stack">
+          {sharing.grantable_roles.length > 0 ? (
+            <AddPeople {...{ target, sharing }} />
+          ) : (
+            <CannotShare {...{ target, mine }} />
+          )}
+          {sharing.requests.length > 0 && (
+            <Section title={grantsText.requests} level={3}>
               <ul className="plain-list rows">
-                {entries.filter(allows).map((entry) => (
-                  <EntryRow key={entry.id} target={target} entry={entry} />
+                {sharing.requests.map((request) => (
+                  <RequestRow key={request.user_id} {...{ target, request }} />
                 ))}
               </ul>
-              {!entries.some(allows) && <p className="muted">{text.nobody}</p>}
-              {entries.some((entry) => entry.ace_type === 'deny') && (
-                <p className="notice">{text.hasOtherEntries}</p>
-              )}
-            </>
+            </Section>
           )}
-        </Loaded>
-      </Section>
-    </div>
+          <GrantList {...{ target, sharing }} />
+          {managesShare && <ShareInvitations shareId={target.id} />}
+          {managesShare && share && (
+            <ShareSwitches {...{ target, sharing }} isPublic={share.is_public} />
+          )}
+          <CopyField label={grantsText.address} value={address} hint={grantsText.addressHint} />
+        </div>
+      )}
+    </Loaded>
   );
 }

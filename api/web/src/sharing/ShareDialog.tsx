@@ -1,21 +1,26 @@
 import './sharing.css';
 
 import { useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 
+import { AccessQuestion } from '../access/confirm';
+import { ItemAccess } from '../access/ItemAccess';
 import type { Schemas } from '../api/client';
+import { queryClient } from '../api/queries';
 import { Dialog } from '../components/Dialog';
 import { Loaded } from '../components/States';
 import { Tabs } from '../components/Tabs';
-import { sharingText } from '../messages';
+import { accessText, sharingText } from '../messages';
 import { EffectiveAccess } from './EffectiveAccess';
 import { ItemLinks } from './Links';
-import { ItemPeople, Members } from './People';
+import { People } from './People';
 import { Permissions } from './Permissions';
 import { ShareSettings } from './ShareSettings';
+import { MARKS_KEY } from './SharingMarks';
 import { effectiveQuery, type Target } from './target';
 
-type Tab = keyof typeof sharingText.tabs;
+const LABELS = { ...sharingText.tabs, access: accessText.title };
+type Tab = keyof typeof LABELS;
 
 export interface ShareDialogProps {
   target: Target;
@@ -31,6 +36,7 @@ function Content(props: ShareDialogProps & { mine: Schemas['Effective'] }) {
   const isOffered: Record<Tab, boolean> = {
     people: true,
     links: true,
+    access: canManage,
     permissions: canManage,
     effective: true,
     settings: canManage && isShare,
@@ -38,11 +44,11 @@ function Content(props: ShareDialogProps & { mine: Schemas['Effective'] }) {
   const tab = isOffered[chosen] ? chosen : 'people';
   const tabs = (Object.keys(isOffered) as Tab[])
     .filter((value) => isOffered[value])
-    .map((value) => ({ value, label: sharingText.tabs[value] }));
-  const People = isShare ? Members : ItemPeople;
+    .map((value) => ({ value, label: LABELS[value] }));
   return (
     <Tabs label={sharingText.tabsLabel} tabs={tabs} value={tab} onChange={setChosen}>
-      {tab === 'people' && <People target={target} canManage={canManage} />}
+      {tab === 'people' && <People target={target} mine={mine} />}
+      {tab === 'access' && <ItemAccess target={target} />}
       {tab === 'links' && <ItemLinks target={target} mine={mine} />}
       {tab === 'permissions' && <Permissions target={target} />}
       {tab === 'effective' && <EffectiveAccess target={target} canManage={canManage} />}
@@ -53,11 +59,14 @@ function Content(props: ShareDialogProps & { mine: Schemas['Effective'] }) {
 
 export default function ShareDialog(props: ShareDialogProps) {
   const mine = useQuery(effectiveQuery(props.target));
+  // Links are not in the change feed.
+  useEffect(() => () => void queryClient.invalidateQueries({ queryKey: MARKS_KEY }), []);
   return (
     <Dialog title={sharingText.title(props.target.name)} size="wide" onClose={props.onClose}>
       <div className="share-dialog">
         <Loaded query={mine}>{(effective) => <Content {...props} mine={effective} />}</Loaded>
       </div>
+      <AccessQuestion />
     </Dialog>
   );
 }

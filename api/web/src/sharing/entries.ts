@@ -1,7 +1,7 @@
 import { api, type Schemas, unwrap } from '../api/client';
 import { toast } from '../components/Toast';
 import { runAction } from '../forms/Forms';
-import { commonText, permissionsText as text } from '../messages';
+import { commonText, permissionsText as text, sharingText } from '../messages';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
 
 export type Entry = Schemas['AclEntry'];
@@ -16,6 +16,10 @@ export const ROLE_PERMISSIONS: Record<Role, Permission[]> = {
   admin: PERMISSIONS,
 };
 export const ROLES = Object.keys(ROLE_PERMISSIONS) as Role[];
+
+export function roleOptions(roles: Schemas['RoleName'][]) {
+  return roles.map((value) => ({ value, label: sharingText.roles[value] }));
+}
 
 /** Returns the role that has exactly these permissions. */
 export function roleOf(permissions: Permission[]): Role | undefined {
@@ -80,8 +84,8 @@ export function removeEntry(target: Target, entry: Entry): void {
     label: commonText.undo,
     onSelect: () => void runAction(ACCESS_KEYS, saveEntry(target, entry)),
   };
-  // A copied entry cannot be put back at its place in the order.
-  const action = entry.layer === 0 ? undo : undefined;
+  // A copied entry cannot be put back at its place in the order, nor any entry with its end date.
+  const action = entry.layer === 0 && !entry.expires_at ? undo : undefined;
   void runAction(ACCESS_KEYS, remove(target, entry), () =>
     toast(text.removed(principalName(entry)), { action }),
   );

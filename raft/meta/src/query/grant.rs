@@ -251,6 +251,8 @@ pub struct Sharing {
     /// Nearest first.
     pub grants: Vec<GrantView>,
     pub requests: Vec<RequestView>,
+    /// The cluster's feature level does not have the commands for sharing yet.
+    pub awaits_upgrade: bool,
 }
 
 fn name_of(chain: &Chain) -> String {
@@ -307,6 +309,7 @@ pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<S
         roles,
         contributors_can_share: chain.share.contributors_can_share,
         has_denials: manages && has_denials,
+        awaits_upgrade: super::level::agreed(tables)? < table::sharing::GRANTS_LEVEL,
         grants,
         requests: if may_grant { requests_for(tables, viewer, &chain)? } else { Vec::new() },
     })

@@ -1,0 +1,41 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const grantsText = {
+  addPeople: 'Ajouter des personnes, groupes ou adresses e-mail',
+  recipients: 'Destinataires',
+  guestHint: 'Une adresse sans compte reçoit un compte invité, limité à ce qui est partagé.',
+  share: 'Partager',
+  shared: 'Partagé. Les destinataires sont avertis dans l’application.',
+  sharedAndMailed: 'Partagé. Les destinataires sont avertis.',
+  shortened: (date: string) => `Leur accès prend fin avec le vôtre, le ${date}.`,
+  contentWarning: (rule: string) =>
+    `Ce fichier correspond à la règle de contenu «\u00a0${rule}\u00a0».`,
+  guest: 'Invité',
+  sharedBy: (name: string, date: string) => `Partagé par ${name} le ${date}`,
+  address: 'Adresse',
+  addressHint: 'Seules les personnes ayant accès l’ouvrent. Les autres peuvent y demander l’accès.',
+  contributorsShare: 'Les contributeurs peuvent partager et créer des liens',
+  contributorsShareHint:
+    'Dans la limite de leur accès. Désactiver arrête leurs liens, pas les accès donnés.',
+  requests: 'Demandes d’accès',
+  asksToView: 'Demande à consulter',
+  asksToEdit: 'Demande à modifier',
+  approve: 'Approuver',
+  approved: (name: string) => `Demande de ${name} approuvée.`,
+  declined: (name: string) => `Demande de ${name} refusée.`,
+  cannotOpen: 'Vous ne pouvez pas ouvrir cet élément',
+  askForAccess: 'Demander l’accès',
+  askToEdit: 'Demander à modifier',
+  wantedAccess: 'Accès',
+  wanted: {
+    reader: 'Consulter',
+    contributor: 'Consulter et modifier',
+  },
+  requestHint: 'Facultatif. Le propriétaire et les admins le voient avec votre nom.',
+  sendRequest: 'Envoyer la demande',
+  requestSent: 'Demande envoyée. Vous recevrez un avis en cas de réponse.',
+  marks: {
+    has_people: 'Partagé avec des personnes',
+    has_guests: 'Partagé avec des invités',
+    has_links: 'Partagé par lien',
+  },
+};

@@ -1,0 +1,148 @@
+import { useMutation } from '@tanstack/react-query';
+import { X } from 'lucide-react';
+import { useState } from 'react';
+
+import { GuestLink } from '../account/GuestLink';
+import type { Schemas } from '../api/client';
+import { errorMessage } from '../api/errors';
+import { Button, IconButton } from '../components/Button';
+import { Select, TextArea, TextField } from '../components/Field';
+import { toast } from '../components/Toast';
+import { itemUrl } from '../files/paths';
+import { formatDate } from '../format';
+import { refresh } from '../forms/Forms';
+import { type Choice, MultiPicker } from '../forms/Picker';
+import { formDeadline, formOptional, toDateField } from '../forms/values';
+import { grantsText as text, sharingText } from '../messages';
+import { type Role, roleOptions } from './entries';
+import { grantsOf } from './grants';
+import { ACCESS_KEYS, type Target } from './target';
+
+/** A choice of several addresses becomes one recipient for each. */
+function recipientsOf(choice: Choice): Choice[] {
+  if (choice.type !== 'invitation') return [choice];
+  return choice.id.split(' ').map((id) => ({ type: 'invitation', id, name: id }));
+}
+
+interface Outcome {
+  created?: Schemas['CreatedGrants'];
+  requestedEnd: string | null;
+}
+
+/** What the user must know or pass on after sharing. */
+function FollowUp({ target, created, requestedEnd }: Outcome & { target: Target }) {
+  const end = created?.recipients[0]?.expires_at;
+  const isShortened = end && (!requestedEnd || Date.parse(end) < Date.parse(requestedEnd));
+  return (
+    <>
+      {isShortened && <p className="notice">{text.shortened(formatDate(end))}</p>}
+      {created?.warnings.map((rule) => (
+        <p key={rule} className="notice notice-warning" role="status">
+          {text.contentWarning(rule)}
+        </p>
+      ))}
+      {created?.recipients
+        .filter((one) => one.is_guest)
+        .map(({ principal_id: id, email }) => (
+          <GuestLink
+            key={id}
+            userId={id}
+            email={email ?? ''}
+            next={itemUrl(target.type, target.id)}
+          />
+        ))}
+    </>
+  );
+}
+
+export function AddPeople({ target, sharing }: { target: Target; sharing: Schemas['Sharing'] }) {
+  const [chosen, setChosen] = useState<Choice[]>([]);
+  const [role, setRole] = useState<Role>('reader');
+  const adding = useMutation({
+    mutationFn: async (form: FormData): Promise<Outcome> => {
+      const recipients = chosen.map(({ type, id }) =>
+        type === 'invitation' ? { email: id } : { principal_id: id },
+      );
+      const [message, expires_at] = [
+        formOptional(form, 'message'),
+        formDeadline(form, 'expires_at'),
+      ];
+      const created = await grantsOf(target, sharing).create({
+        recipients,
+        role,
+        message,
+        expires_at,
+      });
+      await refresh(ACCESS_KEYS);
+      toast(created?.has_mail ? text.sharedAndMailed : text.shared);
+      setChosen([]);
+      return { created, requestedEnd: expires_at };
+    },
+  });
+  const add = (choice: Choice) =>
+    setChosen((now) => [
+      ...new Map([...now, ...recipientsOf(choice)].map((one) => [one.id, one])).values(),
+    ]);
+  return (
+    <form
+      className="choices"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (chosen.length > 0 && !adding.isPending)
+          adding.mutate(new FormData(event.currentTarget));
+      }}
+    >
+      <div className="toolbar-form">
+        <MultiPicker label={text.addPeople} withAddresses onPick={add} />
+        <Select
+          label={sharingText.role}
+          options={roleOptions(sharing.grantable_roles)}
+          value={role}
+          onChange={(event) => setRole(event.target.value as Role)}
+        />
+      </div>
+      <p className="small muted">{sharingText.roleHints[role]}</p>
+      {chosen.length > 0 && (
+        <div className="stack">
+          <ul className="plain-list recipients" aria-label={text.recipients}>
+            {chosen.map(({ id, name, detail }) => (
+              <li key={id} title={detail ?? undefined}>
+                <span className="truncate">{name}</span>
+                <IconButton
+                  icon={X}
+                  label={sharingText.removeNamed(name)}
+                  onClick={() => setChosen(chosen.filter((one) => one.id !== id))}
+                />
+              </li>
+            ))}
+          </ul>
+          {chosen.some(({ type }) => type === 'invitation') && (
+            <p className="notice">{text.guestHint}</p>
+          )}
+          <div className="columns">
+            <TextArea name="message" label={sharingText.message} rows={2} maxLength={1000} />
+            <TextField
+              type="date"
+              name="expires_at"
+              label={sharingText.lastDay}
+              hint={sharingText.lastDayHint}
+              min={toDateField(Date.now())}
+              max="9999-12-30"
+            />
+          </div>
+          {adding.isError && (
+            <p className="notice notice-danger" role="alert">
+              {errorMessage(adding.error)}
+            </p>
+          )}
+          <div className="row">
+            <Button type="submit" variant="primary" busy={adding.isPending}>
+              {text.share}
+            </Button>
+          </div>
+        </div>
+      )}
+      {adding.data && <FollowUp target={target} {...adding.data} />}
+    </form>
+  );
+}
