@@ -18,8 +18,9 @@ import { useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { Menu, type MenuEntry } from '../components/Menu';
 import { Page, useTitle } from '../components/Page';
-import { EmptyState, ErrorState, Loaded } from '../components/States';
+import { EmptyState, Loaded } from '../components/States';
 import { commonText, filesText, restoreText, shellText } from '../messages';
+import { AskToEdit, ItemError } from '../sharing/AskForAccess';
 import { hasModifier, useGlobalKeys } from '../shell/keys';
 import { useStore } from '../store';
 import { chooseFiles } from '../upload/pick';
@@ -118,7 +119,7 @@ function Folder({ place }: { place: Place }) {
   if (error instanceof ApiError && !error.isTransient && error.status !== 401) {
     return (
       <Page title={name}>
-        <ErrorState error={error} onRetry={refreshFiles} />
+        <ItemError resource={resourceOf(place)} error={error} onRetry={refreshFiles} />
       </Page>
     );
   }
@@ -160,7 +161,10 @@ function Folder({ place }: { place: Place }) {
       <div className="row">
         <Breadcrumbs trail={trail} origin={origin} />
         {may && !may.can_create && !may.can_write && (
-          <span className="badge">{filesText.readOnly}</span>
+          <>
+            <span className="badge">{filesText.readOnly}</span>
+            {!may.can_manage_permissions && <AskToEdit resource={resourceOf(place)} />}
+          </>
         )}
         {!!source.total && (
           <IconButton
@@ -177,7 +181,11 @@ function Folder({ place }: { place: Place }) {
           />
         )}
         {(may?.can_share || may?.can_manage_permissions) && (
-          <Button className="toolbar-button" icon={UserPlus} onClick={() => setDialog('share')}>
+          <Button
+            className="toolbar-button share-folder"
+            icon={UserPlus}
+            onClick={() => setDialog('share')}
+          >
             <span>{filesText.shareFolder}</span>
           </Button>
         )}

@@ -20,8 +20,9 @@ import { useLocation } from 'wouter';
 
 import type { MenuAction, MenuEntry } from '../components/Menu';
 import { toast } from '../components/Toast';
-import { filesText, restoreText } from '../messages';
+import { filesText, grantsText, restoreText } from '../messages';
 import { useFollowAction } from '../notices/follows';
+import { RequestDialog } from '../sharing/AskForAccess';
 import { hasModifier } from '../shell/keys';
 import { useSetParams } from '../shell/params';
 import { createStore } from '../store';
@@ -46,7 +47,8 @@ export const clipboard = createStore<{ mode: 'move' | 'copy'; items: Item[] } | 
 );
 
 type OpenDialog =
-  { kind: 'rename' | 'share' | 'restore'; item: Item } | { kind: 'move' | 'copy'; items: Item[] };
+  | { kind: 'rename' | 'share' | 'request' | 'restore'; item: Item }
+  | { kind: 'move' | 'copy'; items: Item[] };
 
 interface Context {
   selection: Selection;
@@ -133,6 +135,13 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       },
     save,
     share,
+    one &&
+      may?.can_write === false &&
+      !may.can_manage_permissions && {
+        label: grantsText.askToEdit,
+        icon: Pencil,
+        onSelect: () => setDialog({ kind: 'request', item: one }),
+      },
     {
       label: isFavorite ? filesText.removeFavorite : filesText.addFavorite,
       icon: isFavorite ? StarOff : Star,
@@ -208,6 +217,9 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       )}
       {dialog?.kind === 'share' && (
         <ShareDialog target={shareTarget(dialog.item)} onClose={onClose} />
+      )}
+      {dialog?.kind === 'request' && (
+        <RequestDialog resource={dialog.item} hasAccess onClose={onClose} />
       )}
       {dialog?.kind === 'restore' && (
         <RestoreDialog id={dialog.item.id} name={dialog.item.name} onClose={onClose} />

@@ -14,7 +14,7 @@ import { Identity } from './Identity';
 type Kind = 'user' | 'group' | 'share';
 
 export interface Choice {
-  type: Kind;
+  type: Kind | 'invitation';
   id: string;
   name: string;
   detail?: string | null;
@@ -74,6 +74,13 @@ async function find(q: string, only: Kind | undefined): Promise<Choice[]> {
   ];
 }
 
+/** Returns the e-mail addresses in a text as one choice, whose id has them separated by spaces. */
+function addressChoice(text: string): Choice | undefined {
+  const addresses = text.match(/[^\s<>,;:"()@]+@[^\s<>,;:"()@]+\.[^\s<>,;:"()@]+/g);
+  if (!addresses) return undefined;
+  return { type: 'invitation', id: addresses.join(' '), name: addresses.join(', ') };
+}
+
 /** Returns what was picked, for a form that cannot be submitted without it. */
 export function requireChoice(choice: Choice | null): Choice {
   if (!choice) throw new UserError(formsText.choose);
@@ -88,13 +95,15 @@ interface PickerProps {
   only?: Kind;
   /** With `only="user"`, also finds suspended and deleted users. */
   withLeavers?: boolean;
+  /** Also offers the e-mail addresses that were typed or pasted. */
+  withAddresses?: boolean;
   value: Choice | null;
   onChange: (choice: Choice | null) => void;
 }
 
 /** A field that searches the tenant's users, groups or shares as one types. */
 export function Picker(props: PickerProps) {
-  const { label, hideLabel, hint, only, withLeavers, value, onChange } = props;
+  const { label, hideLabel, hint, only, withLeavers, withAddresses, value, onChange } = props;
   const [typed, setTyped] = useState('');
   const [isOpen, setOpen] = useState(false);
   const text = useDebounced(typed.trim());
@@ -110,6 +119,9 @@ export function Picker(props: PickerProps) {
   const matches = ({ name, detail }: Choice) =>
     `${name} ${detail ?? ''}`.toLowerCase().includes(typed.trim().toLowerCase());
   const choices = (found.data ?? []).filter((choice) => isCurrent || matches(choice));
+  const address = withAddresses ? addressChoice(typed) : undefined;
+  const isKnown = choices.some(({ detail }) => detail?.toLowerCase() === address?.id.toLowerCase());
+  if (address && !isKnown) choices.push(address);
   const findsUsers = only === undefined || only === 'user';
   const waiting = found.isError ? errorMessage(found.error) : formsText.searching;
   return (
@@ -128,6 +140,7 @@ export function Picker(props: PickerProps) {
         >
           <Combobox.Input
             {...control}
+            onBlur={() => address && choices.length === 1 && onChange(address)}
             placeholder={
               findsUsers ? formsText.searchPeoplePlaceholder : formsText.searchPlaceholder
             }

@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access.approved': 'Zugriffsanfrage genehmigt',
+  'access.declined': 'Zugriffsanfrage abgelehnt',
+  'access.requested': 'Zugriff angefordert',
   'access_report.exported': 'Zugriffsbericht exportiert',
   'access_report.viewed': 'Zugriffsbericht angesehen',
   'api_key.created': 'API-Schlüssel erstellt',
@@ -142,6 +145,7 @@ export const auditEventsText = {
   'partner.updated': 'Partner geändert',
   'permission.carried_over': 'Berechtigung übernommen',
   'permission.entry_added': 'Berechtigungseintrag hinzugefügt',
+  'permission.entry_expired': 'Berechtigungseintrag abgelaufen',
   'permission.entry_removed': 'Berechtigungseintrag entfernt',
   'permission.imported': 'Berechtigung importiert',
   'quota.removed': 'Kontingent entfernt',
@@ -176,6 +180,7 @@ export const auditEventsText = {
   'share.path_assigned': 'Bereichspfad zugewiesen',
   'share.purged': 'Bereich endgültig gelöscht',
   'share.restored': 'Bereich wiederhergestellt',
+  'share.sharing_updated': 'Teilen durch Mitwirkende geändert',
   'share.updated': 'Bereich geändert',
   'sign_in_domains.set': 'Anmeldedomains festgelegt',
   'sign_in_policy.set': 'Anmelderichtlinie festgelegt',

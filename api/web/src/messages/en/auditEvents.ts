@@ -1,5 +1,8 @@
 /** The titles of audit events that read like their names. `adminText.audit` has the others. */
 export const auditEventsText = {
+  'access.approved': 'Request for access approved',
+  'access.declined': 'Request for access declined',
+  'access.requested': 'Access requested',
   'access_report.exported': 'Access report exported',
   'access_report.viewed': 'Access report viewed',
   'api_key.created': 'API key created',
@@ -142,6 +145,7 @@ export const auditEventsText = {
   'partner.updated': 'Partner updated',
   'permission.carried_over': 'Permission carried over',
   'permission.entry_added': 'Permission entry added',
+  'permission.entry_expired': 'Permission entry expired',
   'permission.entry_removed': 'Permission entry removed',
   'permission.imported': 'Permission imported',
   'quota.removed': 'Quota removed',
@@ -176,6 +180,7 @@ export const auditEventsText = {
   'share.path_assigned': 'Share path assigned',
   'share.purged': 'Share purged',
   'share.restored': 'Share restored',
+  'share.sharing_updated': 'Sharing by contributors changed',
   'share.updated': 'Share updated',
   'sign_in_domains.set': 'Sign-in domains set',
   'sign_in_policy.set': 'Sign-in policy set',

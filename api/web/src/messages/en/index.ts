@@ -24,6 +24,7 @@ export { encryptionText } from './encryption';
 export { errorsText } from './errors';
 export { filesText } from './files';
 export { formsText } from './forms';
+export { grantsText } from './grants';
 export { guestsText } from './guests';
 export { languageText } from './language';
 export { linksText } from './links';

@@ -18,7 +18,6 @@ export const sharingText = {
   },
   role: 'Role',
   roleOf: (name: string) => `Role of ${name}`,
-  addPeople: 'Add a user or group',
   members: 'Members',
   peopleWithAccess: 'People with access',
   inheritedFrom: 'From',
@@ -26,7 +25,6 @@ export const sharingText = {
   removed: (name: string) => `Removed ${name}.`,
   cannotManage: 'Only the owner and admins can change who has access.',
   hasOtherEntries: 'Deny entries also apply here. See the Permissions tab.',
-  nobody: 'Nobody has access through an entry. Add a user or group above.',
   accessEnds: (date: string) => `Access ends ${date}`,
   accessEnded: 'Access has ended',
   setEnd: 'Set end date',
@@ -35,11 +33,7 @@ export const sharingText = {
   lastDayHint: 'Leave empty for access without an end.',
   isPublic: 'Everyone in the organization can read this share',
 
-  invite: 'Invite by e-mail',
-  inviteSubmit: 'Invite',
-  inviteHint: 'They become a member when they sign in with this address and accept.',
   message: 'Message',
-  validDays: 'Valid for (days)',
   invitations: 'Invitations',
   invitationStatus: {
     pending: 'Pending',

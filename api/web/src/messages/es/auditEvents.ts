@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access.approved': 'Solicitud de acceso aprobada',
+  'access.declined': 'Solicitud de acceso rechazada',
+  'access.requested': 'Acceso solicitado',
   'access_report.exported': 'Informe de acceso exportado',
   'access_report.viewed': 'Informe de acceso consultado',
   'api_key.created': 'Clave de API creada',
@@ -142,6 +145,7 @@ export const auditEventsText = {
   'partner.updated': 'Socio actualizado',
   'permission.carried_over': 'Permiso trasladado',
   'permission.entry_added': 'Entrada de permiso añadida',
+  'permission.entry_expired': 'Entrada de permiso caducada',
   'permission.entry_removed': 'Entrada de permiso eliminada',
   'permission.imported': 'Permiso importado',
   'quota.removed': 'Cuota eliminada',
@@ -176,6 +180,7 @@ export const auditEventsText = {
   'share.path_assigned': 'Ruta del espacio asignada',
   'share.purged': 'Espacio eliminado definitivamente',
   'share.restored': 'Espacio restaurado',
+  'share.sharing_updated': 'Uso compartido por colaboradores modificado',
   'share.updated': 'Espacio actualizado',
   'sign_in_domains.set': 'Dominios de inicio de sesión definidos',
   'sign_in_policy.set': 'Política de inicio de sesión definida',

@@ -24,7 +24,6 @@ export const sharingText = {
   },
   role: 'Rol',
   roleOf: (name: string) => `Rol de ${name}`,
-  addPeople: 'Añadir un usuario o grupo',
   members: 'Miembros',
   peopleWithAccess: 'Personas con acceso',
   inheritedFrom: 'De',
@@ -32,7 +31,6 @@ export const sharingText = {
   removed: (name: string) => `Se quitó a ${name}.`,
   cannotManage: 'Solo el propietario y los administradores pueden cambiar quién tiene acceso.',
   hasOtherEntries: 'También se aplican entradas de denegación. Consulta la pestaña Permisos.',
-  nobody: 'Ninguna entrada da acceso. Añade un usuario o grupo arriba.',
   accessEnds: (date: string) => `Acceso hasta el ${date}`,
   accessEnded: 'Acceso finalizado',
   setEnd: 'Fijar fecha de fin',
@@ -41,11 +39,7 @@ export const sharingText = {
   lastDayHint: 'Déjalo vacío para un acceso indefinido.',
   isPublic: 'Toda la organización puede leer este espacio',
 
-  invite: 'Invitar por correo',
-  inviteSubmit: 'Invitar',
-  inviteHint: 'La persona será miembro cuando inicie sesión con esta dirección y acepte.',
   message: 'Mensaje',
-  validDays: 'Validez (días)',
   invitations: 'Invitaciones',
   invitationStatus: {
     pending: 'Pendiente',

@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access.approved': 'Demande d’accès approuvée',
+  'access.declined': 'Demande d’accès refusée',
+  'access.requested': 'Accès demandé',
   'access_report.exported': 'Rapport d’accès exporté',
   'access_report.viewed': 'Rapport d’accès consulté',
   'api_key.created': 'Clé d’API créée',
@@ -142,6 +145,7 @@ export const auditEventsText = {
   'partner.updated': 'Partenaire modifié',
   'permission.carried_over': 'Autorisation reprise',
   'permission.entry_added': 'Entrée d’autorisation ajoutée',
+  'permission.entry_expired': 'Entrée d’autorisation expirée',
   'permission.entry_removed': 'Entrée d’autorisation retirée',
   'permission.imported': 'Autorisation importée',
   'quota.removed': 'Quota supprimé',
@@ -176,6 +180,7 @@ export const auditEventsText = {
   'share.path_assigned': 'Chemin de l’espace attribué',
   'share.purged': 'Espace supprimé définitivement',
   'share.restored': 'Espace restauré',
+  'share.sharing_updated': 'Partage par les contributeurs modifié',
   'share.updated': 'Espace modifié',
   'sign_in_domains.set': 'Domaines de connexion définis',
   'sign_in_policy.set': 'Règles de connexion définies',

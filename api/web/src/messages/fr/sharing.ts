@@ -19,7 +19,6 @@ export const sharingText = {
   },
   role: 'Rôle',
   roleOf: (name: string) => `Rôle de ${name}`,
-  addPeople: 'Ajouter un utilisateur ou groupe',
   members: 'Membres',
   peopleWithAccess: 'Personnes ayant accès',
   inheritedFrom: 'Via',
@@ -27,7 +26,6 @@ export const sharingText = {
   removed: (name: string) => `Vous avez retiré ${name}.`,
   cannotManage: 'Seuls le propriétaire et les admins peuvent modifier les accès.',
   hasOtherEntries: 'Des entrées de refus s’appliquent aussi. Voir l’onglet Autorisations.',
-  nobody: 'Aucune entrée ne donne accès. Ajoutez un utilisateur ou un groupe ci-dessus.',
   accessEnds: (date: string) => `Accès jusqu’au ${date}`,
   accessEnded: 'Accès expiré',
   setEnd: 'Fixer une date de fin',
@@ -36,11 +34,7 @@ export const sharingText = {
   lastDayHint: 'Laissez vide pour un accès permanent.',
   isPublic: 'Toute l’organisation peut lire cet espace',
 
-  invite: 'Inviter par e-mail',
-  inviteSubmit: 'Inviter',
-  inviteHint: 'La personne devient membre en se connectant avec cette adresse et en acceptant.',
   message: 'Message',
-  validDays: 'Validité (jours)',
   invitations: 'Invitations',
   invitationStatus: {
     pending: 'En attente',

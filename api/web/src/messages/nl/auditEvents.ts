@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const auditEventsText = {
+  'access.approved': 'Toegangsverzoek goedgekeurd',
+  'access.declined': 'Toegangsverzoek afgewezen',
+  'access.requested': 'Toegang gevraagd',
   'access_report.exported': 'Toegangsrapport geëxporteerd',
   'access_report.viewed': 'Toegangsrapport bekeken',
   'api_key.created': 'API-sleutel gemaakt',
@@ -142,6 +145,7 @@ export const auditEventsText = {
   'partner.updated': 'Partner gewijzigd',
   'permission.carried_over': 'Recht meegenomen',
   'permission.entry_added': 'Rechtenregel toegevoegd',
+  'permission.entry_expired': 'Rechtenregel verlopen',
   'permission.entry_removed': 'Rechtenregel verwijderd',
   'permission.imported': 'Recht geïmporteerd',
   'quota.removed': 'Quotum verwijderd',
@@ -176,6 +180,7 @@ export const auditEventsText = {
   'share.path_assigned': 'Pad aan ruimte toegewezen',
   'share.purged': 'Ruimte definitief verwijderd',
   'share.restored': 'Ruimte hersteld',
+  'share.sharing_updated': 'Delen door bijdragers gewijzigd',
   'share.updated': 'Ruimte gewijzigd',
   'sign_in_domains.set': 'Inlogdomeinen ingesteld',
   'sign_in_policy.set': 'Inlogbeleid ingesteld',
