@@ -251,6 +251,20 @@ fn a_guest_knows_only_its_collaborators_and_is_found_by_its_address() {
 }
 
 #[test]
+fn a_guest_cannot_ask_which_chunks_the_tenant_has() {
+    let mut scene = Scene::new();
+    let Fixture { tenant, share, cleo, .. } = scene.tree.fixture;
+    let dedup_scope = Some(table::people::DedupScope::Tenant);
+    let settings = Some(TenantSettingsChange { dedup_scope, ..Default::default() });
+    scene.as_root(UpdateTenant { tenant, display_name: None, standing: None, settings }).unwrap();
+    let is_told = |user| {
+        let (tables, viewer) = (&scene.tree.fixture.tables, scene.tree.viewer(user));
+        query::chunk::may_be_told(tables, &viewer, share).unwrap()
+    };
+    assert_eq!([cleo, scene.gus].map(is_told), [true, false]);
+}
+
+#[test]
 fn turning_off_external_sharing_stops_guests_and_new_grants() {
     let mut scene = Scene::new();
     let (ann, folder) = (scene.tree.fixture.ann, target(scene.folder));
