@@ -61,7 +61,7 @@ const LISTED_MAX: usize = 1_000;
 
 /// Whether an upload of the viewer to this share may be told which chunks are [`visible`]: chunks
 /// say what files hold, so only who may READ all that lies there, or whose tenant shows everybody
-/// everything.
+/// everything. A guest never may.
 ///
 /// # Errors
 /// Only when the tables fail.
@@ -70,6 +70,9 @@ pub fn may_be_told(
     viewer: &Viewer,
     share: ShareId,
 ) -> Result<bool, TableError> {
+    if viewer.is_guest() {
+        return Ok(false);
+    }
     let tenant = viewer.tenant();
     let settings = table::get::<Tenants>(tables, &(tenant,))?.map(|tenant| tenant.settings);
     if settings.is_some_and(|settings| settings.dedup_scope == DedupScope::Tenant) {
