@@ -4,7 +4,7 @@ use node_base::{TenantId, Timestamp, UserId};
 
 use super::{NoticeView, inbox, view};
 use crate::access::Viewer;
-use crate::apply::has_room;
+use crate::apply::mail::has_room;
 use crate::query::cipher::Cipher;
 use crate::query::people;
 use crate::table::notice::{
@@ -67,7 +67,7 @@ pub fn next_mailing(
     loop {
         let first = table::range::read::<Mailings>(tables, &(), start.as_ref(), false, 1)?.pop();
         let Some(((tenant, class, number), row)) = first else { return Ok(None) };
-        if mail::has_room(tables, now, tenant, class)? {
+        if has_room(tables, now, tenant, class)? {
             return Ok(Some(((tenant, class, number), row)));
         }
         start = Some((tenant, class + 1, 0));
