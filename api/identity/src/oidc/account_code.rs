@@ -37,8 +37,7 @@ pub(super) async fn advance(
     let result = match form.step.as_str() {
         PASSWORD => Ok(password_form(StatusCode::OK, &form.email, "")),
         GUEST | RESET => {
-            let (purpose, email) = (form.step.clone(), form.email.clone());
-            let start = Submission { purpose, email, ..Submission::default() };
+            let start = Submission::starting(&form.email, &form.step, "", "");
             show(factors, &start, StatusCode::OK, "").await
         }
         _ if !form.key.is_empty() => Box::pin(set_password(factors, form)).await,

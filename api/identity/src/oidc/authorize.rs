@@ -261,7 +261,7 @@ pub(super) async fn ask(
         (Some(_), "none") => Ok(request.redirect(issuer, &[("error", "interaction_required")])),
         _ => {
             let Start { purpose, tenant, key } = start.map(|Query(it)| it).unwrap_or_default();
-            let form = Submission::of_link(&request.login_hint, &purpose, &tenant, &key);
+            let form = Submission::starting(&request.login_hint, &purpose, &tenant, &key);
             let (status, above, fields) = sign_in::show(&state, &form, StatusCode::OK, "").await?;
             Ok(form_page(&state, issuer, &request, status, (&above, &fields)))
         }

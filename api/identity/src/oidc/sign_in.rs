@@ -39,8 +39,8 @@ pub(super) struct Submission {
 }
 
 impl Submission {
-    /// Returns the state in which a link from a mail starts.
-    pub(super) fn of_link(email: &str, purpose: &str, tenant: &str, key: &str) -> Self {
+    /// Returns the state before the user has typed a password or a code.
+    pub(super) fn starting(email: &str, purpose: &str, tenant: &str, key: &str) -> Self {
         let [email, purpose, tenant, key] = [email, purpose, tenant, key].map(str::to_owned);
         Self { email, purpose, tenant, key, ..Self::default() }
     }
