@@ -9,7 +9,9 @@ use crate::apply::permission::grant::{names, while_held};
 use crate::apply::{Step, Stop};
 use crate::chain::Chain;
 use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Entry, Listed, Lists, Target, Trustee};
+use crate::table::acl::{
+    AppliesTo, Effect, Entry, Listed, Lists, Membership, Named, Target, Trustee,
+};
 use crate::table::item::ItemId;
 use crate::table::people::{GroupMembers, Principal};
 
@@ -71,6 +73,24 @@ fn is_denied_below(
     Ok(false)
 }
 
+/// Returns whether an ACL in the share refers to the principal's present or former membership.
+fn has_copied_membership(
+    step: &Step<'_>,
+    root: &Chain,
+    principal: Principal,
+) -> Result<bool, Stop> {
+    let (tables, (tenant, _)) = (step.reader(), step.who()?);
+    let membership = Some(Membership { share: root.share_id, principal: Some(principal) });
+    let named = table::some::<Named>(tables, &(tenant, Trustee::from(principal)), ACLS_MAX + 1)?;
+    for (_, _, target) in &named {
+        let entries = table::get::<Lists>(tables, &(tenant, *target))?;
+        if entries.iter().flatten().any(|entry| entry.membership == membership) {
+            return Ok(true);
+        }
+    }
+    Ok(named.len() > ACLS_MAX)
+}
+
 /// Refuses the caller themselves, and a recipient for whom a grant may override a deny entry.
 pub(super) fn check_recipient(
     step: &Step<'_>,
@@ -86,6 +106,10 @@ pub(super) fn check_recipient(
         Principal::User(user) => Some(Viewer::of_user(tables, step.now, tenant, user)?),
         Principal::Group(_) => None,
     };
+    if chain.items.is_empty() && has_copied_membership(step, chain, recipient)? {
+        let rule = "would regain access to private items of this share; ask an admin of the share";
+        return Err(field::rule("principal_id", rule).into());
+    }
     let items = chain.items.iter().map(|(id, item)| (Target::Item(*id), item.inherits));
     for (target, inherits) in items.chain([(Target::Share(chain.share_id), false)]) {
         let entries = table::get::<Lists>(tables, &(tenant, target))?.unwrap_or_default();

@@ -211,15 +211,16 @@ impl Granter {
         expires_at: Option<Option<Timestamp>>,
     ) -> Result<(), Stop> {
         let old = self.existing(step, principal)?;
-        let end = expires_at.unwrap_or(old.expires_at);
+        let mut end = expires_at.unwrap_or(old.expires_at);
         check_terms(step, role, end)?;
         let permissions = role.map_or(old.permissions, Role::permissions);
         let lasts = |end: Option<Timestamp>| end.unwrap_or(Timestamp::MAX);
         let is_wider =
             !(permissions & !old.permissions).is_empty() || lasts(end) > lasts(old.expires_at);
         // Reducing access is always possible, also for a guest whom the policy now keeps out.
-        let end = if is_wider { self.limit(step, permissions, end)? } else { end };
-        if is_wider {
+        // But a new role replaces copied entries with one that comes before copied denials.
+        if is_wider || (role.is_some() && !self.manages) {
+            end = self.limit(step, permissions, end)?;
             self.admit(step, &Recipient::Principal(principal), permissions)?;
         }
         match role.or(old.member_role) {

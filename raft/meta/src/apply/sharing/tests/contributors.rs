@@ -4,6 +4,7 @@ use node_base::{Permission, Role};
 
 use super::{EDIT, HOUR, NONE, READ, Scene, entry, folder, with};
 use crate::command::link;
+use crate::command::permission::SetInheritance;
 use crate::command::share::RemoveMember;
 use crate::command::sharing::{
     ChangeGrant, Recipient, RemoveGrant, SetContributorSharing, ShareWith,
@@ -152,4 +153,18 @@ fn a_contributor_changes_only_what_they_gave() {
         }
         assert!(scene.sharing(bob, target).grants.iter().all(|grant| !grant.can_change));
     }
+}
+
+#[test]
+fn a_contributor_does_not_return_a_former_member_to_a_private_folder() {
+    let mut scene = enabled();
+    let Scene { ann, bob, cleo, plans, .. } = scene;
+    let share = scene.tree.fixture.share;
+    scene.tree.fixture.join(share, cleo, Role::Reader);
+    let target = folder(plans);
+    let cut = SetInheritance { target, inherit: false, copy_inherited: true, keep_caller: false };
+    scene.run(ann, cut).unwrap();
+    scene.run(ann, RemoveMember { share, principal: Principal::User(cleo) }).unwrap();
+    let refusal = scene.refused(bob, with(Target::Share(share), cleo, Role::Reader, None));
+    assert!(refusal.contains("regain access"), "{refusal}");
 }

@@ -8,13 +8,16 @@ use crate::command::item::{Delete, Move, Restore};
 use crate::command::permission::SetInheritance;
 use crate::command::save::{Declaration, DeclarePredecessors};
 use crate::command::sharing::RemoveGrant;
-use crate::command::{ParentRef, TypedCommand};
+use crate::command::sync::ResolveConflict;
+use crate::command::{FileDestination, ParentRef, TypedCommand};
+use crate::outcome::Answer;
 use crate::query::feed::tests::Follower;
 use crate::query::upkeep::is_membership_due;
 use crate::table;
 use crate::table::acl::{Effect, Lists, Target, Trustee};
-use crate::table::item::ItemId;
+use crate::table::item::{Body, ItemId};
 use crate::table::people::Principal;
+use crate::table::share::ConflictStrategy;
 use crate::table::sharing::GrantExpiries;
 
 /// Cleo is a contributor of `plans` for an hour.
@@ -99,7 +102,7 @@ fn move_to_another_share(scene: &mut Scene, item: ItemId) {
 /// Makes an item that Cleo can read only because of her grant.
 type Derive = fn(&mut Scene) -> ItemId;
 
-const COPIES: [(&str, Derive); 6] = [
+const COPIES: [(&str, Derive); 7] = [
     ("copied inheritance", |scene| {
         stop_inheriting(scene, folder(scene.drafts), true);
         scene.file
@@ -122,6 +125,25 @@ const COPIES: [(&str, Derive); 6] = [
         stop_inheriting(scene, Target::Item(item), true);
         move_to_another_share(scene, item);
         item
+    }),
+    ("a conflict copy", |scene| {
+        let file = scene.tree.file(None, "b.txt", 2);
+        let target = Target::Item(ItemId::File(file));
+        let grant = with(target, scene.cleo, Role::Reader, Some(scene.in_an_hour()));
+        scene.run(scene.ann, grant).unwrap();
+        let known = scene.tree.items();
+        let base = known.iter().find_map(|(id, item)| match &item.body {
+            Body::File(body) if *id == ItemId::File(file) => Some(body.version_id),
+            Body::File(_) | Body::Folder => None,
+        });
+        let stale = FileDestination::Replace { file, base };
+        scene.tree.commit(scene.ann, stale.clone(), 3).unwrap();
+        let Ok(Answer::Conflicted { conflict, .. }) = scene.tree.commit(scene.ann, stale, 4) else {
+            panic!("no conflict")
+        };
+        let resolve = ResolveConflict { conflict, strategy: ConflictStrategy::KeepBoth };
+        scene.run(scene.ann, resolve).unwrap();
+        scene.tree.items().into_iter().find(|item| known.iter().all(|it| it.0 != item.0)).unwrap().0
     }),
     ("a restore without its folder", |scene| {
         scene.run(scene.ann, Delete { item: scene.file }).unwrap();
@@ -155,7 +177,7 @@ fn an_entry_that_the_server_adds_for_a_user_ends_with_their_access() {
     let scene = &mut shared();
     let Scene { cleo, plans, .. } = *scene;
     let place = scene.tree.place(Some(plans));
-    let destination = crate::command::FileDestination::New { place, name: "own.txt".to_owned() };
+    let destination = FileDestination::New { place, name: "own.txt".to_owned() };
     scene.tree.commit(cleo, destination, 3).unwrap();
     let own = scene.tree.items().into_iter().find(|(_, item)| item.owner == cleo).unwrap().0;
     let declarations =
