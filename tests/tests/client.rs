@@ -78,6 +78,12 @@ fn permissions_are_set_explained_and_removed() {
     ann.run(&words("acl remove Team:/hr bob@example.com"));
     fails(&bob, "mkdir Team:/hr/new", 3, "cannot create Team:/hr/new");
 
+    prints(&ann, "access item Team:/hr", "bob@example.com\tread\tread\t-\treader of the share");
+    prints(&ann, "access item Team:/hr --csv", ",bob@example.com,active,READ,READ,");
+    prints(&bob, "access user", "Team:/\tread\tread\t-\treader of the share");
+    prints(&ann, "access preview inherit Team:/hr off", "bob@example.com\t-\tread\t-\tread");
+    prints(&ann, "access preview member Team bob@example.com --role admin", "\twrite,delete,");
+    fails(&bob, "access item Team:/hr", 3, "needs manage-permissions");
     ann.run(&words("acl inherit Team:/hr off"));
     assert_eq!(bob.run(&words("ls Team")).output, "");
     ann.run(&words("acl inherit Team:/hr on"));

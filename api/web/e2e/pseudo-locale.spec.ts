@@ -31,6 +31,7 @@ const APP = {
     `${FILE} > Details > Versions > Activity`,
     `${ROW} > Share… > Links > Create link`,
     `${ROW} > Share… > Permissions > Add entry`,
+    `${ROW} > Share… > Who has access`,
   ],
   '/shares': ['New share', `${ROW} > Members… > Settings`],
   '/shared': [],
@@ -42,7 +43,7 @@ const APP = {
   '/search?q=ж': [],
   '/conflicts': [],
   '/links': [],
-  '/account': ['Create app password', 'Set up'],
+  '/account': ['Create app password', 'Set up', 'Access report'],
   '/connect': ['Windows > Phone or tablet'],
 };
 
