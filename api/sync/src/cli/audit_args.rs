@@ -223,7 +223,7 @@ Examples:
         /// Regular expression to look for
         #[arg(long, value_name = "PATTERN", conflicts_with = "keyword")]
         regex: Option<String>,
-        /// Block external links to matching files
+        /// Block external links and guests from matching files
         #[arg(long)]
         block: bool,
         /// Distinguish upper and lower case
