@@ -7,9 +7,9 @@
 //! A message names the thing, the cause and the next step. Clients branch on the code, never on
 //! the message.
 
-pub mod guest;
+mod guest;
 mod limits;
-mod link;
+pub mod link;
 
 use api_ops::OpError;
 use api_ops::meta::Refusal;
