@@ -54,8 +54,8 @@ fn principal(id: &str) -> Option<Principal> {
 
 /// List whom a resource is shared with
 ///
-/// `resource_type` is `file`, `folder` or `share`. Without `MANAGE_PERMISSIONS`, the caller sees the
-/// grants that they gave and, as a member, the share's members. Guests are refused.
+/// `resource_type` is `file`, `folder` or `share`. Without `MANAGE_PERMISSIONS`, the caller sees
+/// the grants that they gave and, as a member, the share's members. Guests are refused.
 #[utoipa::path(get, path = "/sharing/{resource_type}/{resource_id}", tag = "permissions",
     responses((status = 200, description = "The grants and open requests.", body = Sharing)))]
 async fn get_sharing(

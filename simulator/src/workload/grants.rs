@@ -1,8 +1,8 @@
-//! Shares a folder with a guest, and with a colleague until a date. The guest tries to reach what is
-//! open to everyone, and the colleague keeps trying after the end.
+//! Shares a folder with a guest, and with a colleague until a date. The guest tries to reach what
+//! is open to everyone, and the colleague keeps trying after the end.
 //!
-//! Nodes' clocks may be wrong, so the workload takes its time from the log: once a write is dated at
-//! or after the end, every later request is too late.
+//! Nodes' clocks may be wrong, so the workload takes its time from the log: once a write is dated
+//! at or after the end, every later request is too late.
 
 use http::Method;
 use node_base::{Duration, Timestamp};

@@ -34,7 +34,7 @@ export function AskToEdit({ resource }: { resource: Resource }) {
   return <AskButton resource={resource} hasAccess />;
 }
 
-/** The error of an item's page. An item that is missing looks like one that is closed to the user. */
+/** The error of an item's page. A missing item looks like one that is closed to the user. */
 export function ItemError(props: { resource: Resource; error: unknown; onRetry: () => unknown }) {
   const { resource, error, onRetry } = props;
   const isGuest = useMe().is_guest;

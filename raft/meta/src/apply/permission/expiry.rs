@@ -51,7 +51,7 @@ pub(super) fn end_with_membership(
 }
 
 /// Removes the entries that have ended by `now`, and returns the chain as it is afterwards. A
-/// command that may renew a grant calls this first, so that the feed reports the end and the return.
+/// command that may renew a grant calls this first, so that the feed reports end and return.
 pub(crate) fn remove_ended(
     step: &mut Step<'_>,
     tenant: TenantId,

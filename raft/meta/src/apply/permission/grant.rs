@@ -127,8 +127,8 @@ fn ends(step: &Step<'_>, chains: &[&Chain], viewer: &Viewer) -> Result<BTreeSet<
 }
 
 /// Returns entries without ids that allow a user `permissions` for as long as the user's access to
-/// the chains lasts, the earliest end first. When the user loses something on a chain, all that they
-/// do not keep there ends.
+/// the chains lasts, the earliest end first. When the user loses something on a chain, all that
+/// they do not keep there ends.
 pub(crate) fn while_held(
     step: &Step<'_>,
     chains: &[&Chain],

@@ -1,7 +1,7 @@
 //! Sharing with people: a grant on an item is an ACL entry, and one on a share is a membership.
 //!
-//! Users who manage permissions may give any access. Where a share's setting allows it, contributors
-//! may give access too, within the limits in `delegated`.
+//! Users who manage permissions may give any access. Where a share's setting allows it,
+//! contributors may give access too, within the limits in `delegated`.
 
 mod delegated;
 pub(crate) mod request;
