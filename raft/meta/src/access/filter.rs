@@ -132,7 +132,7 @@ impl Handed {
     }
 }
 
-/// Adds SHARE for a contributor if the share's setting says so, and if it is not denied or withheld.
+/// Adds SHARE for a contributor if the share's setting says so, unless it is denied or withheld.
 fn with_sharing(mut decision: Decision, contributors_can_share: bool) -> Decision {
     if contributors_can_share
         && decision.allowed.contains(Permission::Read)
