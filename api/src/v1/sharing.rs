@@ -64,8 +64,7 @@ async fn get_sharing(
     Authenticated(call): Authenticated,
 ) -> Result<Json<Sharing>, ApiError> {
     let target = target_in_path(&kind, &id)?;
-    let view =
-        state.ops.query(&call, move |tables, viewer| Ok(grant::sharing(tables, viewer, target)?));
+    let view = state.ops.query(&call, move |tables, viewer| grant::sharing(tables, viewer, target));
     Ok(Json(present::sharing::sharing(view.await?)))
 }
 
