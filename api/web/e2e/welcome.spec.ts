@@ -3,7 +3,14 @@ import { readFile } from 'node:fs/promises';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, dialog, row } from './support/forms';
 
-test('an imported user chooses a password with a link', async ({ page, admin, newPage }) => {
+test('an imported user chooses a password with a link', async ({
+  page,
+  createUser,
+  newPage,
+  consoleErrors,
+}) => {
+  consoleErrors.allow(/410/);
+  const admin = await createUser({ role: 'tenant_admin' });
   await admin.signIn(page, '/admin/users');
   await button(page, 'Import users').click();
   const form = dialog(page, 'Import users');
