@@ -77,6 +77,15 @@ impl Scene {
         self.share_folder(name, bob, message).await
     }
 
+    async fn add_folder(&self, parent: &str, name: &str) {
+        let folder = json!({"share_id": self.desk.share, "parent_id": parent, "name": name});
+        self.desk.post("/folders", folder).await.expect(201);
+    }
+
+    async fn mailed_kinds(&self) -> Value {
+        self.as_bob("GET", "notice-preferences", None).await.json()["mail"].clone()
+    }
+
     /// Lets simulated time pass, and takes the messages that were sent.
     async fn mail_after(&self, seconds: u64) -> Vec<OutgoingMail> {
         self.desk.fixture.world.sleep(Duration::from_secs(seconds)).await;
@@ -124,6 +133,7 @@ fn the_inbox_has_pages_a_read_state_and_live_events() {
 
         let reader = fixture.token_with(fixture.bob, Scopes::READ_ONLY).await;
         fixture.call("POST", &reader, "/users/me/notices/read", Some(marks)).await.expect(403);
+        let hidden = format!("follows/{}", scene.desk.share);
         for (method, path, body, status) in [
             ("GET", "notices?limit=101", None, 422),
             ("GET", "notices?after=-1", None, 422),
@@ -131,7 +141,7 @@ fn the_inbox_has_pages_a_read_state_and_live_events() {
             ("PATCH", "notice-preferences", Some(json!({"digest_minutes": 0})), 422),
             ("PATCH", "notice-preferences", Some(json!({"mail": ["all"]})), 422),
             ("PUT", "follows/nonsense", None, 404),
-            ("PUT", &format!("follows/{}", scene.desk.share), None, 404),
+            ("PUT", hidden.as_str(), None, 404),
         ] {
             scene.as_bob(method, path, body).await.expect(status);
         }
@@ -151,20 +161,24 @@ fn mail_links_to_the_item_and_only_a_post_unsubscribes() {
         let url = mail.unsubscribe_url.as_deref().unwrap();
         assert!(mail.body.contains(url), "{}", mail.body);
 
-        let mailed =
-            async || scene.as_bob("GET", "notice-preferences", None).await.json()["mail"].take();
         for method in ["GET", "HEAD"] {
             scene.open(method, &format!("{url}?all=true")).await.expect(200);
         }
         scene.open("POST", &format!("{url}00")).await.expect(404);
-        assert_eq!(mailed().await, json!(["shares", "requests", "mentions", "replies", "changes"]));
+        assert_eq!(
+            scene.mailed_kinds().await,
+            json!(["shares", "requests", "mentions", "replies", "changes"])
+        );
         scene.open("POST", url).await.expect(200);
-        assert_eq!(mailed().await, json!(["requests", "mentions", "replies", "changes"]));
+        assert_eq!(
+            scene.mailed_kinds().await,
+            json!(["requests", "mentions", "replies", "changes"])
+        );
         scene.share_with_bob("Other", "").await;
         assert_eq!(scene.mail_after(5).await, []);
         assert_eq!(scene.inbox("").await["unread_count"], 2);
         scene.open("POST", &format!("{url}?all=true")).await.expect(200);
-        assert_eq!(mailed().await, json!([]));
+        assert_eq!(scene.mailed_kinds().await, json!([]));
     });
 }
 
@@ -220,19 +234,15 @@ fn a_follower_gets_one_digest_for_a_period() {
         let follow = &follows["follows"][0];
         assert_eq!((&follow["name"], &follow["share_name"]), (&json!("Budget"), &Value::Null));
         scene.mail_after(5).await;
-        let add = async |name: &str| {
-            let folder = json!({"share_id": scene.desk.share, "parent_id": id, "name": name});
-            scene.desk.post("/folders", folder).await.expect(201);
-        };
-        add("Q1").await;
-        add("Q2").await;
+        scene.add_folder(&id, "Q1").await;
+        scene.add_folder(&id, "Q2").await;
         let [mail] = &scene.mail_after(130).await[..] else { panic!("not one message") };
         assert_eq!(mail.subject, "Changes in \"Budget\"");
         assert!(mail.body.contains("- ann added \"Q1\"\n- ann added \"Q2\"\n"), "{}", mail.body);
         assert_eq!(scene.inbox("").await["notices"][0]["changes"][1]["name"], "Q2");
 
         scene.as_bob("DELETE", &format!("follows/{id}"), None).await.expect(204);
-        add("Q3").await;
+        scene.add_folder(&id, "Q3").await;
         assert_eq!(scene.mail_after(70).await, []);
     });
 }
