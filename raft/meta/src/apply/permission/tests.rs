@@ -387,6 +387,7 @@ fn lists_have_an_end() {
             applies_to: AppliesTo::ThisAndChildren,
             layer: u16::try_from(layer).expect("small"),
             membership: None,
+            grant: None,
         })
         .collect();
     table::put::<Lists>(&mut fixture.tables, &(fixture.tenant, target), &full).expect("memory");
