@@ -146,7 +146,9 @@ fn a_folder_has_one_path_and_loses_no_edit_while_it_is_shared_moved_and_revoked(
         write(&cleo.cli.path("copy"), "cleo.txt", &edit);
         step();
         sync(&bob, &server.url);
-        if before != path {
+        // In a folder that is still shared, rclone would create the old path again, as anywhere.
+        let (top, listing) = (before.split('/').next().expect("a name"), format!("/dav/{SHARED}"));
+        if !cleo.list(&listing).body.contains(&format!("/{top}/<")) {
             let stale = rclone.try_run(&["sync", "copy", &remote(before)]);
             assert_ne!(stale.code, Some(0), "{before} is gone");
         }
