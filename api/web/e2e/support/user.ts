@@ -100,7 +100,7 @@ export class User {
     await page.goto(origin + path);
     await page.locator('input[name=email]').fill(this.email);
     await page.locator('input[name=password]').fill(this.password);
-    await page.locator('form button').click();
+    await page.locator('form button').first().click();
     await page.locator('.account-button').waitFor();
   }
 }
