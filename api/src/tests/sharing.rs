@@ -67,7 +67,7 @@ fn a_personal_share_and_a_contributor_can_share() {
         let fixture = &desk.fixture;
         let shares = desk.get("/users/me/shares").await.expect(200).json();
         let mut all = shares["shares"].as_array().expect("a list").iter();
-        let own = text(&all.find(|share| share["share_type"] == "personal").expect("Ann's")["id"]);
+        let own = text(&all.find(|share| share["type"] == "personal").expect("Ann's")["id"]);
         let grants = format!("/sharing/share/{own}/grants");
         desk.post(&grants, for_bob("contributor", None)).await.expect(200);
         let bob = fixture.token(fixture.bob).await;
