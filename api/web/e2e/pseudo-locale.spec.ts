@@ -200,7 +200,7 @@ test('the desktop page', async ({ page, startNode, createUser }) => {
     const [tab] = await Promise.all([page.context().waitForEvent('page'), press(page, 'Continue')]);
     await tab.locator('#email').fill(user.email);
     await tab.locator('#password').fill(user.password);
-    await tab.locator('form button').click();
+    await tab.locator('form button').first().click();
     await expect(tab.locator('h1')).toContainText('dóónéé');
     await tab.close();
     await page.getByRole('checkbox', { name: /fííléés/ }).waitFor();
