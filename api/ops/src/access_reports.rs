@@ -111,7 +111,10 @@ impl AccessReportOps<'_> {
         let read = move |call: Call, cursor: Option<String>| {
             let (ops, query) = (ops.clone(), query.clone());
             let page = PageRequest { cursor, limit: EXPORT_PAGE_ROWS };
-            async move { ops.query(&call, move |tables, viewer| query(tables, viewer, &page)).await }
+            async move {
+                let found = ops.query(&call, move |tables, viewer| query(tables, viewer, &page));
+                found.await
+            }
         };
         let first = read(call.clone(), None);
         let first = first.await?;

@@ -22,7 +22,7 @@ test('who has access, and who would gain it', async ({ page, createUser }) => {
   await button(sharing, 'Add entry').click();
   const entry = dialog(page, 'Add entry');
   await pick(entry, 'User or group', partner.name);
-  const changes = page.getByRole('list', { name: 'Changes in access' });
+  const changes = page.getByRole('region', { name: 'Changes in access' });
   await expect(changes).toHaveText(/Project Partner.*Gains: Read$/);
   await checkScreen(page, 'access-entry');
   await submit(entry, 'Save');

@@ -1,7 +1,7 @@
 // Who would gain or lose access through a change.
 
 import { useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
+import { type ReactNode, useState } from 'react';
 
 import type { Schemas } from '../api/client';
 import { errorMessage } from '../api/errors';
@@ -60,20 +60,22 @@ function Outcome({ preview, onMore }: { preview: Preview; onMore: () => void }) 
       {!is_complete && <p className="notice notice-warning">{text.incomplete}</p>}
       {rejected.length > 0 && <p className="small muted">{text.rejected(rejected.length)}</p>}
       {(own ?? entries.length > 0) && (
-        <ul className="plain-list rows access-changes" aria-label={text.changes} tabIndex={0}>
-          {own && (
-            <li>
-              <Identity type="user" name={commonText.you} />
-              <Delta change={own} />
-            </li>
-          )}
-          {entries.map((entry) => (
-            <li key={subjectKey(entry)}>
-              <Subject {...entry} />
-              <Delta change={entry.change} />
-            </li>
-          ))}
-        </ul>
+        <div className="access-changes" role="region" aria-label={text.changes} tabIndex={0}>
+          <ul className="plain-list rows">
+            {own && (
+              <li>
+                <Identity type="user" name={commonText.you} />
+                <Delta change={own} />
+              </li>
+            )}
+            {entries.map((entry) => (
+              <li key={subjectKey(entry)}>
+                <Subject {...entry} />
+                <Delta change={entry.change} />
+              </li>
+            ))}
+          </ul>
+        </div>
       )}
       {entries.length < total && (
         <div className="row">
@@ -113,6 +115,20 @@ export function AccessPreview({ changes, known }: { changes: Change[]; known?: P
       ) : (
         <p className="small muted">{text.checking}</p>
       )}
+    </div>
+  );
+}
+
+/** Puts a form beside the preview of its changes, so that the buttons below stay in place. */
+export function WithPreview({ changes, children }: { changes: Change[]; children: ReactNode }) {
+  return (
+    <div className="access-beside">
+      <div className="stack">{children}</div>
+      <div>
+        <h3>{text.changes}</h3>
+        {changes.length === 0 && <p className="small muted access-preview">{text.fillIn}</p>}
+        <AccessPreview changes={changes} />
+      </div>
     </div>
   );
 }

@@ -20,6 +20,10 @@ export function ItemAccess({ target }: { target: Target }) {
   const [typed, setTyped] = useState('');
   const q = useDebounced(typed.trim()) || undefined;
   const isFile = target.type === 'file';
+  const fetchPage = async (page: { limit: number; cursor?: string }) => {
+    const params = { ...resourceParams(target), query: { ...page, q } };
+    return (await unwrap(api.GET(PATH, { params }))) as Schemas['ItemAccessReport'];
+  };
   return (
     <div className="stack">
       <div className="toolbar-form">
@@ -35,9 +39,7 @@ export function ItemAccess({ target }: { target: Target }) {
       <Report<Entry>
         label={text.title}
         queryKey={[target.id, q]}
-        fetchPage={(page) =>
-          unwrap(api.GET(PATH, { params: { ...resourceParams(target), query: { ...page, q } } }))
-        }
+        fetchPage={fetchPage}
         first={{ header: text.who, cell: (entry) => <Subject {...entry} /> }}
         sortKey={sortKey}
         isFile={() => isFile}

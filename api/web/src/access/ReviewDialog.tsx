@@ -4,7 +4,8 @@ import { accessText as text, commonText } from '../messages';
 import { AccessPreview } from './AccessPreview';
 import type { Question } from './confirm';
 
-export default function ReviewDialog({ changes, preview, submitLabel, resolve }: Question) {
+export default function ReviewDialog(props: Question) {
+  const { changes, preview, submitLabel, description, resolve } = props;
   const footer = (
     <>
       <Button data-autofocus onClick={() => resolve(false)}>
@@ -17,6 +18,7 @@ export default function ReviewDialog({ changes, preview, submitLabel, resolve }:
   );
   return (
     <Dialog title={text.review} footer={footer} onClose={() => resolve(false)}>
+      {description && <p>{description}</p>}
       <AccessPreview changes={changes} known={preview} />
     </Dialog>
   );

@@ -20,6 +20,8 @@ export interface Question {
   /** Missing if the request failed. */
   preview?: Preview;
   submitLabel: string;
+  /** Says what is about to happen. */
+  description?: string;
   resolve: (isConfirmed: boolean) => void;
 }
 
@@ -27,7 +29,11 @@ const question = createStore<Question | undefined>(undefined);
 const hosts = createStore<string[]>([]);
 
 /** Returns whether to go on with the changes. It asks only if they alter access. */
-export async function confirmChanges(changes: Change[], submitLabel: string): Promise<boolean> {
+export async function confirmChanges(
+  changes: Change[],
+  submitLabel: string,
+  description?: string,
+): Promise<boolean> {
   if (changes.length === 0) return true;
   let preview: Preview | undefined;
   try {
@@ -38,7 +44,9 @@ export async function confirmChanges(changes: Change[], submitLabel: string): Pr
     if (error instanceof ApiError && error.status < 500 && !error.isTransient) return true;
   }
   question.get()?.resolve(false);
-  return new Promise((resolve) => question.set({ changes, preview, submitLabel, resolve }));
+  return new Promise((resolve) =>
+    question.set({ changes, preview, submitLabel, description, resolve }),
+  );
 }
 
 export function confirmAccessChange(

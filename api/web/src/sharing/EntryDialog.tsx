@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 
-import { AccessPreview } from '../access/AccessPreview';
+import { WithPreview } from '../access/AccessPreview';
 import { type Change, changeOf } from '../access/preview';
 import { UserError } from '../api/errors';
 import { Checkbox, Select } from '../components/Field';
@@ -107,40 +107,42 @@ export function EntryDialog(props: { target: Target; entry?: Entry; onClose: () 
       refreshes={ACCESS_KEYS}
       onSubmit={save}
       onClose={onClose}
+      size="wide"
     >
-      {entry ? (
-        <Identity type={entry.principal_type} name={principalName(entry)} />
-      ) : (
-        <div className="choices">
-          <Select
-            label={text.principal}
-            options={kinds}
-            value={kind}
-            onChange={(event) => setKind(event.target.value as Kind)}
-          />
-          {kind === 'named' && (
-            <Picker label={text.userOrGroup} hideLabel value={choice} onChange={setChoice} />
-          )}
-        </div>
-      )}
-      <Select
-        label={text.type}
-        hint={type === 'deny' ? text.denyHint : undefined}
-        options={optionsOf(text.types)}
-        value={type}
-        onChange={(event) => setType(event.target.value as Entry['ace_type'])}
-      />
-      {!isFile && (
+      <WithPreview changes={isReady ? changesOf(target, entries, draft(), entry) : []}>
+        {entry ? (
+          <Identity type={entry.principal_type} name={principalName(entry)} />
+        ) : (
+          <div className="choices">
+            <Select
+              label={text.principal}
+              options={kinds}
+              value={kind}
+              onChange={(event) => setKind(event.target.value as Kind)}
+            />
+            {kind === 'named' && (
+              <Picker label={text.userOrGroup} hideLabel value={choice} onChange={setChoice} />
+            )}
+          </div>
+        )}
         <Select
-          name="applies_to"
-          label={text.appliesTo}
-          options={scopes}
-          value={applies_to}
-          onChange={(event) => setScope(event.target.value as Entry['applies_to'])}
+          label={text.type}
+          hint={type === 'deny' ? text.denyHint : undefined}
+          options={optionsOf(text.types)}
+          value={type}
+          onChange={(event) => setType(event.target.value as Entry['ace_type'])}
         />
-      )}
-      <PermissionBoxes value={permissions} onChange={setPermissions} />
-      {isReady && <AccessPreview changes={changesOf(target, entries, draft(), entry)} />}
+        {!isFile && (
+          <Select
+            name="applies_to"
+            label={text.appliesTo}
+            options={scopes}
+            value={applies_to}
+            onChange={(event) => setScope(event.target.value as Entry['applies_to'])}
+          />
+        )}
+        <PermissionBoxes value={permissions} onChange={setPermissions} />
+      </WithPreview>
     </EditDialog>
   );
 }

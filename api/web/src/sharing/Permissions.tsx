@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil, Plus, ShieldOff, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
-import { AccessPreview } from '../access/AccessPreview';
+import { WithPreview } from '../access/AccessPreview';
 import { AccessQuestion, confirmAccessChange } from '../access/confirm';
 import { changeOf } from '../access/preview';
 import { api, type Schemas, unwrap } from '../api/client';
@@ -122,13 +122,15 @@ function InheritanceDialog({ target, count, onClose }: DialogProps & { count: nu
       refreshes={ACCESS_KEYS}
       onSubmit={() => setInheritance(target, body)}
       onClose={onClose}
+      size="wide"
     >
-      <fieldset className="choices">
-        <legend>{text.inheritedQuestion(count)}</legend>
-        <Checkbox {...radio(true)} label={text.convert} hint={text.convertHint} />
-        <Checkbox {...radio(false)} label={text.discard} hint={text.discardHint} />
-      </fieldset>
-      <AccessPreview changes={[changeOf(target, { set_inheritance: body })]} />
+      <WithPreview changes={[changeOf(target, { set_inheritance: body })]}>
+        <fieldset className="choices">
+          <legend>{text.inheritedQuestion(count)}</legend>
+          <Checkbox {...radio(true)} label={text.convert} hint={text.convertHint} />
+          <Checkbox {...radio(false)} label={text.discard} hint={text.discardHint} />
+        </fieldset>
+      </WithPreview>
     </EditDialog>
   );
 }

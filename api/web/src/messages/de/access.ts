@@ -46,6 +46,7 @@ export const accessText = {
 
   review: 'Zugriffsänderung prüfen',
   changes: 'Zugriffsänderungen',
+  fillIn: 'Wählen Sie Prinzipal und Berechtigungen, um die Auswirkung zu sehen.',
   checking: 'Auswirkung auf den Zugriff wird geprüft…',
   failed: (reason: string) => `Die Auswirkung auf den Zugriff ließ sich nicht prüfen. ${reason}`,
   noChange: 'Der Zugriff bleibt für alle gleich.',

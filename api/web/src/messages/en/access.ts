@@ -44,6 +44,7 @@ export const accessText = {
 
   review: 'Review the change in access',
   changes: 'Changes in access',
+  fillIn: 'Choose a principal and permissions to see the effect.',
   checking: 'Checking whose access changes…',
   failed: (reason: string) => `The effect on access could not be checked. ${reason}`,
   noChange: 'Access stays the same for everyone.',

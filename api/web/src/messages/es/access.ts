@@ -45,6 +45,7 @@ export const accessText = {
 
   review: 'Revisar el cambio de acceso',
   changes: 'Cambios de acceso',
+  fillIn: 'El efecto aparece al elegir a quién se aplica y los permisos.',
   checking: 'Comprobando qué accesos cambian…',
   failed: (reason: string) => `No se pudo comprobar el efecto en el acceso. ${reason}`,
   noChange: 'El acceso sigue igual para todos.',

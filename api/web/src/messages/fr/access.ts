@@ -47,6 +47,7 @@ export const accessText = {
 
   review: 'Vérifier le changement d’accès',
   changes: 'Changements d’accès',
+  fillIn: 'Choisissez un bénéficiaire et des autorisations pour voir l’effet.',
   checking: 'Vérification des accès qui changent…',
   failed: (reason: string) => `L’effet sur les accès n’a pas pu être vérifié. ${reason}`,
   noChange: 'Les accès restent les mêmes pour tous.',

@@ -45,6 +45,7 @@ export const accessText = {
 
   review: 'Wijziging in toegang controleren',
   changes: 'Wijzigingen in toegang',
+  fillIn: 'Kies voor wie en welke rechten om het effect te zien.',
   checking: 'Controleren wiens toegang verandert…',
   failed: (reason: string) => `Het effect op de toegang kon niet worden gecontroleerd. ${reason}`,
   noChange: 'De toegang blijft voor iedereen gelijk.',

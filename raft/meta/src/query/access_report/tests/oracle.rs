@@ -1,4 +1,4 @@
-//! What the reports must say, found by asking the evaluator about every user and link at every item.
+//! What the reports must say, from asking the evaluator about every user, link and item.
 
 use std::collections::BTreeMap;
 
