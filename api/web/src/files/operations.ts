@@ -122,8 +122,9 @@ export async function moveItems(
   { isPreviewed = false } = {},
 ): Promise<void> {
   const movable = items.filter((item) => canMoveTo(item, place));
-  const label = filesText.pickerSubmit.move;
-  if (!isPreviewed && !(await confirmChanges(movesOf(movable, place), label))) return;
+  const what = `${subject(movable)} → ${placeName}`;
+  const ask = () => confirmChanges(movesOf(movable, place), filesText.pickerSubmit.move, what);
+  if (!isPreviewed && !(await ask())) return;
   if (!(await confirmRemoval(movable, place))) return;
   const moved = await applyToEach(movable, (item) => moveItem(item, place), [...LISTS, 'folder']);
   const [first] = moved;
