@@ -40,11 +40,13 @@ test('a user invites an outsider, who signs in, edits, comments and is removed',
   await pick(sharing, 'Add people, groups or e-mail addresses', GUEST);
   await fill(sharing, { Role: 'Contributor', Message: 'Please check <b>the offer</b>.' });
   await button(sharing, 'Share').click();
-  await expect(sharing.getByRole('listitem').filter({ hasText: GUEST })).toContainText('Guest');
+  await expect(sharing.getByRole('listitem').filter({ hasText: 'Shared by' })).toContainText(
+    `${GUEST} Guest`,
+  );
   await checkScreen(page, 'guest-invited');
 
   const eve = await newPage();
-  const invitation = await smtp.find(GUEST, /Ann Lee shared “Offers”/);
+  const invitation = await smtp.find(GUEST, /Ann Lee shared "Offers"/);
   await saveMail(eve, invitation, 'guest-mail-invitation');
   expect(invitation.body).toContain('Please check <b>the offer</b>.');
   expect(invitation.body).not.toContain('Customers');

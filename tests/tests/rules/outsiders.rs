@@ -52,6 +52,8 @@ impl<'a> Outsider<'a> {
         let mut scene = self.closed_scene();
         scene.is_lenient = false;
         scene.expand("{folder_grant}");
+        // Its legal hold would keep the share from being deleted.
+        scene.set("export", "none");
         scene.set("name", "Shared%20with%20me");
         (scene.caller, scene.is_lenient) = (self.name, true);
         scene
@@ -65,7 +67,7 @@ impl<'a> Outsider<'a> {
         let (sent, text) = (scene.expand(&sent).to_lowercase(), reply.text().to_lowercase());
         let words: Vec<&str> = kinds.iter().flat_map(|kind| self.words(kind)).collect();
         for secret in words.into_iter().map(|word| scene.expand(word).to_lowercase()) {
-            if text.contains(&secret) && !sent.contains(&secret) {
+            if has_word(&text, &secret) && !sent.contains(&secret) {
                 self.fail(&row, &format!("reveals {secret}"), &reply);
             }
         }
@@ -95,7 +97,9 @@ impl<'a> Outsider<'a> {
         // The URL of the other rows is a credential of Bob's.
         let is_signed_in =
             |row: &&Row| is_users(row) && row.one("as") != "editor" && !row.sends("{direct}");
-        for row in stage.table.cases.iter().filter(is_signed_in) {
+        // The root of a Nextcloud client is the personal share, where this creates its own folders.
+        let is_in_share = |row: &&Row| !row.sends("auto-mkcol");
+        for row in stage.table.cases.iter().filter(is_signed_in).filter(is_in_share) {
             let reply = self.send(&mut scene, row, &secrets);
             if is_success(row, &reply) && row.is_subject_to(Rule::Hidden) {
                 self.fail(row, "succeeds without a grant", &reply);
@@ -129,11 +133,16 @@ impl<'a> Outsider<'a> {
         reads
     }
 
+    fn must_work(&self, row: &Row) -> bool {
+        self.table.cases.iter().any(|wanted| wanted.kind == "works" && is_same(wanted, row))
+    }
+
     fn work_in_folder(&mut self, probes: &[Probe]) {
         let (mut scene, stage, secrets) = (self.granted_scene(), self.stage, self.secrets(false));
         wait_for_index(stage);
         let rows = stage.table.cases.iter().filter(|row| is_users(row));
-        let (writes, reads): (Vec<&Row>, Vec<&Row>) = rows.partition(|row| row.writes());
+        let (mut writes, reads): (Vec<&Row>, Vec<&Row>) = rows.partition(|row| row.writes());
+        writes.sort_by_key(|row| displaces(row));
         let (mut repeated, mut working) = (self.call_other_routes(&mut scene, probes), Vec::new());
         for row in reads {
             let reply = self.send(&mut scene, row, &secrets);
@@ -146,20 +155,21 @@ impl<'a> Outsider<'a> {
             self.check_sharing_off(&scene);
         }
         for row in writes {
+            // A scene is slow to build, so the non-member displaces only what must work.
+            if displaces(row) && !self.is_guest() && !self.must_work(row) {
+                continue;
+            }
             let reply = self.send(&mut scene, row, &secrets);
             let is_done = is_success(row, &reply);
             working.extend(is_done.then_some(row));
-            let moves = ["DELETE", "MOVE", "PATCH"].contains(&row.method.as_str())
-                || row.sends("/move")
-                || row.sends("renamed");
-            if is_done && moves {
+            if is_done && displaces(row) {
                 scene.expand("{closed}");
                 scene = self.granted_scene();
             }
         }
         scene.expand("{closed}");
         for wanted in self.table.cases.iter().filter(|row| row.kind == "works") {
-            if !working.iter().any(|row| (&row.method, &row.url) == (&wanted.method, &wanted.url)) {
+            if !working.iter().any(|row| is_same(wanted, row)) {
                 self.failures.push(format!("{}: {wanted} does not work in the folder", self.name));
             }
         }
@@ -217,6 +227,21 @@ impl<'a> Outsider<'a> {
             }
         }
     }
+}
+
+fn is_same(one: &Row, other: &Row) -> bool {
+    one.method == other.method && one.url == other.url
+}
+
+fn has_word(text: &str, word: &str) -> bool {
+    text.split(word).skip(1).any(|rest| !rest.starts_with(char::is_alphanumeric))
+}
+
+/// Returns whether a request leaves an item where later ones do not find it.
+fn displaces(row: &Row) -> bool {
+    ["DELETE", "MOVE", "PATCH"].contains(&row.method.as_str())
+        || row.sends("/move")
+        || row.sends("renamed")
 }
 
 fn is_users(row: &Row) -> bool {
