@@ -1,8 +1,9 @@
 //! Items that are shared with the caller, and items by their id alone.
 
-use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
+use api_types::v1::locks::{Lock, LockList, ShareLocksQuery};
 use api_types::v1::shared_items::{SharedItem, SharedItemList};
+use api_types::v1::{Item, PageQuery};
 
 use crate::Client;
 use crate::call::Call;
@@ -21,6 +22,19 @@ impl Client {
             shared.item.name().clone_into(&mut shared.mount_name);
         }
         Ok(all)
+    }
+
+    /// Lists the locks that apply to a folder or to anything in it, also for a non-member.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn locks_below(&self, share: &str, folder: &str) -> Result<Vec<Lock>, CallError> {
+        let call = |PageQuery { limit, offset }| {
+            let folder_id = Some(folder.to_owned());
+            let query = ShareLocksQuery { folder_id, recursive: true, limit, offset };
+            Call::get(&["shares", share, "locks"]).query(&query)
+        };
+        self.all_pages(call, |page: LockList| (page.locks, page.total)).await
     }
 
     /// Returns the file or folder with this id.

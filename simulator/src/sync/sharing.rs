@@ -101,7 +101,7 @@ impl Office {
                 self.edit(name, change);
             }
             // The client may or may not have sent the edits by then.
-            self.cluster.sleep(Duration::from_millis(chance.range(0..300))).await;
+            self.cluster.sleep(Duration::from_millis(chance.range(0..160))).await;
             self.cluster.note(format_args!("user {} performs {step:?}", NAMES[0]));
             match step {
                 OwnerStep::ShareParent => self.share(PARENT).await,

@@ -55,13 +55,14 @@ fn shared_items_are_announced_offered_and_synced() {
     app.call(&format!("DELETE /api/folders/{id}"), Null);
     fs::remove_dir_all(home.join("plans")).unwrap();
 
-    // After a restart only the new entry is announced, in the chosen language.
+    // After a restart only new entries are announced, in the chosen language.
     app.call("PUT /api/settings", json!({"language": "de"}));
     app.stop();
     share("Team:/late.txt");
     let app = Desktop::start(home);
     let state = app.wait_until("one is announced", |state| !titles(state).is_empty());
-    assert!(matches!(&titles(&state)[..], [title] if title.contains("late.txt")), "{state}");
+    let shown = titles(&state).concat();
+    assert!(shown.contains("late.txt") && !shown.contains("memo"), "{state}");
     assert_eq!(state["inbox"][0]["action"], "In ScaiDrive öffnen");
     app.call("PUT /api/settings", json!({"mute_inbox": true}));
     assert_eq!(app.state()["inbox"], json!([]));

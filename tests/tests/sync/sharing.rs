@@ -257,9 +257,9 @@ fn every_command_takes_a_shared_folder() {
             (&["trash", "@"], "/parent/a/m"),
             (&["restore", "@/a/m"], "restored /parent/a/m"),
             (&["versions", "@/p"], "3"),
-            (&["lock", "@/p"], "locked"),
-            (&["locks", "@"], "/parent/p"),
-            (&["unlock", "@/p"], "unlocked"),
+            (&["lock", "@/sub/s"], "locked"),
+            (&["locks", "@"], "/parent/sub/s"),
+            (&["unlock", "@/sub/s"], "unlocked"),
             (&["stat", "@"], &id),
             (&["get", "-r", "@", "work"], ""),
         ];

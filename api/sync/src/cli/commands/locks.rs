@@ -61,10 +61,14 @@ pub(super) async fn unlock(desk: &Desk, text: &str, force: bool) -> Result<(), F
 pub(super) async fn list(desk: &Desk, text: &str) -> Result<(), Failure> {
     let client = desk.client()?;
     let place = Place::read(&client, text).await?;
-    let mut locks = client.share_locks(&place.share.id).await?;
+    let mut locks = match place.start_item() {
+        None => client.share_locks(&place.share.id).await?,
+        Some(Item::Folder(folder)) => client.locks_below(&place.share.id, &folder.id).await?,
+        Some(file) => client.item_locks(file).await?,
+    };
     // Keeps the locks on the path, below it, and the recursive ones above it.
     locks.retain_mut(|lock| {
-        let Some(path) = place.written_path(&lock.path) else { return false };
+        let Some(path) = place.written_path(&lock.path) else { return true };
         lock.path = path;
         let names: Vec<&str> = lock.path.split('/').filter(|name| !name.is_empty()).collect();
         let is_on_path = names.iter().zip(&place.names).all(|(a, b)| place.key(a) == place.key(b));

@@ -22,6 +22,7 @@ const PASSAGE_CHARS_MAX: usize = 300;
 
 /// One result, ready to print.
 struct Row {
+    id: String,
     share_id: String,
     path: String,
     page: Option<u32>,
@@ -87,6 +88,7 @@ async fn search_files(
     }
     let shown = u64::from(request.offset.unwrap_or(0)) + found.results.len() as u64;
     let rows = found.results.into_iter().map(|hit| hit.result).map(|result| Row {
+        id: result.id,
         share_id: result.share_id,
         path: result.path + if result.item_type == ItemType::Folder { "/" } else { "" },
         page: result.page,
@@ -119,6 +121,7 @@ async fn search_passages(
         return desk.output.document(&found);
     }
     let rows = found.semantic_results.into_iter().map(|result| Row {
+        id: result.file_id,
         share_id: result.share_id,
         path: result.path,
         page: result.page,
@@ -148,15 +151,20 @@ fn parse_highlight(html: &str) -> Vec<(String, bool)> {
     runs.collect()
 }
 
-/// Returns `SHARE:/PATH`, with the share's id if its name is unknown or ambiguous. What is in a
-/// shared item is named by that.
-fn location(shares: &[MyShare], shared: &[SharedItem], share_id: &str, path: &str) -> String {
-    if let Some(place) = items::shared_place(shared, share_id, path) {
-        return place;
-    }
+/// Returns `SHARE:/PATH`, with the share's id if its name is unknown or ambiguous.
+fn location(shares: &[MyShare], share_id: &str, path: &str) -> String {
     let is_unique = |name: &&str| shares.iter().filter(|share| share.name == *name).count() == 1;
     let name = shares.iter().find(|share| share.id == share_id).map(|share| share.name.as_str());
     format!("{}:{path}", name.filter(is_unique).unwrap_or(share_id))
+}
+
+/// Finds the shared item that contains an item, where several have the same path.
+async fn place_by_ancestors(client: &Client, shared: &[SharedItem], id: &str) -> Option<String> {
+    let item = client.item(id).await.ok()?;
+    let above = items::readable_ancestors(client, &item).await.ok()?;
+    let top = above.last().map_or(id, |folder| folder.id.as_str());
+    let top = shared.iter().find(|it| it.item.id() == top)?;
+    items::shared_place(std::slice::from_ref(top), items::share_id(&item), items::path(&item))
 }
 
 /// A terminal gets each excerpt below its path. A pipe gets path, page and excerpt, with tabs.
@@ -167,8 +175,12 @@ async fn print(desk: &Desk, client: &Client, rows: Vec<Row>) -> Result<(), Failu
     let shares = client.my_shares().await?.shares;
     let shared = client.shared_items().await?;
     let mut table = Table::new(&["PATH", "PAGE", "EXCERPT"]);
-    for Row { share_id, path, page, excerpt } in rows {
-        let place = location(&shares, &shared, &share_id, &path);
+    for Row { id, share_id, path, page, excerpt } in rows {
+        let mut place = items::shared_place(&shared, &share_id, &path);
+        if place.is_none() && items::has_hidden_folder(&path) {
+            place = Box::pin(place_by_ancestors(client, &shared, &id)).await;
+        }
+        let place = place.unwrap_or_else(|| location(&shares, &share_id, &path));
         if !desk.output.is_terminal() {
             let excerpt: String = excerpt.into_iter().map(|(text, _)| text).collect();
             table.row(&[&place, &page.map(|page| page.to_string()).unwrap_or_default(), &excerpt]);
@@ -208,7 +220,7 @@ async fn status(desk: &Desk, client: &Client) -> Result<(), Failure> {
             lines.push(format!("Files whose content is not fully searchable: {}", health.failed));
         }
         for failure in &health.failures {
-            let place = location(&shares, &[], &failure.share_id, &failure.path);
+            let place = location(&shares, &failure.share_id, &failure.path);
             lines.push(format!("  {place}: {}", failure.reason));
         }
         lines
