@@ -144,7 +144,11 @@ async fn list_share_locks(
         Some(ROOT) => (Target::Share(share), LockSelection::WithChildren),
         Some(text) => {
             let folder = ItemId::Folder(extract::id("query", "folder_id", text)?);
-            (Target::Item(folder), LockSelection::WithChildren)
+            let below = match query.recursive {
+                true => LockSelection::WithDescendants,
+                false => LockSelection::WithChildren,
+            };
+            (Target::Item(folder), below)
         }
     };
     let mut views = state.ops.files(&call).locks(target, selection).await?;

@@ -68,6 +68,9 @@ pub struct ShareLocksQuery {
     /// List only the locks that apply to this folder or its children. `root` is the share's root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder_id: Option<String>,
+    /// With the id of a folder, also list the locks at any depth below it.
+    #[serde(default)]
+    pub recursive: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 1, maximum = 100, default = 50)]
     pub limit: Option<u32>,
