@@ -91,7 +91,7 @@ test('a user invites an outsider, who signs in, edits, comments and is removed',
   await expect(sharing.getByRole('listitem').filter({ hasText: GUEST })).toHaveCount(0);
   consoleErrors.allow(/status of 404/);
   await eve.goto(link);
-  await expect(eve.getByText('You cannot open this item')).toBeVisible();
+  await expect(eve.getByText('you do not have access to it')).toBeVisible();
   await checkScreen(eve, 'guest-removed');
   const content = await eve.request.get(`${node.url}/api/v1/files/${offer?.id}/content`);
   expect(content.status()).toBe(404);
@@ -106,6 +106,14 @@ test('an administrator manages guests', async ({ page, createUser, node }) => {
   const { id } = await admin.createShare('Partners');
   const recipients = [{ email: kept }, { email: gone }];
   await admin.api('POST', `/sharing/share/${id}/grants`, { recipients, role: 'reader' });
+  // A request without a sign-in, as from a sync client, counts as activity.
+  const headers = { Authorization: `Bearer ${await node.command(['token', '--user', kept])}` };
+  await fetch(`${node.url}/api/v1/users/me/shares`, { headers });
+  const find = async () => {
+    const all = JSON.parse(await node.command(['guest', 'list', '--json'])) as Schemas['Guest'][];
+    return all.find(({ email }) => email === kept);
+  };
+  await expect.poll(async () => (await find())?.last_active_at).toBeTruthy();
   await admin.signIn(page, '/admin/guests');
   await choose(page, kept, 'Change sponsor');
   await pick(dialog(page, /^Sponsor of/), 'Sponsor', sponsor.name);
@@ -118,8 +126,7 @@ test('an administrator manages guests', async ({ page, createUser, node }) => {
   await button(page, 'Guest limits').click();
   await submit(dialog(page, 'Guest limits'), 'Save', { 'Expire after (days without use)': '30' });
   expect(await admin.api('GET', '/admin/tenant/guest-policy')).toMatchObject({ idle_days: 30 });
-  const listed = JSON.parse(await node.command(['guest', 'list', '--json'])) as Schemas['Guest'][];
-  const guest = listed.find(({ email }) => email === kept);
+  const guest = await find();
   await choose(page, kept, 'Convert to user');
   await submit(dialog(page, `Convert ${kept} to a user?`), 'Convert to user');
   await expect(row(page, kept)).toHaveCount(0);
