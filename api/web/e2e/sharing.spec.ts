@@ -14,6 +14,8 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   const owner = await createUser({ name: 'Share Owner' });
   const member = await createUser({ name: 'Design Lead' });
   const guest = await createUser({ name: 'Invited Guest' });
+  // Gains access when the share becomes public, so that change needs a review.
+  await createUser({ name: 'Other Employee' });
   const share = await owner.createShare('Design');
   const memberships = async () => {
     const { members } = await owner.api<Schemas['MemberList']>(

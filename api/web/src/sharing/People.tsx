@@ -48,7 +48,8 @@ function nameOf({ principal_type: type, name }: Grant): string {
 }
 
 function GrantIdentity({ grant }: { grant: Grant }) {
-  const { principal_type, email, expires_at, granted_by_name, granted_at, inherited_from } = grant;
+  const { principal_type, email, expires_at, granted_by_name, granted_at } = grant;
+  const inherited_from = grant.role === 'owner' ? undefined : grant.inherited_from;
   const name = nameOf(grant);
   const hasEnded = expires_at != null && Date.parse(expires_at) < Date.now();
   const facts = [
@@ -149,7 +150,7 @@ function GrantMenu({ target, sharing, grant }: Props & { grant: Grant }) {
 function GrantRow(props: Props & { grant: Grant }) {
   const { role, can_change, permissions } = props.grant;
   return (
-    <li>
+    <li className={can_change ? 'editable-grant' : undefined}>
       <GrantIdentity grant={props.grant} />
       {can_change && role && role !== 'owner' ? (
         <RoleSelect {...props} role={role} />
