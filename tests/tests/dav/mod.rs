@@ -7,7 +7,7 @@ mod nextcloud;
 mod nginx;
 mod phones;
 mod properties;
-mod shared;
+mod shared_items;
 mod speed;
 mod webdav;
 

@@ -15,7 +15,7 @@ mod properties;
 mod propfind;
 mod proppatch;
 mod request;
-mod shared;
+mod shared_items;
 mod tree;
 mod xml;
 mod xml_name;

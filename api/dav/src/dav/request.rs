@@ -181,7 +181,7 @@ impl Resource {
     /// Returns the folder in which the resource is created, replaced or removed.
     pub(super) fn parent(&self) -> Result<ParentRef, DavError> {
         self.found.location.parent.ok_or_else(|| match self.address.segments.len() {
-            1 | 2 if self.found.location.is_shared => super::shared::read_only(),
+            1 | 2 if self.found.location.is_shared => super::shared_items::read_only(),
             0 | 1 => DavError::forbidden(
                 "This folder lists your shares. Work inside a share, or manage shares in the web \
                  app.",

@@ -18,7 +18,7 @@ use super::conditions::{Conditions, Effect};
 use super::content::{item_response, next_bytes};
 use super::error::DavError;
 use super::request::{DavRequest, Resource};
-use super::shared;
+use super::shared_items;
 
 pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Response, DavError> {
     if next_bytes(body).await?.is_some_and(|bytes| !bytes.is_empty()) {
@@ -44,7 +44,7 @@ pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Respo
 
 pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     let resource = request.resolve(LockSelection::WithDescendants).await?;
-    Box::pin(shared::require_deletable(request, resource.existing()?)).await?;
+    Box::pin(shared_items::require_deletable(request, resource.existing()?)).await?;
     let item = item_of(&resource)?;
     if matches!(item, ItemId::Folder(_)) && !is_deep(request) {
         return Err(DavError::bad_request("A folder is deleted with Depth: infinity."));
@@ -54,7 +54,7 @@ pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     let call = request.conditional_call(resource.existing()?, conditions.names_etag);
     let result = request.state.ops.files(&call).delete_by_name(item).await;
     // The client gets the result of its own request, whatever becomes of this.
-    if let Err(error) = Box::pin(shared::after_deletion(request, &resource, &result)).await {
+    if let Err(error) = Box::pin(shared_items::after_deletion(request, &resource, &result)).await {
         tracing::warn!(%error, "cannot check whether a client is removing a shared folder");
     }
     result?;
@@ -67,14 +67,14 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
     let (files, address) = (request.local_files(), request.address.clone());
     let source = request.resolve_with(files, address, LockSelection::WithDescendants).await?;
     if is_move {
-        shared::require_movable(source.existing()?)?;
+        shared_items::require_movable(source.existing()?)?;
     }
     let item = item_of(&source)?;
     // A file over a file is a save. Anything else would put the shared item into the trash.
     if let Some(entry) = destination.entry()
         && (entry.file.is_none() || matches!(item, ItemId::Folder(_)))
     {
-        shared::require_movable(entry)?;
+        shared_items::require_movable(entry)?;
     }
     let is_shallow = matches!(item, ItemId::Folder(_)) && !is_deep(request);
     if is_shallow && (is_move || request.header("depth") != Some("0")) {

@@ -2,7 +2,7 @@
 
 pub(crate) mod multipart;
 pub(crate) mod overwrite;
-pub(crate) mod shared;
+pub(crate) mod shared_items;
 #[cfg(test)]
 mod shared_tests;
 #[cfg(test)]
@@ -37,9 +37,9 @@ pub(super) fn run(step: &mut Step<'_>, command: &DavCommand) -> Result<Answer, S
             return overwrite::run(step, files, *keep_source, move_back.as_ref()).map(Answer::Item);
         }
         DavCommand::StoreMountNames {} => store_mount_names(step)?,
-        DavCommand::StoreSharedNames { items } => shared::store_names(step, items)?,
-        DavCommand::NoteRefusedDeletion {} => shared::note_refused_deletion(step)?,
-        DavCommand::UndoDeletions { items } => shared::undo_deletions(step, items)?,
+        DavCommand::StoreSharedNames { items } => shared_items::store_names(step, items)?,
+        DavCommand::NoteRefusedDeletion {} => shared_items::note_refused_deletion(step)?,
+        DavCommand::UndoDeletions { items } => shared_items::undo_deletions(step, items)?,
         DavCommand::StartMultipart { upload } => multipart::start(step, upload)?,
         DavCommand::PutPart { upload, part, chunks } => {
             return multipart::put_part(step, upload, part, chunks);

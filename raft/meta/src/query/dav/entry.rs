@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use node_base::{Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId};
 
 use super::mount::{Layout, Mount, Top, fold};
-use super::shared::{SHARED_FOLDER_NAME, SharedItems, stored_folder};
+use super::shared_folder::{SHARED_FOLDER_NAME, SharedItems, stored_folder};
 use crate::access::{FolderFilter, Viewer};
 use crate::chain::Chain;
 use crate::command::ParentRef;

@@ -5,7 +5,7 @@ mod entry;
 mod mount;
 mod number;
 mod removal;
-pub(crate) mod shared;
+pub(crate) mod shared_folder;
 mod tree;
 
 use std::ops::ControlFlow;
@@ -20,7 +20,7 @@ pub(crate) use mount::mount_names;
 pub use mount::{Layout, fold as fold_mount_name};
 pub use number::{id_bits, item_number, link_number, numbered_targets, own_link_ids};
 pub use removal::{REMOVAL_PAUSE_MAX, emptied_items, since_refused_deletion};
-pub use shared::{SHARED_FOLDER_NAME, SharedItemView, shared_page};
+pub use shared_folder::{SHARED_FOLDER_NAME, SharedItemView, shared_page};
 pub use tree::{SearchScope, TreeEntry, entries, has_portable_names, walk};
 
 use crate::access::Viewer;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::plant::{self, Bug};
 use node_base::{Name, NamePolicy, Permission, ShareId, Timestamp};
 
-use super::shared::{SHARED_FOLDER_LEVEL, SHARED_FOLDER_NAME, stored_folder};
+use super::shared_folder::{SHARED_FOLDER_LEVEL, SHARED_FOLDER_NAME, stored_folder};
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::query::{children, level, share};

@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use node_base::{Duration, FolderId, Timestamp};
 
 use super::entry;
-use super::shared::stored_folder;
+use super::shared_folder::stored_folder;
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::command::ParentRef;

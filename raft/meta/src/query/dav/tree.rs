@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry::{self, Entry};
 use super::mount::{Layout, Top, fold};
-use super::shared::SharedItems;
+use super::shared_folder::SharedItems;
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};

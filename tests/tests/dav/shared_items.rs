@@ -123,6 +123,8 @@ fn a_folder_has_one_path_and_loses_no_edit_while_it_is_shared_moved_and_revoked(
     let file_id = Item::at(&ann, "secret/parent/sub/bob.txt").id().to_owned();
     let remote = |path: &str| format!(":webdav:Shared with me/{path}");
     fs::create_dir(&local).expect("created");
+    // nextcloudcmd waits forever for a confirmation when a sync would remove every file it has.
+    bob.put(&format!("{HOME}/own.txt"), "own").expect(201);
     sub.share(&both);
     sync(&bob, &server.url);
     rclone.run(&["copy", &remote("sub"), "copy"]);
@@ -155,8 +157,10 @@ fn a_folder_has_one_path_and_loses_no_edit_while_it_is_shared_moved_and_revoked(
         rclone.run(&["copyto", "copy/cleo.txt", &remote(&format!("{path}/cleo.txt"))]);
         let below = |top: &str| ["bob.txt", "cleo.txt"].map(|name| format!("{top}/{name}"));
         assert_eq!(files(&ann, "/dav/Team"), below(real));
-        assert_eq!(local_files(&local), below(&format!("Shared with me/{path}")));
-        assert_eq!(rclone.files(), below(&format!("Shared with me/{path}")));
+        let mut expected = below(&format!("Shared with me/{path}")).to_vec();
+        assert_eq!(rclone.files(), expected);
+        expected.push("own.txt".to_owned());
+        assert_eq!(local_files(&local), expected);
         for file in below(&format!("/dav/Team/{real}")) {
             assert_eq!(ann.read(&file), edit, "{file} at {path}");
         }
@@ -174,7 +178,7 @@ fn a_folder_has_one_path_and_loses_no_edit_while_it_is_shared_moved_and_revoked(
     for kept in [local.join("Shared with me/sub/bob.txt"), cleo.cli.path("copy/cleo.txt")] {
         assert_eq!(fs::read_to_string(kept).expect("it is kept"), "unsent");
     }
-    assert!(files(&bob, HOME).is_empty() && files(&cleo, HOME).is_empty());
+    assert_eq!([files(&bob, HOME), files(&cleo, HOME)].concat(), ["own.txt"]);
     assert_eq!(files(&ann, "/dav/Team"), ["renamed/sub/bob.txt", "renamed/sub/cleo.txt"]);
     assert_eq!(ann.read("/dav/Team/renamed/sub/bob.txt"), edit);
     assert_eq!(Item::at(&ann, "renamed/sub/bob.txt").id(), file_id);

@@ -9,7 +9,7 @@ use crate::apply::{Step, Stop, lock};
 use crate::chain::Chain;
 use crate::command::dav::SHARED_BATCH_MAX;
 use crate::outcome::{Invalid, Refusal};
-use crate::query::dav::shared::{SHARED_FOLDER_LEVEL, add_names, new_folder, stored_folder};
+use crate::query::dav::shared_folder::{SHARED_FOLDER_LEVEL, add_names, new_folder, stored_folder};
 use crate::query::shared_item;
 use crate::table;
 use crate::table::dav::SharedFolders;
