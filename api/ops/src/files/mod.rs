@@ -17,7 +17,7 @@ mod multipart;
 mod read_batch;
 mod save;
 mod session;
-mod shared;
+mod shared_items;
 mod sync;
 mod transfer;
 mod trash;

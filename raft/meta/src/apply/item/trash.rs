@@ -125,7 +125,7 @@ pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop>
 
 /// The folder that something trashed comes back to: CREATE on it.
 fn home(step: &mut Step<'_>, chain: &Chain) -> Result<Chain, Stop> {
-    if let Some(folder) = crate::apply::dav::shared::restore_folder(step, chain)? {
+    if let Some(folder) = crate::apply::dav::shared_items::restore_folder(step, chain)? {
         return Ok(folder);
     }
     let parent = chain.parent();

@@ -22,7 +22,7 @@ pub(super) fn release(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError
         if worked < limit {
             budget::forget(step, QuotaTarget::User(who.0, who.1))?;
             table::delete::<table::dav::MountNames>(step.tables, &who)?;
-            if step.level()? >= crate::query::dav::shared::SHARED_FOLDER_LEVEL {
+            if step.level()? >= crate::query::dav::shared_folder::SHARED_FOLDER_LEVEL {
                 table::delete::<table::dav::SharedFolders>(step.tables, &who)?;
             }
             table::delete::<LeftUsers>(step.tables, &who)?;
