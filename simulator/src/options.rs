@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 14;
+pub(crate) const VERSION: u32 = 15;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;

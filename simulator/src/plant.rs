@@ -15,9 +15,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::AcknowledgeBeforeSync => {
             ("acknowledge-before-sync", "an entry of the log counts as durable before it is")
         }
-        Bug::ReadWithoutIndex => {
-            ("read-without-index", "a read does not ask how much must be applied before it")
-        }
+        Bug::ReadWithoutIndex => ("read-without-index", "a read skips the leader's commit index"),
         Bug::CollectPinned => {
             ("collect-pinned", "a chunk that was needed again is collected all the same")
         }
@@ -31,9 +29,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::ForgetOutcome => {
             ("forget-outcome", "what came of a request with an idempotency key is not kept")
         }
-        Bug::SkipChange => {
-            ("skip-change", "of changes that were committed together, readers are told of one")
-        }
+        Bug::SkipChange => ("skip-change", "the feed returns only one change of a commit"),
         Bug::UncheckedShard => {
             ("unchecked-shard", "bytes are handed out as they come from the drive")
         }

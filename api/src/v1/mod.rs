@@ -129,6 +129,12 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(signed_in_devices::routes())
         .merge(transfers::routes())
         .merge(restores::routes())
+        .merge(file_routes())
+}
+
+/// The routes that work on files and folders.
+fn file_routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
         .merge(folders::routes())
         .merge(files::routes())
         .merge(listing::routes())
