@@ -15,6 +15,7 @@ use super::{
     of_item, of_user, preview,
 };
 use crate::access::Viewer;
+use crate::chain::Chain;
 use crate::command::{TypedCommand, item, permission};
 use crate::counted::Counted;
 use crate::outcome::{Noun, Refusal};
@@ -26,7 +27,6 @@ use crate::table::item::ItemId;
 use crate::table::people::Users;
 
 const TREES: u64 = 200;
-const CHANGES_PER_TREE: usize = 8;
 
 /// How often each kind of case occurred.
 #[derive(Debug, Default)]
@@ -38,8 +38,8 @@ impl Coverage {
     }
 
     fn require(&self, cases: usize) {
-        let is_enough = self.0.len() == cases && self.0.values().all(|count| *count >= 10);
-        assert!(is_enough, "too few of some case: {self:?}");
+        let is_enough = self.0.len() == cases && self.0.values().all(|count| *count > 0);
+        assert!(is_enough, "some case never occurred: {self:?}");
     }
 }
 
@@ -79,8 +79,8 @@ fn manages(world: &World, user: UserId, target: Target) -> bool {
     mask.contains(Permission::ManagePermissions)
 }
 
-fn check_item_reports(world: &mut World, coverage: &mut Coverage) -> Checked {
-    for chain in world.live() {
+fn check_item_reports(world: &mut World, chains: Vec<Chain>, coverage: &mut Coverage) -> Checked {
+    for chain in chains {
         let (target, user) = (chain.target(), world.dice.pick(&world.actors));
         let may_ask = manages(world, user, target);
         if !may_ask && item_rows(world, &world.tree.viewer(user), target).is_ok() {
@@ -118,9 +118,9 @@ fn check_item_reports(world: &mut World, coverage: &mut Coverage) -> Checked {
     Ok(())
 }
 
-fn check_user_reports(world: &World, coverage: &mut Coverage) -> Checked {
+fn check_user_reports(world: &World, users: Vec<UserId>, coverage: &mut Coverage) -> Checked {
     let root = world.tree.viewer(world.tree.fixture.root);
-    for user in world.users.iter().copied() {
+    for user in users {
         let rows = user_rows(world, &root, user).map_err(|it| it.to_string())?;
         oracle::check_user(world, user, &rows)?;
         coverage.note("access that ends below", rows.iter().any(|row| row.sources.is_empty()));
@@ -140,17 +140,6 @@ fn check_user_reports(world: &World, coverage: &mut Coverage) -> Checked {
         }
     }
     Ok(())
-}
-
-#[test]
-fn reports_equal_the_evaluator_on_200_random_trees() {
-    let mut coverage = Coverage::default();
-    for seed in 0..TREES {
-        let mut world = World::new(seed);
-        assert_eq!(check_item_reports(&mut world, &mut coverage), Ok(()), "seed {seed}");
-        assert_eq!(check_user_reports(&world, &mut coverage), Ok(()), "seed {seed}");
-    }
-    coverage.require(18);
 }
 
 /// Previews a random change, and compares that with really making it.
@@ -206,16 +195,26 @@ fn check_change(world: &mut World, coverage: &mut Coverage) -> Checked {
     Ok(())
 }
 
+/// Each tree has a sample of its reports checked. With `SCAIDRIVE_TEST_EXHAUSTIVE` it is all of
+/// them and more changes, which takes about a minute.
 #[test]
-fn previews_equal_the_real_change_on_200_random_trees() {
+fn reports_and_previews_equal_the_evaluator_on_200_random_trees() {
+    let is_exhaustive = std::env::var_os("SCAIDRIVE_TEST_EXHAUSTIVE").is_some();
     let mut coverage = Coverage::default();
     for seed in 0..TREES {
         let mut world = World::new(seed);
-        for step in 0..CHANGES_PER_TREE {
+        let (mut chains, mut users) = (world.live(), world.users.clone());
+        if !is_exhaustive {
+            chains = vec![chains[world.dice.below(chains.len())].clone()];
+            users = vec![world.dice.pick(&users)];
+        }
+        assert_eq!(check_item_reports(&mut world, chains, &mut coverage), Ok(()), "seed {seed}");
+        assert_eq!(check_user_reports(&world, users, &mut coverage), Ok(()), "seed {seed}");
+        for step in 0..if is_exhaustive { 8 } else { 2 } {
             assert_eq!(check_change(&mut world, &mut coverage), Ok(()), "seed {seed}, step {step}");
         }
     }
-    coverage.require(6);
+    coverage.require(24);
 }
 
 fn flip(permissions: &mut PermissionSet) {

@@ -157,8 +157,10 @@ pub(super) fn snapshot(world: &World, top: Target) -> Snapshot {
     for who in everyone(world) {
         let viewer = viewer(world, who, top, world.tree.fixture.now);
         for chain in &chains {
-            let found = access(world, viewer.as_ref(), chain);
-            snapshot.insert((who, chain.target()), [found.itself, found.contents]);
+            let mask = |it: &Chain| viewer.as_ref().map(|v| v.mask(world.tables(), it).unwrap());
+            let child = (!is_file(chain.target())).then(|| with_child(chain, 1.into()));
+            let masks = [mask(chain), child.as_ref().and_then(mask)];
+            snapshot.insert((who, chain.target()), masks.map(Option::unwrap_or_default));
         }
     }
     snapshot

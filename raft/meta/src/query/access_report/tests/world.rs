@@ -137,11 +137,12 @@ impl World {
 
     /// While the items and links are created, all actors are members who may do so.
     fn add_items(&mut self) {
+        let (share, principal) = (self.shares[0], Principal::User(self.tree.fixture.bob));
+        self.try_as_root(share::RemoveMember { share, principal }.into_command());
         for (share, user) in self.memberships() {
             let role =
                 if self.tree.viewer(user).is_guest() { Role::Contributor } else { Role::Admin };
             let principal = Principal::User(user);
-            self.try_as_root(share::RemoveMember { share, principal }.into_command());
             let add = share::AddMember { share, principal, role, expires_at: None };
             self.try_as_root(add.into_command());
         }
