@@ -59,6 +59,20 @@ pub struct Services {
     recheck: Arc<tokio::sync::Mutex<()>>,
 }
 
+api_ops::declare_thread_safe!(Services {
+    base,
+    editor,
+    backups,
+    connectors,
+    directory,
+    providers,
+    search,
+    webhooks,
+    release,
+    buffers,
+    recheck,
+});
+
 /// Shared by all requests. Cheap to clone.
 #[derive(Clone)]
 pub struct ApiState(Arc<Services>);

@@ -52,6 +52,7 @@ mod scrub;
 pub mod secrets;
 mod settings;
 mod state;
+mod thread_safe;
 mod upload;
 mod verify;
 mod wipe;

@@ -107,7 +107,7 @@ const BROWSER_TESTS: Step =
     Step { name: "browser tests", program: Program::Npm, arguments: &["run", "e2e"] };
 
 /// These run beside the tests, on the CPU time that tests leave unused while they wait.
-const BACKGROUND: [Step; 9] = [
+const BACKGROUND: [Step; 8] = [
     Step { name: "web lints", program: Program::Npm, arguments: &["run", "lint"] },
     Step { name: "web types", program: Program::Npm, arguments: &["run", "typecheck"] },
     Step {
@@ -137,8 +137,6 @@ const BACKGROUND: [Step; 9] = [
         arguments: &["swarm", "--sync", "--from", "1", "--seeds", "8"],
     },
     Step { name: "stories", program: Program::Simulator, arguments: &["scenario", "--all"] },
-    // Bugs planted in the product: checks that do not find them are none.
-    Step { name: "plants", program: Program::Simulator, arguments: &["plant", "--all"] },
 ];
 
 /// Returns the CPU seconds of the child processes that have ended since the last call. The kernel

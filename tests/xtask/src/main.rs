@@ -37,7 +37,7 @@ const USAGE: &str = "\
 usage: cargo xtask TASK
 
   ci                        check formatting and lints, build, and run every test
-  soak --minutes N          run fresh simulator seeds for N minutes
+  soak --minutes N          find all injected bugs, then run fresh seeds for N minutes
   sync-soak [--runs N] [--from SEED] [--parallel N]
                             run three real sync clients under random work and faults
   stress [FILTER]...        run the Rust tests with more repetitions than in CI

@@ -11,7 +11,8 @@ pub(crate) fn sync(project: &Project, arguments: &[String]) -> Result<(), Failur
     run(soak.arg(project.target.join("sync-soak")).args(arguments))
 }
 
-/// Runs fresh seeds for the given time and reports every one that violates an invariant.
+/// Verifies that the checks find every injected bug. Then runs fresh seeds for the given time, and
+/// reports every one that violates an invariant.
 pub(crate) fn simulate(project: &Project, arguments: &[String]) -> Result<(), Failure> {
     let minutes = match arguments {
         [flag, minutes] if flag == "--minutes" && minutes.parse::<u32>().is_ok_and(|n| n > 0) => {
@@ -19,6 +20,8 @@ pub(crate) fn simulate(project: &Project, arguments: &[String]) -> Result<(), Fa
         }
         _ => return Err(Failure::Usage),
     };
-    let mut swarm = cargo(&["run", "--release", "--locked", "--package", "simulator", "--"]);
-    run(swarm.args(["swarm", "--keep-going", "--minutes", minutes]).current_dir(&project.root))
+    let simulator = || cargo(&["run", "--release", "--locked", "--package", "simulator", "--"]);
+    run(simulator().args(["plant", "--all"]).current_dir(&project.root))?;
+    let swarm = ["swarm", "--keep-going", "--minutes", minutes];
+    run(simulator().args(swarm).current_dir(&project.root))
 }

@@ -155,6 +155,8 @@ pub struct Ops {
     shared: Arc<Shared>,
 }
 
+crate::declare_thread_safe!(Ops { node, world, raft, store, lease, shared });
+
 /// A handle that a feature's state can hold without keeping the node alive.
 pub(crate) struct WeakOps(NodeId, World, Arc<Raft>, Store, Arc<Lease>, Weak<Shared>);
 
