@@ -30,7 +30,7 @@ export const guestsText = {
   converted: (name: string) =>
     `${name} figure dans Utilisateurs. Envoyez-lui de là un lien de bienvenue.`,
   remove: 'Retirer',
-  removeTitle: (name: string) => `Retirer ${name} ?`,
+  removeTitle: (name: string) => `Retirer ${name}\u00a0?`,
   removeWarning:
     'L’invité perd aussitôt tout accès. Ses fichiers et commentaires restent. Pour empêcher ' +
     'une nouvelle invitation de cette adresse, suspendez-le plutôt.',
