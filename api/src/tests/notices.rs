@@ -207,6 +207,9 @@ fn mail_to_a_guest_says_who_shared_what_and_how_to_sign_in() {
 fn a_retried_message_is_not_sent_after_access_has_ended() {
     run(|fixture| async move {
         let scene = Box::pin(Scene::new(fixture)).await;
+        // Bob has no language, and does not get Ann's.
+        let (path, german) = ("/users/me/language", Some(json!({"language": "de"})));
+        scene.desk.fixture.call("PUT", &scene.desk.token, path, german).await.expect(200);
         *scene.outbox.is_down.lock().unwrap() = true;
         let revoked = scene.share_with_bob("Revoked", "").await;
         scene.share_with_bob("Kept", "").await;

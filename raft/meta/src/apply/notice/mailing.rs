@@ -104,5 +104,7 @@ fn enqueue(
     let row = mailed_user(step.reader(), (tenant, user), notices.category)?;
     let Some(row) = row.filter(|_| author != Some(user)) else { return Ok(()) };
     let content = MailContent::Notice(NoticeMail { user, notices });
-    mail::enqueue(step, tenant, author, Mail { to: row.email, content }).map(drop)
+    // A new guest has no language yet, and probably knows the author's.
+    let sender = author.filter(|_| row.is_guest());
+    mail::enqueue(step, tenant, sender, Mail { to: row.email, content }).map(drop)
 }

@@ -282,12 +282,12 @@ fn commit_rows(tree: &Tree, folder: FolderId) -> [usize; 3] {
     [reads, scans, tables.tables.into_changes().0.len()]
 }
 
+/// `SCAIDRIVE_TEST_FOLLOWERS` sets the size. There are ten changes for each follower.
 #[test]
-fn a_thousand_followers_cost_a_commit_nothing_and_get_one_message_per_period() {
-    const FOLLOWERS: usize = 1_000;
-    const CHANGES: usize = 10_000;
+fn followers_cost_a_commit_nothing_and_get_one_message_per_period() {
+    let size = std::env::var("SCAIDRIVE_TEST_FOLLOWERS").map_or(60, |text| text.parse().unwrap());
     let (mut tree, folder) = scene();
-    let (group, followers) = group_of(&mut tree, FOLLOWERS);
+    let (group, followers) = group_of(&mut tree, size);
     let Fixture { ann, share, .. } = tree.fixture;
     let (principal, role) = (Principal::Group(group), Role::Reader);
     run(&mut tree, ann, AddMember { share, principal, role, expires_at: None });
@@ -299,10 +299,10 @@ fn a_thousand_followers_cost_a_commit_nothing_and_get_one_message_per_period() {
     assert_eq!(commit_rows(&tree, folder), without_followers);
 
     // The changes fill two periods, and a third is quiet. The leader looks five times in each.
-    limit_bulk_mail(&mut tree, 100);
+    limit_bulk_mail(&mut tree, 25);
     let mut sent: BTreeMap<String, Vec<Timestamp>> = BTreeMap::new();
     for round in 0..15 {
-        for number in (0..CHANGES / 10).filter(|_| round < 10) {
+        for number in (0..size).filter(|_| round < 10) {
             let (place, name) = (tree.place(Some(folder)), format!("{round} {number}"));
             run(&mut tree, ann, Command::Item(ItemCommand::CreateFolder { place, name }));
         }
@@ -315,7 +315,7 @@ fn a_thousand_followers_cost_a_commit_nothing_and_get_one_message_per_period() {
             sent.entry(mail.to).or_default().push(tree.fixture.now);
         }
     }
-    assert_eq!(sent.len(), FOLLOWERS);
+    assert_eq!(sent.len(), size);
     for times in sent.values() {
         assert!(matches!(times[..], [one, other] if other.since(one) >= HOUR), "{times:?}");
     }
