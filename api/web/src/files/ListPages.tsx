@@ -3,7 +3,7 @@ import { Clock, Inbox, Star } from 'lucide-react';
 import { Link } from 'wouter';
 
 import { api, unwrap } from '../api/client';
-import { queryClient } from '../api/queries';
+import { queryClient, useMe } from '../api/queries';
 import { Page } from '../components/Page';
 import { Person } from '../components/Person';
 import { EmptyState } from '../components/States';
@@ -15,7 +15,7 @@ import { type ItemColumn, locationColumn, modifiedColumn, sizeColumn } from './c
 import { FileIcon } from './FileIcon';
 import { type Item, sortItems } from './items';
 import { itemUrl } from './paths';
-import { favoritesQuery } from './queries';
+import { favoritesQuery, useMyShares } from './queries';
 import { type SharedItem, sharedItemsQuery, useSharedItems } from './sharedItems';
 import { useItemSource } from './source';
 
@@ -58,6 +58,20 @@ function useSortedSource(key: string, fetchItems: () => Promise<Item[]>) {
   });
 }
 
+function ShareLinks({ shares }: { shares?: { id: string; name: string }[] }) {
+  if (!shares?.length) return null;
+  return (
+    <div className="row wrap">
+      {shares.map(({ id, name }) => (
+        <Link key={id} className="button button-secondary" href={itemUrl('share', id)}>
+          <FileIcon item={{ type: 'share', name }} size={16} />
+          {name}
+        </Link>
+      ))}
+    </div>
+  );
+}
+
 export function RecentPage() {
   const source = useItemSource({
     key: ['recent'],
@@ -90,16 +104,7 @@ export function FavoritesPage() {
   );
   return (
     <Page title={shellText.favorites} fill>
-      {!!shares?.length && (
-        <div className="row wrap">
-          {shares.map(({ resource_id: id, name }) => (
-            <Link key={id} className="button button-secondary" href={itemUrl('share', id)}>
-              <FileIcon item={{ type: 'share', name }} size={16} />
-              {name}
-            </Link>
-          ))}
-        </div>
-      )}
+      <ShareLinks shares={shares?.map(({ resource_id: id, name }) => ({ id, name }))} />
       <Browser label={shellText.favorites} source={source} columns={COLUMNS} empty={empty}>
         <p className="muted">{filesText.favoritesHint}</p>
       </Browser>
@@ -112,7 +117,13 @@ export function SharedPage() {
     queryClient.fetchQuery({ ...sharedItemsQuery, staleTime: 0 }),
   );
   const hasOtherNames = useSharedItems().data?.some((item) => item.mount_name !== item.name);
-  const empty = (
+  const me = useMe();
+  const myShares = useMyShares(me.id).data;
+  // A guest starts here, also one who was given only whole shares.
+  const shares = me.is_guest ? myShares : undefined;
+  const empty = shares?.length ? (
+    <EmptyState icon={Inbox} title={sharedItemsText.onlyShares} />
+  ) : (
     <EmptyState icon={Inbox} title={filesText.emptyShared} hint={filesText.emptySharedHint}>
       <Link className="button button-secondary" href="/shares">
         {filesText.goToShares}
@@ -122,6 +133,7 @@ export function SharedPage() {
   return (
     <Page title={shellText.sharedWithMe} fill>
       <Invitations />
+      <ShareLinks shares={shares} />
       <Browser
         label={shellText.sharedWithMe}
         source={source}

@@ -4,6 +4,7 @@ export const sharedItemsText = {
   sharedAt: 'Geteilt',
   ownerPrefix: 'Eigentümer:',
   mountName: 'Name auf Ihren Geräten',
+  onlyShares: 'Öffnen Sie oben einen Bereich, um seine Dateien zu sehen',
   deleteTitle: 'Für alle löschen?',
   deleteSubmit: 'Für alle löschen',
   deleteWarning: (subject: string) =>

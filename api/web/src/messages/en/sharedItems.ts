@@ -3,6 +3,7 @@ export const sharedItemsText = {
   sharedAt: 'Shared',
   ownerPrefix: 'Owner:',
   mountName: 'Name on your devices',
+  onlyShares: 'Open a share above to see its files',
   deleteTitle: 'Delete for everyone?',
   deleteSubmit: 'Delete for everyone',
   deleteWarning: (subject: string) =>

@@ -4,6 +4,7 @@ export const sharedItemsText = {
   sharedAt: 'Compartido',
   ownerPrefix: 'Propietario:',
   mountName: 'Nombre en tus dispositivos',
+  onlyShares: 'Abre uno de los espacios de arriba para ver sus archivos',
   deleteTitle: '¿Eliminar para todos?',
   deleteSubmit: 'Eliminar para todos',
   deleteWarning: (subject: string) =>

@@ -4,6 +4,7 @@ export const sharedItemsText = {
   sharedAt: 'Partagé',
   ownerPrefix: 'Propriétaire\u00a0:',
   mountName: 'Nom sur vos appareils',
+  onlyShares: 'Ouvrez un espace ci-dessus pour voir ses fichiers',
   deleteTitle: 'Supprimer pour tout le monde\u00a0?',
   deleteSubmit: 'Supprimer pour tout le monde',
   deleteWarning: (subject: string) =>

@@ -4,6 +4,7 @@ export const sharedItemsText = {
   sharedAt: 'Gedeeld',
   ownerPrefix: 'Eigenaar:',
   mountName: 'Naam op je apparaten',
+  onlyShares: 'Open hierboven een ruimte om de bestanden te zien',
   deleteTitle: 'Voor iedereen verwijderen?',
   deleteSubmit: 'Voor iedereen verwijderen',
   deleteWarning: (subject: string) =>
