@@ -49,7 +49,7 @@ pub(crate) fn run(command: &GuestCommand) -> Result<(), Failure> {
         GuestCommand::List { within, at } => list(within, at),
         GuestCommand::Sponsor { guest, sponsor } => {
             let done = format!("{sponsor} now sponsors {}.", guest.email);
-            change(guest, GuestAction::SetSponsor(sponsor.clone()), &done)
+            change(guest, GuestAction::SetSponsor, Some(sponsor.clone()), &done)
         }
         GuestCommand::Convert(guest) => {
             let done = format!(
@@ -57,10 +57,10 @@ pub(crate) fn run(command: &GuestCommand) -> Result<(), Failure> {
                  password with `scaidrived user passwd`.",
                 guest.email
             );
-            change(guest, GuestAction::Convert, &done)
+            change(guest, GuestAction::Convert, None, &done)
         }
         GuestCommand::Remove(guest) => {
-            change(guest, GuestAction::Remove, &format!("Removed the guest {}.", guest.email))
+            change(guest, GuestAction::Remove, None, &format!("Removed the guest {}.", guest.email))
         }
     }
 }
@@ -85,8 +85,14 @@ fn list(within: &TenantFlag, at: &At) -> Result<(), Failure> {
     print_rows(&head, &guests.iter().map(row).collect::<Vec<_>>())
 }
 
-fn change(args: &GuestArgs, action: GuestAction, done: &str) -> Result<(), Failure> {
+fn change(
+    args: &GuestArgs,
+    action: GuestAction,
+    sponsor: Option<String>,
+    done: &str,
+) -> Result<(), Failure> {
     let (guest, tenant) = (args.email.clone(), args.within.tenant.clone());
-    let changed = args.at.ask(endpoints::CHANGE_GUEST, &GuestChange { guest, tenant, action })?;
+    let request = GuestChange { guest, tenant, action, sponsor };
+    let changed = args.at.ask(endpoints::CHANGE_GUEST, &request)?;
     if args.at.json { print_json(&changed) } else { print_line(done) }
 }

@@ -20,8 +20,7 @@ use crate::state::ApiState;
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GuestAction {
-    /// To the user with this address or id.
-    SetSponsor(String),
+    SetSponsor,
     Convert,
     Remove,
 }
@@ -33,6 +32,8 @@ pub struct GuestChange {
     pub guest: String,
     pub tenant: Option<String>,
     pub action: GuestAction,
+    /// The address or id of the new sponsor.
+    pub sponsor: Option<String>,
 }
 
 pub(super) async fn list(
@@ -64,7 +65,9 @@ pub(super) async fn change(
     }
     let guest = found.id;
     match change.action {
-        GuestAction::SetSponsor(named) => {
+        GuestAction::SetSponsor => {
+            let missing = || ApiError::invalid("body", &["sponsor"], "is required");
+            let named = change.sponsor.ok_or_else(missing)?;
             let sponsor = find_named(&state, change.tenant, &named).await?.id;
             state.ops.propose_as_node(SetSponsor { guest, sponsor }).await?;
         }

@@ -114,7 +114,9 @@ test('an administrator manages guests', async ({ page, createUser, node }) => {
     return all.find(({ email }) => email === kept);
   };
   await expect.poll(async () => (await find())?.last_active_at).toBeTruthy();
+  await node.command(['guest', 'sponsor', gone, sponsor.email]);
   await admin.signIn(page, '/admin/guests');
+  await expect(row(page, gone)).toContainText(sponsor.email);
   await choose(page, kept, 'Change sponsor');
   await pick(dialog(page, /^Sponsor of/), 'Sponsor', sponsor.name);
   await submit(dialog(page, /^Sponsor of/), 'Save');
