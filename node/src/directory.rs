@@ -258,8 +258,8 @@ fn list_users(within: &TenantFlag, at: &At) -> Result<(), Failure> {
         return print_json(&users);
     }
     let row = |user: &Person| {
-        let (status, role) = (json_name(&user.status), json_name(&user.admin_role));
-        vec![user.id.clone(), user.email.clone(), status, role]
+        let role = if user.is_guest { "guest".to_owned() } else { json_name(&user.admin_role) };
+        vec![user.id.clone(), user.email.clone(), json_name(&user.status), role]
     };
     print_rows(&["ID", "E-MAIL", "STATUS", "ROLE"], &users.iter().map(row).collect::<Vec<_>>())?;
     if within.tenant.is_none() {

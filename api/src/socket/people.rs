@@ -30,6 +30,8 @@ pub struct Person {
     pub display_name: String,
     pub status: StatusName,
     pub admin_role: Option<AdminRole>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_guest: bool,
 }
 
 /// Users of a tenant.
@@ -156,6 +158,7 @@ impl Found {
             display_name: self.row.display_name.clone(),
             status: present::people::user_status(self.row.status),
             admin_role: self.row.admin_role.map(present::people::admin_role),
+            is_guest: self.row.is_guest(),
         }
     }
 }
