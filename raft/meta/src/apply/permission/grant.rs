@@ -107,7 +107,11 @@ pub(crate) fn names(entry: &Entry, viewer: &Viewer) -> bool {
 }
 
 /// Returns the future ends of the viewer's memberships and entries along the chains.
-fn ends(step: &Step<'_>, chains: &[&Chain], viewer: &Viewer) -> Result<BTreeSet<Timestamp>, Stop> {
+pub(super) fn ends(
+    step: &Step<'_>,
+    chains: &[&Chain],
+    viewer: &Viewer,
+) -> Result<BTreeSet<Timestamp>, Stop> {
     let (tables, tenant, mut ends) = (step.reader(), viewer.tenant(), BTreeSet::new());
     for chain in chains {
         let with_entries = chain.items.iter().filter(|(_, item)| item.has_own_entries);

@@ -1,11 +1,12 @@
 //! Gives the successor of an off-boarded user access to what that user owned.
 //!
-//! An entry for the successor allows no more than the leaver had, and never overrides an entry that
-//! denies the successor.
+//! An entry for the successor allows no more than the leaver had, ends no later, and never
+//! overrides an entry that denies the successor.
 
 use node_base::{Permission, PermissionSet, TenantId, UserId};
 
-use super::grant::names;
+use super::expiry::end_with_membership;
+use super::grant::{ends, names};
 use super::list::{gives, rights};
 use super::{Wanted, change, mirrored, record};
 use crate::access::Viewer;
@@ -17,6 +18,7 @@ use crate::table::acl::{AppliesTo, Effect, Entry, Grant, Listed, Lists, Target, 
 use crate::table::item::ItemId;
 use crate::table::offboarding::FormerOwners;
 use crate::table::people::{UserStatus, Users};
+use crate::table::sharing::GRANTS_LEVEL;
 use crate::tables::TableError;
 
 /// The ACLs of one share that are searched for denials. With more, any folder may contain one.
@@ -81,12 +83,13 @@ impl Succession {
             return Ok(());
         }
         let entries = rights(step.reader(), self.tenant, chain)?.entries;
-        for entry in entries.iter().filter(|entry| self.allows_leaver(entry)) {
+        for mut entry in entries.into_iter().filter(|entry| self.allows_leaver(entry)) {
             let stated = match entry.membership {
                 Some(membership) => gives(step, self.tenant, chain.share_id, membership)?,
                 None => entry.permissions,
             };
             if !(stated & missing).is_empty() {
+                end_with_membership(step, self.tenant, &mut entry)?;
                 let ending = entry.grant.filter(|grant| grant.expires_at.is_some());
                 self.allow(step, chain.target(), stated & held, entry.applies_to, ending)?;
             }
@@ -141,14 +144,30 @@ impl Succession {
             self.allow(step, private, PermissionSet::ALL, AppliesTo::ThisAndChildren, None)?;
         } else {
             // What others keep in the leaver's folder is not handed over.
-            let held = self.leaver_permissions(step, &chain)?;
-            self.allow(step, chain.target(), held, AppliesTo::ThisOnly, None)?;
+            self.allow_while_held(step, &chain)?;
         }
         let chain = super::chain(step.reader(), self.tenant, chain.target())?;
         if !self.is_readable(step, &chain)? {
             return Err(Refusal::PermissionDenied.into());
         }
         Ok(chain)
+    }
+
+    /// Allows the successor what the leaver may do with one item, for as long as the leaver may.
+    fn allow_while_held(&self, step: &mut Step<'_>, chain: &Chain) -> Result<(), Stop> {
+        let (leaver, target) = (self.leaver.user(), chain.target());
+        let mut left = self.leaver_permissions(step, chain)?;
+        if step.level()? >= GRANTS_LEVEL {
+            for end in ends(step, &[chain], &self.leaver)? {
+                let later = Viewer::of_user(step.reader(), end, self.tenant, leaver)?;
+                let kept = later.verdict(step.reader(), chain)?.listed;
+                let grant =
+                    Grant { granted_by: leaver, granted_at: step.now, expires_at: Some(end) };
+                self.allow(step, target, left & !kept, AppliesTo::ThisOnly, Some(grant))?;
+                left = left & kept;
+            }
+        }
+        self.allow(step, target, left, AppliesTo::ThisOnly, None)
     }
 
     fn is_readable(&self, step: &Step<'_>, chain: &Chain) -> Result<bool, TableError> {
