@@ -1,13 +1,14 @@
 //! Ann leaves, and Cleo takes over. Bob is a colleague.
 
-use node_base::{JobId, Permission, PermissionSet, Role, UserId};
+use node_base::{Duration, JobId, Permission, PermissionSet, Role, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, any, proptest};
 use proptest::test_runner::RngSeed;
 
+use crate::command::sharing::{Recipient, ShareWith};
 use crate::command::{
     Command, FileDestination, ItemCommand, JobCommand, JobLease, LeaseStatus, People,
-    PermissionCommand, ShareCommand,
+    PermissionCommand, ShareCommand, TypedCommand,
 };
 use crate::fixture::Fixture;
 use crate::outcome::{Answer, Outcome};
@@ -152,6 +153,41 @@ proptest! {
 #[test]
 fn a_denial_of_the_leaver_inside_a_private_folder_holds_for_the_successor() {
     check_handover(&[(0, 0, 8), (2, 1, 2), (1, 1, 7)], 0);
+}
+
+#[test]
+fn the_successors_access_ends_when_the_leavers_would_have() {
+    let hour = Duration::from_secs(3_600);
+    for is_member in [false, true] {
+        let mut tree = Tree::new();
+        let Fixture { ann, bob, cleo, .. } = tree.fixture;
+        let share = tree.fixture.project(bob, "Other");
+        tree.fixture.share = share;
+        let create = ItemCommand::CreateFolder { place: tree.place(None), name: "plans".into() };
+        tree.run(bob, create).unwrap();
+        let ItemId::Folder(folder) = tree.items()[0].0 else { panic!("no folder") };
+        let grant = ShareWith {
+            target: if is_member {
+                Target::Share(share)
+            } else {
+                Target::Item(ItemId::Folder(folder))
+            },
+            recipients: vec![Recipient::Principal(Principal::User(ann))],
+            role: Role::Contributor,
+            message: None,
+            expires_at: Some(tree.fixture.now.after(hour)),
+        };
+        tree.fixture.run(bob, grant.into_command()).unwrap();
+        let to = FileDestination::New { place: tree.place(Some(folder)), name: "a.txt".to_owned() };
+        tree.commit(ann, to, 1).unwrap();
+        let mut items = tree.items().into_iter();
+        let file = items.find(|(id, _)| matches!(id, ItemId::File(_))).unwrap().0;
+        start(&mut tree.fixture).unwrap();
+        work(&mut tree, 1_000);
+        assert!(reads(&tree, cleo, file), "{is_member}");
+        tree.fixture.pass(hour);
+        assert!(!reads(&tree, cleo, file), "{is_member}");
+    }
 }
 
 #[test]
