@@ -106,9 +106,14 @@ fn invitations_and_warnings_are_mailed_and_bad_recipients_delay_nobody() {
     assert!(!has_job(), "there is no job without mail");
 
     assert_eq!(owner.invite("bob@example.org\r\nBcc: eve@example.org").0, 422);
-    for name in ["slow", "busy", "unknown", "a>b"] {
+    for name in ["slow", "busy", "unknown"] {
         assert_eq!(owner.invite(&format!("{name}@example.org")).0, 201);
     }
+    // SMTP cannot carry this address. No guest gets it, but an invitation as admin makes no guest.
+    assert_eq!(owner.invite("a>b@example.org").0, 422);
+    let admin = json!({"email": "a>b@example.org", "role": "admin"});
+    let path = format!("/shares/{}/invitations", owner.share);
+    assert_eq!(owner.send("POST", &path, Some(admin)).0, 201);
     let (_, invitation) = owner.invite("bob@example.org");
     let message = smtp.wait_for("bob@example.org");
     assert_eq!(message.subject, "Zoë <b>Root</b> invited you to \"Load\"");
