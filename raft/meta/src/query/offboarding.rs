@@ -92,11 +92,13 @@ pub(crate) fn require_successor(
     successor: (TenantId, UserId),
 ) -> Result<(), Denied> {
     let row = table::get::<Users>(tables, &successor)?;
-    let row = row.filter(|row| !row.is_service_account && !row.is_guest());
-    if row.is_some_and(|row| row.status == UserStatus::Active) {
+    if row.as_ref().is_some_and(|row| row.is_guest()) {
+        return Err(field::rule("successor_id", "must not be a guest").into());
+    }
+    if row.is_some_and(|row| row.status == UserStatus::Active && !row.is_service_account) {
         return Ok(());
     }
-    let rule = "must be an active user of this tenant, and not a service account or a guest";
+    let rule = "must be an active user of this tenant, and not a service account";
     Err(field::rule("successor_id", rule).into())
 }
 
