@@ -45,7 +45,7 @@ impl Handle {
     }
 
     pub(crate) fn open_inbox_entry(&self, url: &str) {
-        self.app.notify_on_error(self.app.open_inbox_entry(url));
+        self.app.notify_on_error(show::inbox_entry(&self.app, url));
     }
 
     pub(crate) fn open_folder(&self, id: &str) {

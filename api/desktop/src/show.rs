@@ -25,6 +25,12 @@ pub(crate) fn in_browser(target: &str) -> Result<(), Problem> {
     })
 }
 
+/// Opens an inbox entry in the web app, and takes it off the tray's menu.
+pub(crate) fn inbox_entry(app: &App, url: &str) -> Result<(), Problem> {
+    app.state.send_modify(|state| state.inbox.retain(|popup| popup.url != url));
+    in_browser(url)
+}
+
 /// Opens a folder in the file manager. For a file it opens the parent, so that nothing is executed.
 pub(crate) async fn folder(app: &App, id: &str, path: String) -> Result<(), Problem> {
     let root = app.folder(id)?.0.path;

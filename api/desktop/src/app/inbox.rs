@@ -8,9 +8,7 @@ use node_base::Duration;
 use node_world::Instant;
 
 use crate::app::App;
-use crate::model::Problem;
 use crate::settings::{InboxMark, Settings};
-use crate::show;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -66,11 +64,5 @@ impl App {
             }
         });
         Some(news)
-    }
-
-    /// Opens an entry in the web app, and takes it off the menu.
-    pub(crate) fn open_inbox_entry(&self, url: &str) -> Result<(), Problem> {
-        self.state.send_modify(|state| state.inbox.retain(|popup| popup.url != url));
-        show::in_browser(url)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! `Shared with me:/NAME` and an item's id can stand for the start of a path too.
 
-mod shared;
+mod anchor;
 
 use api_client::{Client, Lookup};
 use api_types::v1::Item;
@@ -10,8 +10,8 @@ use api_types::v1::folders::ROOT;
 use api_types::v1::shares::Share;
 use node_base::{Name, NameKey, NamePolicy};
 
-use self::shared::Anchor;
-pub(crate) use self::shared::{is_item_id, shared_list};
+use self::anchor::Anchor;
+pub(crate) use self::anchor::{is_item_id, shared_list};
 use crate::cli::input;
 use crate::failure::{Exit, Failure};
 use crate::remote::items;
@@ -83,11 +83,11 @@ impl Place {
                 .hint("write the full path from the share's root, without '.' and '..'"));
         }
         let is_folder = path.is_empty() || path.ends_with('/');
-        let start = match Box::pin(shared::find_anchor(client, share, &names)).await? {
+        let start = match Box::pin(anchor::find_anchor(client, share, &names)).await? {
             Some(anchor) => Start::Item(Box::new(anchor)),
             None => match find_share(client, share, text).await {
                 Err(failure) if failure.exit == Exit::NotFound => {
-                    let anchor = Box::pin(shared::in_closed_share(client, share, &names, failure));
+                    let anchor = Box::pin(anchor::in_closed_share(client, share, &names, failure));
                     Start::Item(Box::new(anchor.await?))
                 }
                 found => Start::Share(Box::new(found?)),

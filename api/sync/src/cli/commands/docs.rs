@@ -67,6 +67,16 @@ mod tests {
         expect_test::expect_file![format!("{}{path}", env!("CARGO_MANIFEST_DIR"))].assert_eq(&page);
     }
 
+    /// Splits a command line at the spaces outside quotes, which it keeps.
+    fn words(line: &str) -> Vec<&str> {
+        let mut is_quoted = false;
+        let is_gap = |c: char| {
+            is_quoted ^= matches!(c, '\'' | '"');
+            c == ' ' && !is_quoted
+        };
+        line.split(is_gap).collect()
+    }
+
     #[test]
     fn every_argument_is_described_and_every_example_parses() {
         for command in commands() {
@@ -81,7 +91,7 @@ mod tests {
             for example in examples {
                 let typed = example.trim().split("  ").flat_map(|part| part.split(" > "));
                 let typed = typed.flat_map(|part| part.split(" < ")).next();
-                let parsed = Arguments::try_parse_from(typed.unwrap_or_default().split(' '));
+                let parsed = Arguments::try_parse_from(words(typed.unwrap_or_default()));
                 assert!(parsed.is_ok(), "{example}: {parsed:?}");
             }
         }
