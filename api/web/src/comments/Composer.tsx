@@ -58,6 +58,10 @@ async function send({ file, replyTo, editing }: ComposerProps, draft: Draft): Pr
   await refreshComments(file);
 }
 
+function reveal(element: HTMLElement | null): void {
+  element?.scrollIntoView({ block: 'nearest' });
+}
+
 function useSuggestions(file: string, search: string | undefined) {
   const found = useQuery({
     queryKey: ['mentions', file, search],
@@ -168,6 +172,7 @@ export function Composer(props: ComposerProps) {
             <div
               key={person.id}
               id={`${listId}-${at}`}
+              ref={at === active ? reveal : undefined}
               role="option"
               aria-selected={at === active}
               onMouseDown={(event) => {
@@ -187,7 +192,8 @@ export function Composer(props: ComposerProps) {
           {errorMessage(sending.error)}
         </p>
       )}
-      <div className="row composer-actions">
+      {/* If a press took the focus, the suggestions would close and move the buttons away. */}
+      <div className="row composer-actions" onMouseDown={(event) => event.preventDefault()}>
         {onClose && <Button onClick={close}>{commonText.cancel}</Button>}
         <Button
           variant="primary"
