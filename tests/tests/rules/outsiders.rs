@@ -52,10 +52,11 @@ impl<'a> Outsider<'a> {
         let mut scene = self.closed_scene();
         scene.is_lenient = false;
         scene.expand("{folder_grant}");
-        // Its legal hold would keep the share from being deleted.
+        // Its legal hold would keep the outsider from deleting anything.
         scene.set("export", "none");
         scene.set("name", "Shared%20with%20me");
         (scene.caller, scene.is_lenient) = (self.name, true);
+        scene.suffix = scene.expand("{suffix}").replace(' ', "%20");
         scene
     }
 

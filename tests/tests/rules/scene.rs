@@ -130,7 +130,7 @@ impl Stage {
     pub(super) fn scene(&self, line: usize) -> Scene<'_> {
         let mut values = self.constants.clone();
         values.insert("name".to_owned(), format!("Line{line}"));
-        Scene { stage: self, values, caller: "bob", is_lenient: false }
+        Scene { stage: self, values, caller: "bob", is_lenient: false, suffix: String::new() }
     }
 
     fn request(&self, method: &str, url: &str) -> RequestBuilder {
@@ -191,6 +191,8 @@ pub(super) struct Scene<'a> {
     pub(super) caller: &'static str,
     /// Whether a variable's request may be refused.
     pub(super) is_lenient: bool,
+    /// What WebDAV appends to the folder's name, if the caller had a namesake before.
+    pub(super) suffix: String,
 }
 
 impl Scene<'_> {
@@ -266,7 +268,8 @@ impl Scene<'_> {
 
     /// Replaces the variables in a text. A variable's request is sent when it is first used.
     pub(super) fn expand(&mut self, text: &str) -> String {
-        let (mut expanded, stage) = (text.to_owned(), self.stage);
+        let folder = format!("{{name}}/payroll{}", self.suffix);
+        let (mut expanded, stage) = (text.replace("{name}/payroll", &folder), self.stage);
         let names = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
         for name in names.filter(|name| name.starts_with(char::is_alphabetic)) {
             if !self.values.contains_key(name) {
