@@ -1,5 +1,5 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
-import { type KeyboardEvent, useId, useRef, useState } from 'react';
+import { type KeyboardEvent, useEffect, useId, useRef, useState } from 'react';
 import { flushSync } from 'react-dom';
 
 import { api, randomId, type Schemas, unwrap } from '../api/client';
@@ -92,6 +92,11 @@ export function Composer(props: ComposerProps) {
   const field = useRef<HTMLTextAreaElement>(null);
   const listId = useId();
   const suggestions = useSuggestions(file, search);
+  // A reply or an edit is opened by a click, and takes the focus from its button.
+  const isOnDemand = onClose !== undefined;
+  useEffect(() => {
+    if (isOnDemand) field.current?.focus();
+  }, [isOnDemand]);
   const close = () => {
     drafts.delete(slot);
     setDraft(initial());
@@ -147,7 +152,6 @@ export function Composer(props: ComposerProps) {
         aria-controls={isOpen ? listId : undefined}
         aria-activedescendant={isOpen ? `${listId}-${active}` : undefined}
         placeholder={commentsText.placeholder}
-        autoFocus={!!onClose}
         readOnly={sending.isPending}
         value={draft.text}
         onChange={({ target }) => {
@@ -174,6 +178,7 @@ export function Composer(props: ComposerProps) {
               id={`${listId}-${at}`}
               ref={at === active ? reveal : undefined}
               role="option"
+              tabIndex={-1}
               aria-selected={at === active}
               onMouseDown={(event) => {
                 // The focus stays in the text.
@@ -193,7 +198,11 @@ export function Composer(props: ComposerProps) {
         </p>
       )}
       {/* If a press took the focus, the suggestions would close and move the buttons away. */}
-      <div className="row composer-actions" onMouseDown={(event) => event.preventDefault()}>
+      <div
+        className="row composer-actions"
+        role="presentation"
+        onMouseDown={(event) => event.preventDefault()}
+      >
         {onClose && <Button onClick={close}>{commonText.cancel}</Button>}
         <Button
           variant="primary"

@@ -25,7 +25,7 @@ export const commentsText = {
   linkCopied: 'Le lien a été copié.',
   suggestions: 'Personnes à mentionner',
   notNotified: (names: string) =>
-    `Sans notification : ${names}. Seules les personnes ayant accès sont mentionnées.`,
+    `Sans notification\u00a0: ${names}. Seules les personnes ayant accès sont mentionnées.`,
   missing: 'Le commentaire vers lequel mène ce lien a été supprimé.',
   tooLong: 'Le commentaire est trop long. Divisez-le en plusieurs.',
 };
