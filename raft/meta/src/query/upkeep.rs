@@ -55,7 +55,7 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
     })
 }
 
-/// Returns whether a membership or an ACL entry has expired by `now` and is not yet in the change feed.
+/// Returns whether a membership or ACL entry has ended by `now` and is not yet in the change feed.
 pub fn is_membership_due(tables: &dyn Reader, now: Timestamp) -> Result<bool, TableError> {
     let grant = first_key::<table::sharing::GrantExpiries>(tables)?;
     Ok((first_key::<MemberExpiries>(tables)?.is_some_and(|(end, ..)| end <= now)
