@@ -216,6 +216,28 @@ fn a_single_file_takes_every_kind_of_save_and_no_deletion() {
         assert_eq!([read("p"), read(copy.as_str().expect("a copy"))], ["theirs\n", "mine\n"]);
         assert_eq!(bob.owner(&["ls", "Other:"]), "renamed\n");
         bob.assert_empty_trash(&["Team", "Other"]);
+
+        bob.owner(&["rm", "Other:/renamed"]);
+        bob.owner(&["cp", "Team:/readme", "Other:/p"]);
+        bob.share("Other:/p");
+        bob.fails(&["sync", "work", file, "--once"], 4, "shared with you as Shared with me:/p (");
+        assert!(bob.client.run(&["status", "work"]).output.contains("as Shared with me:/p ("));
+    });
+}
+
+#[test]
+fn a_drag_to_another_share_leaves_the_original_in_the_owners_trash() {
+    with_outsider(false, "Team:/hr/parent", |bob| {
+        bob.client.run(&["share", "create", "Own"]);
+        bob.shell("mkdir -p work/parent work/own");
+        let sync_both =
+            || [("work/own", "Own"), ("work/parent", PARENT)].map(|it| bob.sync(it.0, it.1));
+        sync_both();
+        bob.shell("mv work/parent/sub work/own");
+        sync_both();
+        bob.assert_files("parent/p=0 own/sub/s=0");
+        assert_eq!(bob.client.run(&["cat", "Own:/sub/s"]).output, "0\n");
+        assert!(bob.owner(&["trash", "Team"]).ends_with("/hr/parent/sub\n"));
     });
 }
 

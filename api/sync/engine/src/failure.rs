@@ -158,7 +158,7 @@ impl Failure {
 
     /// Whether a shared item is out of reach. A continuous sync waits for it to return.
     pub fn is_access_lost(&self) -> bool {
-        matches!(&*self.cause, Cause::AccessLost(_))
+        matches!(&*self.cause, Cause::AccessLost { .. })
     }
 
     pub fn is_in_use(&self) -> bool {

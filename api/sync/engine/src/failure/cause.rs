@@ -65,8 +65,9 @@ pub enum Cause {
     RemoteGone(String),
     #[error("the synced item was moved on the server, or its permissions changed")]
     RemoteChanged,
-    #[error("you no longer have access to {0}: it is not shared with you any more, or was deleted")]
-    AccessLost(String),
+    /// `namesake` is the place of another shared item, which may have replaced this one.
+    #[error("{}", lost_message(.place, .namesake.as_deref()))]
+    AccessLost { place: String, namesake: Option<String> },
     #[error("{place} is already synced on this computer, at {path}")]
     SyncedElsewhere { place: String, path: PathBuf },
 
@@ -138,7 +139,7 @@ impl Cause {
             | Self::NoSuchFolder(_)
             | Self::StateGone
             | Self::RemoteGone(_)
-            | Self::AccessLost(_)
+            | Self::AccessLost { .. }
             | Self::UnknownSelection(_)
             | Self::AlreadyDecided
             | Self::ItemGone(_) => Exit::NotFound,
@@ -197,7 +198,11 @@ impl Cause {
             Self::UnknownSelection(_) => {
                 "give its path relative to the synced folder, for example docs/2026"
             }
-            Self::AccessLost(_) => {
+            Self::AccessLost { namesake: Some(_), .. } => {
+                "your local files and changes are kept; if the other item replaces this one, sync \
+                 it with a new folder and copy your changes there"
+            }
+            Self::AccessLost { .. } => {
                 "your local files and changes are kept, and sync continues when access returns; \
                  ask the person who shared it"
             }
@@ -244,6 +249,13 @@ impl From<Cause> for Failure {
             (cause.hint().map(str::to_owned), Self::new(cause.exit(), cause.to_string()));
         Self { kind, needs_a_person, hint, cause: Arc::new(cause), ..plain }
     }
+}
+
+fn lost_message(place: &str, namesake: Option<&str>) -> String {
+    let reason = "it is not shared with you any more, or was deleted";
+    let other =
+        namesake.map(|it| format!(". Another item of that name is shared with you as {it}"));
+    format!("you no longer have access to {place}: {reason}{}", other.unwrap_or_default())
 }
 
 fn held_message(paths: &[String], files: usize, is_paused: bool) -> String {

@@ -23,10 +23,13 @@ pub(super) struct Access {
 
 /// Shows in a folder's status that access has ended, if that is the failure.
 pub(super) fn note_lost_access(host: &Host, record: &Record, failure: &Failure) {
-    let Some(home) = host.state_folder().ok().filter(|_| failure.is_access_lost()) else { return };
+    let Cause::AccessLost { namesake, .. } = &*failure.cause else { return };
+    let Ok(home) = host.state_folder() else { return };
     let file = status::sync_folder(&home).join(format!("{}.json", record.id));
-    let Some(last) = status::read(host, &file).filter(|last| !last.is_access_lost) else { return };
-    let json = serde_json::to_vec(&FolderStatus { is_access_lost: true, ..last });
+    let is_outdated = |last: &FolderStatus| !last.is_access_lost || last.namesake != *namesake;
+    let Some(last) = status::read(host, &file).filter(is_outdated) else { return };
+    let namesake = namesake.clone();
+    let json = serde_json::to_vec(&FolderStatus { is_access_lost: true, namesake, ..last });
     let json = json.map_err(std::io::Error::from);
     if let Err(error) = json.and_then(|json| host.write_private(&file, &json)) {
         tracing::debug!(%error, "cannot write the folder's status");

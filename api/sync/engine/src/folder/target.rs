@@ -50,7 +50,15 @@ pub(super) async fn locate(client: &Client, record: &Record, id: &str) -> Result
     if !record.is_shared {
         return Ok(item?);
     }
-    items::if_readable(item)?.ok_or_else(|| Cause::AccessLost(record.place.clone()).into())
+    if let Some(item) = items::if_readable(item)? {
+        return Ok(item);
+    }
+    // An item that was deleted and made again has another id, and gets another mount name.
+    let name = record.place.rsplit('/').next().unwrap_or_default();
+    let shared = Box::pin(client.shared_items()).await.unwrap_or_default();
+    let namesake = shared.iter().rfind(|it| it.item.name() == name && it.item.id() != id);
+    let namesake = namesake.map(|it| format!("{FOLDER_NAME}:/{}", it.mount_name));
+    Err(Cause::AccessLost { place: record.place.clone(), namesake }.into())
 }
 
 impl Target {

@@ -41,6 +41,8 @@ pub struct FolderStatus {
     pub exclude: Vec<String>,
     /// The shared item is not accessible any more. Local files and changes are kept.
     pub is_access_lost: bool,
+    /// The place of another shared item with its name, which may have replaced it.
+    pub namesake: Option<String>,
     /// The other synced folders that hold shared items of this one, by the items' paths.
     pub elsewhere: BTreeMap<String, String>,
 }

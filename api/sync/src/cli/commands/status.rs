@@ -116,9 +116,12 @@ fn folder_lines(output: Output, status: &FolderStatus) -> Vec<String> {
     } else {
         status.problem.clone().filter(|_| status.running)
     };
+    let namesake = status.namesake.iter().map(|place| {
+        format!("another item of this name is shared as {place}; sync it with a new folder")
+    });
     let elsewhere = status.elsewhere.iter().map(|(path, at)| format!("{path} is synced at {at}"));
     let lists = [
-        ("problem", Vec::from_iter(problem)),
+        ("problem", Vec::from_iter(problem.into_iter().chain(namesake))),
         ("held", status.held_deletions.iter().map(|path| format!("deletion of {path}")).collect()),
         ("not synced", refused.collect()),
         ("waiting", status.waiting.iter().map(|one| one.reason.clone()).collect()),
