@@ -155,6 +155,7 @@ fn nothing_acts_for_a_leaver_and_a_newcomer_inherits_nothing() {
             "directory_sync hand_over",
             "embedding_provider pause",
             "external_identity end",
+            "guest hand_over",
             "identity_provider hand_over",
             "invitation end",
             "join_token end",
