@@ -2,7 +2,7 @@
 
 use api_types::v1::sharing::{
     AccessRequest, AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreateGrants,
-    CreatedGrants, PatchGrant, Sharing, SharingSettings,
+    CreatedGrants, InnerGrantList, InnerGrantsQuery, PatchGrant, Sharing, SharingSettings,
 };
 use api_types::v1::{PageQuery, ResourceType};
 
@@ -18,6 +18,33 @@ impl Client {
     /// As [`Client::ask`].
     pub async fn sharing(&self, kind: ResourceType, id: &str) -> Result<Sharing, CallError> {
         self.ask(Call::get(&["sharing", segment(kind), id])).await
+    }
+
+    /// Lists the grants on the items in a share or folder: all, or those of one user or group.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn inner_grants(
+        &self,
+        kind: ResourceType,
+        id: &str,
+        principal_id: Option<&str>,
+    ) -> Result<InnerGrantList, CallError> {
+        let mut grants = Vec::new();
+        loop {
+            let query = InnerGrantsQuery {
+                principal_id: principal_id.map(str::to_owned),
+                limit: Some(node_base::limits::CHILDREN_PAGE_MAX),
+                offset: u32::try_from(grants.len()).ok(),
+            };
+            let call = Call::get(&["sharing", segment(kind), id, "inner-grants"]).query(&query);
+            let mut page: InnerGrantList = self.ask(call).await?;
+            let is_empty = page.grants.is_empty();
+            grants.append(&mut page.grants);
+            if is_empty || grants.len() as u64 >= page.total {
+                return Ok(InnerGrantList { grants, ..page });
+            }
+        }
     }
 
     /// Shares a resource with all recipients, or with none.

@@ -3,7 +3,7 @@
 use api_ops::meta::command::sharing::Granted;
 use api_ops::meta::query::grant::{self as rows, GrantView, Identity, RequestView};
 use api_types::Time;
-use api_types::v1::sharing::{AccessGrant, AccessRequest, GrantedRecipient, Sharing};
+use api_types::v1::sharing::{AccessGrant, AccessRequest, GrantedRecipient, InnerGrant, Sharing};
 
 use super::people::principal_id;
 use super::permission::{permissions, target, trustee};
@@ -40,6 +40,13 @@ fn grant(view: GrantView) -> AccessGrant {
         inherited_from: inherited_from.map(|from| target(from).1),
         can_change,
     }
+}
+
+pub fn inner_grant(found: rows::InnerGrant) -> InnerGrant {
+    let (resource_type, resource_id) = target(found.target);
+    let names: Vec<&str> = found.path.iter().map(|name| name.as_deref().unwrap_or("…")).collect();
+    let path = format!("/{}", names.join("/"));
+    InnerGrant { resource_type, resource_id, path, grant: grant(found.view) }
 }
 
 pub fn recipient(granted: Granted, identity: Identity) -> GrantedRecipient {

@@ -61,6 +61,28 @@ fn a_file_is_shared_listed_changed_and_unshared() {
 }
 
 #[test]
+fn the_owner_lists_a_guests_grant_inside_a_share_until_the_guest_leaves() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (fixture, (file, path)) = (&desk.fixture, create_file(&desk).await);
+        let new = json!({"recipients": [{"email": "eve@example.net"}], "role": "reader"});
+        let created = desk.post(&format!("{path}/grants"), new).await.expect(200).json();
+        let eve = text(&created["recipients"][0]["principal_id"]);
+        let inner = format!("/sharing/share/{}/inner-grants", desk.share);
+        let listed = desk.get(&format!("{inner}?principal_id={eve}")).await.expect(200).json();
+        let first = &listed["grants"][0];
+        assert_eq!([text(&first["resource_id"]), text(&first["path"])], [file, "/a.txt".into()]);
+        assert_eq!([&first["grant"]["is_guest"], &listed["is_complete"]], [true, true]);
+        desk.get(&format!("{inner}?principal_id=eve")).await.expect(422);
+
+        let token = fixture.token(eve.parse().expect("an id")).await;
+        fixture.get(&token, &inner).await.expect(404);
+        fixture.call("DELETE", &token, &format!("{path}/grants/{eve}"), None).await.expect(204);
+        assert_eq!(desk.get(&inner).await.expect(200).json()["total"], 0);
+    });
+}
+
+#[test]
 fn a_personal_share_and_a_contributor_can_share() {
     run(|fixture| async move {
         let desk = Desk::new(fixture).await;

@@ -17,8 +17,8 @@ use api_types::v1::PageQuery;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::sharing::{
     AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreateGrants, CreatedGrants,
-    GrantRecipient, PatchGrant, Sharing, SharingMark, SharingMarks, SharingMarksRequest,
-    SharingSettings,
+    GrantRecipient, InnerGrantList, InnerGrantsQuery, PatchGrant, Sharing, SharingMark,
+    SharingMarks, SharingMarksRequest, SharingSettings,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -38,6 +38,7 @@ const MARKS_MAX: usize = 200;
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(Cost::LIST.of_api(routes!(get_sharing)))
+        .routes(Cost::LIST.of_api(routes!(list_inner_grants)))
         .routes(routes!(create_grants))
         .routes(routes!(update_grant, remove_grant))
         .routes(routes!(set_sharing_settings))
@@ -66,6 +67,32 @@ async fn get_sharing(
     let target = target_in_path(&kind, &id)?;
     let view = state.ops.query(&call, move |tables, viewer| grant::sharing(tables, viewer, target));
     Ok(Json(present::sharing::sharing(view.await?)))
+}
+
+/// List the grants on the files and folders in a share or folder
+///
+/// Requires `MANAGE_PERMISSIONS`. Leaves out items in the trash, and those that the caller does not
+/// manage.
+#[utoipa::path(get, path = "/sharing/{resource_type}/{resource_id}/inner-grants",
+    tag = "permissions", params(InnerGrantsQuery),
+    responses((status = 200, description = "A page of grants.", body = InnerGrantList)))]
+async fn list_inner_grants(
+    State(state): State<ApiState>,
+    Path((kind, id)): Path<(String, String)>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<InnerGrantsQuery>,
+) -> Result<Json<InnerGrantList>, ApiError> {
+    let target = target_in_path(&kind, &id)?;
+    let range = bounds(query.limit, query.offset, limits::CHILDREN_PAGE_MAX)?;
+    let invalid =
+        || ApiError::invalid("query", &["principal_id"], "must be the id of a user or group");
+    let only = query.principal_id.map(|id| principal(&id).ok_or_else(invalid)).transpose()?;
+    let (page, is_complete) = state
+        .ops
+        .query(&call, move |tables, viewer| grant::inner(tables, viewer, (target, only), range))
+        .await?;
+    let grants = page.items.into_iter().map(present::sharing::inner_grant).collect();
+    Ok(Json(InnerGrantList { grants, total: page.total, is_complete }))
 }
 
 fn recipients(given: Vec<GrantRecipient>) -> Result<Vec<Recipient>, ApiError> {
@@ -186,7 +213,8 @@ async fn update_grant(
 /// Stop sharing a resource with a user or group
 ///
 /// Removes the membership of a share, or the principal's allow entries on a file or folder.
-/// Inherited access stays.
+/// Inherited access stays, and so do grants on the items inside. Every user, also a guest, can
+/// remove their own grant.
 #[utoipa::path(delete, path = "/sharing/{resource_type}/{resource_id}/grants/{principal_id}",
     tag = "permissions", responses((status = 204, description = "The grant was removed.")))]
 async fn remove_grant(

@@ -238,6 +238,53 @@ fn removing_a_shared_item_from_a_device_deletes_it_for_nobody() {
 }
 
 #[test]
+fn a_recipient_takes_nothing_from_the_owner_and_can_leave() {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(home.path()).without_search().ready();
+    let all = ["secret/docs/a.txt", "secret/docs/deep/b.txt", "secret/docs/kept.txt"];
+    let (ann, bob) = (owner(&server, &all), User::new(&server, "bob"));
+    Item::at(&ann, "secret/docs").share(&[&bob]);
+    for name in ["a.txt", "deep"] {
+        let (from, to) = (format!("{HOME}/{SHARED}/docs/{name}"), format!("{HOME}/{name}"));
+        bob.rename(&from, &to).expect(403).containing("Copy it instead");
+        let (from, to) = (format!("Shared with me:/docs/{name}"), format!("{}:/", bob.email));
+        let ran = bob.cli.try_run(&["mv", &from, &to]);
+        assert!(ran.errors.contains("Copy it instead") && !ran.errors.contains("role"), "{ran:?}");
+    }
+    assert_eq!(files(&ann, "/dav/Team"), all);
+
+    let local = bob.cli.path("nextcloud");
+    fs::create_dir(&local).expect("created");
+    sync(&bob, &server.url);
+    write(&local, "Shared with me/docs/deep/new.txt", "unsent");
+    for name in ["a.txt", "deep"] {
+        fs::rename(local.join("Shared with me/docs").join(name), local.join(name)).expect("moved");
+    }
+    for _ in 0..2 {
+        sync(&bob, &server.url);
+    }
+    let expected = ["Shared with me/docs/kept.txt", "a.txt", "deep/b.txt", "deep/new.txt"];
+    assert_eq!(local_files(&local), expected);
+    assert_eq!(files(&bob, HOME)[1..], expected[1..]);
+    assert_eq!(trash_size(&ann), 2, "the owner can restore the originals");
+
+    bob.cli.run(&["sharing", "remove", "Shared with me:/docs", &bob.email]);
+    assert_eq!(bob.get("/users/me/shared-items")["total"], 0);
+    check_removal_of_a_member(&ann, &bob);
+}
+
+fn check_removal_of_a_member(ann: &User, bob: &User) {
+    ann.cli.run(&["share", "add", "Team", &bob.email]);
+    Item::at(ann, "secret/docs").share(&[bob]);
+    let removed = ann.cli.try_run(&["share", "remove", "Team", &bob.email]);
+    assert!(removed.errors.contains("still has access to /secret/docs"), "{removed:?}");
+    let listed = ann.cli.run(&["sharing", "list", "Team", "--all"]);
+    assert!(listed.contains(&format!("/secret/docs\t{}\tcontributor", bob.email)), "{listed}");
+    ann.cli.run(&["sharing", "remove", "Team", &bob.email, "--all"]);
+    assert_eq!(bob.get("/users/me/shared-items")["total"], 0);
+}
+
+#[test]
 fn shared_items_are_saved_locked_searched_and_restored() {
     let home = tempfile::tempdir().expect("a folder");
     let server = Start::at(home.path()).ready();

@@ -2,6 +2,7 @@
 
 use api_ops::OpError;
 use api_ops::files::{Destination, Files, ItemUpdate};
+use api_ops::meta::Refusal;
 use api_ops::meta::command::ParentRef;
 use api_ops::meta::command::dav::PropertyPatch;
 use api_ops::meta::command::save::NameTransfer;
@@ -99,13 +100,14 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
     conditions.require_tokens(&destination, Effect::Remove)?;
     let call = request.conditional_call(transfer.source, conditions.names_etag);
     let transfer = Transfer { files: request.state.ops.files(&call), ..transfer };
-    let name = transfer.name.to_owned();
-    let by_name = NameTransfer { item, to: transfer.to, name, replaces: replaced, is_move };
-    let done = Box::pin(transfer.files.transfer_by_name(transfer.from.share, by_name)).await?;
-    let view = match (done, replaced) {
-        (Some(view), _) => view,
-        (_, Some(replaced)) => Box::pin(transfer.replace(request.local_files(), replaced)).await?,
-        (_, None) => Box::pin(transfer.run()).await?,
+    let view = match Box::pin(transfer.apply(request.local_files(), replaced)).await {
+        Err(OpError::Refused(Refusal::MoveOutOfShare))
+            if replaced.is_none() && shared_items::is_from_sync_client(request) =>
+        {
+            let copy = Transfer { files: request.local_files(), is_move: false, ..transfer };
+            Box::pin(copy.copy_and_delete()).await?
+        }
+        result => result?,
     };
     let status = if replaced.is_some() { StatusCode::NO_CONTENT } else { StatusCode::CREATED };
     Ok(item_response(status, &view))
@@ -174,6 +176,25 @@ struct Transfer<'a> {
 }
 
 impl Transfer<'_> {
+    /// Transfers by name where that applies. `files` is as for [`Self::replace`].
+    async fn apply(&self, files: Files<'_>, replaces: Option<ItemId>) -> Result<ItemView, OpError> {
+        let (item, to, name, is_move) = (self.item, self.to, self.name.to_owned(), self.is_move);
+        let by_name = NameTransfer { item, to, name, replaces, is_move };
+        let done = Box::pin(self.files.transfer_by_name(self.from.share, by_name)).await?;
+        match (done, replaces) {
+            (Some(view), _) => Ok(view),
+            (_, Some(replaced)) => Box::pin(self.replace(files, replaced)).await,
+            (_, None) => Box::pin(self.run()).await,
+        }
+    }
+
+    /// Stands in for a move that may not leave its share. The original goes to that share's trash.
+    async fn copy_and_delete(&self) -> Result<ItemView, OpError> {
+        let view = Box::pin(self.run()).await?;
+        self.files.delete(self.item).await?;
+        Ok(view)
+    }
+
     async fn run(&self) -> Result<ItemView, OpError> {
         let (files, name) = (self.files, self.name.to_owned());
         if self.is_shallow {

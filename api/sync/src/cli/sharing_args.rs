@@ -22,6 +22,9 @@ An address without an account gets a guest account.")]
         /// Share, folder or file
         #[arg(value_name = "SHARE[:/PATH]")]
         place: String,
+        /// List the grants on the files and folders in it too
+        #[arg(long)]
+        all: bool,
     },
     /// Change the role or the end date of a user or group
     #[command(after_help = "\
@@ -37,6 +40,16 @@ Example:
         /// E-mail address, full name or id of a user or group
         #[arg(value_name = "WHO")]
         who: String,
+        /// Remove their grants on the files and folders in it too
+        #[arg(long)]
+        all: bool,
+    },
+    /// Give up your own access to something that was shared with you
+    #[command(after_help = "Example:\n  scaidrive sharing leave 'Shared with me:/reports'")]
+    Leave {
+        /// Share, folder or file
+        #[arg(value_name = "SHARE[:/PATH]")]
+        place: String,
     },
     /// Set whether a share's contributors can share and create links
     #[command(after_help = "Example:\n  scaidrive sharing contributors Team on")]

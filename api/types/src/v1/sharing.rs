@@ -1,7 +1,7 @@
 //! Sharing a file, folder or share with people, and requests for access.
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::ResourceType;
 use super::permissions::{PermissionName, PrincipalType};
@@ -43,7 +43,7 @@ pub struct GrantedRecipient {
     pub is_guest: bool,
     /// Whether this request has created the guest's account.
     pub is_new: bool,
-    /// Earlier than requested if a contributor's own access ends earlier.
+    /// Earlier than requested if the caller's own access ends earlier.
     pub expires_at: Option<Time>,
 }
 
@@ -111,6 +111,42 @@ pub struct Sharing {
     /// True until every node is upgraded. Meanwhile, only the routes for members and ACL entries
     /// change access.
     pub awaits_upgrade: bool,
+}
+
+/// Which of the grants in a share or folder to list.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct InnerGrantsQuery {
+    /// Only the grants of this user or group, with its entries on a share's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub principal_id: Option<String>,
+    /// The most grants to return.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(minimum = 1, maximum = 1000, default = 50)]
+    pub limit: Option<u32>,
+    /// The number of grants to skip.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(minimum = 0, default = 0)]
+    pub offset: Option<u32>,
+}
+
+/// A grant on a file or folder in a share or folder.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InnerGrant {
+    pub resource_type: ResourceType,
+    pub resource_id: String,
+    /// From the share's root, with `…` for a name that the caller cannot read.
+    pub path: String,
+    pub grant: AccessGrant,
+}
+
+/// One page of the grants in a share or folder.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct InnerGrantList {
+    pub grants: Vec<InnerGrant>,
+    pub total: u64,
+    /// False if the search stopped at its limit of 10,000 ACLs or grants.
+    pub is_complete: bool,
 }
 
 /// Who may share in a share.

@@ -28,6 +28,7 @@ commands! {
             /// `Some(None)` removes the end date.
             expires_at: Option<Option<Timestamp>>,
         } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        /// Every user may remove their own.
         RemoveGrant { target: Target, principal: Principal } -> (), level 4, by User,
             delegates Nothing, tenant Caller;
         SetContributorSharing { share: ShareId, enabled: bool } -> (), level 4, by User,

@@ -7,12 +7,12 @@ use node_base::{Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, U
 
 use super::link::{self, LinkState, LinkStatus};
 use super::page::{Page, Pager};
-use super::{Denied, guest};
+use super::{Denied, guest, item};
 use crate::access::{self, Viewer};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Entry, Lists, Target, Trustee};
+use crate::table::acl::{AppliesTo, Effect, Entry, Listed, Lists, Named, Target, Trustee};
 use crate::table::item::{ItemId, Items};
 use crate::table::link::LinksByTarget;
 use crate::table::people::{Groups, Principal, UserStatus, Users};
@@ -24,6 +24,8 @@ pub use crate::table::acl::Grant;
 
 /// The newest links of one item that [`marks`] examines.
 const LINKS_MAX: usize = 50;
+/// The ACLs that [`inner`] examines, and the grants that it finds.
+const INNER_MAX: usize = 10_000;
 
 impl From<&Member> for Grant {
     fn from(member: &Member) -> Self {
@@ -92,6 +94,20 @@ pub enum Invitee {
 /// Returns whether the viewer may give others access to the bottom of the chain.
 pub fn may_grant(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<bool, TableError> {
     Ok(grants_with(viewer.mask(tables, chain)?, chain))
+}
+
+/// Returns whether the viewer shares under a contributor's limits, because they do not manage the
+/// bottom of the chain, or only as its owner.
+pub(crate) fn is_limited(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+) -> Result<bool, TableError> {
+    let mut unowned = chain.clone();
+    if let Some((_, item)) = unowned.items.first_mut() {
+        item.owner = UserId::from(0);
+    }
+    Ok(!viewer.verdict(tables, &unowned)?.uncapped().contains(Permission::ManagePermissions))
 }
 
 fn grants_with(mask: PermissionSet, chain: &Chain) -> bool {
@@ -302,7 +318,8 @@ pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<S
         });
     }
     let mut roles = vec![Role::Reader, Role::Contributor, Role::Admin];
-    roles.retain(|role| manages || (may_grant && (role.permissions() & !mask).is_empty()));
+    let most = if is_limited(tables, viewer, &chain)? { mask } else { PermissionSet::ALL };
+    roles.retain(|role| may_grant && (role.permissions() & !most).is_empty());
     Ok(Sharing {
         share: chain.share_id,
         name: (may_grant || mask.contains(Permission::Read)).then(|| name_of(&chain)),
@@ -359,6 +376,97 @@ fn reaching(
         found.push((public, Some(root)));
     }
     Ok((found, has_denials))
+}
+
+/// A grant on something in a share or folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InnerGrant {
+    pub target: Target,
+    /// From the share's root, with `None` for a name that the viewer may not read.
+    pub path: Vec<Option<String>>,
+    pub view: GrantView,
+}
+
+/// Returns a page of the grants on the items below a target that the viewer manages, and whether
+/// all of them were found. The grants of one principal include its entries on a share's root, which
+/// stay when its membership is removed.
+///
+/// # Errors
+/// The viewer must manage the target.
+pub fn inner(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (target, only): (Target, Option<Principal>),
+    (offset, limit): (u64, u32),
+) -> Result<(Page<InnerGrant>, bool), Denied> {
+    let (tenant, gone) = (viewer.tenant(), Refusal::NotFound(access::noun(target)));
+    let top = Chain::of_target(tables, tenant, target)?.ok_or_else(|| gone.clone())?;
+    let verdict = viewer.verdict(tables, &top)?;
+    if verdict.mask().is_empty() {
+        return Err(gone.into());
+    }
+    guest::refuse(viewer)?;
+    if !verdict.mask().contains(Permission::ManagePermissions) {
+        return Err(Refusal::PermissionDenied.into());
+    }
+    if top.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    viewer.note_verdict(target, verdict, Permission::ManagePermissions);
+    let only = only.map(Trustee::from);
+    let candidates: Vec<Target> = if let Some(trustee) = only {
+        let keys = table::some::<Named>(tables, &(tenant, trustee), INNER_MAX + 1)?;
+        keys.into_iter().map(|key| key.2).collect()
+    } else {
+        let keys = table::some::<Listed>(tables, &(tenant, top.share_id), INNER_MAX + 1)?;
+        keys.into_iter().map(|key| Target::Item(key.2)).collect()
+    };
+    let (mut is_complete, mut found) = (candidates.len() <= INNER_MAX, Vec::new());
+    for at in candidates {
+        if found.len() > INNER_MAX {
+            is_complete = false;
+            break;
+        }
+        let Some(chain) = Chain::of_target(tables, tenant, at)? else { continue };
+        let is_inside = chain.items.iter().skip(1).any(|(id, _)| Target::Item(*id) == target)
+            || target == Target::Share(chain.share_id);
+        if is_inside
+            && !chain.is_trashed()
+            && viewer.mask(tables, &chain)?.contains(Permission::ManagePermissions)
+        {
+            let mut grants = in_acl(tables, (tenant, viewer.now()), &chain, at)?;
+            grants.retain(|grant| only.is_none_or(|trustee| trustee == grant.trustee));
+            found.extend(grants.into_iter().map(|grant| (at, grant)));
+        }
+    }
+    let mut pager = Pager::new(offset, limit);
+    found.into_iter().for_each(|one| pager.push(one));
+    let Page { items: found, total } = pager.page();
+    let mut items = Vec::with_capacity(found.len());
+    for (at, grant) in found {
+        items.extend(inner_view(tables, viewer, at, grant)?);
+    }
+    Ok((Page { items, total }, is_complete))
+}
+
+fn inner_view(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    target: Target,
+    grant: DirectGrant,
+) -> Result<Option<InnerGrant>, TableError> {
+    let tenant = viewer.tenant();
+    let Some(chain) = Chain::of_target(tables, tenant, target)? else { return Ok(None) };
+    let author = grant.granted_by.map(|user| identity(tables, tenant, Trustee::User(user)));
+    let view = GrantView {
+        grant,
+        identity: identity(tables, tenant, grant.trustee)?,
+        granted_by_name: author.transpose()?.and_then(|author| author.name),
+        inherited_from: None,
+        can_change: !chain.items.is_empty()
+            && matches!(grant.trustee, Trustee::User(_) | Trustee::Group(_)),
+    };
+    Ok(Some(InnerGrant { target, path: item::path(tables, viewer, &chain)?, view }))
 }
 
 /// Returns the requests of active users who still lack what they asked for.

@@ -1,5 +1,7 @@
 //! Shares items with people, and answers requests for access.
 
+use std::collections::BTreeSet;
+
 use api_client::Client;
 use api_types::Patch;
 use api_types::v1::accounts::GuestSignInStatus;
@@ -14,21 +16,24 @@ use api_types::v1::{Item, ResourceType};
 use crate::cli::acl_args::Switch;
 use crate::cli::args::RoleArgument;
 use crate::cli::commands::Desk;
-use crate::cli::commands::members::role as role_text;
 use crate::cli::place::{Found, Place};
 use crate::cli::principal::Principal;
 use crate::cli::sharing_args::{GrantChange, NewGrants, RequestArguments, SharingCommand};
 use crate::cli::table::Table;
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 
 /// A share, folder or file.
-struct Resource {
+pub(super) struct Resource {
     kind: ResourceType,
     id: String,
     shown: String,
 }
 
 impl Resource {
+    pub(super) fn of_share(id: &str, name: &str) -> Self {
+        Self { kind: ResourceType::Share, id: id.to_owned(), shown: name.to_owned() }
+    }
+
     /// Takes an id, or the last id in an address of the web app, without asking the server.
     async fn find(client: &Client, text: &str) -> Result<Self, Failure> {
         if let Some((kind, id)) = stated_id(text) {
@@ -64,6 +69,15 @@ fn stated_id(text: &str) -> Option<(ResourceType, &str)> {
     parts.find_map(|part| Some((kind(part)?, part)))
 }
 
+pub(crate) fn role_text(role: RoleName) -> &'static str {
+    match role {
+        RoleName::Reader => "reader",
+        RoleName::Contributor => "contributor",
+        RoleName::Admin => "admin",
+        RoleName::Owner => "owner",
+    }
+}
+
 const fn role_name(role: RoleArgument) -> RoleName {
     match role {
         RoleArgument::Reader => RoleName::Reader,
@@ -76,9 +90,15 @@ pub(crate) async fn run(desk: &Desk, command: SharingCommand) -> Result<(), Fail
     let client = desk.client()?;
     let result = match command {
         SharingCommand::Add(new) => Box::pin(add(desk, &client, new)).await,
-        SharingCommand::List { place } => list(desk, &client, &place).await,
+        SharingCommand::List { place, all: false } => list(desk, &client, &place).await,
+        SharingCommand::List { place, all: true } => {
+            Box::pin(list_all(desk, &client, &place)).await
+        }
         SharingCommand::Change(new) => change(desk, &client, new).await,
-        SharingCommand::Remove { place, who } => remove(desk, &client, &place, &who).await,
+        SharingCommand::Remove { place, who, all } => {
+            Box::pin(remove(desk, &client, &place, &who, all)).await
+        }
+        SharingCommand::Leave { place } => Box::pin(leave(desk, &client, &place)).await,
         SharingCommand::Contributors { share, state } => {
             set_contributors(desk, &client, &share, state == Switch::On).await
         }
@@ -203,6 +223,79 @@ async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
     Ok(())
 }
 
+const INCOMPLETE: &str = "warning: there are too many ACLs or grants to list them all";
+
+/// Lists the grants that reach a resource, and those on the items in it.
+async fn list_all(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
+    let resource = Resource::find(client, text).await?;
+    let inner = client.inner_grants(resource.kind, &resource.id, None).await?;
+    let sharing = client.sharing(resource.kind, &resource.id).await?;
+    if desk.output.json {
+        return desk.output.document(&serde_json::json!({"sharing": sharing, "inner": inner}));
+    }
+    let mut table = Table::new(&["ITEM", "WHO", "ROLE", "ENDS", "SHARED BY", "ID"]);
+    let own = sharing.grants.iter().map(|grant| (&resource.shown, &resource.id, grant));
+    let below = inner.grants.iter().map(|it| (&it.path, &it.resource_id, &it.grant));
+    for (path, id, grant) in own.chain(below) {
+        table.row(&[
+            path,
+            &name_of(grant),
+            grant.role.map_or("custom", role_text),
+            &grant.expires_at.map_or("never".to_owned(), |end| desk.output.time(end)),
+            grant.granted_by_name.as_deref().unwrap_or("-"),
+            grant.inherited_from.as_ref().unwrap_or(id),
+        ]);
+    }
+    if !inner.is_complete {
+        desk.output.message(INCOMPLETE);
+    }
+    desk.output.table(&table, "No grants.")
+}
+
+/// Names the grants that a user or group has on the items in a resource. With `all`, removes them.
+pub(super) async fn settle_inner_grants(
+    desk: &Desk,
+    client: &Client,
+    resource: &Resource,
+    principal_id: &str,
+    all: bool,
+) -> Result<(), Failure> {
+    let inner = match client.inner_grants(resource.kind, &resource.id, Some(principal_id)).await {
+        // The caller does not manage the resource, or the server is older than the route.
+        Err(error) if !all && matches!(error.status(), Some(403 | 404)) => return Ok(()),
+        result => result?,
+    };
+    let mut kept = 0_usize;
+    for one in &inner.grants {
+        let (who, path, id) = (name_of(&one.grant), &one.path, &one.resource_id);
+        let reason = if !one.grant.can_change {
+            ": remove the entry with scaidrive acl remove".to_owned()
+        } else if !all {
+            String::new()
+        } else if let Err(error) = client.remove_grant(one.resource_type, id, principal_id).await {
+            format!(": {}", Failure::from(error).message)
+        } else {
+            desk.output.message(&format!("stopped sharing {path} with {who}"));
+            continue;
+        };
+        kept += 1;
+        desk.output.message(&format!("{who} still has access to {path} ({id}){reason}"));
+    }
+    if !inner.is_complete {
+        desk.output.message(INCOMPLETE);
+    }
+    if all && (kept > 0 || !inner.is_complete) {
+        return Err(Failure::new(Exit::Failed, "not all grants were removed".to_owned()));
+    }
+    if !all && inner.grants.iter().any(|one| one.grant.can_change) {
+        let id = &resource.id;
+        desk.output.message(&format!(
+            "to end that too: scaidrive sharing remove {id} {principal_id} --all"
+        ));
+    }
+    Ok(())
+}
+
 fn is_called(who: &str, names: [Option<&String>; 3]) -> bool {
     names.into_iter().flatten().any(|name| name.to_lowercase() == who.trim().to_lowercase())
 }
@@ -244,12 +337,65 @@ async fn change(desk: &Desk, client: &Client, new: GrantChange) -> Result<(), Fa
         .show(&patch, || vec![format!("changed the access of {} to {}", new.who, resource.shown)])
 }
 
-async fn remove(desk: &Desk, client: &Client, text: &str, who: &str) -> Result<(), Failure> {
+async fn remove(
+    desk: &Desk,
+    client: &Client,
+    text: &str,
+    who: &str,
+    all: bool,
+) -> Result<(), Failure> {
+    let me = client.me().await?;
+    if !all && is_called(who, [Some(&me.id), me.email.as_ref(), None]) {
+        return leave(desk, client, text).await;
+    }
     let resource = Resource::find(client, text).await?;
-    let id = own_grant(client, &resource, who).await?;
-    client.remove_grant(resource.kind, &resource.id, &id).await?;
-    let removed = GrantRecipient { principal_id: Some(id), email: None };
-    desk.output.show(&removed, || vec![format!("stopped sharing {} with {who}", resource.shown)])
+    let (id, has_own) = match own_grant(client, &resource, who).await {
+        Ok(id) => (id, true),
+        Err(failure) if all && failure.exit == Exit::NotFound => {
+            (inner_holder(client, &resource, who).await?.ok_or(failure)?, false)
+        }
+        Err(failure) => return Err(failure),
+    };
+    if has_own {
+        client.remove_grant(resource.kind, &resource.id, &id).await?;
+        let removed = GrantRecipient { principal_id: Some(id.clone()), email: None };
+        let line = format!("stopped sharing {} with {who}", resource.shown);
+        desk.output.show(&removed, || vec![line])?;
+    }
+    if resource.kind == ResourceType::File {
+        return Ok(());
+    }
+    settle_inner_grants(desk, client, &resource, &id, all).await
+}
+
+/// Returns the id of the only user or group of this name that has grants inside a resource.
+async fn inner_holder(
+    client: &Client,
+    resource: &Resource,
+    who: &str,
+) -> Result<Option<String>, Failure> {
+    let inner = client.inner_grants(resource.kind, &resource.id, None).await?;
+    let named = inner.grants.into_iter().map(|one| one.grant).filter(|it| {
+        is_called(who, [it.principal_id.as_ref(), it.email.as_ref(), it.name.as_ref()])
+    });
+    let mut ids: BTreeSet<String> = named.filter_map(|grant| grant.principal_id).collect();
+    Ok(ids.pop_first().filter(|_| ids.is_empty()))
+}
+
+async fn leave(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
+    let (resource, me) = (Resource::find(client, text).await?, client.me().await?);
+    client.remove_grant(resource.kind, &resource.id, &me.id).await?;
+    let removed = GrantRecipient { principal_id: Some(me.id), email: None };
+    desk.output
+        .show(&removed, || vec![format!("removed your own access to {}", resource.shown)])?;
+    // Only a caller without any permission is told that the resource does not exist.
+    let answer = client.sharing(resource.kind, &resource.id).await;
+    if answer.err().is_none_or(|error| error.status() == Some(403)) {
+        desk.output.message(
+            "you still have access in another way, such as through a group or a folder above it",
+        );
+    }
+    Ok(())
 }
 
 async fn set_contributors(

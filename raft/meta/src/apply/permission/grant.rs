@@ -6,7 +6,7 @@ use node_base::{Permission, PermissionSet, Timestamp, UserId};
 
 use super::intersect::entry_for;
 use super::list::rights;
-use super::{Wanted, change, mirrored, record, role_limit};
+use super::{Wanted, change, mirrored, own_end, record, role_limit};
 use crate::access::Viewer;
 use crate::apply::{Step, Stop, guest};
 use crate::chain::Chain;
@@ -42,6 +42,9 @@ pub(crate) fn edit(
         let is_own = |entry: &Entry| (entry.trustee, entry.effect) == (trustee, effect);
         if let Edit::SetEnd(end) = edit {
             for entry in acl.entries.iter_mut().filter(|entry| is_own(entry)) {
+                // A copied membership states no permissions, and gives those of a role.
+                let given = entry.membership.map_or(entry.permissions, |_| PermissionSet::ALL);
+                own_end::check(step, chain, Some((given, entry.expires_at())), (given, end))?;
                 entry.grant = grant(end);
                 events.push(("permission.entry_added", Wanted::of(entry).payload()));
             }
@@ -57,6 +60,8 @@ pub(crate) fn edit(
             let wanted = Wanted { trustee, effect, permissions, applies_to, grant: grant(end) };
             let is_same = |it: &Entry| it.layer == 0 && it.applies_to == applies_to;
             let same = old.iter().position(is_same).map(|at| old.remove(at));
+            let before = same.as_ref().map(|it| (it.permissions, it.expires_at()));
+            own_end::check(step, chain, before, (permissions, end))?;
             let mut payload = wanted.payload();
             payload.extend(
                 same.as_ref().map(|it| ("old_permissions", it.permissions.bits().to_string())),
@@ -75,7 +80,8 @@ pub(crate) fn edit(
 }
 
 /// Records the caller in an allow entry for a user or group, and returns whom to notify. The entry
-/// takes the end of the principal's present grant, because `AddEntry` cannot state one.
+/// takes the end of the principal's present grant, because `AddEntry` cannot state one. What it
+/// adds ends no later than the caller's own access.
 pub(super) fn prepare_entry(
     step: &mut Step<'_>,
     chain: &Chain,
@@ -86,7 +92,11 @@ pub(super) fn prepare_entry(
         _ if step.level()? < GRANTS_LEVEL => return Ok(None),
         (Effect::Allow, Trustee::User(user)) => Principal::User(user),
         (Effect::Allow, Trustee::Group(group)) => Principal::Group(group),
-        _ => return Ok(None),
+        (Effect::Allow, Trustee::Everyone | Trustee::CreatorOwner) => {
+            end_with_caller(step, chain, entries, wanted)?;
+            return Ok(None);
+        }
+        (Effect::Deny, _) => return Ok(None),
     };
     guest::check_grant(step, chain, principal)?;
     let own =
@@ -94,7 +104,27 @@ pub(super) fn prepare_entry(
     let model = own.min_by_key(|it| (it.layer, it.applies_to != wanted.applies_to));
     let expires_at = model.and_then(Entry::expires_at);
     wanted.grant = Some(Grant { granted_by: step.who()?.1, granted_at: step.now, expires_at });
+    end_with_caller(step, chain, entries, wanted)?;
     Ok(wanted.permissions.contains(Permission::Read).then_some(principal))
+}
+
+/// Ends an allow entry with the caller's own access, unless it only reduces a present entry.
+fn end_with_caller(
+    step: &Step<'_>,
+    chain: &Chain,
+    entries: &[Entry],
+    wanted: &mut Wanted,
+) -> Result<(), Stop> {
+    let new = (wanted.permissions, wanted.grant.and_then(|grant| grant.expires_at));
+    let same = entries.iter().find(|entry| wanted.is_same_as(entry));
+    if same.is_some_and(|old| own_end::covers((old.permissions, old.expires_at()), new)) {
+        return Ok(());
+    }
+    let expires_at = own_end::shorten(step, chain, new)?;
+    if expires_at != new.1 {
+        wanted.grant = Some(Grant { granted_by: step.who()?.1, granted_at: step.now, expires_at });
+    }
+    Ok(())
 }
 
 /// Returns whether an entry is for the viewer or one of the viewer's groups.
@@ -118,7 +148,10 @@ pub(super) fn ends(
         let items = with_entries.map(|(id, _)| Target::Item(*id));
         for target in items.chain([Target::Share(chain.share_id)]) {
             let entries = table::get::<Lists>(tables, &(tenant, target))?.unwrap_or_default();
-            let own = entries.iter().filter(|entry| names(entry, viewer));
+            let own = entries.iter().filter(|entry| {
+                names(entry, viewer)
+                    || matches!(entry.trustee, Trustee::Everyone | Trustee::CreatorOwner)
+            });
             ends.extend(own.filter_map(Entry::expires_at));
         }
         for principal in viewer.principals() {

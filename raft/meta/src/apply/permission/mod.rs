@@ -11,6 +11,7 @@ mod import;
 mod intersect;
 mod list;
 pub(crate) mod mirrored;
+pub(crate) mod own_end;
 pub(crate) mod owner;
 pub(crate) mod restored;
 pub(crate) mod restrict;
@@ -244,6 +245,10 @@ fn add_entry(step: &mut Step<'_>, target: Target, mut wanted: Wanted) -> Result<
     let recipient = grant::prepare_entry(step, &chain, &rights.entries, &mut wanted)?;
     let old = rights.entries.iter().find(|entry| wanted.is_same_as(entry));
     let old = old.map(|entry| entry.permissions);
+    if wanted.effect == Effect::Deny && !(old.unwrap_or_default() & !wanted.permissions).is_empty()
+    {
+        own_end::require_none(step, &chain, "permissions")?;
+    }
     let details = old.map(|old| ("old_permissions", old.bits().to_string()));
     let payload = audit::with_details(step, wanted.payload(), details)?;
     let id = wanted.put(&mut rights.entries, || step.new_id());
@@ -269,6 +274,9 @@ fn remove_entries(step: &mut Step<'_>, target: Target, which: EntryFilter) -> Re
     let gone: Vec<Entry> = rights.entries.extract_if(.., |entry| goes(entry)).collect();
     if gone.is_empty() {
         return Err(Refusal::NotFound(Noun::Entry).into());
+    }
+    if gone.iter().any(|entry| entry.effect == Effect::Deny) {
+        own_end::require_none(step, &chain, "ace_type")?;
     }
     change(step, &chain, rights)?;
     for entry in gone {
@@ -310,7 +318,9 @@ fn set_inheritance(
     if rights.inherits == inherit {
         return Ok(Answer::Done);
     }
-    if !inherit {
+    if inherit {
+        own_end::require_none(step, &chain, "inherit_from_parent")?;
+    } else {
         mirrored::check_restriction(step, &chain)?;
     }
     rights.inherits = inherit;

@@ -8,6 +8,7 @@ use super::{manageable, member, record};
 use crate::access;
 use crate::apply::item::{Sweep, sweep};
 use crate::apply::people::field;
+use crate::apply::permission::own_end;
 use crate::apply::{Step, Stop, guest, mail};
 use crate::caller::Scope;
 use crate::chain::Chain;
@@ -43,6 +44,7 @@ pub(super) fn invite(
     field::description("message", invite.message.unwrap_or_default())?;
     field::within("expires_in_days", u64::from(invite.days), 1, DAYS_MAX)?;
     require_new(step, tenant, share, invite.email)?;
+    own_end::require_none(step, &chain, "email")?;
     provide_account(step, &chain, invite.email, invite.role)?;
     let invitation: InvitationId = step.new_id();
     let row = Invitation {
@@ -135,6 +137,7 @@ pub(super) fn resend(
     let (tenant, chain) = manageable(step, share)?;
     let mut row = load(step, tenant, share, invitation)?;
     require_pending(&row)?;
+    own_end::require_none(step, &chain, "email")?;
     provide_account(step, &chain, &row.email, row.role)?;
     let good_for = row.expires_at.since(row.sent_at);
     row.sent_at = step.now;

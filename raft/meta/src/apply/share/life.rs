@@ -227,6 +227,9 @@ pub(super) fn update(
         row.told_case |= row.settings.name_policy == NamePolicy::Any;
     }
     row.is_public = update.is_public.unwrap_or(was_public);
+    if row.is_public && !was_public {
+        permission::own_end::require_none(step, &chain, "is_public")?;
+    }
     (row.modified_at, row.revision) = (step.now, step.index);
     let kind = if row.name == chain.share.name { ChangeKind::Updated } else { ChangeKind::Renamed };
     let is_public = row.is_public;
@@ -332,6 +335,9 @@ pub(crate) fn set_contributor_sharing(
     enabled: bool,
 ) -> Result<Answer, Stop> {
     let (tenant, chain) = super::manageable(step, share)?;
+    if enabled && !chain.share.contributors_can_share {
+        permission::own_end::require_none(step, &chain, "contributors_can_share")?;
+    }
     let mut row = chain.share;
     if row.contributors_can_share != enabled {
         (row.contributors_can_share, row.modified_at, row.revision) =

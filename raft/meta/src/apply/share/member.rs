@@ -5,6 +5,7 @@ use node_base::{Role, ShareId, TenantId, Timestamp, limits};
 use super::{expiry, invitation, load, manageable, record};
 use crate::access;
 use crate::apply::people::field;
+use crate::apply::permission::own_end;
 use crate::apply::{Step, Stop, audit, guest, permission, sharing};
 use crate::chain::Chain;
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
@@ -80,6 +81,10 @@ fn check_end(step: &Step<'_>, expires_at: Option<Timestamp>) -> Result<(), Refus
     }
 }
 
+fn terms(member: &Member) -> own_end::Terms {
+    (member.role.permissions(), member.expires_at)
+}
+
 pub(super) fn add(
     step: &mut Step<'_>,
     share: ShareId,
@@ -95,6 +100,7 @@ pub(super) fn add(
         return Err(Refusal::AlreadyExists.into());
     }
     guest::check_grant(step, &chain, principal)?;
+    let expires_at = own_end::shorten(step, &chain, (role.permissions(), expires_at))?;
     join(step, tenant, &chain, principal, role, expires_at)?;
     sharing::notify(step, principal, chain.target(), (role.permissions(), expires_at), None)?;
     Ok(Answer::Done)
@@ -109,6 +115,8 @@ pub(crate) fn set_member(
     expires_at: Option<Timestamp>,
 ) -> Result<(), Stop> {
     let ((tenant, added_by), share) = (step.who()?, root.share_id);
+    let present = table::get::<Members>(step.reader(), &(tenant, share, principal))?;
+    own_end::check(step, root, present.as_ref().map(terms), (role.permissions(), expires_at))?;
     let Some(before) = live_role(step, tenant, share, principal)? else {
         return join(step, tenant, root, principal, role, expires_at);
     };
@@ -184,6 +192,7 @@ pub(super) fn update(
         check_end(step, expires_at)?;
         member.expires_at = expires_at;
     }
+    own_end::check(step, &chain, Some(terms(&old)), terms(&member))?;
     // A contributor who added the member must not undo this change.
     if chain.share.contributors_can_share {
         (member.added_by, member.added_at) = (step.who()?.1, step.now);

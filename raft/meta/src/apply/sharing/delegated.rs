@@ -1,5 +1,5 @@
-//! The limits of a contributor who shares: no more than their own access, and never against a deny
-//! entry.
+//! The limits of a contributor or an item's owner who shares: no more than their own access, and
+//! never against a deny entry.
 
 use node_base::{Permission, PermissionSet, Timestamp};
 
@@ -32,6 +32,10 @@ pub(super) fn check_granter(
     let (tables, viewer) = (step.reader(), step.viewer()?);
     let is_file = matches!(chain.target(), Target::Item(ItemId::File(_)));
     let mut held = viewer.mask(tables, chain)?;
+    let right = match held.contains(Permission::ManagePermissions) {
+        true => Permission::ManagePermissions,
+        false => Permission::Share,
+    };
     if !is_file {
         held = held & FolderFilter::of(tables, &viewer, chain)?.hands()[0];
     }
@@ -43,7 +47,7 @@ pub(super) fn check_granter(
                     of the share, or share single files";
         return Err(field::rule("role", rule).into());
     }
-    let needed = permissions | Permission::Share.into();
+    let needed = permissions | right.into();
     Ok(while_held(step, &[chain], viewer.user(), needed)?.first().and_then(Entry::expires_at))
 }
 

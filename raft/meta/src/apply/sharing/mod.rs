@@ -1,7 +1,8 @@
 //! Sharing with people: a grant on an item is an ACL entry, and one on a share is a membership.
 //!
-//! Users who manage permissions may give any access. Where a share's setting allows it,
-//! contributors may give access too, within the limits in `delegated`.
+//! Users who manage permissions may give any access, until their own ends. An item's owner, and
+//! contributors where a share's setting allows it, may give access within the limits in
+//! `delegated`. Everyone may remove their own grant.
 
 mod delegated;
 pub(crate) mod request;
@@ -14,9 +15,10 @@ use node_base::{Permission, PermissionSet, Role, Timestamp};
 
 use super::people::field;
 use super::permission::grant::{self, Edit};
-use super::permission::{self, expiry};
+use super::permission::{self, expiry, own_end};
 use super::{Step, Stop, guest, notice, share};
 use crate::access;
+use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::command::sharing::{Granted, RECIPIENTS_MAX, Recipient, SharingCommand};
 use crate::outcome::{Answer, Invalid, Noun, Refusal};
@@ -25,7 +27,7 @@ use crate::query::grant::DirectGrant;
 use crate::table;
 use crate::table::acl::{Lists, Target, ends};
 use crate::table::notice::NoticeKind;
-use crate::table::people::Principal;
+use crate::table::people::{Principal, UserStatus, Users};
 use crate::table::range::RowCursor;
 use crate::table::sharing::{AccessRequests, AccessRequestsByAge, GrantExpiries, REQUEST_KEPT};
 use crate::tables::{TableError, Writer};
@@ -42,7 +44,11 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SharingCommand) -> Result<Answe
             Granter::of(step, target)?.change(step, principal, role, expires_at)?;
         }
         SharingCommand::RemoveGrant { target, principal } => {
-            Granter::of(step, target)?.remove(step, principal)?;
+            if principal == Principal::User(step.who()?.1) {
+                leave(step, target)?;
+            } else {
+                Granter::of(step, target)?.remove(step, principal)?;
+            }
         }
         SharingCommand::SetContributorSharing { share, enabled } => {
             return share::set_contributor_sharing(step, share, enabled);
@@ -58,11 +64,46 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SharingCommand) -> Result<Answe
     Ok(Answer::Done)
 }
 
+/// Removes the caller's own grant, which needs no particular permission.
+fn leave(step: &mut Step<'_>, target: Target) -> Result<(), Stop> {
+    let (viewer, gone) = (step.viewer()?, Refusal::NotFound(access::noun(target)));
+    let chain = Chain::of_target(step.reader(), viewer.tenant(), target)?;
+    let chain = chain.ok_or_else(|| gone.clone())?;
+    if viewer.mask(step.reader(), &chain)?.is_empty() {
+        return Err(gone.into());
+    }
+    if !step.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    let granter = Granter { chain: editable(step, chain)?, manages: true, is_limited: false };
+    let principal = Principal::User(viewer.user());
+    if granter.present(step, principal)?.is_none() {
+        let rule = "has no grant of its own here: your access comes from a group, from access for \
+                    everyone, or from a folder or share above; ask the owner to change that";
+        return Err(field::rule("principal_id", rule).into());
+    }
+    granter.remove(step, principal)
+}
+
+/// Checks that the grants at the bottom of the chain can change, and removes those that have ended.
+fn editable(step: &mut Step<'_>, chain: Chain) -> Result<Chain, Stop> {
+    let (tenant, _) = step.who()?;
+    if chain.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    if query::job::is_locked(step.reader(), tenant, &chain)? {
+        return Err(Refusal::Locked.into());
+    }
+    expiry::remove_ended(step, tenant, chain, step.now)
+}
+
 /// A caller who may give access to the bottom of a chain.
 struct Granter {
     chain: Chain,
     /// False for a contributor.
     manages: bool,
+    /// True for a contributor, and for a caller who manages the item only as its owner.
+    is_limited: bool,
 }
 
 impl Granter {
@@ -76,13 +117,8 @@ impl Granter {
             held.contains(Permission::ManagePermissions) || !chain.share.contributors_can_share;
         let needed = if manages { Permission::ManagePermissions } else { Permission::Share };
         access::require(step, &chain, needed)?;
-        if chain.is_trashed() {
-            return Err(Refusal::Trashed.into());
-        }
-        if query::job::is_locked(step.reader(), tenant, &chain)? {
-            return Err(Refusal::Locked.into());
-        }
-        Ok(Self { chain: expiry::remove_ended(step, tenant, chain, step.now)?, manages })
+        let is_limited = query::grant::is_limited(step.reader(), &viewer, &chain)?;
+        Ok(Self { chain: editable(step, chain)?, manages, is_limited })
     }
 
     fn share(
@@ -102,11 +138,19 @@ impl Granter {
         let message = check_message(message)?;
         check_terms(step, Some(role), expires_at)?;
         let permissions = role.permissions();
-        let expires_at = self.limit(step, permissions, expires_at)?;
+        let own = self.own_end(step, permissions)?;
+        let is_shortened = own_end::is_later(expires_at, own);
+        let expires_at = if is_shortened { own } else { expires_at };
         let mut granted: Vec<Granted> = Vec::new();
         for (index, recipient) in recipients.iter().enumerate() {
             let new =
                 self.admit(step, recipient, permissions).map_err(|stop| about(index, stop))?;
+            let old = self.present(step, new.principal)?;
+            if is_shortened && old.is_some_and(|old| own_end::is_later(old.expires_at, own)) {
+                let rule = "has access that lasts longer than yours, which this would shorten; ask \
+                            the share's owner";
+                return Err(about(index, field::rule("principal_id", rule).into()));
+            }
             if granted.iter().all(|known| known.principal != new.principal) {
                 granted.push(Granted { expires_at, ..new });
             }
@@ -123,18 +167,16 @@ impl Granter {
         Ok(granted)
     }
 
-    /// Checks that the caller may pass on these permissions, and returns the end that applies.
-    fn limit(
+    /// Checks that the caller may pass on these permissions, and returns until when.
+    fn own_end(
         &self,
         step: &Step<'_>,
         permissions: PermissionSet,
-        expires_at: Option<Timestamp>,
     ) -> Result<Option<Timestamp>, Stop> {
-        if self.manages {
-            return Ok(expires_at);
+        if self.is_limited {
+            return delegated::check_granter(step, &self.chain, permissions);
         }
-        let own_end = delegated::check_granter(step, &self.chain, permissions)?;
-        Ok(expires_at.into_iter().chain(own_end).min())
+        own_end::of(step, &self.chain, permissions)
     }
 
     /// Finds or creates a recipient, and checks that the caller may give them these permissions.
@@ -154,7 +196,7 @@ impl Granter {
         };
         permission::require_known(step.reader(), tenant, principal)?;
         self.present(step, principal)?;
-        if !self.manages {
+        if self.is_limited {
             delegated::check_recipient(step, &self.chain, principal, permissions)?;
         }
         guest::check_permissions(step, principal, permissions)?;
@@ -163,6 +205,7 @@ impl Granter {
             Principal::User(user) => query::guest::is_guest(step.reader(), tenant, user)?,
             Principal::Group(_) => false,
         };
+        require_active(step, principal)?;
         Ok(Granted { principal, is_guest, is_new, expires_at: None })
     }
 
@@ -211,16 +254,18 @@ impl Granter {
         expires_at: Option<Option<Timestamp>>,
     ) -> Result<(), Stop> {
         let old = self.existing(step, principal)?;
-        let mut end = expires_at.unwrap_or(old.expires_at);
+        let end = expires_at.unwrap_or(old.expires_at);
         check_terms(step, role, end)?;
         let permissions = role.map_or(old.permissions, Role::permissions);
-        let lasts = |end: Option<Timestamp>| end.unwrap_or(Timestamp::MAX);
         let is_wider =
-            !(permissions & !old.permissions).is_empty() || lasts(end) > lasts(old.expires_at);
+            !(permissions & !old.permissions).is_empty() || own_end::is_later(end, old.expires_at);
         // Reducing access is always possible, also for a guest whom the policy now keeps out.
         // But a new role replaces copied entries with one that comes before copied denials.
-        if is_wider || (role.is_some() && !self.manages) {
-            end = self.limit(step, permissions, end)?;
+        if is_wider || (role.is_some() && self.is_limited) {
+            let own = self.own_end(step, permissions)?;
+            if is_wider {
+                own_end::check_end(end, own)?;
+            }
             self.admit(step, &Recipient::Principal(principal), permissions)?;
         }
         match role.or(old.member_role) {
@@ -240,6 +285,22 @@ impl Granter {
         }
         share::expel(step, tenant, &self.chain, principal)
     }
+}
+
+/// Refuses a user who cannot sign in. A guest whose account has expired is renewed by a grant.
+fn require_active(step: &Step<'_>, principal: Principal) -> Result<(), Stop> {
+    let Principal::User(user) = principal else { return Ok(()) };
+    let row = table::get::<Users>(step.reader(), &(step.who()?.0, user))?;
+    let is_active = row.is_some_and(|row| match row.status {
+        UserStatus::Active | UserStatus::Pending => true,
+        UserStatus::Inactive => row.is_guest(),
+        UserStatus::Suspended | UserStatus::Deleted => false,
+    });
+    if is_active {
+        return Ok(());
+    }
+    let rule = "is suspended or has left, and cannot sign in; ask an administrator";
+    Err(field::rule("principal_id", rule).into())
 }
 
 fn check_terms(step: &Step<'_>, role: Option<Role>, end: Option<Timestamp>) -> Result<(), Refusal> {

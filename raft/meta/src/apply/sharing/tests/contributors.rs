@@ -122,9 +122,8 @@ fn a_contributors_grant_ends_with_their_own() {
         let granted = scene.run(cleo, with(folder(drafts), dan, Role::Reader, None)).unwrap();
         assert_eq!(granted[0].expires_at, end);
         let (target, principal) = (folder(drafts), Principal::User(dan));
-        scene
-            .run(cleo, ChangeGrant { target, principal, role: None, expires_at: Some(None) })
-            .unwrap();
+        let extend = ChangeGrant { target, principal, role: None, expires_at: Some(None) };
+        assert!(scene.refused(cleo, extend).contains("end of your own access"));
         assert_eq!(scene.mask(dan, file), READ);
         scene.tree.fixture.pass(HOUR);
         assert_eq!(scene.mask(dan, file), NONE);

@@ -2,6 +2,8 @@
 
 mod contributors;
 mod expiry;
+mod own_end;
+mod recipients;
 mod requests;
 
 use node_base::{Duration, FolderId, PermissionSet, Role, Timestamp, UserId};
