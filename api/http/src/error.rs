@@ -460,6 +460,11 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
             "The destination has other permissions, and a connector would restore the item's old \
              ones from the file server or SharePoint. Copy the item and delete the original.",
         ),
+        Refusal::MoveOutOfShare => (
+            Code::PermissionDenied,
+            "This item was shared with you, and moving it to another share would take it from its \
+             owner. Copy it instead.",
+        ),
         Refusal::Guest(refusal) => guest::sentence(*refusal),
         Refusal::SignInRequired => (
             Code::PermissionDenied,

@@ -353,6 +353,8 @@ pub enum Refusal {
     RestrictionAboveMirror,
     #[error(transparent)]
     Guest(crate::table::guest::GuestRefusal),
+    #[error("a user who cannot read a share's root cannot move an item out of the share")]
+    MoveOutOfShare,
 }
 
 /// How full a quota is, for who may know: what others use is not told.

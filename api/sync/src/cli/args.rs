@@ -530,6 +530,9 @@ pub(crate) enum ShareCommand {
         /// E-mail address, full name or id of a user or group
         #[arg(value_name = "WHO")]
         who: String,
+        /// Remove their grants on the files and folders in the share too
+        #[arg(long)]
+        all: bool,
     },
     /// Give a share a new owner; the old owner becomes an admin of the share
     #[command(after_help = "Example:\n  scaidrive share transfer Team bob@example.com")]

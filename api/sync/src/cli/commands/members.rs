@@ -7,19 +7,12 @@ use api_types::v1::shares::{AddMember, Member, MemberType, PatchMember, RoleName
 
 use crate::cli::args::RoleArgument;
 use crate::cli::commands::Desk;
+pub(crate) use crate::cli::commands::sharing::role_text as role;
+use crate::cli::commands::sharing::{Resource, settle_inner_grants};
 use crate::cli::place::Place;
 use crate::cli::principal::Principal;
 use crate::cli::table::Table;
 use crate::failure::Failure;
-
-pub(crate) fn role(role: RoleName) -> &'static str {
-    match role {
-        RoleName::Reader => "reader",
-        RoleName::Contributor => "contributor",
-        RoleName::Admin => "admin",
-        RoleName::Owner => "owner",
-    }
-}
 
 pub(crate) async fn list(desk: &Desk, client: &Client, share: &str) -> Result<(), Failure> {
     let place = Place::read(client, share).await?;
@@ -83,6 +76,7 @@ pub(crate) async fn remove(
     client: &Client,
     share: &str,
     who: &str,
+    all: bool,
 ) -> Result<(), Failure> {
     let place = Place::read(client, share).await?;
     let share = place.whole_share()?;
@@ -108,7 +102,8 @@ pub(crate) async fn remove(
     }
     client.remove_member(&share.id, &principal.id).await?;
     desk.output.message(&format!("removed {} from {}", principal.shown(), share.name));
-    Ok(())
+    let resource = Resource::of_share(&share.id, &share.name);
+    Box::pin(settle_inner_grants(desk, client, &resource, &principal.id, all)).await
 }
 
 pub(crate) async fn transfer(

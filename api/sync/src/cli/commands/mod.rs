@@ -218,9 +218,9 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
 /// Whether a hint about roles or permissions would help. No role can change the permissions
 /// that a connector imports, and those rejections have no error code of their own.
 fn needs_permission_hint(failure: &Failure) -> bool {
-    let phrases = ["A connector imports", "a connector would restore"];
-    let is_imported = phrases.iter().any(|phrase| failure.message.contains(phrase));
-    failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_imported
+    let phrases = ["A connector imports", "a connector would restore", "take it from its owner"];
+    let is_explained = phrases.iter().any(|phrase| failure.message.contains(phrase));
+    failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_explained
 }
 
 #[cfg(test)]

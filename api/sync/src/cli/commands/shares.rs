@@ -64,7 +64,9 @@ pub(crate) async fn run(desk: &Desk, command: ShareCommand) -> Result<(), Failur
         ShareCommand::Add { share, who, role } => {
             members::add(desk, &client, &share, &who, role).await
         }
-        ShareCommand::Remove { share, who } => members::remove(desk, &client, &share, &who).await,
+        ShareCommand::Remove { share, who, all } => {
+            members::remove(desk, &client, &share, &who, all).await
+        }
         ShareCommand::Transfer { share, who } => {
             members::transfer(desk, &client, &share, &who).await
         }

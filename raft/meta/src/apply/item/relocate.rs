@@ -49,7 +49,8 @@ pub(crate) fn item(
 }
 
 /// Makes the checks of a move: DELETE and READ on the item, READ on its descendants, CREATE on the
-/// target. A move to another share also needs DELETE on the descendants, since they leave this one.
+/// target. A move to another share also needs DELETE on the descendants, since they leave this one,
+/// and READ on this share's root.
 pub(crate) fn plan(
     step: &mut Step<'_>,
     id: ItemId,
@@ -75,11 +76,23 @@ pub(crate) fn plan(
     descendants.require(step, &chain, Permission::Read)?;
     if folder.share_id != item.share {
         descendants.require(step, &chain, Permission::Delete)?;
+        require_may_leave_share(step, &chain)?;
     }
     require_free(step, &folder, &name, Some(id))?;
     require_room(step, &folder, &name, Some(id))?;
     permission::mirrored::check_move(step, &chain, &folder)?;
     Ok(Transfer { source: chain, target: folder, name })
+}
+
+/// Keeps a user with whom only a part of a share was shared from taking items out of the share.
+pub(crate) fn require_may_leave_share(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
+    let root = Chain { share_id: chain.share_id, share: chain.share.clone(), items: Vec::new() };
+    if step.level()? < table::sharing::GRANTS_LEVEL
+        || step.viewer()?.mask(step.reader(), &root)?.contains(Permission::Read)
+    {
+        return Ok(());
+    }
+    Err(Refusal::MoveOutOfShare.into())
 }
 
 pub(crate) fn execute(step: &mut Step<'_>, transfer: &Transfer) -> Result<ItemView, Stop> {

@@ -8,7 +8,7 @@ use crate::access;
 use crate::apply::dav::{copy_properties, overwrite};
 use crate::apply::item::place::{bottom, holder, live, name as named, record, text};
 use crate::apply::item::subtree::Descendants;
-use crate::apply::item::{self, commit, copy, purge, trash};
+use crate::apply::item::{self, commit, copy, purge, relocate, trash};
 use crate::apply::permission::restrict::{self, Age};
 use crate::apply::{Step, Stop, audit, content};
 use crate::chain::Chain;
@@ -123,6 +123,12 @@ impl ResolvedTransfer<'_> {
         vacancy: Option<&Vacancy>,
     ) -> Result<(), Stop> {
         let (tenant, source) = (tenant(step)?, self.command.item);
+        if self.command.is_move
+            && self.source.share_id != self.folder.share_id
+            && !self.is_fresh(step)?
+        {
+            relocate::require_may_leave_share(step, &self.source)?;
+        }
         let prepared = overwrite::content_of(step, &self.source, &chain_of(step, document)?)?;
         content::hold(step, tenant, self.folder.share_id, &prepared.content)?;
         copy_properties(step, tenant, source, document)?;
