@@ -47,6 +47,9 @@ async fn show(
         NoticeCategory::Mentions => tr("Stop e-mail about comments that mention you?"),
         NoticeCategory::Replies => tr("Stop e-mail about replies to comments?"),
         NoticeCategory::Changes => tr("Stop e-mail about changes in items that you follow?"),
+        NoticeCategory::Comments => {
+            tr("Stop e-mail about comments on files that you own or follow?")
+        }
     };
     let content = html! {
         h1 { (tr("Unsubscribe")) }

@@ -14,6 +14,7 @@ use super::change::{change_type, resource};
 pub(crate) fn notice(view: NoticeView) -> Notice {
     let (resource_type, resource_id) = resource(view.target);
     let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
+    let mut address = None;
     let notice_type = match view.kind {
         NoticeKind::Shared { expires_at, .. } => {
             end = expires_at.map(Time);
@@ -28,6 +29,14 @@ pub(crate) fn notice(view: NoticeView) -> Notice {
         NoticeKind::Replied { comment } => {
             comment_id = Some(comment.to_string());
             NoticeType::Replied
+        }
+        NoticeKind::Commented { comment } => {
+            comment_id = Some(comment.to_string());
+            NoticeType::Commented
+        }
+        NoticeKind::Undelivered { address: to } => {
+            address = Some(to);
+            NoticeType::Undelivered
         }
         NoticeKind::Changed { has_more, .. } => {
             has_more_changes = has_more;
@@ -50,6 +59,7 @@ pub(crate) fn notice(view: NoticeView) -> Notice {
         changes: view.changes.into_iter().map(change).collect(),
         has_more_changes,
         web_path: view.web_path,
+        address,
     }
 }
 
@@ -95,5 +105,6 @@ const fn category(category: stored::NoticeCategory) -> NoticeCategory {
         stored::NoticeCategory::Mentions => NoticeCategory::Mentions,
         stored::NoticeCategory::Replies => NoticeCategory::Replies,
         stored::NoticeCategory::Changes => NoticeCategory::Changes,
+        stored::NoticeCategory::Comments => NoticeCategory::Comments,
     }
 }

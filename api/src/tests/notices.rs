@@ -27,6 +27,8 @@ impl MailTransport for Outbox {
     fn send(&self, mail: OutgoingMail) -> BoxFuture<Result<(), DeliveryError>> {
         let result = if *self.is_down.lock().unwrap() {
             Err(DeliveryError { reason: "no connection".to_owned(), is_permanent: false })
+        } else if mail.to.starts_with("typo@") {
+            Err(DeliveryError { reason: "550 no such user".to_owned(), is_permanent: true })
         } else {
             self.sent.lock().unwrap().push(mail);
             Ok(())
@@ -167,12 +169,12 @@ fn mail_links_to_the_item_and_only_a_post_unsubscribes() {
         scene.open("POST", &format!("{url}00")).await.expect(404);
         assert_eq!(
             scene.mailed_kinds().await,
-            json!(["shares", "requests", "mentions", "replies", "changes"])
+            json!(["shares", "requests", "mentions", "replies", "changes", "comments"])
         );
         scene.open("POST", url).await.expect(200);
         assert_eq!(
             scene.mailed_kinds().await,
-            json!(["requests", "mentions", "replies", "changes"])
+            json!(["requests", "mentions", "replies", "changes", "comments"])
         );
         scene.share_with_bob("Other", "").await;
         assert_eq!(scene.mail_after(5).await, []);
@@ -247,5 +249,71 @@ fn a_follower_gets_one_digest_for_a_period() {
         scene.as_bob("DELETE", &format!("follows/{id}"), None).await.expect(204);
         scene.add_folder(&id, "Q3").await;
         assert_eq!(scene.mail_after(70).await, []);
+    });
+}
+
+#[test]
+fn the_inviter_learns_of_a_bounce() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        let id = scene.share_folder("Budget", json!({"email": "typo@example.net"}), "").await;
+        assert_eq!(scene.mail_after(5).await, []);
+        let path = format!("/shares/{}/invitations", scene.desk.share);
+        for (email, status) in
+            [("typo@example.org", 201), ("bob@example", 422), ("bob@example..org", 422)]
+        {
+            scene.desk.post(&path, json!({"email": email, "role": "reader"})).await.expect(status);
+        }
+        assert_eq!(scene.mail_after(5).await, []);
+        let inbox = scene.desk.get("/users/me/notices").await.json();
+        let found = inbox["notices"].as_array().unwrap().iter();
+        let found = found.map(|it| json!([it["notice_type"], it["address"], it["resource_name"]]));
+        let expected = [
+            json!(["undelivered", "typo@example.org", "plans"]),
+            json!(["undelivered", "typo@example.net", "Budget"]),
+        ];
+        assert_eq!(found.collect::<Vec<_>>(), expected);
+        assert_eq!(inbox["notices"][1]["web_path"], format!("/open/folder/{id}?share=1"));
+    });
+}
+
+#[test]
+fn comments_and_replies_are_mailed() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        let file = scene.desk.file("plan.txt", b"plan").await;
+        let id = file["id"].as_str().unwrap();
+        let bob = json!({"principal_id": scene.desk.fixture.bob.to_string()});
+        let grant = json!({"recipients": [bob], "role": "reader"});
+        scene.desk.post(&format!("/sharing/file/{id}/grants"), grant).await.expect(200);
+        scene.mail_after(5).await;
+        let (path, question) = (format!("/files/{id}/comments"), Some(json!({"text": "Final?"})));
+        let first = scene.desk.fixture.call("POST", &scene.bob, &path, question).await;
+        let reply = json!({"text": "Yes", "reply_to": first.expect(201).json()["comment"]["id"]});
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert_eq!(mail.subject, "bob commented on \"plan.txt\"");
+        scene.desk.post(&path, reply).await.expect(201);
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert_eq!(mail.subject, "ann replied to a comment on \"plan.txt\"");
+        assert!(mail.body.contains("> Yes\n"), "{}", mail.body);
+        assert_eq!(scene.inbox("").await["notices"][0]["notice_type"], "replied");
+    });
+}
+
+#[test]
+fn a_share_with_its_owners_name_is_called_their_personal_files() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        let Desk { fixture, token, share, .. } = &scene.desk;
+        let (path, name) = (format!("/shares/{share}"), Some(json!({"name": "ann"})));
+        fixture.call("PATCH", token, &path, name).await.expect(200);
+        let grant = json!({"recipients": [{"email": "gus@example.net"}], "role": "reader"});
+        scene.desk.post(&format!("/sharing/share/{share}/grants"), grant).await.expect(200);
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert_eq!(mail.subject, "ann shared their personal files with you");
+        let invitation = json!({"email": "ida@example.net", "role": "reader"});
+        scene.desk.post(&format!("{path}/invitations"), invitation).await.expect(201);
+        let [mail] = &scene.mail_after(5).await[..] else { panic!("not one message") };
+        assert_eq!(mail.subject, "ann invited you to their personal files");
     });
 }

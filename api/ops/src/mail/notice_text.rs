@@ -3,6 +3,7 @@
 use api_language::{Language, fill};
 use raft_meta::query::notice::mail::ResolvedMail;
 use raft_meta::query::notice::{ChangeView, NoticeView};
+use raft_meta::table::acl::Target;
 use raft_meta::table::change::ChangeKind;
 use raft_meta::table::notice::NoticeKind;
 
@@ -38,7 +39,7 @@ pub(super) fn render(language: Language, mail: &ResolvedMail, url: &str) -> (Str
 }
 
 fn from_user(language: Language, notice: &NoticeView, link: &str) -> (String, String) {
-    let who = line(notice.author.as_deref().unwrap_or(language.tr("Someone")));
+    let mut who = line(notice.author.as_deref().unwrap_or(language.tr("Someone")));
     let item = quoted(language, notice.name.as_deref().unwrap_or_default());
     let open = language.tr("Open it at");
     let (subject, detail, next) = match &notice.kind {
@@ -53,7 +54,14 @@ fn from_user(language: Language, notice: &NoticeView, link: &str) -> (String, St
                 detail += " ";
                 detail += &language.tr_with("Your access ends on {time}.", &[("time", &time)]);
             }
-            (language.tr("{who} shared {item} with you"), detail, open)
+            // A personal share has the name of its owner.
+            let subject = match notice.target {
+                Target::Share(_) if notice.name == notice.author => {
+                    language.tr("{who} shared their personal files with you")
+                }
+                _ => language.tr("{who} shared {item} with you"),
+            };
+            (subject, detail, open)
         }
         NoticeKind::AccessRequested { .. } => {
             let subject = match notice.can_edit {
@@ -67,6 +75,13 @@ fn from_user(language: Language, notice: &NoticeView, link: &str) -> (String, St
         }
         NoticeKind::Replied { .. } => {
             (language.tr("{who} replied to a comment on {item}"), String::new(), open)
+        }
+        NoticeKind::Commented { .. } => {
+            (language.tr("{who} commented on {item}"), String::new(), open)
+        }
+        NoticeKind::Undelivered { address } => {
+            who = line(address);
+            (language.tr("The e-mail to {who} about {item} was not delivered"), String::new(), open)
         }
         NoticeKind::AccessDeclined => {
             let next = language.tr("You had asked for access to");

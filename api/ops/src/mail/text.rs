@@ -71,20 +71,35 @@ fn message(
             let (who, share) = (line(inviter), quoted(language, share_name));
             let time = minute(language, *expires_at);
             let filled = |text| fill(text, &[("who", &who), ("share", &share), ("time", &time)]);
+            let (subject, opening) = invitation_headings(language, inviter == share_name);
             let body = format!(
                 "{} {}\n\n{}{}\n\n{}\n",
-                filled(language.tr("{who} invited you to {share} on ScaiDrive.")),
+                filled(opening),
                 describe_role(language, *role),
                 block_quote(message.as_deref().unwrap_or_default()),
                 how_to_accept(language, to, context, url),
                 filled(language.tr("The invitation expires on {time}.")),
             );
-            (filled(language.tr("{who} invited you to {share}")), body)
+            (filled(subject), body)
         }
         MailContent::QuotaWarning(warning) => quota_warning(language, warning, url),
         MailContent::BudgetWarning { warning, kind, period, resets_at } => {
             budget_warning(language, warning, (*kind, *period, *resets_at), url)
         }
+    }
+}
+
+/// Returns the subject and the first sentence. A personal share has the name of its owner.
+fn invitation_headings(language: Language, is_personal: bool) -> (&'static str, &'static str) {
+    match is_personal {
+        true => (
+            language.tr("{who} invited you to their personal files"),
+            language.tr("{who} invited you to their personal files on ScaiDrive."),
+        ),
+        false => (
+            language.tr("{who} invited you to {share}"),
+            language.tr("{who} invited you to {share} on ScaiDrive."),
+        ),
     }
 }
 
@@ -189,7 +204,7 @@ fn budget_warning(
 
 fn owner(language: Language, warning: &UsageWarning) -> String {
     let owner = match warning.level {
-        QuotaLevel::User => language.tr("Your account"),
+        QuotaLevel::User | QuotaLevel::Sponsor => language.tr("Your account"),
         QuotaLevel::Share => language.tr("The share {name}"),
         QuotaLevel::Group => language.tr("The group {name}"),
         QuotaLevel::Tenant => language.tr("The tenant {name}"),

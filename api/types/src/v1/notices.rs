@@ -23,6 +23,10 @@ pub enum NoticeType {
     Replied,
     /// A digest of the changes to a followed resource.
     Changed,
+    /// The author commented on a file that the caller owns or follows.
+    Commented,
+    /// The mail about the resource, which the caller shared, did not reach `address`.
+    Undelivered,
 }
 
 /// Selects a page of the inbox.
@@ -61,7 +65,8 @@ pub struct Notice {
     pub resource_id: String,
     /// The resource's name. Null for `access_declined`, unless the caller can read the resource.
     pub resource_name: Option<String>,
-    /// The name of the user who caused the notice. Null for `changed` and `access_declined`.
+    /// The name of the user who caused the notice. Null for `changed`, `access_declined` and
+    /// `undelivered`.
     pub author_name: Option<String>,
     /// The author's message, or the start of the comment.
     pub message: Option<String>,
@@ -69,7 +74,7 @@ pub struct Notice {
     pub can_edit: bool,
     /// When the access that was given ends.
     pub expires_at: Option<Time>,
-    /// The comment of a mention or a reply.
+    /// The comment that the notice is about.
     pub comment_id: Option<String>,
     /// The items of a digest: at most 20, each once.
     pub changes: Vec<NoticeChange>,
@@ -77,6 +82,15 @@ pub struct Notice {
     pub has_more_changes: bool,
     /// What the web app opens for this notice, below the server's URL.
     pub web_path: String,
+    /// For `undelivered`: the address that the mail did not reach.
+    pub address: Option<String>,
+}
+
+impl Notice {
+    /// Whether the resource is the author's personal share, which has its owner's name.
+    pub fn is_about_authors_files(&self) -> bool {
+        self.resource_type == ResourceType::Share && self.resource_name == self.author_name
+    }
 }
 
 /// An item that changed in a followed folder or share, or the followed item itself.
@@ -136,6 +150,8 @@ pub enum NoticeCategory {
     Replies,
     /// Digests of followed items.
     Changes,
+    /// Other comments on files that the user owns or follows.
+    Comments,
 }
 
 /// Which notices are also mailed, and how often digests are made.

@@ -14,6 +14,7 @@ const CATEGORIES: [Schemas['NoticeCategory'], string][] = [
   ['requests', text.mailRequests],
   ['mentions', text.mailMentions],
   ['replies', text.mailReplies],
+  ['comments', text.mailComments],
   ['changes', text.mailChanges],
 ];
 const NAMED_PERIODS: Record<number, string> = {

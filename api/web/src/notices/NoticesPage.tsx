@@ -10,6 +10,8 @@ import {
   CircleSlash,
   History,
   KeyRound,
+  MailWarning,
+  MessageSquare,
   MessageSquareReply,
   Settings,
   UserPlus,
@@ -39,14 +41,21 @@ const ICONS = {
   mentioned: AtSign,
   replied: MessageSquareReply,
   changed: History,
+  commented: MessageSquare,
+  undelivered: MailWarning,
 };
 
 function markRead(body: Schemas['MarkNoticesRead']): void {
   void runAction(['notices'], api.POST('/api/v1/users/me/notices/read', { body }));
 }
 
-function describe({ notice_type: type, author_name, resource_name }: Notice): string {
+function describe(notice: Notice): string {
+  const { notice_type: type, author_name, resource_name } = notice;
   const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
+  // A personal share has the name of its owner.
+  if (type === 'shared' && notice.resource_type === 'share' && name === who)
+    return text.sharedPersonal(who);
+  if (type === 'undelivered') return text.undelivered(notice.address ?? '', name);
   if (type === 'access_declined') return text.accessDeclined;
   if (type === 'access_requested') return text.accessRequested(who, name);
   return type === 'changed' ? text.changed(name) : text[type](who, name);

@@ -36,6 +36,10 @@ tables! {
         owner Row(|key, _| key.1), archive Rebuilt;
     /// Mail that is not in the queue yet, by its class and the number of its first notice.
     Mailings(737, "mailings"): (TenantId, u8, u64) => Mailing, owner Tenant, archive Stays;
+    /// [`Follows`] the other way round.
+    Followers(738, "followers"): (TenantId, Target, UserId) => (),
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
+        where child_of Follows[0, 2, 1];
 }
 
 /// The feature level that has notices.
@@ -61,7 +65,7 @@ pub const BULK_MAIL: u8 = 9;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub at: Timestamp,
-    /// `None` for a digest.
+    /// `None` for a digest, and for a report of undelivered mail.
     pub author: Option<UserId>,
     pub target: Target,
     pub kind: NoticeKind,
@@ -91,16 +95,25 @@ pub enum NoticeKind {
         changes: Vec<u64>,
         has_more: bool,
     },
+    /// A comment on a file that the recipient owns or follows.
+    Commented {
+        comment: CommentId,
+    },
+    /// The mail about what the recipient shared did not reach this address. It is never mailed.
+    Undelivered {
+        address: String,
+    },
 }
 
 impl NoticeKind {
     pub const fn category(&self) -> NoticeCategory {
         match self {
-            Self::Shared { .. } => NoticeCategory::Shares,
+            Self::Shared { .. } | Self::Undelivered { .. } => NoticeCategory::Shares,
             Self::AccessRequested { .. } | Self::AccessDeclined => NoticeCategory::Requests,
             Self::Mentioned { .. } => NoticeCategory::Mentions,
             Self::Replied { .. } => NoticeCategory::Replies,
             Self::Changed { .. } => NoticeCategory::Changes,
+            Self::Commented { .. } => NoticeCategory::Comments,
         }
     }
 }
@@ -113,12 +126,19 @@ pub enum NoticeCategory {
     Mentions,
     Replies,
     Changes,
+    Comments,
 }
 
 impl NoticeCategory {
     /// In the order of their discriminants, which unsubscribe links contain.
-    pub const ALL: [Self; 5] =
-        [Self::Shares, Self::Requests, Self::Mentions, Self::Replies, Self::Changes];
+    pub const ALL: [Self; 6] = [
+        Self::Shares,
+        Self::Requests,
+        Self::Mentions,
+        Self::Replies,
+        Self::Changes,
+        Self::Comments,
+    ];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -127,6 +147,7 @@ impl NoticeCategory {
             Self::Mentions => "mentions",
             Self::Replies => "replies",
             Self::Changes => "changes",
+            Self::Comments => "comments",
         }
     }
 }

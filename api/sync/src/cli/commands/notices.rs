@@ -55,14 +55,16 @@ enum MailKind {
     Mentions,
     Replies,
     Changes,
+    Comments,
 }
 
-const KINDS: [(MailKind, NoticeCategory, &str); 5] = [
+const KINDS: [(MailKind, NoticeCategory, &str); 6] = [
     (MailKind::Shares, NoticeCategory::Shares, "shares"),
     (MailKind::Requests, NoticeCategory::Requests, "requests"),
     (MailKind::Mentions, NoticeCategory::Mentions, "mentions"),
     (MailKind::Replies, NoticeCategory::Replies, "replies"),
     (MailKind::Changes, NoticeCategory::Changes, "changes"),
+    (MailKind::Comments, NoticeCategory::Comments, "comments"),
 ];
 
 #[derive(Debug, Args)]
@@ -121,11 +123,19 @@ fn describe(notice: &Notice) -> String {
     let who = notice.author_name.as_deref().unwrap_or("Someone");
     let item = notice.resource_name.as_deref().unwrap_or(&notice.resource_id);
     let text = match notice.notice_type {
+        NoticeType::Shared if notice.is_about_authors_files() => {
+            format!("{who} shared their personal files with you")
+        }
         NoticeType::Shared => format!("{who} shared \"{item}\" with you"),
         NoticeType::AccessRequested => format!("{who} asks for access to \"{item}\""),
         NoticeType::AccessDeclined => format!("Your request for access to {item} was declined"),
         NoticeType::Mentioned => format!("{who} mentioned you on \"{item}\""),
         NoticeType::Replied => format!("{who} replied on \"{item}\""),
+        NoticeType::Commented => format!("{who} commented on \"{item}\""),
+        NoticeType::Undelivered => {
+            let address = notice.address.as_deref().unwrap_or_default();
+            format!("The e-mail to {address} about \"{item}\" was not delivered; check the address")
+        }
         NoticeType::Changed => {
             let names: Vec<_> = notice.changes.iter().map(|it| it.name.as_str()).collect();
             let more = if notice.has_more_changes { ", ..." } else { "" };

@@ -19,6 +19,10 @@ export const noticesText = {
   accessDeclined: 'Ihre Zugriffsanfrage wurde abgelehnt',
   mentioned: (who: string, name: string) => `${who} hat Sie bei „${name}“ erwähnt`,
   replied: (who: string, name: string) => `${who} hat bei „${name}“ geantwortet`,
+  sharedPersonal: (who: string) => `${who} hat die eigenen Dateien mit Ihnen geteilt`,
+  commented: (who: string, name: string) => `${who} hat „${name}“ kommentiert`,
+  undelivered: (address: string, name: string) =>
+    `Die E-Mail an ${address} zu „${name}“ wurde nicht zugestellt`,
   changed: (name: string) => `Änderungen in „${name}“`,
   until: (time: string) => `Bis ${time}`,
   created: (who: string, name: string) => `${who} hat „${name}“ hinzugefügt`,
@@ -37,6 +41,7 @@ export const noticesText = {
   mailRequests: 'Zugriffsanfragen',
   mailMentions: 'Ein Kommentar erwähnt mich',
   mailReplies: 'Antworten auf Kommentare',
+  mailComments: 'Kommentare zu eigenen oder gefolgten Dateien',
   mailChanges: 'Zusammenfassungen zu Gefolgtem',
   period: 'Zusammenfassungen gefolgter Elemente',
   everyMinutes: (count: number) => `Alle ${count} Min.`,

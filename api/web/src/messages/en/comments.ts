@@ -24,7 +24,8 @@ export const commentsText = {
   linkCopied: 'The link was copied.',
   suggestions: 'People to mention',
   notNotified: (names: string) =>
-    `Not notified: ${names}. Only people who can open this file can be mentioned.`,
+    `Not mentioned: ${names}. They cannot open this file, or you are a guest and ` +
+    'they do not appear on it or in its comments.',
   missing: 'The comment that this link leads to was deleted.',
   tooLong: 'The comment is too long. Split it into several.',
 };

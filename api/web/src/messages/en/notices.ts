@@ -18,6 +18,10 @@ export const noticesText = {
   accessDeclined: 'Your request for access was declined',
   mentioned: (who: string, name: string) => `${who} mentioned you on “${name}”`,
   replied: (who: string, name: string) => `${who} replied on “${name}”`,
+  sharedPersonal: (who: string) => `${who} shared their personal files with you`,
+  commented: (who: string, name: string) => `${who} commented on “${name}”`,
+  undelivered: (address: string, name: string) =>
+    `The e-mail to ${address} about “${name}” was not delivered`,
   changed: (name: string) => `Changes in “${name}”`,
   until: (time: string) => `Until ${time}`,
   created: (who: string, name: string) => `${who} added “${name}”`,
@@ -34,6 +38,7 @@ export const noticesText = {
   mailRequests: 'Requests for access',
   mailMentions: 'A comment mentions me',
   mailReplies: 'Replies to comments',
+  mailComments: 'Comments on files that I own or follow',
   mailChanges: 'Digests of what I follow',
   period: 'Digests of followed items',
   everyMinutes: (count: number) => `Every ${count} min`,

@@ -25,7 +25,8 @@ export const commentsText = {
   linkCopied: 'Se ha copiado el enlace.',
   suggestions: 'Personas que mencionar',
   notNotified: (names: string) =>
-    `Sin notificar: ${names}. Solo se puede mencionar a quien puede abrir este archivo.`,
+    `Sin mencionar: ${names}. La persona no puede abrir este archivo, o eres invitado y ` +
+    'no aparece en él ni en sus comentarios.',
   missing: 'El comentario al que lleva este enlace se ha eliminado.',
   tooLong: 'El comentario es demasiado largo. Divídalo en varios.',
 };

@@ -19,6 +19,10 @@ export const noticesText = {
   accessDeclined: 'Se ha rechazado tu solicitud de acceso',
   mentioned: (who: string, name: string) => `${who} te ha mencionado en «${name}»`,
   replied: (who: string, name: string) => `${who} ha respondido en «${name}»`,
+  sharedPersonal: (who: string) => `${who} ha compartido sus archivos personales contigo`,
+  commented: (who: string, name: string) => `${who} ha comentado en «${name}»`,
+  undelivered: (address: string, name: string) =>
+    `No se ha entregado el correo a ${address} sobre «${name}»`,
   changed: (name: string) => `Cambios en «${name}»`,
   until: (time: string) => `Hasta el ${time}`,
   created: (who: string, name: string) => `${who} ha añadido «${name}»`,
@@ -36,6 +40,7 @@ export const noticesText = {
   mailRequests: 'Solicitudes de acceso',
   mailMentions: 'Un comentario me menciona',
   mailReplies: 'Respuestas a comentarios',
+  mailComments: 'Comentarios en archivos míos o que sigo',
   mailChanges: 'Resúmenes de lo que sigo',
   period: 'Resúmenes de los elementos seguidos',
   everyMinutes: (count: number) => `Cada ${count} min`,

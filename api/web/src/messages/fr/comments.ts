@@ -25,7 +25,8 @@ export const commentsText = {
   linkCopied: 'Le lien a été copié.',
   suggestions: 'Personnes à mentionner',
   notNotified: (names: string) =>
-    `Sans notification\u00a0: ${names}. Seules les personnes ayant accès sont mentionnées.`,
+    `Mention impossible\u00a0: ${names}. La personne n’a pas accès à ce fichier, ou vous ` +
+    'êtes invité et elle ne figure ni sur le fichier ni dans ses commentaires.',
   missing: 'Le commentaire vers lequel mène ce lien a été supprimé.',
   tooLong: 'Le commentaire est trop long. Divisez-le en plusieurs.',
 };

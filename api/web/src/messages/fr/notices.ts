@@ -19,6 +19,10 @@ export const noticesText = {
   accessDeclined: 'Votre demande d’accès a été refusée',
   mentioned: (who: string, name: string) => `${who} vous mentionne sur « ${name} »`,
   replied: (who: string, name: string) => `${who} a répondu sur « ${name} »`,
+  sharedPersonal: (who: string) => `${who} a partagé ses fichiers personnels avec vous`,
+  commented: (who: string, name: string) => `${who} a commenté «\u00a0${name}\u00a0»`,
+  undelivered: (address: string, name: string) =>
+    `L’e-mail à ${address} au sujet de «\u00a0${name}\u00a0» n’a pas été distribué`,
   changed: (name: string) => `Modifications dans « ${name} »`,
   until: (time: string) => `Jusqu’au ${time}`,
   created: (who: string, name: string) => `${who} a ajouté « ${name} »`,
@@ -36,6 +40,7 @@ export const noticesText = {
   mailRequests: 'Demandes d’accès',
   mailMentions: 'Un commentaire me mentionne',
   mailReplies: 'Réponses aux commentaires',
+  mailComments: 'Commentaires sur mes fichiers et ceux que je suis',
   mailChanges: 'Résumés de ce que je suis',
   period: 'Résumés des éléments suivis',
   everyMinutes: (count: number) => `Toutes les ${count} min`,

@@ -19,6 +19,10 @@ export const noticesText = {
   accessDeclined: 'Je toegangsverzoek is afgewezen',
   mentioned: (who: string, name: string) => `${who} heeft je genoemd bij ‘${name}’`,
   replied: (who: string, name: string) => `${who} heeft gereageerd bij ‘${name}’`,
+  sharedPersonal: (who: string) => `${who} heeft de eigen bestanden met je gedeeld`,
+  commented: (who: string, name: string) => `${who} heeft een opmerking geplaatst bij ‘${name}’`,
+  undelivered: (address: string, name: string) =>
+    `De e-mail aan ${address} over ‘${name}’ is niet bezorgd`,
   changed: (name: string) => `Wijzigingen in ‘${name}’`,
   until: (time: string) => `Tot ${time}`,
   created: (who: string, name: string) => `${who} heeft ‘${name}’ toegevoegd`,
@@ -35,6 +39,7 @@ export const noticesText = {
   mailRequests: 'Toegangsverzoeken',
   mailMentions: 'Ik word genoemd in een opmerking',
   mailReplies: 'Reacties op opmerkingen',
+  mailComments: 'Opmerkingen bij eigen of gevolgde bestanden',
   mailChanges: 'Overzichten van wat ik volg',
   period: 'Overzichten van gevolgde items',
   everyMinutes: (count: number) => `Elke ${count} min.`,

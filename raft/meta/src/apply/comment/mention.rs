@@ -1,6 +1,7 @@
-//! Finds the users that a comment mentions, and sends the notices of mentions and replies.
+//! Finds the users that a comment mentions, and sends the notices about a comment.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use node_base::{FileId, UserId};
 
@@ -15,11 +16,13 @@ use crate::table;
 use crate::table::acl::Target;
 use crate::table::comment::{Comment, Comments, MENTIONS_MAX};
 use crate::table::item::ItemId;
-use crate::table::notice::NoticeKind;
+use crate::table::notice::{Followers, NoticeKind};
 use crate::table::people::{Principal, UsersByEmail};
 
 /// The most earlier authors in a thread who are notified of a reply.
 const REPLY_NOTICES_MAX: usize = 50;
+/// The most followers who are considered for the notice of one comment.
+const FOLLOWERS_MAX: usize = 100;
 
 #[derive(Debug, Default)]
 pub(super) struct Mentions {
@@ -98,14 +101,15 @@ pub(super) fn notify_mentioned(
     Ok(())
 }
 
-/// Notifies the user who started the thread of a reply, and those who last wrote in it.
+/// Notifies the user who started the thread of a reply, and those who last wrote in it. Returns
+/// these users.
 pub(super) fn notify_thread(
     step: &mut Step<'_>,
     chain: &Chain,
     (tenant, file, comment): CommentKey,
     reply: &Comment,
-) -> Result<(), Stop> {
-    let Some(thread) = reply.thread else { return Ok(()) };
+) -> Result<Vec<UserId>, Stop> {
+    let Some(thread) = reply.thread else { return Ok(Vec::new()) };
     let mut rows = table::all::<Comments>(step.reader(), &(tenant, file))?;
     rows.retain(|(key, row)| row.thread.unwrap_or(key.2) == thread && !row.is_deleted);
     rows.sort_by_key(|(_, row)| (row.thread.is_some(), Reverse(row.number)));
@@ -116,9 +120,38 @@ pub(super) fn notify_thread(
             users.push(author);
         }
     }
-    for user in users {
+    for &user in &users {
         if audience::is_reader(step.reader(), step.now, (tenant, user), chain)? {
             send(step, user, file, NoticeKind::Replied { comment })?;
+        }
+    }
+    Ok(users)
+}
+
+/// Notifies the file's owner and its followers, the nearest first, unless the comment mentions them
+/// or they are `in_thread`.
+pub(super) fn notify_followers(
+    step: &mut Step<'_>,
+    chain: &Chain,
+    (tenant, file, comment): CommentKey,
+    row: &Comment,
+    in_thread: &[UserId],
+) -> Result<(), Stop> {
+    let mut users = BTreeSet::from_iter(chain.item().map(|item| item.owner));
+    let (targets, mut left) = (chain.items.iter().map(|(id, _)| Target::Item(*id)), FOLLOWERS_MAX);
+    for target in targets.chain([Target::Share(chain.share_id)]) {
+        let keys = table::some::<Followers>(step.reader(), &(tenant, target), left)?;
+        left = left.saturating_sub(keys.len());
+        users.extend(keys.into_iter().map(|(.., user)| user));
+        if left == 0 {
+            break;
+        }
+    }
+    for user in users {
+        let is_notified =
+            user == row.author || row.mentions.contains(&user) || in_thread.contains(&user);
+        if !is_notified && audience::is_reader(step.reader(), step.now, (tenant, user), chain)? {
+            send(step, user, file, NoticeKind::Commented { comment })?;
         }
     }
     Ok(())

@@ -155,7 +155,8 @@ fn add(
     };
     let row = store::insert(step, key, row, Some(&content.text))?;
     mention::notify_mentioned(step, key, &row, &[])?;
-    mention::notify_thread(step, &chain, key, &row)?;
+    let in_thread = mention::notify_thread(step, &chain, key, &row)?;
+    mention::notify_followers(step, &chain, key, &row, &in_thread)?;
     record(step, "comment.created", key, &row)?;
     written(step, key, &row, mentions.rejected)
 }

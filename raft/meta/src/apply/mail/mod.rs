@@ -49,7 +49,10 @@ pub(crate) fn run(step: &mut Step<'_>, command: &MailCommand) -> Result<Answer, 
         MailCommand::Enqueue { tenant, mail } => {
             return Ok(Answer::Worked(u32::from(enqueue(step, *tenant, None, mail.clone())?)));
         }
-        MailCommand::Settle { key, result } => settle(step, *key, *result)?,
+        MailCommand::Settle { key, result } => {
+            super::notice::report_undelivered(step, *key, *result)?;
+            settle(step, *key, *result)?;
+        }
     }
     Ok(Answer::Done)
 }

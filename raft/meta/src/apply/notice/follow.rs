@@ -18,8 +18,8 @@ use crate::table::acl::Target;
 use crate::table::audit::Category;
 use crate::table::item::Items;
 use crate::table::notice::{
-    DIGESTS, DigestsDue, FOLLOWS_MAX, Follow, Follows, Inbox, Inboxes, Notice, NoticeCategory,
-    NoticeKind, NoticeRange,
+    DIGESTS, DigestsDue, FOLLOWS_MAX, Follow, Followers, Follows, Inbox, Inboxes, Notice,
+    NoticeCategory, NoticeKind, NoticeRange,
 };
 use crate::table::people::Principal;
 use crate::table::range::RowCursor;
@@ -50,6 +50,7 @@ pub(super) fn start(step: &mut Step<'_>, target: Target) -> Result<(), Stop> {
     let position = feed_end(step.reader(), tenant, chain.share_id)?;
     let follow = Follow { since: step.now, position };
     table::put::<Follows>(step.tables, &(tenant, user, target), &follow)?;
+    table::put::<Followers>(step.tables, &(tenant, target, user), &())?;
     let row = inbox(step.reader(), (tenant, user))?;
     let next = row.next_digest_at.unwrap_or(step.now.after(row.digest_period()));
     schedule(step.tables, (tenant, user), row, Some(next))?;
@@ -65,7 +66,7 @@ fn make_room(step: &mut Step<'_>, user: (TenantId, UserId)) -> Result<(), Stop> 
     let viewer = step.viewer()?.without_override();
     for key in keys {
         if readable_chain(step.reader(), &viewer, key.2)?.is_none() {
-            return Ok(table::delete::<Follows>(step.tables, &key)?);
+            return Ok(remove(step.tables, key)?);
         }
     }
     let rule = format!("cannot be followed: you follow {FOLLOWS_MAX} items; unfollow one first");
@@ -77,12 +78,28 @@ pub(super) fn stop(step: &mut Step<'_>, target: Target) -> Result<(), Stop> {
     if !table::has::<Follows>(step.reader(), &(tenant, user, target))? {
         return Ok(());
     }
-    table::delete::<Follows>(step.tables, &(tenant, user, target))?;
+    remove(step.tables, (tenant, user, target))?;
     if table::some::<Follows>(step.reader(), &(tenant, user), 1)?.is_empty() {
         let row = inbox(step.reader(), (tenant, user))?;
         schedule(step.tables, (tenant, user), row, None)?;
     }
     record(step, "item.unfollowed", target)
+}
+
+fn remove(tables: &mut dyn Writer, key: (TenantId, UserId, Target)) -> Result<(), TableError> {
+    table::delete::<Followers>(tables, &(key.0, key.2, key.1))?;
+    table::delete::<Follows>(tables, &key)
+}
+
+/// Ends all following of a user who is being deleted.
+pub(crate) fn forget_follower(
+    tables: &mut dyn Writer,
+    user: (TenantId, UserId),
+) -> Result<(), TableError> {
+    for key in table::some::<Follows>(tables, &user, FOLLOWS_MAX)? {
+        remove(tables, key)?;
+    }
+    Ok(())
 }
 
 fn record(step: &mut Step<'_>, action: &'static str, target: Target) -> Result<(), Stop> {
@@ -123,7 +140,7 @@ pub(super) fn record_digest(step: &mut Step<'_>, digest: &Digest) -> Result<bool
         let follow = table::get::<Follows>(step.reader(), &key)?;
         let Some(follow) = follow.filter(|it| it.position == progress.from) else { continue };
         let Some(position) = progress.to else {
-            table::delete::<Follows>(step.tables, &key)?;
+            remove(step.tables, key)?;
             continue;
         };
         table::put::<Follows>(step.tables, &key, &Follow { position, ..follow })?;

@@ -4,6 +4,7 @@ mod follow;
 mod mailing;
 #[cfg(test)]
 mod tests;
+mod undelivered;
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,8 @@ use crate::table::{self, Table};
 use crate::tables::{TableError, Writer};
 use crate::{query, restore};
 
-pub(crate) use follow::limit_digest_time;
+pub(crate) use follow::{forget_follower, limit_digest_time};
+pub(super) use undelivered::report_undelivered;
 
 /// Notices that one command marks by number.
 const MARKS_MAX: usize = 100;
@@ -99,7 +101,10 @@ pub(crate) fn send(
     let mut own = table::all::<Notices>(step.reader(), &(tenant, recipient, DIRECT))?;
     let is_full = own.len() >= SECTION_MAX;
     own.retain(|(_, row)| row.author == Some(author));
-    let recent = own.iter().filter(|(_, row)| step.now.since(row.at) < HOUR).count();
+    // Ordinary comments are counted apart, so that they cannot hold back the mail of a mention.
+    let is_comment = |kind: &NoticeKind| kind.category() == NoticeCategory::Comments;
+    let alike = own.iter().filter(|(_, row)| is_comment(&row.kind) == is_comment(&kind));
+    let recent = alike.filter(|(_, row)| step.now.since(row.at) < HOUR).count();
     if is_full && own.len() >= AUTHOR_SHARE {
         remove(step.tables, own[0].0)?;
     }

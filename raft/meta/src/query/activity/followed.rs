@@ -20,6 +20,16 @@ pub(in crate::query) struct FeedScan {
     pub(in crate::query) stopped_at: Option<u64>,
     /// The rows that were read, with what their lookups cost.
     pub(in crate::query) cost: usize,
+    /// The changes that added an item which is in the trash by now.
+    undone: Vec<u64>,
+}
+
+impl FeedScan {
+    /// Leaves out what was added and is gone again, also with its folder or through the viewer.
+    fn finish(mut self, stopped_at: Option<u64>) -> Self {
+        self.changes.retain(|(.., number)| !self.undone.contains(number));
+        Self { stopped_at, ..self }
+    }
 }
 
 /// Reads the feed after the change `after`, until the digest is full or `budget` rows are spent.
@@ -37,11 +47,11 @@ pub(in crate::query) fn scan(
         let start = (prefix.0, prefix.1, position.saturating_add(1));
         let rows = table::range::read::<Changes>(tables, &prefix, Some(&start), false, BATCH_ROWS)?;
         if rows.is_empty() {
-            return Ok(scan);
+            return Ok(scan.finish(None));
         }
         for ((.., number), change) in rows {
             if scan.cost >= budget || !add(&mut scan, &mut visibility, viewer, number, &change)? {
-                return Ok(FeedScan { stopped_at: Some(position), ..scan });
+                return Ok(scan.finish(Some(position)));
             }
             (position, scanned) = (number, scanned + 1);
             scan.cost = scanned + visibility.lookups * LOOKUP_ROWS;
@@ -62,8 +72,12 @@ fn add(
         && change.kind != ChangeKind::Permissions
         && change.by != Some(viewer.user())
         && (known.is_none() || matches!(change.kind, ChangeKind::Deleted | ChangeKind::Restored));
-    if !is_news || visibility.event(number, change)?.is_none() {
+    if !is_news {
         return Ok(true);
+    }
+    let Some(event) = visibility.event(number, change)? else { return Ok(true) };
+    if change.kind == ChangeKind::Created && !event.is_available {
+        scan.undone.push(number);
     }
     let entry = (change.target, change.kind, number);
     match known {

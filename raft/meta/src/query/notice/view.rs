@@ -141,13 +141,20 @@ fn add_details(
                 && grant::may_grant(tables, viewer, chain)?)
         }
         (
-            NoticeKind::Mentioned { comment: id } | NoticeKind::Replied { comment: id },
+            NoticeKind::Mentioned { comment: id }
+            | NoticeKind::Replied { comment: id }
+            | NoticeKind::Commented { comment: id },
             Target::Item(ItemId::File(file)),
         ) => {
             view.can_edit = false;
             view.text = comment::excerpt(tables, viewer, file, *id)?;
             view.web_path = comment::web_path(file, *id);
             Ok(view.text.is_some())
+        }
+        (NoticeKind::Undelivered { .. }, target) => {
+            view.can_edit = false;
+            view.web_path = format!("{}?share=1", open_path(target));
+            Ok(true)
         }
         _ => Ok(false),
     }

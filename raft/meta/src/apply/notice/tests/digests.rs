@@ -321,3 +321,23 @@ fn followers_cost_a_commit_nothing_and_get_one_message_per_period() {
     }
     assert_eq!(mail::totals(&tree.fixture.tables).unwrap().dropped, 0);
 }
+
+#[test]
+fn a_digest_leaves_out_what_was_added_and_is_gone_again() {
+    let (mut tree, folder) = scene();
+    let Fixture { ann, bob, .. } = tree.fixture;
+    let below = tree.folder(Some(folder), "below");
+    run(&mut tree, ann, Follow { target: target(folder) });
+    for (parent, name) in [(folder, "kept"), (below, "inside")] {
+        let new = FileDestination::New { place: tree.place(Some(parent)), name: name.to_owned() };
+        tree.commit(bob, new, 1).unwrap();
+    }
+    tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(below) }).unwrap();
+    run(&mut tree, bob, Follow { target: target(folder) });
+    let file = tree.file(Some(folder), "removed", 1);
+    tree.run(bob, ItemCommand::Delete { item: ItemId::File(file) }).unwrap();
+    end_period(&mut tree);
+    assert_eq!(listed(&tree, ann)[0][0], created("kept"));
+    assert!(!listed(&tree, ann)[0].contains(&created("inside")));
+    assert_eq!(listed(&tree, bob).len(), 0);
+}

@@ -1,3 +1,4 @@
+mod comments;
 mod digests;
 
 use std::collections::BTreeSet;
@@ -298,4 +299,27 @@ fn an_older_cluster_has_no_notices() {
     let refused = fixture.run(fixture.cleo, marked.into_command());
     assert!(matches!(refused, Err(Refusal::LevelTooLow { .. })), "{refused:?}");
     assert_eq!(notice::unread(&fixture.tables, &fixture.viewer(fixture.cleo)).unwrap().count, 0);
+}
+
+#[test]
+fn mail_that_was_never_delivered_is_reported_to_its_author() {
+    for (result, days, is_reported) in [
+        (DeliveryResult::Rejected, 0, true),
+        (DeliveryResult::Expired, 5, true),
+        (DeliveryResult::Expired, 0, false),
+        (DeliveryResult::Deferred, 0, false),
+        (DeliveryResult::Sent, 0, false),
+    ] {
+        let (mut tree, folder) = scene();
+        let Fixture { ann, cleo, .. } = tree.fixture;
+        share(&mut tree, target(folder), Principal::User(cleo), "Look");
+        let (key, _) = mail::next(&tree.fixture.tables, 1).unwrap().remove(0);
+        tree.fixture.pass(Duration::from_secs(days * 24 * 3_600));
+        on_node(&mut tree, Settle { key, result });
+        let kinds = Vec::from_iter(inbox(&tree, ann).into_iter().map(|notice| notice.kind));
+        let report = NoticeKind::Undelivered { address: "cleo@example.org".to_owned() };
+        assert_eq!(kinds, Vec::from_iter(is_reported.then_some(report)), "{result:?} {days}");
+        assert_eq!(mail::totals(&tree.fixture.tables).unwrap().accepted, 1);
+        tree.check();
+    }
 }

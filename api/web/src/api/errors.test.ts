@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+
+import { commonText } from '../messages';
+import { describeError } from './errors';
+
+test('a quota error says whose quota is full', () => {
+  const ask = 'Ask them to free space, or an administrator to raise the quota.';
+  const shown = [
+    'This exceeds your quota: 0 B of 1 KiB is free.',
+    `This exceeds the quota that applies to the file's owner. ${ask}`,
+    `This exceeds the quota of your sponsor, who invited you. ${ask}`,
+  ].map((detail) => describeError('QUOTA_EXCEEDED', detail));
+  const { quota, quotaOfOwner, quotaOfSponsor } = commonText.errors;
+  expect(shown).toEqual([quota, quotaOfOwner, quotaOfSponsor]);
+});
