@@ -18,7 +18,8 @@ use api_ops::meta::table::compliance::ComplianceRefusal;
 use api_ops::meta::table::conflict::Conflict;
 use api_ops::meta::table::deletion::DeletionRefusal;
 use api_types::v1::error::{
-    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, KEY_UNAVAILABLE, LOCKED, Level, Loc,
+    ASK_QUOTA_OWNER, Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, KEY_UNAVAILABLE, LOCKED,
+    Level, Loc,
 };
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
@@ -234,7 +235,7 @@ pub const fn noun_name(noun: Noun) -> &'static str {
 pub const fn level(level: QuotaLevel) -> Level {
     match level {
         QuotaLevel::Share => Level::Share,
-        QuotaLevel::User => Level::User,
+        QuotaLevel::User | QuotaLevel::Sponsor => Level::User,
         QuotaLevel::Group => Level::Group,
         QuotaLevel::Tenant => Level::Tenant,
         QuotaLevel::Partner => Level::Partner,
@@ -575,9 +576,17 @@ fn compliance(refusal: ComplianceRefusal) -> ApiError {
 }
 
 fn quota_exceeded(level: QuotaLevel, filled: Option<Filled>) -> String {
+    let of_another = |quota: &str| format!("This exceeds {quota}. {ASK_QUOTA_OWNER}");
     let quota = match level {
+        QuotaLevel::Sponsor => return of_another("the quota of your sponsor, who invited you"),
+        QuotaLevel::User if filled.is_none() => {
+            return of_another("the quota that applies to the file's owner");
+        }
+        QuotaLevel::Share if filled.is_none() => {
+            return of_another("the share's quota, which its owner manages");
+        }
         QuotaLevel::Share => "the share's quota",
-        QuotaLevel::User => "the user quota",
+        QuotaLevel::User => "your quota",
         QuotaLevel::Group => "the group's quota",
         QuotaLevel::Tenant => "the tenant's quota",
         QuotaLevel::Partner => "the partner's quota",
@@ -618,6 +627,21 @@ mod tests {
             "This exceeds the share's quota: 1.1 MiB of 2.9 MiB is free. The trash and old \
              versions count too: empty the trash, or ask an administrator for more space."
         );
+    }
+
+    #[test]
+    fn the_quota_of_another_user_is_named_as_theirs() {
+        for (level, whose) in [
+            (QuotaLevel::Sponsor, "your sponsor"),
+            (QuotaLevel::User, "the file's owner"),
+            (QuotaLevel::Share, "its owner"),
+        ] {
+            let body =
+                ApiError::from(Refusal::QuotaExceeded { level, filled: None }).body("r", None);
+            let text = body.sentence();
+            assert!(text.contains(whose) && text.ends_with(super::ASK_QUOTA_OWNER), "{text}");
+            assert!(!text.contains("trash"), "{text}");
+        }
     }
 
     #[test]

@@ -85,6 +85,9 @@ test('a user invites an outsider, who signs in, edits, comments and is removed',
   await expectNames(eve, ['Offers']);
   await expect(eve).toHaveURL(`${node.url}/shared`);
   await checkScreen(eve, 'guest-home');
+  await eve.goto(`${node.url}/account`);
+  await expect(eve.getByText('You have no password.')).toBeVisible();
+  await expect(eve.getByLabel('Current password')).toHaveCount(0);
 
   await choose(sharing, GUEST, 'Remove');
   await submit(dialog(page, 'Review the change in access'), 'Remove');

@@ -190,6 +190,8 @@ pub enum QuotaLevel {
     Group,
     Tenant,
     Partner,
+    /// The user quota of the calling guest's sponsor. Needs feature level 4.
+    Sponsor,
 }
 
 /// What is not there. For the sentence only: it says no more than the caller asked.

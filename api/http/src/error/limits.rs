@@ -36,7 +36,7 @@ pub(super) fn budget_exceeded(
 ) -> ApiError {
     let owner = match level {
         QuotaLevel::Share => "share",
-        QuotaLevel::User => "user",
+        QuotaLevel::User | QuotaLevel::Sponsor => "user",
         QuotaLevel::Group => "group",
         QuotaLevel::Tenant => "tenant",
         QuotaLevel::Partner => "partner",

@@ -20,6 +20,14 @@ pub use self::transfer::TransferError;
 /// The hint for an exceeded quota. Deleting a file does not free any space by itself.
 pub const QUOTA_HINT: &str = "the trash and old versions count too (see scaidrive quota); \
     free space with scaidrive trash SHARE --purge PATH, or ask an administrator for a larger quota";
+const OTHERS_QUOTA_HINT: &str = "emptying your own trash does not help; the quota's owner or an \
+    administrator has to make room, and then you can try again";
+
+/// Returns the hint for the message of an exceeded quota.
+pub(crate) fn quota_hint(message: &str) -> &'static str {
+    let is_of_another = message.contains(api_types::v1::error::ASK_QUOTA_OWNER);
+    if is_of_another { OTHERS_QUOTA_HINT } else { QUOTA_HINT }
+}
 
 /// The failures for which the desktop client offers a control.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +98,9 @@ impl Failure {
             (FailureKind::UntrustedCertificate, _) => {
                 Some("ask your administrator for the CA certificate file, and sign in with it")
             }
-            (_, Exit::Quota) => Some("empty the trash, or ask an administrator for a larger quota"),
+            (_, Exit::Quota) if self.hint.as_deref() != Some(OTHERS_QUOTA_HINT) => {
+                Some("empty the trash, or ask an administrator for a larger quota")
+            }
             _ => self.hint.as_deref().filter(|hint| !terms.iter().any(|term| hint.contains(term))),
         }
     }
@@ -318,8 +328,24 @@ fn hint_for(error: &CallError, exit: Exit) -> Option<String> {
         }
         _ if error.is_unknown_route() => "check that the URL is that of a ScaiDrive server",
         (_, Exit::Unavailable) => "run the command again shortly; finished transfers are kept",
-        (_, Exit::Quota) => QUOTA_HINT,
+        (_, Exit::Quota) => quota_hint(&error.to_string()),
         _ => return None,
     };
     Some(hint.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use api_types::v1::error::ASK_QUOTA_OWNER;
+
+    use super::{Exit, Failure, quota_hint};
+
+    #[test]
+    fn only_the_owner_of_a_quota_is_sent_to_the_trash() {
+        for (message, is_own) in [("This exceeds your quota.", true), (ASK_QUOTA_OWNER, false)] {
+            let failure = Failure::new(Exit::Quota, message).hint(quota_hint(message));
+            assert_eq!(quota_hint(message).contains("scaidrive quota"), is_own);
+            assert_eq!(failure.plain_hint().unwrap().starts_with("empty the trash"), is_own);
+        }
+    }
 }

@@ -118,9 +118,13 @@ fn popups(notices: &[Notice], language: Language, server: &str) -> Vec<Popup> {
 }
 
 fn title(notice: &Notice, language: Language) -> String {
-    let who = notice.author_name.as_deref().unwrap_or(language.tr("Someone"));
+    let who = notice.address.as_deref().or(notice.author_name.as_deref());
+    let who = who.unwrap_or(language.tr("Someone"));
     let item = notice.resource_name.as_deref().unwrap_or_default();
     let template = match notice.notice_type {
+        NoticeType::Shared if notice.is_about_authors_files() => {
+            language.tr("{who} shared their personal files with you")
+        }
         NoticeType::Shared => language.tr("{who} shared {item} with you"),
         NoticeType::AccessRequested if notice.can_edit => {
             language.tr("{who} asks for access to change {item}")
@@ -129,6 +133,10 @@ fn title(notice: &Notice, language: Language) -> String {
         NoticeType::AccessDeclined => language.tr("Your request for access was declined"),
         NoticeType::Mentioned => language.tr("{who} mentioned you in a comment on {item}"),
         NoticeType::Replied => language.tr("{who} replied to a comment on {item}"),
+        NoticeType::Commented => language.tr("{who} commented on {item}"),
+        NoticeType::Undelivered => {
+            language.tr("The e-mail to {who} about {item} was not delivered")
+        }
         NoticeType::Changed => language.tr("Changes in {item}"),
     };
     api_language::fill(template, &[("who", &who), ("item", &item)])

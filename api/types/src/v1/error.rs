@@ -34,6 +34,10 @@ pub const LOCKED: &str = "LOCKED";
 /// an [`ErrorCode`]; handle it as [`ErrorCode::Unavailable`].
 pub const KEY_UNAVAILABLE: &str = "KEY_UNAVAILABLE";
 
+/// Ends the message of a `QUOTA_EXCEEDED` error if another user has to make room. It is also in the
+/// errors of a batch's items, which have no other details.
+pub const ASK_QUOTA_OWNER: &str = "Ask them to free space, or an administrator to raise the quota.";
+
 /// A machine-readable error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]

@@ -19,7 +19,7 @@ import { accountText as text, devicesText, formsText, guestsText, languageText }
 import { NoticeSettings } from '../notices/NoticeSettings';
 import { AppPasswords } from './Credentials';
 import { Devices } from './Devices';
-import { CodeField, SecondFactor } from './SecondFactor';
+import { CodeField, SecondFactor, useHasPassword } from './SecondFactor';
 import { SignedInDevices } from './SignedInDevices';
 
 function Storage({ userId }: { userId: string }) {
@@ -85,9 +85,12 @@ function changePassword(form: FormData) {
 
 function Password({ email }: { email: string }) {
   const session = useQuery(sessionQuery).data;
+  const hasPassword = useHasPassword();
   if (!session?.can_change_password) {
     return session && <Section card title={text.password} description={text.externalPassword} />;
   }
+  if (hasPassword === undefined) return null;
+  if (!hasPassword) return <Section card title={text.password} description={text.noPassword} />;
   const fresh = { type: 'password', autoComplete: 'new-password', required: true, minLength: 8 };
   return (
     <Section card title={text.password}>

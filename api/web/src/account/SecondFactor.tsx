@@ -24,6 +24,12 @@ const statusQuery = queryOptions({
   queryFn: () => unwrap(api.GET(PATH)),
 });
 
+/** Returns whether this server stores a password for the user, or undefined while that loads. */
+export function useHasPassword(): boolean | undefined {
+  const status = useQuery(statusQuery);
+  return status.isError ? true : status.data?.available;
+}
+
 /** Goes with the user's password in a form. Shows nothing while two-step verification is off. */
 export function CodeField() {
   const isOn = useQuery(statusQuery).data?.enabled_at;

@@ -22,6 +22,9 @@ export function describeError(code: ErrorCode, detail: ErrorBody['detail']): str
   // An item of a batch names its invalid field first, as in "name: a name cannot…".
   const sentence = text.replace(/^\w+: /, '').replace(/^./, (first) => first.toUpperCase());
   const english = /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
+  // The errors of a batch's items say only in their text whose quota it is.
+  if (code === 'QUOTA_EXCEEDED' && text.includes('Ask them to free space'))
+    return text.includes('your sponsor') ? errors.quotaOfSponsor : errors.quotaOfOwner;
   return MESSAGES[code] ?? (locale === 'en' ? english : translateError(code, detail, english));
 }
 

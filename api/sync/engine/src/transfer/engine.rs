@@ -450,7 +450,8 @@ impl From<TransferError> for Failure {
                 // An entry of a batch has no status of its own.
                 let status = (exit == Exit::Unavailable).then_some(423);
                 let failure = Self { status, ..Self::new(exit, error.to_string()) };
-                if exit == Exit::Quota { failure.hint(failure::QUOTA_HINT) } else { failure }
+                let hint = failure::quota_hint(&error.to_string());
+                if exit == Exit::Quota { failure.hint(hint) } else { failure }
             }
             TransferError::ChangedHere(_) | TransferError::ChangedThere(_) => {
                 Self::new(Exit::Conflict, error.to_string()).hint("run the command again")

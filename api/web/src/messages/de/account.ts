@@ -22,6 +22,8 @@ export const accountText = {
   mismatch: 'Die neuen Passwörter stimmen nicht überein.',
   changePassword: 'Passwort ändern',
   passwordChanged: 'Ihr Passwort wurde geändert.',
+  noPassword:
+    'Sie haben kein Passwort. Sie melden sich mit einem Code an, den Sie per E-Mail erhalten.',
   externalPassword: 'Der Identitätsanbieter Ihrer Organisation verwaltet Ihr Passwort.',
   devices: 'Sync-Clients',
   devicesHint: 'Computer, die Ihre Bereiche synchronisieren.',

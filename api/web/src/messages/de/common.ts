@@ -27,6 +27,10 @@ export const commonText = {
     notFound: 'Das Element existiert nicht mehr, oder Sie haben keinen Zugriff.',
     trashed: 'Das Element liegt im Papierkorb. Stellen Sie es zuerst wieder her.',
     locked: 'Das Element oder etwas darin ist gesperrt. Ein Schloss in der Liste zeigt, von wem.',
+    quotaOfOwner:
+      'Das Kontingent des Eigentümers ist voll. Bitten Sie ihn oder einen Administrator um Platz.',
+    quotaOfSponsor:
+      'Das Kontingent der Person, die Sie eingeladen hat, ist voll. Bitten Sie sie um Platz.',
     quota:
       'Der Speicher reicht nicht aus. Leeren Sie den Papierkorb oder bitten Sie einen ' +
       'Administrator um mehr.',

@@ -20,6 +20,7 @@ export const accountText = {
   mismatch: 'The new passwords do not match.',
   changePassword: 'Change password',
   passwordChanged: 'Your password was changed.',
+  noPassword: 'You have no password. You sign in with a code that is sent to you by e-mail.',
   externalPassword: 'Your organization’s identity provider manages your password.',
   devices: 'Sync clients',
   devicesHint: 'Computers that sync your shares.',

@@ -26,6 +26,9 @@ export const commonText = {
     notFound: 'It no longer exists, or you do not have access to it.',
     trashed: 'It is in the trash. Restore it first.',
     locked: 'It is locked, or contains something locked. A padlock in the list shows by whom.',
+    quotaOfOwner:
+      'The owner’s quota is full. Ask them to free space, or an administrator for more.',
+    quotaOfSponsor: 'The quota of the person who invited you is full. Ask them to free space.',
     quota: 'There is not enough storage. Empty the trash, or ask an administrator for more.',
     unexpected: 'Something went wrong. Reload the page and try again.',
   },

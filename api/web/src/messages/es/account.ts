@@ -22,6 +22,7 @@ export const accountText = {
   mismatch: 'Las contraseñas nuevas no coinciden.',
   changePassword: 'Cambiar contraseña',
   passwordChanged: 'Se cambió tu contraseña.',
+  noPassword: 'No tienes contraseña. Inicias sesión con un código que recibes por correo.',
   externalPassword: 'El proveedor de identidad de tu organización gestiona tu contraseña.',
   devices: 'Clientes de sincronización',
   devicesHint: 'Equipos que sincronizan tus espacios.',

@@ -29,6 +29,9 @@ export const commonText = {
     locked:
       'El elemento o parte de su contenido está bloqueado. Un candado en la lista indica por ' +
       'quién.',
+    quotaOfOwner:
+      'La cuota del propietario está llena. Pídele espacio, o pídelo a un administrador.',
+    quotaOfSponsor: 'La cuota de quien te invitó está llena. Pídele que libere espacio.',
     quota: 'No hay suficiente almacenamiento. Vacía la papelera o pide más a un administrador.',
     unexpected: 'Algo salió mal. Recarga la página y reinténtalo.',
   },

@@ -21,6 +21,7 @@ export const accountText = {
   mismatch: 'Les nouveaux mots de passe ne correspondent pas.',
   changePassword: 'Changer le mot de passe',
   passwordChanged: 'Votre mot de passe a été modifié.',
+  noPassword: 'Vous n’avez pas de mot de passe. Vous vous connectez avec un code reçu par e-mail.',
   externalPassword: 'Le fournisseur d’identité de votre organisation gère votre mot de passe.',
   devices: 'Clients de synchronisation',
   devicesHint: 'Les ordinateurs qui synchronisent vos espaces.',

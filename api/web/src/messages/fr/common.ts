@@ -29,6 +29,10 @@ export const commonText = {
     locked:
       'Cet élément ou une partie de son contenu est verrouillé. Un cadenas dans la liste ' +
       'indique par qui.',
+    quotaOfOwner:
+      'Le quota du propriétaire est plein. Demandez-lui de la place, ou à un administrateur.',
+    quotaOfSponsor:
+      'Le quota de la personne qui vous a invité est plein. Demandez-lui de libérer de la place.',
     quota:
       'Stockage insuffisant. Videz la corbeille ou demandez plus de stockage à un ' +
       'administrateur.',

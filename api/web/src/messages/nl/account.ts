@@ -22,6 +22,7 @@ export const accountText = {
   mismatch: 'De nieuwe wachtwoorden komen niet overeen.',
   changePassword: 'Wachtwoord wijzigen',
   passwordChanged: 'Je wachtwoord is gewijzigd.',
+  noPassword: 'Je hebt geen wachtwoord. Je meldt je aan met een code die je per e-mail krijgt.',
   externalPassword: 'De identiteitsprovider van je organisatie beheert je wachtwoord.',
   devices: 'Syncclients',
   devicesHint: 'Computers die je ruimtes synchroniseren.',

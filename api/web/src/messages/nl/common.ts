@@ -27,6 +27,10 @@ export const commonText = {
     notFound: 'Het item bestaat niet meer of je hebt er geen toegang toe.',
     trashed: 'Het item staat in de prullenbak. Herstel het eerst.',
     locked: 'Het item of iets erin is vergrendeld. Een slotje in de lijst toont door wie.',
+    quotaOfOwner:
+      'Het quotum van de eigenaar is vol. Vraag de eigenaar of een beheerder om ruimte.',
+    quotaOfSponsor:
+      'Het quotum van degene die je heeft uitgenodigd is vol. Vraag die persoon om ruimte.',
     quota: 'Er is te weinig opslag. Leeg de prullenbak of vraag een beheerder om meer.',
     unexpected: 'Er ging iets mis. Vernieuw de pagina en probeer het opnieuw.',
   },

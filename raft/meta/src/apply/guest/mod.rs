@@ -130,7 +130,8 @@ pub(crate) fn user_for_address(step: &mut Step<'_>, email: &str) -> Result<Addre
     // Mail is the guest's only way in, so a pasted `Name <address>` or a list must not pass.
     let is_special =
         |c: char| matches!(c, '<' | '>' | '(' | ')' | '[' | ']' | ',' | ';' | ':' | '"' | '\\');
-    if email.contains(is_special) || email.ends_with('.') {
+    let domain = email.rsplit('@').next().unwrap_or_default();
+    if email.contains(is_special) || !domain.contains('.') || domain.split('.').any(str::is_empty) {
         return Err(Refusal::invalid("email", Invalid::Email).into());
     }
     require_sharing(step, tenant, "email")?;

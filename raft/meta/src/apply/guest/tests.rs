@@ -293,7 +293,7 @@ fn a_guest_uses_its_sponsors_quota_and_budgets() {
     };
     scene.as_root(limit).unwrap();
     scene.upload(6).unwrap();
-    let refusal = Refusal::QuotaExceeded { level: QuotaLevel::User, filled: None };
+    let refusal = Refusal::QuotaExceeded { level: QuotaLevel::Sponsor, filled: None };
     assert_eq!(scene.upload(5), Err(refusal));
     let key = (target, BudgetKind::EgressBytes, Period::Day);
     scene.as_root(budget::Set { key, limit: 9, warning_thresholds: [None; 3] }).unwrap();

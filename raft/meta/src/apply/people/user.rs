@@ -412,6 +412,7 @@ pub(crate) fn delete(step: &mut Step<'_>, user: UserId) -> Result<Answer, Stop> 
     require_other(step, user)?;
     table::delete::<UsersByEmail>(step.tables, &(tenant, field::folded(&row.email)))?;
     guest::forget(step, (tenant, user))?;
+    crate::apply::notice::forget_follower(step.tables, (tenant, user))?;
     table::delete_children::<Users>(step.tables, &(tenant, user))?;
     for ((_, _, group), ()) in table::all::<UserGroups>(step.reader(), &(tenant, user))? {
         super::group::unlink(step, tenant, group, user)?;

@@ -372,23 +372,38 @@ fn admit(
         return Ok(());
     }
     let filled = Filled { used_bytes, limit_bytes: quota.limit_bytes };
-    let filled = may_know(step, target)?.then_some(filled);
-    Err(Refusal::QuotaExceeded { level: level(target), filled }.into())
+    let Caller::User(caller) = step.caller else {
+        return Err(Refusal::QuotaExceeded { level: level(target), filled: None }.into());
+    };
+    let viewer = Viewer::of(step.reader(), step.now, caller)?;
+    Err(exceeded(step.reader(), &viewer, target, filled)?.into())
 }
 
-/// Whether the caller may know how much is used: of the own quota, and of shares that can be read.
-/// The levels above tell what other people and other tenants do.
-fn may_know(step: &Step<'_>, target: QuotaTarget) -> Result<bool, Stop> {
-    let Caller::User(caller) = step.caller else { return Ok(false) };
-    match target {
-        QuotaTarget::User(_, user) => Ok(user == caller.user),
-        QuotaTarget::Share(tenant, share) => {
-            let Some(chain) = Chain::root(step.reader(), tenant, share)? else { return Ok(false) };
-            let viewer = Viewer::of(step.reader(), step.now, caller)?;
-            Ok(!viewer.is_guest() && viewer.mask(step.reader(), &chain)?.contains(Permission::Read))
+/// Returns the refusal for a full quota. It has figures only for the viewer's own quota and for a
+/// share that they can read: the others reveal what other people and other tenants do.
+pub(crate) fn exceeded(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    target: QuotaTarget,
+    filled: Filled,
+) -> Result<Refusal, TableError> {
+    let may_know = match target {
+        QuotaTarget::User(_, user) if user == viewer.user() => true,
+        QuotaTarget::User(tenant, user) => {
+            if guest::payers(tables, tenant, viewer.user())?.any(|payer| payer == user) {
+                return Ok(Refusal::QuotaExceeded { level: QuotaLevel::Sponsor, filled: None });
+            }
+            false
         }
-        QuotaTarget::Group(..) | QuotaTarget::Tenant(_) | QuotaTarget::Partner(_) => Ok(false),
-    }
+        QuotaTarget::Share(tenant, share) => match Chain::root(tables, tenant, share)? {
+            Some(root) => {
+                !viewer.is_guest() && viewer.mask(tables, &root)?.contains(Permission::Read)
+            }
+            None => false,
+        },
+        QuotaTarget::Group(..) | QuotaTarget::Tenant(_) | QuotaTarget::Partner(_) => false,
+    };
+    Ok(Refusal::QuotaExceeded { level: level(target), filled: may_know.then_some(filled) })
 }
 
 /// Records an event for each threshold that this step reaches, and mails the highest one.

@@ -143,8 +143,7 @@ pub fn check_space(
         let used_bytes = quota::usage_of(tables, level)?.used_bytes;
         if bytes > 0 && used_bytes.saturating_add(bytes) > quota.ceiling(viewer.now()) {
             let filled = Filled { used_bytes, limit_bytes: quota.limit_bytes };
-            let filled = (level == QuotaTarget::User(tenant, user)).then_some(filled);
-            return Err(Refusal::QuotaExceeded { level: quota::level(level), filled }.into());
+            return Err(quota::exceeded(tables, viewer, level, filled)?.into());
         }
     }
     Ok(())
