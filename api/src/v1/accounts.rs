@@ -104,7 +104,7 @@ async fn create_guest_sign_in_link(
 /// fail are reported with their line, and do not stop the others. Nothing is removed, so the
 /// request is safe to repeat. Welcome links and administrators also require `files:write`.
 #[utoipa::path(post, path = "/admin/user-imports", tag = "people", params(UserImportQuery),
-    request_body(content = String, content_type = "text/csv", description = "The file."),
+    request_body(content_type = "application/octet-stream", description = "The CSV file."),
     responses((status = 200, description = "The result of each row.", body = UserImport)))]
 async fn import_users(
     State(state): State<ApiState>,
