@@ -2,6 +2,7 @@ import { join } from 'node:path';
 
 import { act, button, expectNames, expectUploads, goTo, item, writeTree } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
+import * as forms from './support/forms';
 
 test('a non-member edits, moves, finds and restores shared items', async ({
   page,
@@ -69,4 +70,47 @@ test('a non-member edits, moves, finds and restores shared items', async ({
   await expect
     .poll(() => owner.read('/Private/Docs/zebra notes.txt').then(String, () => ''))
     .toBe('mine');
+});
+
+test('grants inside a share end when the recipient leaves or the owner says so', async ({
+  page,
+  user,
+  createUser,
+  newPage,
+}) => {
+  const owner = await createUser({ name: 'Olga Owner' });
+  await owner.putFiles({ 'Docs/a.txt': 'first', 'plan.txt': 'first' });
+  const [docs, plan] = [await owner.item('/Docs'), await owner.item('/plan.txt')];
+  const grant = (resource: string) =>
+    owner.api('POST', `/sharing/${resource}/grants`, {
+      recipients: [{ principal_id: user.id }],
+      role: 'contributor',
+    });
+  await grant(`folder/${docs.id}`);
+  await grant(`file/${plan.id}`);
+  await user.signIn(page, '/shared');
+  await act(page, 'plan.txt', 'Move');
+  const picker = page.getByRole('dialog');
+  await expect(picker).toContainText('cannot move to another share');
+  await expect(button(picker, 'Docs')).toBeVisible();
+  await expect(button(picker, 'My files')).toHaveCount(0);
+  await button(picker, 'Cancel').click();
+  await act(page, 'plan.txt', 'Remove from my list');
+  await expectNames(page, ['Docs']);
+  expect(String(await owner.read('/plan.txt'))).toBe('first');
+
+  await grant(`share/${docs.share_id}`);
+  const other = await newPage();
+  await owner.signIn(other, `/files/${docs.share_id}`);
+  const sharing = await forms.openSharing(other, 'People');
+  const inside = sharing.getByRole('region', { name: 'Shared inside' });
+  await expect(inside).toContainText('/Docs · Contributor');
+  await forms.choose(sharing, user.name, 'Remove');
+  await forms.submit(forms.dialog(other, 'Review the change in access'), 'Remove');
+  const question = forms.dialog(other, 'still has access');
+  await expect(question).toContainText('/Docs');
+  await checkScreen(other, 'grants-inside');
+  await forms.submit(question, 'Remove this access too');
+  await expect(inside).toHaveCount(0);
+  expect(await user.api('GET', '/users/me/shared-items')).toMatchObject({ total: 0 });
 });

@@ -21,7 +21,7 @@ import {
   resourceOf,
   useMyShares,
 } from './queries';
-import { useSharedFolders, useSharedItems } from './sharedItems';
+import { confiningShares, useSharedFolders, useSharedItems } from './sharedItems';
 
 const FOLDERS_MAX = 2000;
 
@@ -74,6 +74,14 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
   });
   const canCreate = useQuery({ ...permissionsQuery(resourceOf(place)), enabled: !!here }).data
     ?.can_create;
+  const confining =
+    useQuery({
+      queryKey: ['permissions', 'confining', ...new Set(items.map((item) => item.share_id))],
+      queryFn: () => confiningShares(items),
+      enabled: mode === 'move',
+    }).data ?? [];
+  const isConfined = mode === 'move' && confining.length > 0;
+  const isOffered = (shareId: string) => !isConfined || confining.every((id) => id === shareId);
   const go = (next: Crumb[]) => {
     setTrail(next);
     list.current?.focus();
@@ -85,7 +93,7 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
     found
       .filter(({ id }) => !moving.has(id))
       .map((folder) => ({ ...placeOf(folder), name: folder.name }));
-  const sharedChoices = choicesOf(sharedFolders);
+  const sharedChoices = choicesOf(sharedFolders).filter(({ shareId }) => isOffered(shareId));
   const subject = filesText.subject(items.length, items[0]?.name ?? '');
   return (
     <Dialog
@@ -96,7 +104,7 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
           <Button onClick={onClose}>{commonText.cancel}</Button>
           <Button
             variant="primary"
-            disabled={!canCreate || !isUseful}
+            disabled={!canCreate || !isUseful || !isOffered(place.shareId)}
             onClick={() => {
               if (here && mode === 'copy') void copyItems(items, here, here.name);
               else if (here) void moveItems(items, here, here.name, { isPreviewed: true });
@@ -127,6 +135,7 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
       {mode === 'move' && sharedItems?.some(({ id }) => moving.has(id)) && (
         <p className="notice notice-warning">{sharedItemsText.moveWarning}</p>
       )}
+      {isConfined && <p className="notice">{sharedItemsText.staysInShare}</p>}
       {canCreate === false && <p className="notice notice-warning">{filesText.cannotAddHere}</p>}
       <div
         ref={list}
@@ -144,10 +153,10 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
           <Loaded query={shares}>
             {(found) => (
               <>
-                {(found.length > 0 || sharedChoices.length === 0) && (
+                {((found.length > 0 && !isConfined) || sharedChoices.length === 0) && (
                   <Choices
                     choices={found
-                      .filter((share) => !share.no_access)
+                      .filter((share) => !share.no_access && isOffered(share.id))
                       .map(({ id, name }) => ({ shareId: id, folderId: ROOT, name }))}
                     onChoose={enter}
                   />

@@ -1,7 +1,8 @@
 import { queryOptions, useQuery } from '@tanstack/react-query';
 
 import { api, fetchAll, type Schemas } from '../api/client';
-import { sortItems } from './items';
+import { type Item, sortItems } from './items';
+import { canRead } from './queries';
 
 export type SharedItem = Schemas['SharedItem'];
 
@@ -28,4 +29,14 @@ export function useSharedFolders() {
       isAmbiguous(folder.name) ? { ...folder, name: folder.mount_name || folder.name } : folder,
     ),
   );
+}
+
+/** Returns the shares that these items cannot leave, because the user cannot read their root. */
+export async function confiningShares(items: Item[]): Promise<string[]> {
+  const ids = [...new Set(items.map((item) => item.share_id))];
+  // The server decides if the check fails.
+  const areOpen = await Promise.all(
+    ids.map((id) => canRead({ type: 'share', id }).catch(() => true)),
+  );
+  return ids.filter((_, index) => !areOpen[index]);
 }

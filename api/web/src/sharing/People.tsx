@@ -31,7 +31,8 @@ import {
 } from '../messages';
 import { AddPeople } from './AddPeople';
 import { describeAccess, type Role, roleOptions } from './entries';
-import { type Grant, grantsOf, SHARING_PATH, sharingQuery } from './grants';
+import { type Grant, grantsOf, nameOf, SHARING_PATH, sharingQuery } from './grants';
+import { InnerGrants, offerToRemoveInner } from './InnerGrants';
 import RequestDialog from './RequestDialog';
 import { ShareInvitations } from './ShareInvitations';
 import { ACCESS_KEYS, patchShare, resourceParams, shareQuery, type Target } from './target';
@@ -41,10 +42,9 @@ interface Props {
   sharing: Schemas['Sharing'];
 }
 
-function nameOf({ principal_type: type, name }: Grant): string {
-  return type === 'user' || type === 'group'
-    ? (name ?? permissionsText.deletedPrincipal)
-    : permissionsText.principals[type];
+interface RowProps extends Props {
+  grant: Grant;
+  onRemoved: (principalId: string) => Promise<void>;
 }
 
 function GrantIdentity({ grant }: { grant: Grant }) {
@@ -92,7 +92,7 @@ function RoleSelect({ target, sharing, grant, role }: Props & { grant: Grant; ro
   );
 }
 
-function GrantMenu({ target, sharing, grant }: Props & { grant: Grant }) {
+function GrantMenu({ target, sharing, grant, onRemoved }: RowProps) {
   const dialogs = useDialogs();
   const grants = grantsOf(target, sharing);
   const { role, expires_at } = grant;
@@ -110,6 +110,7 @@ function GrantMenu({ target, sharing, grant }: Props & { grant: Grant }) {
     toast(text.removed(name), {
       action: role ? { label: commonText.undo, onSelect: restore(role) } : undefined,
     });
+    await onRemoved(principal_id);
   };
   const setEnd = () =>
     dialogs.open((onClose) => (
@@ -147,7 +148,7 @@ function GrantMenu({ target, sharing, grant }: Props & { grant: Grant }) {
   );
 }
 
-function GrantRow(props: Props & { grant: Grant }) {
+function GrantRow(props: RowProps) {
   const { role, can_change, permissions } = props.grant;
   return (
     <li className={can_change ? 'editable-grant' : undefined}>
@@ -164,7 +165,7 @@ function GrantRow(props: Props & { grant: Grant }) {
   );
 }
 
-function GrantList({ target, sharing }: Props) {
+function GrantList({ target, sharing, onRemoved }: Omit<RowProps, 'grant'>) {
   const order = (one: Grant, other: Grant) =>
     Number(!!one.inherited_from) - Number(!!other.inherited_from) ||
     Number(other.role === 'owner') - Number(one.role === 'owner') ||
@@ -176,7 +177,7 @@ function GrantList({ target, sharing }: Props) {
     <Section title={target.type === 'share' ? text.members : text.peopleWithAccess} level={3}>
       <ul className="plain-list rows">
         {sharing.grants.toSorted(order).map((grant) => (
-          <GrantRow key={keyOf(grant)} {...{ target, sharing, grant }} />
+          <GrantRow key={keyOf(grant)} {...{ target, sharing, grant, onRemoved }} />
         ))}
       </ul>
       {sharing.has_denials && <p className="notice">{text.hasOtherEntries}</p>}
@@ -259,6 +260,8 @@ export function People({ target, mine }: { target: Target; mine: Schemas['Effect
   const managesShare = mine.can_manage_permissions && target.type === 'share';
   const query = useQuery({ ...sharingQuery(target), enabled: !isGuest });
   const share = useQuery({ ...shareQuery(target.id), enabled: managesShare }).data;
+  const dialogs = useDialogs();
+  const onRemoved = (id: string) => offerToRemoveInner(dialogs, target, id);
   if (isGuest) return <CannotShare {...{ target, mine }} />;
   const address = location.origin + BASE + itemUrl(target.type, target.id);
   return (
@@ -279,12 +282,14 @@ export function People({ target, mine }: { target: Target; mine: Schemas['Effect
               </ul>
             </Section>
           )}
-          <GrantList {...{ target, sharing }} />
+          <GrantList {...{ target, sharing, onRemoved }} />
+          {mine.can_manage_permissions && target.type !== 'file' && <InnerGrants target={target} />}
           {managesShare && <ShareInvitations shareId={target.id} />}
           {managesShare && share && (
             <ShareSwitches {...{ target, sharing }} isPublic={share.is_public} />
           )}
           <CopyField label={grantsText.address} value={address} hint={grantsText.addressHint} />
+          {dialogs.element}
         </div>
       )}
     </Loaded>

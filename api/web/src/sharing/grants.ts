@@ -1,6 +1,7 @@
 import { queryOptions } from '@tanstack/react-query';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { permissionsText } from '../messages';
 import { type Role, ROLE_PERMISSIONS } from './entries';
 import { ACL_PATH, resourceParams, type Target } from './target';
 
@@ -9,6 +10,12 @@ export type Grant = Schemas['AccessGrant'];
 export const SHARING_PATH = '/api/v1/sharing/{resource_type}/{resource_id}';
 const GRANT_PATH = `${SHARING_PATH}/grants/{principal_id}` as const;
 const MEMBER_PATH = '/api/v1/shares/{id}/members/{principal_id}';
+
+export function nameOf({ principal_type: type, name }: Grant): string {
+  return type === 'user' || type === 'group'
+    ? (name ?? permissionsText.deletedPrincipal)
+    : permissionsText.principals[type];
+}
 
 export function sharingQuery({ type, id }: Pick<Target, 'type' | 'id'>) {
   const params = { path: { resource_type: type, resource_id: id } };

@@ -15,6 +15,12 @@ export const grantsText = {
   contributorsShare: 'Mitwirkende können teilen und Links erstellen',
   contributorsShareHint:
     'Bis zum eigenen Zugriff. Ausschalten stoppt ihre Links; Personen behalten Zugriff.',
+  inside: 'Darin geteilt',
+  insideIncomplete: 'Es gibt zu viele Einträge, um alle aufzulisten.',
+  stopSharing: (path: string, name: string) => `${path} nicht mehr mit ${name} teilen`,
+  stillHasAccess: (name: string) => `${name} hat weiterhin Zugriff`,
+  stillHasAccessHint: 'Diese Elemente wurden einzeln geteilt.',
+  removeInside: 'Auch diesen Zugriff entfernen',
   requests: 'Zugriffsanfragen',
   asksToView: 'Möchte ansehen',
   asksToEdit: 'Möchte bearbeiten',

@@ -14,6 +14,13 @@ export const sharedItemsText = {
   moveWarning:
     'Damit verschieben Sie das Original für alle, nicht nur in Ihrer Liste. Für eine ' +
     'eigene Kopie wählen Sie „Kopieren“.',
+  leave: 'Aus meiner Liste entfernen',
+  left: (name: string) =>
+    `„${name}“ wurde aus Ihrer Liste entfernt. Sie haben keinen Zugriff mehr.`,
+  cannotLeave: (name: string) =>
+    `„${name}“ bleibt in Ihrer Liste: Es ist mit einer Ihrer Gruppen oder mit allen geteilt.`,
+  staysInShare:
+    'Geteilte Elemente lassen sich nicht in einen anderen Bereich verschieben, nur kopieren.',
   trashHint: 'Gelöschte Dateien und Ordner, die mit Ihnen geteilt wurden',
   showTrash: 'Gelöschte Elemente anzeigen, die mit Ihnen geteilt wurden',
   uploadVersion: 'Neue Version hochladen',

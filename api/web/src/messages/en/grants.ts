@@ -14,6 +14,12 @@ export const grantsText = {
   contributorsShare: 'Contributors can share and create links',
   contributorsShareHint:
     'Up to their own access. Turning this off stops their links; people keep access.',
+  inside: 'Shared inside',
+  insideIncomplete: 'There are too many entries to list them all.',
+  stopSharing: (path: string, name: string) => `Stop sharing ${path} with ${name}`,
+  stillHasAccess: (name: string) => `${name} still has access`,
+  stillHasAccessHint: 'These items were shared with them separately.',
+  removeInside: 'Remove this access too',
   requests: 'Requests for access',
   asksToView: 'Asks to view',
   asksToEdit: 'Asks to edit',

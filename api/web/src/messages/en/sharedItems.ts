@@ -13,6 +13,11 @@ export const sharedItemsText = {
   moveWarning:
     'This moves the original for everyone, not just in your list. To keep a copy, use ' +
     'Copy instead.',
+  leave: 'Remove from my list',
+  left: (name: string) => `Removed “${name}” from your list. You no longer have access.`,
+  cannotLeave: (name: string) =>
+    `“${name}” stays in your list: it is shared with a group of yours, or with everyone.`,
+  staysInShare: 'An item that was shared with you cannot move to another share. Copy it instead.',
   trashHint: 'Deleted files and folders that were shared with you',
   showTrash: 'Show deleted items that were shared with you',
   uploadVersion: 'Upload a new version',

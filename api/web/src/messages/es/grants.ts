@@ -15,6 +15,12 @@ export const grantsText = {
   contributorsShare: 'Los colaboradores pueden compartir y crear enlaces',
   contributorsShareHint:
     'Hasta su propio acceso. Al desactivarlo cesan sus enlaces, no los accesos dados.',
+  inside: 'Compartido dentro',
+  insideIncomplete: 'Hay demasiadas entradas para mostrarlas todas.',
+  stopSharing: (path: string, name: string) => `Dejar de compartir ${path} con ${name}`,
+  stillHasAccess: (name: string) => `${name} aún tiene acceso`,
+  stillHasAccessHint: 'Estos elementos se compartieron por separado.',
+  removeInside: 'Quitar también este acceso',
   requests: 'Solicitudes de acceso',
   asksToView: 'Solicita ver',
   asksToEdit: 'Solicita editar',

@@ -14,6 +14,11 @@ export const sharedItemsText = {
   moveWarning:
     'Esto mueve el original para todos, no solo en tu lista. Para conservar una copia, ' +
     'elige Copiar.',
+  leave: 'Quitar de mi lista',
+  left: (name: string) => `Se quitó «${name}» de tu lista. Ya no tienes acceso.`,
+  cannotLeave: (name: string) =>
+    `«${name}» sigue en tu lista: está compartido con uno de tus grupos o con todos.`,
+  staysInShare: 'Un elemento compartido contigo no se puede mover a otro espacio. Cópialo.',
   trashHint: 'Archivos y carpetas eliminados que se habían compartido contigo',
   showTrash: 'Mostrar los elementos eliminados que se habían compartido contigo',
   uploadVersion: 'Subir una nueva versión',

@@ -16,6 +16,12 @@ export const grantsText = {
   contributorsShare: 'Les contributeurs peuvent partager et créer des liens',
   contributorsShareHint:
     'Dans la limite de leur accès. Désactiver arrête leurs liens, pas les accès donnés.',
+  inside: 'Partagé à l’intérieur',
+  insideIncomplete: 'Les entrées sont trop nombreuses pour être toutes affichées.',
+  stopSharing: (path: string, name: string) => `Ne plus partager ${path} avec ${name}`,
+  stillHasAccess: (name: string) => `${name} a encore accès`,
+  stillHasAccessHint: 'Ces éléments ont été partagés séparément.',
+  removeInside: 'Retirer aussi cet accès',
   requests: 'Demandes d’accès',
   asksToView: 'Demande à consulter',
   asksToEdit: 'Demande à modifier',

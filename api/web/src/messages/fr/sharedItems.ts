@@ -14,6 +14,12 @@ export const sharedItemsText = {
   moveWarning:
     'Cela déplace l’original pour tout le monde, pas seulement dans votre liste. Pour ' +
     'garder une copie, choisissez Copier.',
+  leave: 'Retirer de ma liste',
+  left: (name: string) =>
+    `«\u00a0${name}\u00a0» a été retiré de votre liste. Vous n’y avez plus accès.`,
+  cannotLeave: (name: string) =>
+    `«\u00a0${name}\u00a0» reste dans votre liste, car partagé avec votre groupe ou avec tous.`,
+  staysInShare: 'Un élément partagé avec vous ne peut pas changer d’espace. Copiez-le plutôt.',
   trashHint: 'Les fichiers et dossiers supprimés qui étaient partagés avec vous',
   showTrash: 'Afficher les éléments supprimés qui étaient partagés avec vous',
   uploadVersion: 'Importer une nouvelle version',

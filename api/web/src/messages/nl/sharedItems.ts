@@ -14,6 +14,11 @@ export const sharedItemsText = {
   moveWarning:
     'Hiermee verplaats je het origineel voor iedereen, niet alleen in je eigen lijst. ' +
     'Kies Kopiëren voor een eigen kopie.',
+  leave: 'Uit mijn lijst verwijderen',
+  left: (name: string) => `‘${name}’ is uit je lijst verwijderd. Je hebt geen toegang meer.`,
+  cannotLeave: (name: string) =>
+    `‘${name}’ blijft in je lijst: het is gedeeld met een van je groepen of met iedereen.`,
+  staysInShare: 'Een item dat met je is gedeeld, kan niet naar een andere ruimte. Kopieer het.',
   trashHint: 'Verwijderde bestanden en mappen die met je waren gedeeld',
   showTrash: 'Verwijderde items tonen die met je waren gedeeld',
   uploadVersion: 'Nieuwe versie uploaden',
