@@ -5,10 +5,11 @@ import { api, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { toast, toastError } from '../components/Toast';
-import { filesText } from '../messages';
+import { filesText, sharedItemsText } from '../messages';
 import { isSamePlace, type Item, numberedName, parentOf, type Place, ROOT } from './items';
 import { contentUrl, zipUrl } from './paths';
 import { favoritesQuery, type ItemPage, LISTS, refreshFiles, type Resource } from './queries';
+import { confiningShares } from './sharedItems';
 import { confirmRemoval } from './SourceWarning';
 import { offerUndo } from './undo';
 
@@ -122,6 +123,11 @@ export async function moveItems(
   { isPreviewed = false } = {},
 ): Promise<void> {
   const movable = items.filter((item) => canMoveTo(item, place));
+  const leaving = movable.filter((item) => item.share_id !== place.shareId);
+  if ((await confiningShares(leaving)).length > 0) {
+    toast(sharedItemsText.staysInShare);
+    return;
+  }
   const what = `${subject(movable)} → ${placeName}`;
   const ask = () => confirmChanges(movesOf(movable, place), filesText.pickerSubmit.move, what);
   if (!isPreviewed && !(await ask())) return;

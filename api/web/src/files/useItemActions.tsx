@@ -35,6 +35,7 @@ import { download, downloadItems, renameItem, setFavorite, trashItems } from './
 import { openUrl, revealUrl, zipUrl } from './paths';
 import { canRead, permissionsQuery, resourceOf, useFavoriteIds, useMayRestore } from './queries';
 import type { Selection } from './selection';
+import { useLeaveAction } from './useLeaveAction';
 import { useLockActions } from './useLockActions';
 import { useSharedDeletion } from './useSharedDeletion';
 
@@ -80,6 +81,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
   const edit = useEditorAction(isFile(one) ? one : undefined);
   const locking = useLockActions(total > 0 ? folder : undefined, one, may?.can_write);
   const follow = useFollowAction(one);
+  const leave = useLeaveAction(folder ? undefined : one);
   const isFavorite = items.every((item) => favorites?.has(item.id));
 
   const open = (item: Item) =>
@@ -183,6 +185,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
         onSelect: () => setDialog({ kind: 'restore', item: one }),
       },
     'separator',
+    leave,
     remove,
   ];
 
