@@ -111,6 +111,7 @@ fn explain(told: &access::Explained) -> Explained {
         principal_id: None,
         resource_type: None,
         resource_id: None,
+        by_share_setting: false,
     };
     match &told.by {
         access::Reason::Entry { at, entry } => {
@@ -143,7 +144,13 @@ fn explain(told: &access::Explained) -> Explained {
         access::Reason::ItemOwner | access::Reason::ShareManager => plain(Reason::Owner),
         access::Reason::Administrator => plain(Reason::Administrator),
         access::Reason::Scope => plain(Reason::Scope),
-        access::Reason::ShareSetting => plain(Reason::ShareSetting),
+        // Released clients fail on a reason that they do not know.
+        access::Reason::ShareSetting => Explained {
+            ace_type: Some(AceType::Allow),
+            resource_type: Some(ResourceType::Share),
+            by_share_setting: true,
+            ..plain(Reason::Entry)
+        },
         access::Reason::Nothing => plain(Reason::NoEntry),
     }
 }

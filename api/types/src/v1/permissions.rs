@@ -109,8 +109,6 @@ pub enum Reason {
     Owner,
     /// The token's scopes exclude the permission.
     Scope,
-    /// The share lets its contributors share.
-    ShareSetting,
 }
 
 /// The explanation of one effective permission.
@@ -127,6 +125,9 @@ pub struct Explained {
     /// The type of the resource that holds the entry.
     pub resource_type: Option<ResourceType>,
     pub resource_id: Option<String>,
+    /// True if the share's setting that lets contributors share decided it. `reason` is `entry`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_share_setting: bool,
 }
 
 /// The effective permissions of a user on a resource.

@@ -19,7 +19,7 @@ function DecidedBy({ target, explained }: { target: Target; explained: Explained
   const { reason, ace_id, ace_type, principal_type, principal_id, resource_id } = explained;
   const name = useName(principal_id);
   const placeName = useName(resource_id);
-  if (reason === 'share_setting') return accessText.reasons.share_setting;
+  if (explained.by_share_setting) return accessText.reasons.share_setting;
   if (reason !== 'entry') return text.reasons[reason];
   if ((principal_id && name === undefined) || (resource_id && placeName === undefined)) return null;
   const principal =

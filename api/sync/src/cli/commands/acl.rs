@@ -262,7 +262,7 @@ async fn explain(
 
 fn reason(row: &Explained, names: &Names, paths: &BTreeMap<&str, String>) -> String {
     match row.reason {
-        Reason::ShareSetting => "the share lets contributors share".to_owned(),
+        Reason::Entry if row.by_share_setting => "the share lets contributors share".to_owned(),
         Reason::NoEntry => "no entry allows it".to_owned(),
         Reason::Administrator => "administrator of the tenant".to_owned(),
         Reason::Owner => "owner of the item, or owner or admin of the share".to_owned(),
