@@ -86,12 +86,14 @@ async fn every_node_shows_what_the_caller_may_read_now() {
     let secret = ann.upload(&share, FILES[2], b"# Plans\n\nNobody may know of the zebra.").await;
     let folder = ann.post("/folders", json!({ "name": "private", "share_id": share })).await;
     ann.post(&format!("/files/{secret}/move"), json!({ "target_folder_id": folder["id"] })).await;
-    for user in &bobs {
+    // Bob cannot read the files yet, so nothing is pending for him.
+    let admins = [0, 1].map(|at| User::at(&servers[at], ADMIN));
+    for user in &admins {
         assert_eq!(user.indexed().await["failed"], 0);
     }
     assert_eq!(extractions(&servers).await, 1, "only one node parses the PDF");
-    User::at(&servers[0], ADMIN).use_provider(&provider, "words").await;
-    for user in &bobs {
+    admins[0].use_provider(&provider, "words").await;
+    for user in &admins {
         user.indexed().await;
     }
     assert_shown(&bobs, &[]).await;
