@@ -28,6 +28,7 @@ test('an imported user chooses a password with a link', async ({
   await button(form, 'Download results').click();
   const link = /http[^"]+/.exec(await readFile(await (await download).path(), 'utf8'))?.[0] ?? '';
   await button(form, 'Done').click();
+  await page.getByLabel('Search users').fill('jm@');
   await expect(row(page, 'jm@example.com')).toContainText('Jürgen Müller');
 
   const user = await newPage();
