@@ -278,7 +278,7 @@ fn check_removal_of_a_member(ann: &User, bob: &User) {
     Item::at(ann, "secret/docs").share(&[bob]);
     let removed = ann.cli.try_run(&["share", "remove", "Team", &bob.email]);
     assert!(removed.errors.contains("still has access to /secret/docs"), "{removed:?}");
-    let listed = ann.cli.run(&["sharing", "list", "Team", "--all"]);
+    let listed = ann.cli.run(&["sharing", "list", "Team", "--all"]).output;
     assert!(listed.contains(&format!("/secret/docs\t{}\tcontributor", bob.email)), "{listed}");
     ann.cli.run(&["sharing", "remove", "Team", &bob.email, "--all"]);
     assert_eq!(bob.get("/users/me/shared-items")["total"], 0);
