@@ -22,7 +22,7 @@ export const guestsText = {
     'Les fichiers et requêtes de l’invité comptent dans le quota et les budgets de cet ' +
     'utilisateur.',
   convert: 'Convertir en utilisateur',
-  convertTitle: (name: string) => `Convertir ${name} en utilisateur ?`,
+  convertTitle: (name: string) => `Convertir ${name} en utilisateur\u00a0?`,
   convertHint:
     'L’utilisateur garde ce qui est partagé, reçoit ses propres fichiers et voit tout ce ' +
     'qui est ouvert à tous. Il est déconnecté, puis se connecte comme les autres ' +
