@@ -174,7 +174,10 @@ fn a_preview_lists_the_changes_for_a_manager_and_stores_nothing() {
         assert_eq!(scene.events("permission.entry_removed").await, 0);
 
         scene.preview(&scene.bob, &scene.hr, into_open.clone()).await.expect(404);
-        scene.preview(&scene.bob, &scene.inner, json!({"remove_grant": bob})).await.expect(403);
+        let widening = json!({"add_entry": entry(&bob, &["WRITE"])});
+        scene.preview(&scene.bob, &scene.inner, widening).await.expect(403);
+        let left = scene.preview(&scene.bob, &scene.inner, json!({"remove_grant": bob})).await;
+        assert_eq!(left.expect(200).json()["own"]["lost"], json!(["READ"]));
         desk.post(&format!("/shares/{}/members", desk.share), member).await.expect(201);
         let summary = scene.preview(&scene.bob, &scene.hr, into_open).await.expect(200).json();
         assert_eq!(
