@@ -50,7 +50,7 @@ fn a_share_is_mailed_listed_and_followed_and_one_click_unsubscribes() {
         .header("content-type", "application/x-www-form-urlencoded")
         .body("List-Unsubscribe=One-Click");
     assert_eq!(runtime.block_on(async { click.send().await }).expect("a response").status(), 200);
-    let mail = ["requests", "mentions"];
+    let mail = ["requests", "mentions", "comments"];
     let expected = json!({"mail": mail, "digest_minutes": 1440, "is_mail_configured": true});
     assert_eq!(runtime.block_on(bob.json("/users/me/notice-preferences")), expected);
 }
