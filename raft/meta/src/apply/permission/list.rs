@@ -160,7 +160,7 @@ pub(super) fn gives(
     }
 }
 
-/// Keeps the rows by name and by end date in step with a list.
+/// Updates the indexes by trustee and by end date after an ACL changes.
 fn name(
     step: &mut Step<'_>,
     tenant: TenantId,

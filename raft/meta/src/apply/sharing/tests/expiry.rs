@@ -151,7 +151,7 @@ const COPIES: [(&str, Derive); 7] = [
         scene.run(scene.ann, Restore { item: scene.file }).unwrap();
         scene.file
     }),
-    ("a save where she is a member for good", |scene| {
+    ("a save where she is a permanent member", |scene| {
         stop_inheriting(scene, folder(scene.drafts), true);
         scene.tree.fixture.join(scene.tree.fixture.share, scene.cleo, Role::Contributor);
         save_as(scene, Some(scene.file))

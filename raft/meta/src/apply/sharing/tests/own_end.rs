@@ -87,7 +87,7 @@ fn a_temporary_admin_of_a_folder_reduces_access_but_extends_none() {
     assert_eq!([cleo, dan].map(|user| scene.mask(user, file)), [NONE, READ]);
 }
 
-/// Returns commands that would give access for good.
+/// Returns commands that would give permanent access.
 fn lasting(scene: &mut Scene) -> Vec<Command> {
     let Scene { ann, bob, cleo, plans, drafts, .. } = *scene;
     let (share, private) = (scene.tree.fixture.share, folder(drafts));
