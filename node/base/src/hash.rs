@@ -1,13 +1,25 @@
 //! Content addresses.
 
+mod backend;
+#[cfg(target_arch = "x86_64")]
+mod blocks;
 #[cfg(target_arch = "x86_64")]
 mod lanes;
+#[cfg(target_arch = "x86_64")]
+mod pairs;
+#[cfg(target_arch = "x86_64")]
+mod vectors;
 
 use std::fmt;
 use std::str::FromStr;
 
 use ring::digest::{self, Context};
 use serde::{Deserialize, Serialize};
+
+pub use backend::Backend;
+
+/// The most messages that [`sha256_each`] hashes side by side.
+pub const LANES_MAX: usize = 16;
 
 /// A SHA-256: the name of a chunk, and the checksum of a file. Lower-case hex in text.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -18,15 +30,12 @@ pub fn sha256(bytes: &[u8]) -> Sha256 {
     taken(&digest::digest(&digest::SHA256, bytes))
 }
 
-/// The SHA-256 of each of `messages`, in their order. Where the processor can work on two at once,
-/// that takes little more than half the time of one after the other.
+/// Returns the SHA-256 of each of `messages`, in their order.
+///
+/// It hashes as many side by side as the processor can. For the full speed, pass [`LANES_MAX`]
+/// messages of one length, or twice as many if their lengths differ.
 pub fn sha256_each<'a>(messages: impl IntoIterator<Item = &'a [u8]>) -> Vec<Sha256> {
-    let messages: Vec<&[u8]> = messages.into_iter().collect();
-    #[cfg(target_arch = "x86_64")]
-    if let Some(hashes) = lanes::sha256_each(&messages) {
-        return hashes;
-    }
-    messages.into_iter().map(sha256).collect()
+    backend::fastest(&messages.into_iter().collect::<Vec<_>>())
 }
 
 fn taken(digest: &digest::Digest) -> Sha256 {
@@ -123,7 +132,7 @@ mod tests {
     use proptest::prelude::*;
     use sha2::Digest;
 
-    use super::{Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
+    use super::{Backend, Generation, Sha256, Sha256Hasher, TryFromHexError, sha256, sha256_each};
     use crate::limits::CHUNK_MAX;
 
     #[test]
@@ -145,20 +154,36 @@ mod tests {
         }
 
         #[test]
-        fn messages_have_the_same_hashes_together_as_alone(
-            messages in vec(vec(any::<u8>(), 0..700), 0..8),
+        fn every_back_end_agrees_with_sha2(
+            lengths in vec(prop_oneof![9 => 0..700_usize, 1 => 0..9000_usize], 0..50),
+            seed: u32,
         ) {
-            let alone: Vec<Sha256> = messages.iter().map(|message| sha256(message)).collect();
-            prop_assert_eq!(sha256_each(messages.iter().map(Vec::as_slice)), alone);
+            let bytes = noise(9050, seed);
+            let messages = lengths.iter().enumerate().map(|(at, length)| &bytes[at..at + length]);
+            assert_all_agree(&messages.collect::<Vec<_>>());
+        }
+    }
+
+    fn noise(length: usize, seed: u32) -> Vec<u8> {
+        let next = |state: &u32| Some(state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223));
+        let states = std::iter::successors(Some(seed), next);
+        states.take(length).map(|state| state.to_be_bytes()[0]).collect()
+    }
+
+    fn assert_all_agree(messages: &[&[u8]]) {
+        let expected: Vec<Sha256> =
+            messages.iter().map(|message| Sha256(sha2::Sha256::digest(message).into())).collect();
+        assert_eq!(sha256_each(messages.iter().copied()), expected);
+        for backend in Backend::available() {
+            assert_eq!(backend.sha256_each(messages), expected, "{}", backend.name());
         }
     }
 
     #[test]
     fn a_message_may_end_anywhere_in_a_block_and_beside_the_longest_chunk() {
-        let bytes: Vec<u8> = (0..CHUNK_MAX).map(|at| (at * 7 + at / 251) as u8).collect();
+        let bytes = noise(CHUNK_MAX, 1);
         let messages = [CHUNK_MAX].into_iter().chain(0..=256).map(|len| &bytes[CHUNK_MAX - len..]);
-        let alone: Vec<Sha256> = messages.clone().map(sha256).collect();
-        assert_eq!(sha256_each(messages), alone);
+        assert_all_agree(&messages.collect::<Vec<_>>());
     }
 
     #[test]

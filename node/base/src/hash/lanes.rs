@@ -1,170 +1,99 @@
-//! SHA-256 (FIPS 180-4) of two messages at a time, with the instructions that x86 has for it.
-//!
-//! Each round waits for the one before, so one message leaves the processor's unit for SHA idle
-//! half of the time; the rounds of a second one fit into the gaps. Libraries do this for messages
-//! of one length. Chunks have any, so here a lane whose message ends is given the next one.
+//! Distributes messages of any length over the lanes of a vector back end.
 
-use std::arch::x86_64::{
-    __m128i, _mm_add_epi32, _mm_alignr_epi8, _mm_extract_epi32, _mm_set_epi32, _mm_set_epi64x,
-    _mm_sha256msg1_epu32, _mm_sha256msg2_epu32, _mm_sha256rnds2_epu32, _mm_shuffle_epi8,
-    _mm_shuffle_epi32,
-};
+use std::cmp::Reverse;
 
 use super::Sha256;
+use super::blocks::{Block, INITIAL, Tail, digest};
 
-/// The SHA-256 of each message; nothing where the processor lacks the instructions.
-#[expect(unsafe_code, reason = "the compiler cannot know what the processor will be")]
-pub(super) fn sha256_each(messages: &[&[u8]]) -> Option<Vec<Sha256>> {
-    let is_able = is_x86_feature_detected!("sha") && is_x86_feature_detected!("sse4.1");
-    // SAFETY: the function asks for nothing but these two features.
-    is_able.then(|| unsafe { in_pairs(messages) })
-}
+/// The eight words of the hash state, each for all lanes.
+pub(super) type States<const N: usize> = [[i32; N]; 8];
 
-#[target_feature(enable = "sha,sse4.1")]
-fn in_pairs(messages: &[&[u8]]) -> Vec<Sha256> {
-    let mut lanes: Vec<Lane<'_>> = messages.iter().map(|message| Lane::new(message)).collect();
-    if let Some((mut longer, others)) = lanes.split_first_mut() {
-        for next in others {
-            advance([&mut *longer, &mut *next]);
-            if longer.blocks.is_empty() {
-                longer = next;
-            }
-        }
-    }
-    lanes.into_iter().zip(messages).map(|(lane, message)| lane.finish(message)).collect()
-}
-
-type Block = [u8; 64];
-
-/// The eight words of a hash, as the instructions take them: the first named in the highest place.
-#[derive(Clone, Copy)]
-struct State {
-    abef: __m128i,
-    cdgh: __m128i,
-}
-
-/// A message that is being hashed.
+/// The progress of the message in one lane.
 struct Lane<'a> {
-    state: State,
-    /// The whole blocks that are still to come.
+    index: usize,
+    /// The blocks to hash next. Never empty between steps.
     blocks: &'a [Block],
+    /// The blocks to hash after those.
+    rest: &'a [Block],
 }
 
-impl<'a> Lane<'a> {
-    #[target_feature(enable = "sha,sse4.1")]
-    fn new(message: &'a [u8]) -> Self {
-        let [a, b, c, d, e, f, g, h] = INITIAL;
-        let state = State { abef: _mm_set_epi32(a, b, e, f), cdgh: _mm_set_epi32(c, d, g, h) };
-        Self { state, blocks: message.as_chunks().0 }
-    }
-
-    /// Hashes what is left of the message, and its padding (5.1.1).
-    #[target_feature(enable = "sha,sse4.1")]
-    fn finish(mut self, message: &[u8]) -> Sha256 {
-        advance([&mut self]);
-        let (_, rest) = message.as_chunks::<64>();
-        let mut room = [0; 128];
-        let padded = &mut room[..(rest.len() + 9).next_multiple_of(64)];
-        let (filled, bits) = padded.split_at_mut(padded.len() - 8);
-        filled[..rest.len()].copy_from_slice(rest);
-        filled[rest.len()] = 0x80;
-        bits.copy_from_slice(&(message.len() as u64 * 8).to_be_bytes());
-        let mut last = Lane { state: self.state, blocks: padded.as_chunks().0 };
-        advance([&mut last]);
-        let ([a, b, e, f], [c, d, g, h]) = (words(last.state.abef), words(last.state.cdgh));
-        let bytes = [a, b, c, d, e, f, g, h].map(i32::to_be_bytes);
-        Sha256(bytes.as_flattened().try_into().expect("eight words have 32 bytes"))
-    }
-}
-
-/// Hashes blocks of all lanes side by side, until one of them has no more.
-#[target_feature(enable = "sha,sse4.1")]
-fn advance<const N: usize>(lanes: [&mut Lane<'_>; N]) {
-    let common = lanes.iter().map(|lane| lane.blocks.len()).min().unwrap_or(0);
-    let mut states: [State; N] = std::array::from_fn(|lane| lanes[lane].state);
-    // A compiler that knows how many there are writes all rounds of one lane before the next
-    // lane's, further apart than the processor looks ahead.
-    let rounds = std::hint::black_box(ROUND.as_chunks::<4>().0);
-    for at in 0..common {
-        let before = states;
-        let mut schedules: [_; N] = std::array::from_fn(|lane| load(&lanes[lane].blocks[at]));
-        for constants in rounds {
-            for (state, schedule) in states.iter_mut().zip(&mut schedules) {
-                four_rounds(state, schedule, *constants);
+/// Returns the hash of each message. `compress` hashes the same number of blocks in every lane.
+///
+/// A lane whose message ends takes the next one. The longest go first, so that all lanes finish at
+/// about the same time.
+pub(super) fn sha256_each<const N: usize>(
+    messages: &[&[u8]],
+    compress: impl Fn(&mut States<N>, [&[Block]; N]),
+) -> Vec<Sha256> {
+    let tails: Vec<Tail> = messages.iter().map(|message| Tail::of(message)).collect();
+    let mut waiting = longest_first(messages).into_iter();
+    let mut hashes = vec![Sha256([0; 32]); messages.len()];
+    let mut lanes: [Option<Lane<'_>>; N] = [const { None }; N];
+    let mut states = [[0; N]; 8];
+    loop {
+        for (at, lane) in lanes.iter_mut().enumerate().filter(|(_, lane)| lane.is_none()) {
+            let Some(index) = waiting.next() else { break };
+            states.iter_mut().zip(INITIAL).for_each(|(words, initial)| words[at] = initial);
+            *lane = Some(match (messages[index].as_chunks().0, tails[index].blocks()) {
+                ([], blocks) => Lane { index, blocks, rest: &[] },
+                (blocks, rest) => Lane { index, blocks, rest },
+            });
+        }
+        let busy = lanes.iter().flatten().map(|lane| lane.blocks);
+        let Some(shortest) = busy.min_by_key(|blocks| blocks.len()) else { return hashes };
+        // An idle lane repeats the work of a busy one, and its state is ignored.
+        let step = shortest.len();
+        let blocks =
+            lanes.each_ref().map(|it| it.as_ref().map_or(shortest, |it| &it.blocks[..step]));
+        compress(&mut states, blocks);
+        for (at, slot) in lanes.iter_mut().enumerate() {
+            let Some(lane) = slot else { continue };
+            lane.blocks = &lane.blocks[step..];
+            if lane.blocks.is_empty() {
+                lane.blocks = std::mem::take(&mut lane.rest);
+            }
+            if lane.blocks.is_empty() {
+                hashes[lane.index] = digest(states.each_ref().map(|words| words[at]));
+                *slot = None;
             }
         }
-        for (state, before) in states.iter_mut().zip(before) {
-            state.abef = _mm_add_epi32(state.abef, before.abef);
-            state.cdgh = _mm_add_epi32(state.cdgh, before.cdgh);
-        }
-    }
-    for (lane, state) in lanes.into_iter().zip(states) {
-        *lane = Lane { state, blocks: &lane.blocks[common..] };
     }
 }
 
-/// Four rounds with their constants (6.2.2). `schedule` has the words of these and of the next
-/// twelve, and moves on by four.
-#[inline]
-#[target_feature(enable = "sha,sse4.1")]
-fn four_rounds(state: &mut State, schedule: &mut [__m128i; 4], [k0, k1, k2, k3]: [i32; 4]) {
-    let [now, second, third, fourth] = *schedule;
-    let added = _mm_add_epi32(now, _mm_set_epi32(k3, k2, k1, k0));
-    // After two rounds the words a, b, e, f of before are c, d, g, h: the two change places twice.
-    state.cdgh = _mm_sha256rnds2_epu32(state.cdgh, state.abef, added);
-    state.abef = _mm_sha256rnds2_epu32(state.abef, state.cdgh, _mm_shuffle_epi32::<0x0E>(added));
-    let begun = _mm_sha256msg1_epu32(now, second);
-    let begun = _mm_add_epi32(begun, _mm_alignr_epi8::<4>(fourth, third));
-    *schedule = [second, third, fourth, _mm_sha256msg2_epu32(begun, fourth)];
+/// Returns the indexes of the messages, ordered by falling length.
+pub(super) fn longest_first(messages: &[&[u8]]) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..messages.len()).collect();
+    order.sort_unstable_by_key(|&index| Reverse(messages[index].len()));
+    order
 }
 
-/// The sixteen big-endian words of a block.
-#[inline]
-#[target_feature(enable = "sha,sse4.1")]
-fn load(block: &Block) -> [__m128i; 4] {
-    let big_endian = _mm_set_epi64x(0x0c0d_0e0f_0809_0a0b, 0x0405_0607_0001_0203);
-    let half = |at: usize| i64::from_le_bytes(block.as_chunks().0[at]);
-    let four = |at: usize| _mm_shuffle_epi8(_mm_set_epi64x(half(at + 1), half(at)), big_endian);
-    [four(0), four(2), four(4), four(6)]
-}
-
-/// From the highest place down.
-#[target_feature(enable = "sha,sse4.1")]
-fn words(four: __m128i) -> [i32; 4] {
-    [
-        _mm_extract_epi32::<3>(four),
-        _mm_extract_epi32::<2>(four),
-        _mm_extract_epi32::<1>(four),
-        _mm_extract_epi32::<0>(four),
-    ]
-}
-
-/// The hash before the first block (5.3.3).
-const INITIAL: [i32; 8] = roots_of_primes(2);
-/// What each round adds (4.2.2).
-const ROUND: [i32; 64] = roots_of_primes(3);
-
-/// Of the first primes' roots of this degree, the first 32 bits behind the point.
-const fn roots_of_primes<const N: usize>(degree: u32) -> [i32; N] {
-    let (mut fractions, mut found, mut number) = ([0; N], 0, 2_u128);
-    while found < N {
-        let mut divisor = 2;
-        while number % divisor != 0 {
-            divisor += 1;
-        }
-        if divisor == number {
-            // Bit by bit: the root has at most 4 before the point.
-            let (mut root, mut bit) = (0_u128, 1 << 35);
-            while bit > 0 {
-                if (root | bit).pow(degree) <= number << (32 * degree) {
-                    root |= bit;
-                }
-                bit >>= 1;
-            }
-            fractions[found] = root as i32;
-            found += 1;
-        }
-        number += 1;
+/// Returns how many of the longest messages are faster to hash outside the lanes, where they would
+/// leave other lanes idle. `blocks` has the lengths in falling order. One step of all `lanes` takes
+/// as long as `step_cost` blocks outside them.
+pub(super) fn count_outside(blocks: &[usize], lanes: usize, step_cost: usize) -> usize {
+    let total: usize = blocks.iter().sum();
+    let (mut best, mut outside) = ((total, blocks.len()), 0);
+    for (count, &longest) in blocks.iter().enumerate() {
+        // With more messages than lanes, some lane takes two.
+        let doubled = blocks.get(count + lanes).map_or(0, |last| blocks[count + lanes - 1] + last);
+        let steps = longest.max(doubled).max((total - outside).div_ceil(lanes));
+        best = best.min((outside + steps * step_cost, count));
+        outside += longest;
     }
-    fractions
+    best.1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::count_outside;
+
+    #[test]
+    fn messages_that_would_leave_lanes_idle_stay_outside() {
+        assert_eq!(count_outside(&[], 8, 4), 0);
+        assert_eq!(count_outside(&[100; 3], 8, 4), 3);
+        assert_eq!(count_outside(&[100; 5], 8, 4), 0);
+        assert_eq!(count_outside(&[100; 9], 8, 4), 1);
+        assert_eq!(count_outside(&[100; 16], 8, 4), 0);
+        assert_eq!(count_outside(&[900, 10, 10, 10, 10, 10, 10], 8, 4), 1);
+    }
 }
