@@ -12,14 +12,26 @@ const KEPT_MIN: usize = 64 << 10;
 /// Capacities up to this are powers of two. With few sizes, a free buffer usually fits, and the
 /// allocator does not keep pages for dozens of size classes on every thread.
 const ROUNDED_MAX: usize = 4 << 20;
+/// A pool that is in use frees a buffer that has waited for this many calls of [`release_unused`].
+/// Its size therefore follows the transfers in flight.
+const PERIODS_KEPT_MAX: u64 = 8;
 
 /// The pools of this process, for [`release_unused`].
 static POOLS: Mutex<Vec<Weak<Mutex<Free>>>> = Mutex::new(Vec::new());
 
-/// Empties every pool that was not used since the previous call. Returns the bytes freed.
+fn pools() -> Vec<Arc<Mutex<Free>>> {
+    held(&POOLS).iter().filter_map(Weak::upgrade).collect()
+}
+
+/// Empties every pool that was not used since the previous call, and frees the surplus of the
+/// others. Returns the bytes that the emptied pools held.
 pub fn release_unused() -> usize {
-    let pools: Vec<_> = held(&POOLS).iter().filter_map(Weak::upgrade).collect();
-    pools.iter().map(|pool| held(pool).release_if_unused()).sum()
+    pools().iter().map(|pool| held(pool).release_if_unused()).sum()
+}
+
+/// Returns whether any pool holds a free buffer.
+pub fn is_any_kept() -> bool {
+    pools().iter().any(|pool| !held(pool).buffers.is_empty())
 }
 
 /// Buffers that wait to be used again. Clones are the same ones.
@@ -27,8 +39,10 @@ pub fn release_unused() -> usize {
 pub struct Buffers(Arc<Mutex<Free>>);
 
 struct Free {
-    /// Least recently used first.
-    buffers: Vec<Vec<u8>>,
+    /// Least recently used first, each with the period in which it came back.
+    buffers: Vec<(u64, Vec<u8>)>,
+    /// The number of calls of [`release_unused`].
+    period: u64,
     /// Bytes that may still be kept; beyond, buffers are given back to the machine.
     room: usize,
     kept_max: usize,
@@ -39,7 +53,8 @@ struct Free {
 impl Buffers {
     /// None yet; at most `kept_max` bytes of them will be kept.
     pub fn keeping(kept_max: usize) -> Self {
-        let free = Free { buffers: Vec::new(), room: kept_max, kept_max, is_used: false };
+        let free =
+            Free { buffers: Vec::new(), period: 0, room: kept_max, kept_max, is_used: false };
         let pool = Arc::new(Mutex::new(free));
         let mut pools = held(&POOLS);
         pools.retain(|pool| pool.strong_count() > 0);
@@ -49,7 +64,8 @@ impl Buffers {
 
     /// A buffer of this length. What is in it, nobody knows.
     pub fn take(&self, len: usize) -> Buffer {
-        let mut buffer = self.lend(len, |capacity| vec![0; capacity]);
+        let mut buffer = self.lend(len);
+        // The rest of the capacity stays untouched, so it need not be resident.
         if buffer.bytes.len() < len {
             buffer.bytes.resize(len, 0);
         }
@@ -59,24 +75,24 @@ impl Buffers {
     /// Room for so many bytes that come piece by piece. None of it is touched before they are
     /// there: who announces bytes need not send them.
     pub fn gather(&self, len: usize) -> Gathered {
-        Gathered { buffer: self.lend(len, Vec::with_capacity), filled: 0 }
+        Gathered { buffer: self.lend(len), filled: 0 }
     }
 
-    fn lend(&self, len: usize, fresh: impl FnOnce(usize) -> Vec<u8>) -> Buffer {
+    fn lend(&self, len: usize) -> Buffer {
         let home = (len >= KEPT_MIN).then(|| Arc::clone(&self.0));
         let kept = home.as_ref().and_then(|home| held(home).pop(len));
         let is_rounded = (KEPT_MIN..=ROUNDED_MAX).contains(&len);
         let capacity = if is_rounded { len.next_power_of_two() } else { len };
-        Buffer { bytes: kept.unwrap_or_else(|| fresh(capacity)), len, home }
+        Buffer { bytes: kept.unwrap_or_else(|| Vec::with_capacity(capacity)), len, home }
     }
 }
 
 impl Free {
     /// Takes a buffer that is long enough, and at most twice as long.
     fn pop(&mut self, len: usize) -> Option<Vec<u8>> {
-        let is_fitting = |bytes: &Vec<u8>| (len..=2 * len).contains(&bytes.capacity());
+        let is_fitting = |(_, bytes): &(u64, Vec<u8>)| (len..=2 * len).contains(&bytes.capacity());
         let at = self.buffers.iter().rposition(is_fitting)?;
-        let bytes = self.buffers.remove(at);
+        let (_, bytes) = self.buffers.remove(at);
         self.room += bytes.capacity();
         Some(bytes)
     }
@@ -87,15 +103,19 @@ impl Free {
             return;
         }
         while self.room < bytes.capacity() {
-            self.room += self.buffers.remove(0).capacity();
+            self.room += self.buffers.remove(0).1.capacity();
         }
         self.room -= bytes.capacity();
-        self.buffers.push(bytes);
+        self.buffers.push((self.period, bytes));
         self.is_used = true;
     }
 
     fn release_if_unused(&mut self) -> usize {
+        self.period += 1;
         if std::mem::take(&mut self.is_used) {
+            let oldest = self.period.saturating_sub(PERIODS_KEPT_MAX);
+            let surplus = self.buffers.partition_point(|(period, _)| *period < oldest);
+            self.room += self.buffers.drain(..surplus).map(|(_, it)| it.capacity()).sum::<usize>();
             return 0;
         }
         self.buffers.clear();
@@ -180,10 +200,10 @@ fn held<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Buffers, held};
+    use super::{Buffers, PERIODS_KEPT_MAX, held};
 
     fn kept(buffers: &Buffers) -> Vec<usize> {
-        held(&buffers.0).buffers.iter().map(Vec::capacity).collect()
+        held(&buffers.0).buffers.iter().map(|(_, bytes)| bytes.capacity()).collect()
     }
 
     /// The unit of these tests.
@@ -233,6 +253,21 @@ mod tests {
             assert_eq!((release(), kept(&buffers).len()), (256 * K, 0));
             assert_eq!(release(), 0);
         }
+    }
+
+    #[test]
+    fn a_pool_in_use_shrinks_to_the_buffers_in_flight() {
+        let buffers = Buffers::keeping(400 * K);
+        let burst = || drop([(); 3].map(|()| buffers.take(100 * K)));
+        burst();
+        for _ in 0..=PERIODS_KEPT_MAX {
+            assert_eq!(kept(&buffers).len(), 3);
+            drop(buffers.take(100 * K));
+            assert_eq!(held(&buffers.0).release_if_unused(), 0);
+        }
+        assert_eq!(kept(&buffers).len(), 1);
+        burst();
+        assert_eq!(kept(&buffers).len(), 3, "the freed buffers made room");
     }
 
     #[test]
