@@ -15,6 +15,7 @@ mod link_downloads;
 mod listing;
 mod page;
 mod process;
+mod processor;
 pub(crate) mod proxy;
 mod rounds;
 mod row;
@@ -151,10 +152,10 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         rows.extend(result.err().map(|failure| Row::failed(name, &failure)));
         println!("{name} took {:.0?}", start.elapsed());
     };
-    for (name, scenario) in SCENARIOS.into_iter().filter(|(name, _)| options.wants(name)) {
+    for &(name, scenario) in SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
         run_scenario(name, &|scratch| scenario(&binaries, scratch, sizes));
     }
-    for (name, scenario) in cluster::SCENARIOS.into_iter().filter(|(name, _)| options.wants(name)) {
+    for &(name, scenario) in cluster::SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
         run_scenario(name, &|scratch| {
             let (profile, garage) = (&options.profile, options.garage.clone());
             scenario(&Place { project, profile, binaries: &binaries, scratch, sizes, garage })

@@ -93,10 +93,10 @@ pub(super) fn fastest(messages: &[&[u8]]) -> Vec<Sha256> {
     // The last number is how many blocks `narrow` hashes in the time of one step of all lanes.
     let (narrow, wide, width, step_cost) =
         match (Backend::sha_pairs(), Backend::avx512(), Backend::avx2()) {
-            (Some(pairs), Some(wide), _) if is_intel() => (pairs, wide, avx512::LANES, 10),
+            (Some(pairs), Some(wide), _) if is_intel() => (pairs, wide, avx512::LANES, 8),
             (Some(pairs), _, _) => return pairs.sha256_each(messages),
             (None, Some(wide), _) => (Backend::SERIAL, wide, avx512::LANES, 3),
-            (None, None, Some(wide)) => (Backend::SERIAL, wide, avx2::LANES, 4),
+            (None, None, Some(wide)) => (Backend::SERIAL, wide, avx2::LANES, 3),
             (None, None, None) => return Backend::SERIAL.sha256_each(messages),
         };
     if messages.len() <= step_cost {

@@ -1,4 +1,4 @@
-//! What others do on this machine: openssl's SHA-256, and rsync to a daemon on loopback.
+//! Baselines on this machine: OpenSSL's SHA-256, a direct copy, and rsync to a daemon on loopback.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -16,8 +16,34 @@ use super::row::Figure;
 
 /// The seconds that `openssl dgst -sha256` takes, the file being in memory.
 pub(crate) fn openssl_sha256(file: &Path) -> Result<Figure, Failure> {
+    time(Command::new("openssl").args(["dgst", "-sha256"]).arg(file))
+}
+
+/// The seconds in which OpenSSL hashes as many bytes as `file` has, in messages of 256 KiB that are
+/// in memory, as if an x86 processor had no SHA instructions.
+pub(crate) fn openssl_sha256_without_sha(file: &Path) -> Result<Figure, Failure> {
+    let size = fs::metadata(file).map_err(Failure::file(file))?.len();
+    let mut command = Command::new("openssl");
+    command.args(["speed", "-mr", "-elapsed", "-seconds", "2", "-bytes", "262144", "sha256"]);
+    // Clears bit 29 of the second capability word, which stands for the SHA extension.
+    let printed = output(command.env("OPENSSL_ia32cap", ":~0x20000000"))?;
+    let line = printed.lines().find(|line| line.starts_with("+F:"));
+    match line.and_then(|line| line.rsplit(':').next()?.parse::<f64>().ok()) {
+        Some(rate) => Ok(Figure::Seconds(size as f64 / rate)),
+        None => Err(Failure::Answer { from: describe(&command), wanted: "a rate", got: printed }),
+    }
+}
+
+/// The seconds to copy a file past the page cache, and to sync the copy.
+pub(crate) fn direct_copy(file: &Path, copy: &Path) -> Result<Figure, Failure> {
+    let mut command = Command::new("dd");
+    command.arg(format!("if={}", file.display())).arg(format!("of={}", copy.display()));
+    time(command.args(["bs=4M", "iflag=direct", "oflag=direct", "conv=fsync", "status=none"]))
+}
+
+fn time(command: &mut Command) -> Result<Figure, Failure> {
     let start = Instant::now();
-    output(Command::new("openssl").args(["dgst", "-sha256"]).arg(file))?;
+    output(command)?;
     Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
 }
 
@@ -27,9 +53,7 @@ pub(crate) fn rsync(
     from: impl AsRef<OsStr>,
     to: impl AsRef<OsStr>,
 ) -> Result<Figure, Failure> {
-    let start = Instant::now();
-    output(Command::new("rsync").args(flags.split(' ')).arg(from).arg(to))?;
-    Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
+    time(Command::new("rsync").args(flags.split(' ')).arg(from).arg(to))
 }
 
 /// Returns the URL of a path in the module of a [`Daemon`], or of a proxy to one.

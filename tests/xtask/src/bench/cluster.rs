@@ -7,6 +7,7 @@ mod etcd;
 mod failover;
 mod garage;
 mod grpc;
+mod hashing;
 mod idle;
 mod large;
 mod load;
@@ -56,7 +57,8 @@ impl Place<'_> {
 
 type Scenario = fn(&Place<'_>) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 12] = [
+pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
+    ("hashing", hashing::measure),
     ("commits", |place| place.medians(commits::measure)),
     ("cluster-large", large::measure),
     ("cluster-small", small::measure),

@@ -2,11 +2,13 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::failure::Failure;
+use crate::project::output;
 
 use super::row::Figure;
 
@@ -110,11 +112,23 @@ impl Connection {
         let (status, received) = sent
             .and_then(|()| read_response(&mut self.reader, &mut std::io::sink()))
             .map_err(Failure::io(format!("GET {path}")))?;
-        if (status, received) == (200, size) {
+        if matches!(status, 200 | 206) && received == size {
             return Ok(());
         }
         let got = format!("status {status} and {received} bytes of {size}");
         Err(Failure::Answer { from: format!("GET {path}"), wanted: "the complete content", got })
+    }
+
+    /// Like [`Self::discard`], but by running `curl`.
+    pub(crate) fn discard_by_curl(&self, path: &str, size: u64) -> Result<(), Failure> {
+        let mut curl = Command::new("curl");
+        curl.args(["--silent", "--fail", "--noproxy", "*", "--output", "/dev/null"]);
+        curl.args(["--write-out", "%{size_download}", "--header", self.bearer.trim_end()]);
+        let got = output(curl.arg(format!("http://{}{path}", self.host)))?;
+        if got.trim().parse() == Ok(size) {
+            return Ok(());
+        }
+        Err(Failure::Answer { from: format!("curl {path}"), wanted: "the complete content", got })
     }
 
     /// The seconds within which 99 of 100 of `count` GETs were answered, to the last byte.

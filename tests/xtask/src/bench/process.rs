@@ -27,6 +27,9 @@ pub(super) const RESIDENT_PEAK: &str = "VmHWM:";
 /// The field with the resident memory that no file backs, which the kernel cannot drop.
 pub(super) const ANONYMOUS: &str = "RssAnon:";
 
+/// The field of `/proc/PID/smaps_rollup` that divides each shared page among its processes.
+pub(super) const PROPORTIONAL: &str = "Pss:";
+
 /// What a process and its finished children have used since its start.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Usage {
@@ -88,13 +91,14 @@ pub(super) fn unlinked_bytes(pid: u32) -> Result<u64, Failure> {
 
 /// Returns the sum of a memory field over the processes, in bytes.
 pub(super) fn memory(pids: &[u32], field: &'static str) -> Result<u64, Failure> {
+    let file = if field == PROPORTIONAL { "smaps_rollup" } else { "status" };
     let mut total = 0;
     for pid in pids {
-        let status = read(*pid, "status")?;
+        let status = read(*pid, file)?;
         let line = status.lines().find_map(|line| line.strip_prefix(field));
         let kib = line.and_then(|line| line.trim().strip_suffix(" kB")?.parse::<u64>().ok());
         let Some(kib) = kib else {
-            let from = format!("/proc/{pid}/status");
+            let from = format!("/proc/{pid}/{file}");
             return Err(Failure::Answer { from, wanted: field, got: status });
         };
         total += kib << 10;
@@ -108,6 +112,8 @@ pub(super) fn sample_memory<T>(
     field: &'static str,
     work: impl FnOnce() -> T,
 ) -> (T, Figure) {
+    // The kernel walks all pages for the proportional size, which would slow the process.
+    let interval = if field == PROPORTIONAL { SAMPLE_INTERVAL * 20 } else { SAMPLE_INTERVAL };
     let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         let sampler = scope.spawn(|| {
@@ -118,7 +124,7 @@ pub(super) fn sample_memory<T>(
                 if is_done.load(Ordering::Relaxed) {
                     return peak;
                 }
-                std::thread::sleep(SAMPLE_INTERVAL);
+                std::thread::sleep(interval);
             }
         });
         let result = work();

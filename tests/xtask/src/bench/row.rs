@@ -95,6 +95,17 @@ impl Row {
         Self { name, ours, baseline: peer, against, bound }
     }
 
+    /// Creates a row that holds if ours is at most `bound` times the baseline.
+    pub(crate) fn at_most(
+        name: &'static str,
+        ours: Figure,
+        baseline: Figure,
+        against: &'static str,
+        bound: f64,
+    ) -> Self {
+        Self { name, ours, baseline, against, bound }
+    }
+
     /// Creates a row with neither a baseline nor a target.
     pub(crate) fn reported(name: &'static str, ours: Figure, note: &'static str) -> Self {
         Self { name, ours, baseline: Figure::Unknown, against: note, bound: f64::NAN }

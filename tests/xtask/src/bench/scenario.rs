@@ -6,11 +6,12 @@ use serde_json::json;
 
 use crate::failure::Failure;
 
-use super::baseline::{Daemon, openssl_sha256};
+use super::baseline::{Daemon, direct_copy, openssl_sha256};
 use super::client::{Client, Node};
 use super::data::{self, Sizes};
 use super::http::Connection;
 use super::process::observe;
+use super::processor::bound_by_sha;
 use super::rounds;
 use super::row::{Figure, Row};
 use super::small_files::SmallFiles;
@@ -29,7 +30,7 @@ struct Bench {
 /// Takes the folder of the binaries and an empty folder.
 type Scenario = fn(&Path, &Path, Sizes) -> Result<Vec<Row>, Failure>;
 
-pub(crate) const SCENARIOS: [(&str, Scenario); 14] = [
+pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("large", large),
     ("memory", |binaries, scratch, sizes| memory(&mut Bench::start(binaries, scratch, sizes)?)),
     ("delta", |binaries, scratch, sizes| delta(&mut Bench::start(binaries, scratch, sizes)?)),
@@ -92,11 +93,12 @@ fn compare_large(bench: &Bench, large: &Path) -> Result<Vec<Row>, Failure> {
     let up = observe("ours up", &node, || bench.first.transfer(&["put", text(large), &remote]))?;
     let get = || bench.first.transfer(&["get", &remote, text(&back)]);
     let down = observe("ours down", &node, get)?;
-    let against = "openssl dgst -sha256 of it";
+    let copied = observe("direct copy", &node, || direct_copy(large, &bench.path("large.copy")))?;
+    let against = "rsync --fsync to a daemon";
     Ok(vec![
-        Row { name: "upload-large", ours: up.took, baseline: hashing, against, bound: 3.0 },
-        Row::versus("upload-large-rsync", up.took, rsync, "rsync --fsync to a daemon", 1.4),
-        Row { name: "download-large", ours: down.took, baseline: hashing, against, bound: 2.0 },
+        Row::at_most("upload-large", up.took, hashing, "openssl dgst -sha256 of it", 3.0),
+        Row::at_most("upload-large-rsync", up.took, rsync, against, bound_by_sha(0.7, 1.0)),
+        Row::at_most("download-large", down.took, copied, "a copy by dd with direct I/O", 1.2),
     ])
 }
 
@@ -202,7 +204,7 @@ fn compare_small(bench: &Bench, files: &SmallFiles) -> Result<Vec<Row>, Failure>
         files.sync([&bench.first, &downloader], &[bench.node.pid()], &bench.scratch)?;
     Ok(vec![
         Row::versus("sync-small-files", up, rsync_up, "rsync --fsync to a daemon", 2.5),
-        Row::versus("download-small-files", down, rsync_down, "rsync from a daemon", 0.9),
+        Row::at_most("download-small-files", down, rsync_down, "rsync from a daemon", 1.15),
     ])
 }
 

@@ -39,7 +39,7 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
         Row::versus("commits-single", nested[0], peer[0], against, 1.0),
         Row::versus("commits", nested[1], peer[1], against, 1.2),
         Row::versus("commits-plain-single", plain[0], peer[0], against, 1.0),
-        Row::versus("commits-plain", plain[1], peer[1], against, 1.6),
+        Row::versus("commits-plain", plain[1], peer[1], against, 1.2),
     ])
 }
 

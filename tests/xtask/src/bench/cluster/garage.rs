@@ -118,6 +118,23 @@ impl Garage {
         connection.discard(&path, &headers, size)
     }
 
+    /// Downloads an object in ranges of 16 MiB, four at a time, as S3 clients do.
+    pub(super) fn get_in_ranges(&self, name: &str, size: u64) -> Result<(), Failure> {
+        const RANGE: u64 = 16 << 20;
+        let path = format!("/{BUCKET}/{name}");
+        let get_range = |connection: &mut Connection, number: u64| {
+            let (start, end) = (number * RANGE, size.min((number + 1) * RANGE));
+            let signed = sign("GET", connection.host(), &path, &self.date);
+            let headers = format!("{signed}Range: bytes={start}-{}\r\n", end - 1);
+            connection.discard(&path, &headers, end - start)
+        };
+        let mut connections = vec![];
+        for _ in 0..4 {
+            connections.extend(self.connect(1)?);
+        }
+        super::load::rate(&mut connections, size.div_ceil(RANGE), get_range).map(drop)
+    }
+
     /// Puts an object.
     pub(super) fn put(
         &self,

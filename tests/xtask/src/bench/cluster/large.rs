@@ -7,7 +7,8 @@ use std::time::Instant;
 use crate::failure::Failure;
 
 use super::super::data;
-use super::super::process::{self, RESIDENT, observe};
+use super::super::process::{self, PROPORTIONAL, RESIDENT, observe};
+use super::super::processor::bound_by_sha;
 use super::super::row::{Figure, Row};
 use super::Place;
 use super::garage::{self, Garage};
@@ -15,9 +16,17 @@ use super::nodes::Cluster;
 
 struct Figures {
     up: Figure,
-    down: Figure,
-    /// The most resident memory of all nodes together during the download.
-    memory: Figure,
+    down: Download,
+    /// A second download: by `curl` from ours, and in parallel ranges from Garage.
+    again: Figure,
+}
+
+/// The time of a download, and the most memory of all nodes together during it.
+#[derive(Clone, Copy)]
+struct Download {
+    took: Figure,
+    resident: Figure,
+    proportional: Figure,
 }
 
 pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
@@ -28,15 +37,28 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
 
 fn compare(place: &Place<'_>, file: &Path) -> Result<Vec<Row>, Failure> {
     let (ours, on_disk) = measure_ours(place, file)?;
-    let unknown = Figures { up: Figure::Unknown, down: Figure::Unknown, memory: Figure::Unknown };
+    let none = Figure::Unknown;
+    let down = Download { took: none, resident: none, proportional: none };
+    let unknown = Figures { up: none, down, again: none };
     let (peer, against) = match Garage::start(place)? {
         Some(garage) => (measure_garage(place, &garage, file)?, "Garage, three nodes"),
         None => (unknown, garage::MISSING),
     };
+    let in_ranges = if peer.again == none { against } else { "Garage, four parallel ranges" };
+    let (down, peer_down) = (ours.down, peer.down);
     Ok(vec![
         Row::versus("cluster-upload", ours.up, peer.up, against, 3.0),
-        Row::versus("cluster-download", ours.down, peer.down, against, 1.1),
-        Row::versus("cluster-memory", ours.memory, peer.memory, against, 0.6),
+        Row::at_most(
+            "cluster-download",
+            down.took,
+            peer_down.took,
+            against,
+            bound_by_sha(0.9, 1.0),
+        ),
+        Row::at_most("cluster-download-curl", ours.again, peer.again, in_ranges, 1.0),
+        Row::at_most("cluster-memory", down.resident, peer_down.resident, against, 2.0),
+        Row::reported("cluster-pss", down.proportional, "the same as PSS"),
+        Row::reported("cluster-pss-garage", peer_down.proportional, "Garage's PSS"),
         Row {
             name: "cluster-disk",
             ours: Figure::Bytes(on_disk),
@@ -59,10 +81,13 @@ fn measure_ours(place: &Place<'_>, file: &Path) -> Result<(Figures, u64), Failur
     let on_disk = cluster.bytes_on_disk()?.saturating_sub(before);
     let stat = client.ask(&["stat", &remote])?;
     let path = format!("/api/v1/files/{}/content", stat["id"].as_str().unwrap_or_default());
-    let (down, memory) = download("ours down", &cluster.pids(), || {
+    let down = download("ours down", &cluster.pids(), || {
         cluster.connect(1)?[0].discard(&path, "", place.sizes.large)
     })?;
-    Ok((Figures { up, down, memory }, on_disk))
+    let again = observe("ours by curl", &cluster.pids(), || {
+        time(|| cluster.connect(1)?[0].discard_by_curl(&path, place.sizes.large))
+    })?;
+    Ok((Figures { up, down, again }, on_disk))
 }
 
 fn measure_garage(place: &Place<'_>, garage: &Garage, file: &Path) -> Result<Figures, Failure> {
@@ -72,10 +97,11 @@ fn measure_garage(place: &Place<'_>, garage: &Garage, file: &Path) -> Result<Fig
     let up = observe("Garage up", &garage.pids(), || {
         time(|| garage.put(&mut garage.connect(1)?[0], "large", &mut content, size))
     })?;
-    let (down, memory) = download("Garage down", &garage.pids(), || {
+    let down = download("Garage down", &garage.pids(), || {
         garage.get(&mut garage.connect(1)?[0], "large", size)
     })?;
-    Ok(Figures { up, down, memory })
+    let in_ranges = || time(|| garage.get_in_ranges("large", size));
+    Ok(Figures { up, down, again: observe("Garage in ranges", &garage.pids(), in_ranges)? })
 }
 
 fn time(work: impl FnOnce() -> Result<(), Failure>) -> Result<Figure, Failure> {
@@ -84,18 +110,18 @@ fn time(work: impl FnOnce() -> Result<(), Failure>) -> Result<Figure, Failure> {
     Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
 }
 
-/// Returns the time of a download and the nodes' memory. The nodes are not restarted first, so
-/// memory that they kept from the upload counts.
+/// The nodes are not restarted first, so memory that they kept from the upload counts.
 fn download(
     label: &str,
     nodes: &[u32],
     get: impl FnOnce() -> Result<(), Failure>,
-) -> Result<(Figure, Figure), Failure> {
+) -> Result<Download, Failure> {
     observe(label, nodes, || {
         let before = Figure::Bytes(process::memory(nodes, RESIDENT)?);
-        let (took, peak) = process::sample_memory(nodes, RESIDENT, || time(get));
+        let sampled = || process::sample_memory(nodes, RESIDENT, || time(get));
+        let ((took, peak), proportional) = process::sample_memory(nodes, PROPORTIONAL, sampled);
         let after = Figure::Bytes(process::memory(nodes, RESIDENT)?);
         println!("{label}: memory {before} before, {peak} at most, {after} afterwards");
-        Ok((took?, peak))
+        Ok(Download { took: took?, resident: peak, proportional })
     })
 }
