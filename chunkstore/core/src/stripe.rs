@@ -103,6 +103,8 @@ pub struct Assembly {
     shape: Shape,
     /// The data shards one behind the other, so that a whole set needs no copying.
     data: Buffer,
+    /// A shard that is all of the stored bytes. It takes the place of `data`.
+    copy: Option<Bytes>,
     parity: Vec<(usize, Buffer)>,
     buffers: Option<Buffers>,
     filled: Vec<bool>,
@@ -123,9 +125,23 @@ impl Assembly {
         Self::within(shape, Some(buffers.clone()))
     }
 
+    /// A complete assembly that shares the memory of one full copy. Returns `None` if `shard` is
+    /// not such a copy.
+    pub fn of_copy(shape: Shape, shard: &Bytes, buffers: &Buffers) -> Option<Self> {
+        (shape.form == Form::Copies && shard.len() == shape.stored_len).then(|| Self {
+            shape,
+            data: Buffer::new(0),
+            copy: Some(shard.clone()),
+            parity: Vec::new(),
+            buffers: Some(buffers.clone()),
+            filled: vec![true; shape.shards()],
+        })
+    }
+
     fn within(shape: Shape, buffers: Option<Buffers>) -> Self {
         let data = allocate(buffers.as_ref(), shape.shard_len() * shape.needed());
-        Self { shape, data, parity: Vec::new(), buffers, filled: vec![false; shape.shards()] }
+        let filled = vec![false; shape.shards()];
+        Self { shape, data, copy: None, parity: Vec::new(), buffers, filled }
     }
 
     /// Whether enough shards are in.
@@ -165,6 +181,9 @@ impl Assembly {
     /// # Errors
     /// [`CodecError::TooFew`] when not enough shards came in.
     pub fn finish(self) -> Result<Bytes, CodecError> {
+        if let Some(copy) = self.copy {
+            return Ok(copy);
+        }
         let len = self.shape.stored_len;
         Ok(self.into_buffer()?.freeze(len))
     }
@@ -177,7 +196,10 @@ impl Assembly {
         if !self.is_enough() {
             return Err(CodecError::TooFew);
         }
-        if self.shape.form == Form::Stripe {
+        if let Some(copy) = &self.copy {
+            self.data = allocate(self.buffers.as_ref(), copy.len());
+            self.data.as_mut().copy_from_slice(copy);
+        } else if self.shape.form == Form::Stripe {
             self.restore()?;
         }
         Ok(self.data)

@@ -1,18 +1,74 @@
-//! Reads a large shard and its header with one call for aligned blocks.
+//! Reads large shards and their headers with one call for aligned blocks.
 //!
 //! A separate read of the header costs another trip to the drive, and makes the kernel read ahead
-//! into shards that nobody wants. Aligned blocks can bypass the page cache entirely.
+//! into shards that nobody wants. Aligned blocks can bypass the page cache entirely. The chunks of
+//! a file are usually neighbours in a pack, so one call reads several of their shards.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use chunkstore_core::shard::ShardHeader;
 use node_base::buffer::Buffers;
 
+use super::index::Print;
 use super::record::{Record, SHARD_PREFIX};
 use super::{Drive, Held, ReadError};
 
 const BLOCK: usize = 4096;
 /// Shorter records are read through the page cache.
 const RECORD_MIN: u64 = 64 << 10;
+/// Neighbours are read together up to this length. With its alignment, the buffer is 4 MiB.
+const RUN_MAX: u64 = (4 << 20) - 3 * BLOCK as u64;
+
+/// Unverified shards that were read together with their neighbours. They share their buffer.
+#[derive(Default)]
+pub(crate) struct Prefetched(BTreeMap<(usize, Print), (ShardHeader, Bytes)>);
+
+impl Prefetched {
+    /// Reads those of `shards` that are large and next to each other. Each comes with the position
+    /// of its drive in `drives`. Blocks.
+    pub(crate) fn read(
+        drives: &[Arc<Drive>],
+        shards: impl IntoIterator<Item = (usize, Held)>,
+        buffers: &Buffers,
+    ) -> Self {
+        let mut shards: Vec<(usize, Held)> =
+            shards.into_iter().filter(|(at, held)| drives[*at].is_read_in_blocks(held)).collect();
+        shards.sort_unstable_by_key(|(at, held)| (*at, held.slot.pack, held.slot.at()));
+        shards.dedup();
+        let mut runs: Vec<(usize, Vec<Held>)> = Vec::new();
+        for (at, held) in shards {
+            match runs.last_mut() {
+                Some((drive, run)) if *drive == at && continues(run, &held) => run.push(held),
+                _ => runs.push((at, vec![held])),
+            }
+        }
+        let mut found = BTreeMap::new();
+        for (at, run) in runs.into_iter().filter(|(_, run)| run.len() > 1) {
+            let read = drives[at].read_run(&run, buffers).unwrap_or_default();
+            found.extend(read.into_iter().map(|(print, shard)| ((at, print), shard)));
+        }
+        Self(found)
+    }
+
+    /// Returns a shard of the drive at position `at`, if it was read.
+    pub(crate) fn get(&self, at: usize, held: &Held) -> Option<(ShardHeader, Bytes)> {
+        self.0.get(&(at, held.print)).cloned()
+    }
+}
+
+fn end_of(held: &Held) -> u64 {
+    held.slot.at() + held.slot.record_len()
+}
+
+/// Whether `next` starts within a block of the end of `run`, and fits the same read.
+fn continues(run: &[Held], next: &Held) -> bool {
+    let (Some(first), Some(last)) = (run.first(), run.last()) else { return false };
+    next.slot.pack == last.slot.pack
+        && next.slot.at() <= end_of(last) + BLOCK as u64
+        && end_of(next) - first.slot.at() <= RUN_MAX
+}
 
 impl Drive {
     /// Like [`Drive::read`], and faster for a caller that wants the shard's bytes.
@@ -31,26 +87,49 @@ impl Drive {
         Ok(header)
     }
 
-    /// A failure says nothing about the shard: it may have moved, or end its pack within a block.
-    fn read_blocks(&self, held: &Held, buffers: &Buffers) -> Option<(ShardHeader, Bytes)> {
-        let Held { print, slot, .. } = *held;
-        if slot.record_len() < RECORD_MIN || self.with_index(|it| it.get(print)) != Some(slot) {
+    /// Returns a large shard, unverified, in the buffer that the drive filled. A failure says
+    /// nothing about the shard: it may have moved, or end its pack within a block.
+    pub(crate) fn read_blocks(
+        &self,
+        held: &Held,
+        buffers: &Buffers,
+    ) -> Option<(ShardHeader, Bytes)> {
+        if !self.is_read_in_blocks(held) {
             return None;
         }
-        let skipped = (slot.at() % BLOCK as u64) as usize;
-        let len = (skipped + slot.record_len() as usize).next_multiple_of(BLOCK);
+        self.read_run(&[*held], buffers)?.pop().map(|(_, shard)| shard)
+    }
+
+    fn is_read_in_blocks(&self, held: &Held) -> bool {
+        held.slot.record_len() >= RECORD_MIN
+            && self.with_index(|index| index.get(held.print)) == Some(held.slot)
+    }
+
+    /// Reads records of one pack, in ascending order, and returns those with a valid header.
+    fn read_run(
+        &self,
+        run: &[Held],
+        buffers: &Buffers,
+    ) -> Option<Vec<(Print, (ShardHeader, Bytes))>> {
+        let first = run.first()?.slot;
+        let offset = first.at() - first.at() % BLOCK as u64;
+        let len = ((run.iter().map(end_of).max()? - offset) as usize).next_multiple_of(BLOCK);
         let mut memory = buffers.take(len + BLOCK);
         let start = memory.as_ref().as_ptr().addr().wrapping_neg() % BLOCK;
-        let blocks = &mut memory.as_mut()[start..start + len];
-        let file = self.pack_file(slot.pack).ok()?;
-        file.read_uncached_at(blocks, slot.at() - skipped as u64).ok()?;
-        let mut rest = memory.freeze(start + len).slice(start + skipped..);
-        let head = rest.split_to(SHARD_PREFIX);
-        let Record::Shard(header) = self.seal.read(slot.pack, slot.at(), &head)? else {
-            return None;
+        let file = self.pack_file(first.pack).ok()?;
+        file.read_uncached_at(&mut memory.as_mut()[start..start + len], offset).ok()?;
+        let blocks = memory.freeze(start + len).slice(start..);
+        let parse = |held: &Held| {
+            let Held { print, slot, .. } = *held;
+            let mut rest = blocks.slice((slot.at() - offset) as usize..);
+            let head = rest.split_to(SHARD_PREFIX);
+            let Record::Shard(header) = self.seal.read(slot.pack, slot.at(), &head)? else {
+                return None;
+            };
+            let shard_len = header.shape.shard_len();
+            let is_wanted = self.seal.print_of(&header) == print && shard_len <= rest.len();
+            is_wanted.then(|| (print, (header, rest.slice(..shard_len))))
         };
-        let shard_len = header.shape.shard_len();
-        let is_wanted = self.seal.print_of(&header) == print;
-        (is_wanted && shard_len <= rest.len()).then(|| (header, rest.slice(..shard_len)))
+        Some(run.iter().filter_map(parse).collect())
     }
 }

@@ -39,6 +39,7 @@ use node_world::{File, Instant, OpenMode, Space, World};
 use crate::keys::MaskKey;
 use append::Appender;
 pub(crate) use append::{AppendError, Condition, NewRecord, SyncFailed, Ticket};
+pub(crate) use blocks::Prefetched;
 use index::{Index, Note, Print, Slot};
 use record::{Record, SHARD_PREFIX, Seal};
 

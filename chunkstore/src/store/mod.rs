@@ -47,8 +47,6 @@ use crate::settings::{PACK_BYTES_MIN, Settings};
 use crate::transfers::Transfers;
 use layout::Layout;
 
-/// Memory for reading that is kept while nobody reads.
-const BUFFERS_KEPT_MAX: usize = 8 << 20;
 /// Chunks mended at the same time because a read came upon damage.
 const MENDING_MAX: usize = 4;
 
@@ -121,7 +119,7 @@ impl Store {
             leaving: leave::Leaving::default(),
             refusing: Mutex::default(),
             packers: Mutex::default(),
-            buffers: Buffers::keeping(BUFFERS_KEPT_MAX),
+            buffers: Buffers::keeping(settings.in_flight_bytes as usize),
             envelopes: Buffers::keeping(settings.in_flight_bytes as usize),
             keys: Mutex::default(),
             care: Mutex::default(),

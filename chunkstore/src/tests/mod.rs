@@ -3,6 +3,7 @@
 mod care;
 mod cluster;
 mod crash;
+mod neighbours;
 mod open;
 mod pace;
 mod rot;

@@ -24,7 +24,7 @@ use tokio::sync::SemaphorePermit;
 
 use super::error::GetError;
 use super::{Inner, Store};
-use crate::drive::{Drive, Held, ReadError};
+use crate::drive::{Drive, Held, Prefetched, ReadError};
 use crate::keys::KeyError;
 use crate::peer::Collected;
 
@@ -73,8 +73,9 @@ impl Store {
         let sources: Vec<_> = keys.iter().map(|key| inner.sources(key)).collect();
         let in_flight = self.0.reading_room(sources.iter().map(|of| on_drives(of)).sum()).await;
         let read = move || {
+            let prefetched = inner.prefetch(sources.iter().map(Vec::as_slice));
             let each = keys.into_iter().zip(sources);
-            each.map(|(key, sources)| (key, inner.read_chunk(&key, &sources))).collect()
+            each.map(|(key, of)| (key, inner.read_prefetched(&key, &of, &prefetched))).collect()
         };
         let read: Vec<(ChunkKey, (_, bool))> = self.0.world.blocking(read).await;
         drop(in_flight);
@@ -187,12 +188,28 @@ impl Inner {
         key: &ChunkKey,
         sources: &[(usize, Held)],
     ) -> (Result<VerifiedChunk, GetError>, bool) {
+        self.read_prefetched(key, sources, &Prefetched::default())
+    }
+
+    /// Reads each chunk's preferred shard, where one call reads several of them. Blocks.
+    fn prefetch<'a>(&self, chunks: impl Iterator<Item = &'a [(usize, Held)]>) -> Prefetched {
+        let preferred = chunks.filter_map(|sources| sources.first().copied());
+        Prefetched::read(&self.drives, preferred, &self.buffers)
+    }
+
+    /// Like [`Self::read_chunk`], and uses the shards that were already read.
+    fn read_prefetched(
+        &self,
+        key: &ChunkKey,
+        sources: &[(usize, Held)],
+        prefetched: &Prefetched,
+    ) -> (Result<VerifiedChunk, GetError>, bool) {
         if sources.is_empty() {
             return (Err(GetError::NotFound), false);
         }
         // Shards are taken at their word first: the chunk's own hash tells at the end. Only when it
         // does not come out is each one looked at.
-        let reading = self.read_shards(sources, false);
+        let reading = self.read_shards_with(sources, false, prefetched);
         let is_damaged = reading.is_damaged;
         if let result @ (Ok(_) | Err(GetError::Key(KeyError::Unavailable(_)))) =
             reading.plain(key, self)
@@ -205,6 +222,15 @@ impl Inner {
     }
 
     fn read_shards(&self, sources: &[(usize, Held)], check: bool) -> Reading {
+        self.read_shards_with(sources, check, &Prefetched::default())
+    }
+
+    fn read_shards_with(
+        &self,
+        sources: &[(usize, Held)],
+        check: bool,
+        prefetched: &Prefetched,
+    ) -> Reading {
         let mut reading = Reading::default();
         for (at, held) in sources {
             if reading.assembly.as_ref().is_some_and(|(_, assembly)| assembly.is_enough()) {
@@ -214,11 +240,14 @@ impl Inner {
             let result = if check {
                 let whole = read_checked(drive, held);
                 whole.map(|(header, body)| reading.take(header, &body, &self.buffers))
+            } else if let Some((header, body)) =
+                prefetched.get(*at, held).or_else(|| drive.read_blocks(held, &self.buffers))
+            {
+                reading.adopt(header, &body, &self.buffers);
+                Ok(())
             } else {
                 let assembly = &mut reading.assembly;
-                let buffers = &self.buffers;
-                let result =
-                    drive.read_shard(held, buffers, |header| slot(assembly, header, buffers));
+                let result = drive.read(held.print, |header| slot(assembly, header, &self.buffers));
                 result.map(|header| reading.keep(&header))
             };
             match result {
@@ -273,6 +302,17 @@ impl Reading {
             }
             _ => self.is_damaged = true,
         }
+    }
+
+    /// Adds a local shard. A full copy is used where it is.
+    fn adopt(&mut self, header: ShardHeader, body: &Bytes, buffers: &Buffers) {
+        if self.assembly.is_none() {
+            self.assembly = Assembly::of_copy(header.shape, body, buffers).map(|it| (header, it));
+        }
+        if let Some(slot) = slot(&mut self.assembly, &header, buffers) {
+            slot.copy_from_slice(body);
+        }
+        self.keep(&header);
     }
 
     fn take(&mut self, header: ShardHeader, body: &[u8], buffers: &Buffers) {
