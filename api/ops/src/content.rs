@@ -1,20 +1,18 @@
 //! Contents, streamed out: any range of any version, a few chunks ahead of who reads.
 
-use std::collections::VecDeque;
+mod read_ahead;
+
 use std::ops::Range;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use chunkstore::{ChunkKey, GetError, VerifiedChunk};
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use node_base::{ConflictId, FileId, Sha256, Sha256Hasher, TenantId};
-use node_world::Task;
 use raft::Consistency;
 use raft_meta::query::version::{self, ChunksPage, Numbered};
 use raft_meta::query::{self};
 use raft_meta::table::item::{ChunkRef, Content};
 use raft_meta::{Actor, Reader, TableError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::audit::ReadKind;
 use crate::call::{Call, Ops};
@@ -22,25 +20,12 @@ use crate::error::OpError;
 use crate::limits::EgressCharge;
 use crate::lost;
 use crate::meter::Meter;
+use read_ahead::ReadAhead;
 
 pub use raft_meta::query::version::Which;
 
 /// Bytes that go to be hashed together.
 const HASHED_AT_ONCE: usize = 4 << 20;
-/// Bytes of chunks that are read together.
-const READ_AT_ONCE: usize = 1 << 20;
-/// Readings on a node that are ahead of who reads: their bytes wait for as long as that takes.
-const AHEAD_MAX: usize = 64;
-
-struct ReadAhead(Arc<Semaphore>);
-
-impl Default for ReadAhead {
-    fn default() -> Self {
-        Self(Arc::new(Semaphore::new(AHEAD_MAX)))
-    }
-}
-/// The same for one reader. With several, fetching, hashing and sending overlap.
-const AHEAD_PER_READER: usize = 3;
 
 /// A version that its reader may read.
 pub struct OpenContent {
@@ -265,97 +250,12 @@ fn read(
         ReadFor::Node(_) => None,
     };
     let walk = Walk { ops: ops.clone(), reader, content, range, next: None };
-    let groups = stream::try_unfold(walk, Walk::step)
-        .map_ok(|pieces| stream::iter(together(pieces).into_iter().map(Ok::<_, OpError>)))
-        .try_flatten();
-    let groups = Box::pin(groups.fuse());
-    let readings = Readings { ops: ops.clone(), caller, groups, ahead: VecDeque::new() };
-    stream::try_unfold(readings, Readings::step).map_ok(stream::iter).try_flatten()
+    let pages = Box::pin(stream::try_unfold(walk, Walk::step).fuse());
+    let read_ahead = ReadAhead::new(ops.clone(), caller, pages);
+    stream::try_unfold(read_ahead, ReadAhead::step).map_ok(stream::iter).try_flatten()
 }
 
 type ReadPieces = Vec<Result<VerifiedChunk, OpError>>;
-
-/// A group of pieces that is being read, for as long as somebody wants it. It is a task of its own:
-/// of a reader who pauses nothing is polled, and what it has begun would keep its place among all
-/// that a node may read at a time.
-struct Reading {
-    task: Task<ReadPieces>,
-    /// Where it is ahead of its reader.
-    _place: Option<OwnedSemaphorePermit>,
-}
-
-impl Drop for Reading {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
-}
-
-/// Reads one group after the other, and the next ones ahead where the node has places for them.
-struct Readings<S> {
-    ops: Ops,
-    /// The caller, and [`Ops::admission`] when it was last known to be active.
-    caller: Option<(Box<Call>, u64)>,
-    groups: S,
-    ahead: VecDeque<Result<Reading, OpError>>,
-}
-
-impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> Readings<S> {
-    async fn begin(
-        &mut self,
-        place: Option<OwnedSemaphorePermit>,
-    ) -> Option<Result<Reading, OpError>> {
-        let pieces = self.groups.next().await?;
-        Some(pieces.map(|pieces| {
-            let ops = self.ops.clone();
-            let task = self.ops.world.spawn(async move { ops.read_pieces(pieces).await });
-            Reading { task, _place: place }
-        }))
-    }
-
-    async fn step(mut self) -> Result<Option<(ReadPieces, Self)>, OpError> {
-        let admission = self.ops.admission();
-        if let Some((call, checked)) = &mut self.caller
-            && std::mem::replace(checked, admission) != admission
-        {
-            // Every query fails for a suspended or deleted user, which ends the download.
-            self.ops.query(call, |_, _| Ok(())).await?;
-        }
-        let now = match self.ahead.pop_front() {
-            None => self.begin(None).await,
-            ahead => ahead,
-        };
-        let Some(mut now) = now.transpose()? else { return Ok(None) };
-        while self.ahead.len() < AHEAD_PER_READER
-            && let Ok(place) = Arc::clone(&self.ops.state::<ReadAhead>().0).try_acquire_owned()
-            && let Some(next) = self.begin(Some(place)).await
-        {
-            self.ahead.push_back(next);
-        }
-        let read = (&mut now.task).await.map_err(|_| OpError::unavailable())?;
-        Ok(Some((read, self)))
-    }
-}
-
-/// Pieces in the order given, in groups that are read together.
-fn together(pieces: Vec<Piece>) -> Vec<Vec<Piece>> {
-    let mut groups: Vec<Vec<Piece>> = Vec::new();
-    let mut room = 0;
-    for piece in pieces {
-        // A chunk is read up to there at least, whatever part of it is wanted.
-        let len = piece.to;
-        match groups.last_mut() {
-            Some(group) if len <= room => {
-                room -= len;
-                group.push(piece);
-            }
-            _ => {
-                room = READ_AT_ONCE.saturating_sub(len);
-                groups.push(vec![piece]);
-            }
-        }
-    }
-    groups
-}
 
 impl Ops {
     /// Reads chunks in the order given, also those that were replaced since they were looked up.

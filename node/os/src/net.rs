@@ -53,6 +53,13 @@ impl Shared {
         self.handlers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn handler(&self, class: Class) -> Result<Arc<dyn Handler>, NetError> {
+        self.handlers().get(&class).map(Arc::clone).ok_or_else(|| {
+            let why = format!("this node does not handle {} messages yet", class.name());
+            NetError::Refused(Refusal(why))
+        })
+    }
+
     /// What this node's own handler says.
     pub(crate) async fn handle(
         &self,
@@ -60,14 +67,21 @@ impl Shared {
         class: Class,
         request: Bytes,
     ) -> Result<Bytes, NetError> {
-        let handler = self.handlers().get(&class).map(Arc::clone);
-        let Some(handler) = handler else {
-            let nobody =
-                Refusal(format!("this node does not handle {} messages yet", class.name()));
-            return Err(NetError::Refused(nobody));
-        };
-        let reply = handler.handle(from, request).await.map_err(NetError::Refused)?;
+        let reply = self.handler(class)?.handle(from, request).await.map_err(NetError::Refused)?;
         check_size(reply.len())?;
+        Ok(reply)
+    }
+
+    /// Like [`Self::handle`], without joining the pieces of the reply.
+    pub(crate) async fn handle_in_pieces(
+        &self,
+        from: NodeId,
+        class: Class,
+        request: Bytes,
+    ) -> Result<Vec<Bytes>, NetError> {
+        let reply = self.handler(class)?.handle_in_pieces(from, request);
+        let reply = reply.await.map_err(NetError::Refused)?;
+        check_size(reply.iter().map(Bytes::len).sum())?;
         Ok(reply)
     }
 

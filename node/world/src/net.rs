@@ -82,6 +82,16 @@ pub struct Refusal(pub String);
 /// be dropped once the time for the message is over or its sender is gone.
 pub trait Handler: Send + Sync {
     fn handle(&self, from: NodeId, request: Bytes) -> BoxFuture<Result<Bytes, Refusal>>;
+
+    /// Like [`Self::handle`], for a transport that can send a reply without joining its pieces.
+    fn handle_in_pieces(
+        &self,
+        from: NodeId,
+        request: Bytes,
+    ) -> BoxFuture<Result<Vec<Bytes>, Refusal>> {
+        let reply = self.handle(from, request);
+        Box::pin(async move { Ok(vec![reply.await?]) })
+    }
 }
 
 /// All pieces of a message as one; a single one as it is.
@@ -171,12 +181,29 @@ impl<T> Drop for Bound<T> {
 
 impl Handler for Adopted {
     fn handle(&self, from: NodeId, request: Bytes) -> BoxFuture<Result<Bytes, Refusal>> {
+        self.run(move |handler| handler.handle(from, request))
+    }
+
+    fn handle_in_pieces(
+        &self,
+        from: NodeId,
+        request: Bytes,
+    ) -> BoxFuture<Result<Vec<Bytes>, Refusal>> {
+        self.run(move |handler| handler.handle_in_pieces(from, request))
+    }
+}
+
+impl Adopted {
+    fn run<T: Send + 'static>(
+        &self,
+        call: impl FnOnce(&dyn Handler) -> BoxFuture<Result<T, Refusal>> + Send + 'static,
+    ) -> BoxFuture<Result<T, Refusal>> {
         let Some(world) = self.world.upgrade().map(World) else {
             let ended = Refusal("the node has ended".to_owned());
             return Box::pin(std::future::ready(Err(ended)));
         };
         let handler = Arc::clone(&self.handler);
-        let task = world.spawn(async move { handler.handle(from, request).await });
+        let task = world.spawn(async move { call(&*handler).await });
         Box::pin(async move {
             let mut bound = Bound(task);
             let output = (&mut bound.0).await;

@@ -146,21 +146,22 @@ pub(super) async fn body(
 /// ```
 pub(super) async fn write_reply(
     stream: &mut SendStream,
-    reply: Result<Bytes, NetError>,
+    reply: Result<Vec<Bytes>, NetError>,
 ) -> Result<(), FrameError> {
-    let (kind, size, body) = match reply {
+    let (kind, size, mut pieces) = match reply {
         Ok(body) => (0, 0, body),
-        Err(NetError::Refused(refusal)) => (1, 0, text(refusal.0)),
-        Err(NetError::Unreachable(why) | NetError::Broken(why)) => (1, 0, text(why)),
-        Err(NetError::TooLarge { size, .. }) => (2, size, Bytes::new()),
-        Err(NetError::Removed) => (3, 0, Bytes::new()),
-        Err(NetError::Elapsed) => (4, 0, Bytes::new()),
+        Err(NetError::Refused(refusal)) => (1, 0, vec![text(refusal.0)]),
+        Err(NetError::Unreachable(why) | NetError::Broken(why)) => (1, 0, vec![text(why)]),
+        Err(NetError::TooLarge { size, .. }) => (2, size, Vec::new()),
+        Err(NetError::Removed) => (3, 0, Vec::new()),
+        Err(NetError::Elapsed) => (4, 0, Vec::new()),
     };
     let mut head = BytesMut::with_capacity(REPLY_LEN);
     head.put_u8(kind);
     head.put_u64_le(size as u64);
-    head.put_u32_le(body.len() as u32);
-    stream.write_all_chunks(&mut [head.freeze(), body]).await?;
+    head.put_u32_le(pieces.iter().map(Bytes::len).sum::<usize>() as u32);
+    pieces.insert(0, head.freeze());
+    stream.write_all_chunks(&mut pieces).await?;
     // Only a stream that was finished before cannot be.
     let _ = stream.finish();
     Ok(())

@@ -153,7 +153,7 @@ async fn answer(
             }
             NetError::Unreachable(error.to_string())
         })?;
-        shared.handle(from, request.class, body).await
+        shared.handle_in_pieces(from, request.class, body).await
     };
     let gone = send.stopped();
     let reply = tokio::select! {

@@ -1,0 +1,234 @@
+//! Reads the chunks of a content in groups, ahead of the reader.
+//!
+//! The first group is small, so that the first byte does not wait. Later groups are large: they
+//! fill the lanes of the hash function, and take one message and few reads of a drive. A node has
+//! memory for only a few large groups, and further readers fall back to small ones.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use futures_util::stream::{Stream, StreamExt};
+use node_base::hash::LANES_MAX;
+use node_world::Task;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::{Piece, ReadPieces};
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+
+/// The sizes of groups. A longer chunk is a group of its own.
+const SMALL_BYTES_MAX: usize = 1 << 20;
+const LARGE_BYTES_MAX: usize = 8 << 20;
+/// Groups that are ahead of one reader. With several, fetching, hashing and sending overlap.
+const GROUPS_AHEAD_MAX: usize = 3;
+/// A reader that holds this many bytes starts no further small group.
+const READER_BYTES_MAX: usize = GROUPS_AHEAD_MAX * SMALL_BYTES_MAX;
+
+/// Limits on the bytes that all readers of a node hold, for starting a small group, a large group,
+/// and a large group that follows another one ahead. The last lets a single reader use every core.
+const BUDGET_BYTES: usize = 64 << 20;
+const BUDGET_LARGE_BYTES: usize = 32 << 20;
+const BUDGET_DEEP_BYTES: usize = 20 << 20;
+
+/// One permit for each byte of [`BUDGET_BYTES`].
+struct Budget(Arc<Semaphore>);
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self(Arc::new(Semaphore::new(BUDGET_BYTES)))
+    }
+}
+
+/// Returns how many chunks fit into `bytes_max`, and at least one.
+fn count_fitting(sizes: &[usize], bytes_max: usize) -> usize {
+    let mut total = 0;
+    let fits = |size: &&usize| {
+        total += **size;
+        total <= bytes_max
+    };
+    sizes.iter().take_while(fits).count().max(1)
+}
+
+/// Returns the length of a large group. The chunks are divided evenly, to avoid a short remainder.
+fn count_large(sizes: &[usize]) -> usize {
+    let groups = ((sizes.len() + LANES_MAX / 2) / LANES_MAX).max(1);
+    let even = sizes.len().div_ceil(groups).min(count_fitting(sizes, LARGE_BYTES_MAX));
+    even.max(count_fitting(sizes, SMALL_BYTES_MAX))
+}
+
+/// What is held when a reader wants to start a group.
+#[derive(Clone, Copy, Debug)]
+struct Usage {
+    node_bytes: usize,
+    reader_bytes: usize,
+    /// The reader's groups, including the one that it waits for.
+    reader_groups: usize,
+}
+
+impl Usage {
+    /// Returns the length of the next group, if there is memory for one. `sizes` is not empty.
+    fn count_next(self, sizes: &[usize]) -> Option<usize> {
+        let fits = |count: usize, limit: usize| {
+            self.node_bytes + sizes[..count].iter().sum::<usize>() <= limit
+        };
+        let (small, large) = (count_fitting(sizes, SMALL_BYTES_MAX), count_large(sizes));
+        let limit = if self.reader_groups > 1 { BUDGET_DEEP_BYTES } else { BUDGET_LARGE_BYTES };
+        if fits(large, limit) {
+            return Some(large);
+        }
+        (self.reader_bytes <= READER_BYTES_MAX && fits(small, BUDGET_BYTES)).then_some(small)
+    }
+}
+
+/// A group that is being read. It is a task, so that it releases the store's read capacity even if
+/// the reader stops polling.
+struct Group {
+    task: Task<ReadPieces>,
+    bytes: usize,
+    /// The group that a reader waits for starts without a permit if the budget is used up.
+    permit: Option<OwnedSemaphorePermit>,
+}
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// Reads the pieces of `pages` in order.
+pub(super) struct ReadAhead<S> {
+    ops: Ops,
+    /// The caller, and [`Ops::admission`] when it was last known to be active.
+    caller: Option<(Box<Call>, u64)>,
+    pages: S,
+    /// The pieces of the current page that are in no group yet.
+    pending: Vec<Piece>,
+    groups: VecDeque<Result<Group, OpError>>,
+    /// The permit of the group that the reader is consuming.
+    delivered: Option<OwnedSemaphorePermit>,
+    is_first: bool,
+}
+
+impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
+    /// `pages` must be fused.
+    pub(super) fn new(ops: Ops, caller: Option<(Box<Call>, u64)>, pages: S) -> Self {
+        let (pending, groups) = (Vec::new(), VecDeque::new());
+        Self { ops, caller, pages, pending, groups, delivered: None, is_first: true }
+    }
+
+    /// Returns the next group.
+    pub(super) async fn step(mut self) -> Result<Option<(ReadPieces, Self)>, OpError> {
+        drop(self.delivered.take());
+        let admission = self.ops.admission();
+        if let Some((call, checked)) = &mut self.caller
+            && std::mem::replace(checked, admission) != admission
+        {
+            // Every query fails for a suspended or deleted user, which ends the download.
+            self.ops.query(call, |_, _| Ok(())).await?;
+        }
+        // The first group shares the drives and the network with only one other.
+        let ahead_max = if self.is_first { 1 } else { GROUPS_AHEAD_MAX };
+        while self.groups.len() <= ahead_max {
+            let Some(group) = self.start_group().await else { break };
+            self.groups.push_back(group);
+        }
+        self.is_first = false;
+        let Some(mut group) = self.groups.pop_front().transpose()? else { return Ok(None) };
+        let pieces = (&mut group.task).await.map_err(|_| OpError::unavailable())?;
+        self.delivered = group.permit.take();
+        Ok(Some((pieces, self)))
+    }
+
+    /// Returns `None` at the end of the content, or if the node has no memory for reading ahead.
+    async fn start_group(&mut self) -> Option<Result<Group, OpError>> {
+        while self.pending.is_empty() {
+            match self.pages.next().await? {
+                Ok(pieces) => self.pending = pieces,
+                Err(error) => return Some(Err(error)),
+            }
+        }
+        // A chunk is read at least up to the end of its piece.
+        let sizes: Vec<usize> = self.pending.iter().map(|piece| piece.to).collect();
+        let budget = Arc::clone(&self.ops.state::<Budget>().0);
+        let usage = Usage {
+            node_bytes: BUDGET_BYTES - budget.available_permits(),
+            reader_bytes: self.groups.iter().flatten().map(|group| group.bytes).sum(),
+            reader_groups: self.groups.len(),
+        };
+        let small = count_fitting(&sizes, SMALL_BYTES_MAX);
+        let count = match (self.groups.is_empty(), self.is_first) {
+            (true, true) => small,
+            (true, false) => usage.count_next(&sizes).unwrap_or(small),
+            (false, _) => usage.count_next(&sizes)?,
+        };
+        let bytes: usize = sizes[..count].iter().sum();
+        let permit = budget.try_acquire_many_owned(u32::try_from(bytes).unwrap_or(u32::MAX)).ok();
+        let (ops, pieces) = (self.ops.clone(), self.pending.drain(..count).collect());
+        let task = self.ops.world.spawn(async move { ops.read_pieces(pieces).await });
+        Some(Ok(Group { task, bytes, permit }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::{prop_assert, proptest};
+
+    use super::{BUDGET_BYTES, BUDGET_LARGE_BYTES, LARGE_BYTES_MAX, SMALL_BYTES_MAX};
+    use super::{Usage, count_large};
+
+    const MIB: usize = 1 << 20;
+    const CHUNK: usize = 320 << 10;
+
+    #[test]
+    fn large_groups_fill_the_lanes_and_leave_no_short_remainder() {
+        let check = |chunks: usize, size: usize, expected: &[usize]| {
+            let (mut sizes, mut counts) = (vec![size; chunks], Vec::new());
+            while !sizes.is_empty() {
+                let count = count_large(&sizes);
+                sizes.drain(..count);
+                counts.push(count);
+            }
+            assert_eq!(counts, expected);
+        };
+        check(128, CHUNK, &[16; 8]);
+        check(50, CHUNK, &[17, 17, 16]);
+        check(19, CHUNK, &[19]);
+        check(2, CHUNK, &[2]);
+        check(128, 4_096, &[128]);
+        check(16, MIB, &[8, 8]);
+        check(2, 8 * MIB, &[1, 1]);
+    }
+
+    #[test]
+    fn groups_shrink_and_then_stop_as_the_node_holds_more() {
+        let check = |node: usize, reader: usize, reader_groups: usize, expected: Option<usize>| {
+            let usage = Usage { node_bytes: node * MIB, reader_bytes: reader * MIB, reader_groups };
+            assert_eq!(usage.count_next(&[CHUNK; 128]), expected, "{usage:?}");
+        };
+        check(10, 10, 2, Some(16));
+        check(20, 10, 2, None);
+        check(20, 5, 1, Some(16));
+        check(30, 5, 1, None);
+        check(30, 1, 1, Some(3));
+        check(64, 1, 1, None);
+    }
+
+    proptest! {
+        #[test]
+        fn no_group_exceeds_its_budget(
+            sizes in vec(1..2 * MIB, 1..129),
+            node_bytes in 0..=BUDGET_BYTES,
+            reader_bytes in 0..8 * MIB,
+            reader_groups in 0..4_usize,
+        ) {
+            let usage = Usage { node_bytes, reader_bytes, reader_groups };
+            if let Some(count) = usage.count_next(&sizes) {
+                let bytes: usize = sizes[..count].iter().sum();
+                let is_small = count == 1 || bytes <= SMALL_BYTES_MAX;
+                let limit = if is_small { BUDGET_BYTES } else { BUDGET_LARGE_BYTES };
+                prop_assert!(count > 0 && bytes <= LARGE_BYTES_MAX && node_bytes + bytes <= limit);
+            }
+        }
+    }
+}
