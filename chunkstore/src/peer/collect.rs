@@ -58,28 +58,39 @@ struct Reading {
 
 impl Inner {
     /// Returns all peers, in the order in which to ask them for a chunk's shards.
-    pub(super) fn peers_to_read(&self, key: &ChunkKey) -> Vec<NodeId> {
+    ///
+    /// `shards` is the number that the chunk has, if that is known. Equally good peers follow the
+    /// order of `preferred`.
+    pub(super) fn peers_to_read(
+        &self,
+        key: &ChunkKey,
+        shards: Option<usize>,
+        preferred: &[NodeId],
+    ) -> Vec<NodeId> {
         let layout = self.layout();
-        let profile = layout.current().profile();
-        let mut nodes = layout.nodes_of(key, profile.shards());
+        let shards = shards.unwrap_or_else(|| layout.current().profile().shards());
+        let mut nodes = layout.nodes_of(key, shards);
         nodes.extend(
             self.others().into_iter().filter(|node| layout.drives_of(*node).next().is_none()),
         );
         nodes.retain(|node| *node != self.settings.node);
-        let homes = layout.ranked(key, profile.shards());
+        let homes = layout.ranked(key, shards);
         let homes: Vec<NodeId> = homes.into_iter().filter_map(|d| layout.node_of(d)).collect();
         let rank = |node: &NodeId| {
             let zone = layout.zone_of(*node) != Some(&*self.settings.zone);
-            (self.is_away(*node), !homes.contains(node), zone)
+            let is_home = homes.contains(node);
+            let preference = preferred.iter().position(|other| is_home && other == node);
+            (self.is_away(*node), !is_home, zone, preference.unwrap_or(usize::MAX))
         };
         // Sorting keeps the order of those that are alike.
-        nodes.sort_by_key(rank);
+        nodes.sort_by_cached_key(rank);
         nodes
     }
 
     /// Puts a chunk together from what all nodes have of it.
     pub(crate) async fn collect(self: &Arc<Self>, key: ChunkKey, class: Class) -> Collected {
-        let (nodes, profile) = (self.peers_to_read(&key), self.layout().current().profile());
+        let (nodes, profile) =
+            (self.peers_to_read(&key, None, &[]), self.layout().current().profile());
         let reading = Reading {
             inner: Arc::clone(self),
             key,

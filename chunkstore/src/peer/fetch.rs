@@ -1,12 +1,16 @@
 //! Fetches the missing shards of many chunks with one message per peer.
 //!
-//! Peers are asked in the same order as for a single chunk. Nothing is verified or diagnosed here:
-//! the caller reads a chunk again through [`Inner::collect`] if these shards do not restore it.
+//! The stripes of a batch come from as few peers as possible. Their shards lie side by side on a
+//! peer's drive, and decoding a parity shard costs no more than copying a data shard.
+//!
+//! Nothing is verified or diagnosed here: the caller reads a chunk again through
+//! [`Inner::collect`] if these shards do not restore it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use chunkstore_core::shard::ChunkKey;
+use chunkstore_core::stripe::Shape;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use node_base::{Duration, NodeId};
@@ -18,14 +22,16 @@ use crate::store::{Inner, held};
 
 /// The shortest wait before a hedged request, which may repeat a whole message.
 const HEDGE_AFTER_MIN: Duration = Duration::from_millis(20);
+/// The wait grows by the time that the missing shards take at this rate, half of 1 Gbit/s.
+const HEDGE_BYTES_PER_MILLI: u64 = 64 << 10;
 
 /// A chunk of which this node has too few shards.
 pub(crate) struct Fetch {
     key: ChunkKey,
     /// The shard indexes that are present, locally or in `shards`.
     indexes: Vec<u8>,
-    /// How many shards restore the chunk. Unknown until there is one.
-    needed: Option<usize>,
+    /// Unknown until there is a shard.
+    shape: Option<Shape>,
     /// The peers that have not been asked yet, best first.
     peers: VecDeque<NodeId>,
     requests_in_flight: usize,
@@ -35,9 +41,9 @@ pub(crate) struct Fetch {
 }
 
 impl Fetch {
-    pub(crate) fn new(key: ChunkKey, indexes: Vec<u8>, needed: Option<usize>) -> Self {
+    pub(crate) fn new(key: ChunkKey, indexes: Vec<u8>, shape: Option<Shape>) -> Self {
         let (peers, shards) = (VecDeque::new(), Vec::new());
-        Self { key, indexes, needed, peers, requests_in_flight: 0, is_abandoned: false, shards }
+        Self { key, indexes, shape, peers, requests_in_flight: 0, is_abandoned: false, shards }
     }
 
     /// The number of shards still to fetch. Most chunks of unknown shape are small full copies.
@@ -45,13 +51,17 @@ impl Fetch {
         if self.is_abandoned {
             return 0;
         }
-        self.needed.unwrap_or(1).saturating_sub(self.indexes.len())
+        self.shape.map_or(1, Shape::needed).saturating_sub(self.indexes.len())
+    }
+
+    fn missing_bytes(&self) -> u64 {
+        (self.missing() * self.shape.map_or(0, Shape::shard_len)) as u64
     }
 
     fn add(&mut self, shards: &[Shard]) {
         self.is_abandoned |= shards.is_empty();
         for (header, body) in shards {
-            self.needed.get_or_insert(header.shape.needed());
+            self.shape.get_or_insert(header.shape);
             if !self.indexes.contains(&header.index) {
                 self.indexes.push(header.index);
                 self.shards.push((*header, body.clone()));
@@ -83,15 +93,27 @@ fn plan(chunks: &mut [Fetch], hedges: usize) -> BTreeMap<NodeId, Planned> {
 impl Inner {
     /// Adds to each chunk the shards that peers return in time.
     pub(crate) async fn fetch_shards(self: &Arc<Self>, chunks: &mut [Fetch]) {
+        // The first stripe's hash chooses the peers, so that batches spread over all of them.
+        let mut preferred = Vec::new();
         for chunk in chunks.iter_mut() {
-            chunk.peers = self.peers_to_read(&chunk.key).into();
+            // A chunk of unknown shape may have copies on only the first peers of its own order.
+            let shards = chunk.shape.map(Shape::shards);
+            let order: &[NodeId] = if shards.is_some() { &preferred } else { &[] };
+            let peers = self.peers_to_read(&chunk.key, shards, order);
+            if shards.is_some() && preferred.is_empty() {
+                preferred.clone_from(&peers);
+            }
+            chunk.peers = peers.into();
         }
         // After a timeout, the caller finds that shards are missing.
         let _ = self.world.within(FOREGROUND_MAX, Box::pin(self.run_fetch(chunks))).await;
     }
 
     async fn run_fetch(self: &Arc<Self>, chunks: &mut [Fetch]) {
-        let hedge_after = (held(&self.peers.pace).spare_after() * 2).max(HEDGE_AFTER_MIN);
+        let bytes: u64 = chunks.iter().map(Fetch::missing_bytes).sum();
+        let hedge_after_min =
+            HEDGE_AFTER_MIN + Duration::from_millis(bytes / HEDGE_BYTES_PER_MILLI);
+        let hedge_after = (held(&self.peers.pace).spare_after() * 2).max(hedge_after_min);
         let (mut running, mut hedges) = (FuturesUnordered::new(), 0);
         while chunks.iter().any(|chunk| chunk.missing() > 0) {
             for (peer, planned) in plan(chunks, hedges) {

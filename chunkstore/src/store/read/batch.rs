@@ -119,7 +119,7 @@ impl Inner {
             let reading = self.read_shards(&sources, false);
             let assembly = reading.assembly.as_ref();
             let is_enough = assembly.is_some_and(|(_, assembly)| assembly.is_enough());
-            let needed = assembly.map(|(header, _)| header.shape.needed());
+            let shape = assembly.map(|(header, _)| header.shape);
             let result = if reading.is_damaged {
                 None
             } else if is_enough {
@@ -128,7 +128,7 @@ impl Inner {
                 let mut indexes: Vec<u8> = sources.iter().map(|(_, at)| at.print.index()).collect();
                 indexes.sort_unstable();
                 indexes.dedup();
-                pass.fetches.push(Fetch::new(key, indexes, needed));
+                pass.fetches.push(Fetch::new(key, indexes, shape));
                 pass.partials.push(Partial { position, key, reading });
                 None
             };
