@@ -149,7 +149,8 @@ fn within<'a>(pieces: &[&'a [u8]], range: Range<usize>) -> impl Iterator<Item = 
     pieces.iter().map(cut).filter(|piece| !piece.is_empty())
 }
 
-const PAGE: u64 = 4096;
+/// Direct I/O moves whole blocks of this size.
+pub const PAGE: u64 = 4096;
 
 /// Bytes on their way to a place in a file, in memory that is used again. They lie in it as they
 /// will lie in the file's blocks, so that the drive can take them from there, without a copy.
@@ -164,7 +165,9 @@ impl Stretch {
     /// Begins anew, with at most `len` bytes that belong at `offset`.
     pub fn begin(&mut self, offset: u64, len: usize) {
         self.memory.clear();
-        self.memory.reserve_exact(len + 2 * PAGE as usize);
+        // With few sizes, the memory rarely moves. The pages are for the alignment, and for
+        // completing the first and the last block.
+        self.memory.reserve_exact(len.next_power_of_two() + 3 * PAGE as usize);
         let block = self.memory.as_ptr().align_offset(PAGE as usize);
         // No block begins where it cannot be said: then the bytes are copied.
         let block = if block < PAGE as usize { block } else { 0 };
@@ -175,6 +178,39 @@ impl Stretch {
     /// Adds what follows.
     pub fn push(&mut self, bytes: &[u8]) {
         self.memory.extend_from_slice(bytes);
+    }
+
+    /// Adds what precedes it in its first block.
+    ///
+    /// # Panics
+    /// If `bytes` reach into the block before.
+    pub fn prepend(&mut self, bytes: &[u8]) {
+        assert!(bytes.len() as u64 <= self.offset % PAGE, "only the first block has room");
+        self.memory[self.start - bytes.len()..self.start].copy_from_slice(bytes);
+        self.start -= bytes.len();
+        self.offset -= bytes.len() as u64;
+    }
+
+    /// Removes up to `len` bytes from its start.
+    pub fn skip(&mut self, len: usize) {
+        let len = len.min(self.bytes().len());
+        self.start += len;
+        self.offset += len as u64;
+    }
+
+    /// Keeps only the first `len` bytes.
+    pub fn truncate(&mut self, len: usize) {
+        self.memory.truncate(self.start + len);
+    }
+
+    /// Returns the offset of its first byte in the file.
+    pub fn offset(&self) -> u64 {
+        self.offset
+    }
+
+    /// Returns the offset that follows its last byte.
+    pub fn end(&self) -> u64 {
+        self.offset + self.bytes().len() as u64
     }
 
     /// All that there is.

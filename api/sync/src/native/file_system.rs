@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -198,6 +199,10 @@ impl OpenFile for NativeFile {
 
     fn write_uncached(&self, stretch: &Stretch, len: usize, _offset: u64) -> io::Result<()> {
         stretch.write_to(&self.0, len)
+    }
+
+    fn preallocate(&self, range: Range<u64>) {
+        volume::preallocate(&self.0, range);
     }
 
     fn drop_cache(&self) {

@@ -1,5 +1,7 @@
 //! Operations on an entire file system, which only Linux has.
 
+use std::fs::File;
+use std::ops::Range;
 use std::path::Path;
 
 pub(super) use system::sync_once;
@@ -20,6 +22,22 @@ pub(super) fn room(path: &Path) -> Option<u64> {
 pub(super) fn room(_path: &Path) -> Option<u64> {
     None
 }
+
+/// Allocates a range of a file on ext4 and XFS. Other file systems may write zeros to do so, or
+/// stop compressing the file.
+#[cfg(target_os = "linux")]
+pub(super) fn preallocate(file: &File, range: Range<u64>) {
+    use rustix::fs::{FallocateFlags, fallocate, fstatfs};
+
+    const SUPPORTED: [u64; 2] = [0xEF53, 0x5846_5342];
+    if fstatfs(file).is_ok_and(|stats| SUPPORTED.contains(&(stats.f_type as u64 & 0xFFFF_FFFF))) {
+        // The writes that follow report a full disk.
+        let _ = fallocate(file, FallocateFlags::empty(), range.start, range.end - range.start);
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn preallocate(_file: &File, _range: Range<u64>) {}
 
 #[cfg(target_os = "linux")]
 mod system {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use api_sync_core::Inode;
@@ -161,6 +162,9 @@ pub trait OpenFile: Send + Sync {
     fn write_uncached(&self, stretch: &Stretch, len: usize, offset: u64) -> io::Result<()> {
         self.write_at(&stretch.bytes()[..len], offset)
     }
+
+    /// Advises that this range will be written. The file may grow to its end, with zeros.
+    fn preallocate(&self, _range: Range<u64>) {}
 
     /// Advises that the content need not stay in the page cache.
     fn drop_cache(&self) {}

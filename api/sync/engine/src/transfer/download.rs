@@ -4,6 +4,8 @@
 //! and durable. Each chunk is hashed before it is written, wherever it came from; what an earlier
 //! run left behind is hashed again, so nothing has to be remembered about it.
 
+mod writer;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
@@ -13,6 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use api_client::CallError;
 use api_sync_core::Stamp;
 use api_types::v1::files::Manifest;
+use node_base::hash::LANES_MAX;
 use node_base::{Sha256, Timestamp, limits, sha256, sha256_each};
 use node_os::uncached::Stretch;
 
@@ -22,9 +25,14 @@ use crate::local::disk::{Part, Reader, Seen};
 use crate::state::Chunk;
 use crate::transfer::cutting::{self, SMALL_MAX};
 use crate::transfer::engine::{Engine, TransferError};
+use writer::RangeWriter;
 
 /// Neighbouring chunks are asked for together, up to here.
 const RANGE_MAX: u64 = 4 << 20;
+/// Bytes that are hashed together where possible: enough chunks to keep every lane busy.
+const HASHED_AT_ONCE: u64 = 2 * LANES_MAX as u64 * limits::CDC_AVG as u64;
+/// From this many missing bytes, ranges are as long as [`HASHED_AT_ONCE`].
+const LONG_DOWNLOAD_MIN: u64 = 128 << 20;
 /// Requests under way for one file.
 const IN_FLIGHT: usize = 6;
 /// How often a range is asked for again when its connection breaks without a new chunk.
@@ -211,16 +219,24 @@ async fn fetch_large(
     engine.count_known((pieces.len() - missing.len()) as u64);
     let absent: u64 = missing.iter().map(|&at| u64::from(pieces[at].chunk.size)).sum();
     engine.progress.inc(wanted.size.saturating_sub(absent));
-    let queue = Arc::new(Mutex::new(ranges(&pieces, &missing).into_iter()));
+    let ranges = ranges(&pieces, &missing);
+    let writer = Arc::new(RangeWriter::new(Arc::clone(part), wanted.size, ranges.len() > 1));
+    let workers = ranges.len().min(IN_FLIGHT);
+    let queue = Arc::new(Mutex::new(ranges.into_iter()));
     let start = |_| {
         let (engine, wanted) = (engine.clone(), Arc::clone(wanted));
-        let fetch = fetch_ranges(engine.clone(), wanted, Arc::clone(part), Arc::clone(&queue));
+        let fetch = fetch_ranges(engine.clone(), wanted, Arc::clone(&writer), Arc::clone(&queue));
         engine.world.spawn(fetch)
     };
-    let under_way: Vec<_> = (0..IN_FLIGHT).map(start).collect();
+    let under_way: Vec<_> = (0..workers).map(start).collect();
     let mut outcome = Ok(());
     for task in under_way {
         outcome = outcome.and(ended(wanted, task).await);
+    }
+    // Also after a failure, so that the next run finds every chunk that arrived.
+    if writer.has_fragments() {
+        let flush = move |_: &Host| writer.flush();
+        outcome = outcome.and(blocking(engine, wanted, "writing", flush).await);
     }
     outcome?;
     Ok(pieces.iter().map(|piece| piece.chunk).collect())
@@ -272,14 +288,7 @@ fn assemble(
     pieces: &[Piece],
     finder: Option<Finder>,
 ) -> io::Result<Vec<usize>> {
-    let earlier = part.reader();
-    let (written, mut missing) = (earlier.size()?, Vec::new());
-    for (at, piece) in pieces.iter().enumerate() {
-        if piece.offset >= written || verified(&earlier, piece.offset, piece.chunk)?.is_none() {
-            missing.push(at);
-        }
-    }
-    part.forget();
+    let missing = resume(part, pieces)?;
     let lacking = missing.iter().map(|&at| u64::from(pieces[at].chunk.size)).sum();
     if !part.has_room(lacking) {
         // Others may have room yet, if this one does not take what is left.
@@ -298,16 +307,34 @@ fn assemble(
         }
         readers.push(reader);
     }
-    let copy = |at: &usize| -> io::Result<bool> {
-        let piece = &pieces[*at];
-        let Some(&(reader, offset)) = known.get(&piece.chunk.hash) else { return Ok(true) };
-        copy(part, &readers[reader], offset, piece)
-    };
-    let missing = keep_if(missing, copy)?;
+    let missing = copy(part, pieces, missing, |piece| {
+        let &(reader, offset) = known.get(&piece.chunk.hash)?;
+        readers[reader].part(offset, piece.chunk.size as usize).ok()?
+    })?;
     match finder {
         Some(finder) => find(host, part, pieces, missing, &finder),
         None => Ok(missing),
     }
+}
+
+/// Returns the pieces that an earlier run did not leave in the part.
+fn resume(part: &Part, pieces: &[Piece]) -> io::Result<Vec<usize>> {
+    let earlier = part.reader();
+    let (written, mut kept_end) = (earlier.size()?, 0);
+    let read = |piece: &Piece| {
+        let is_written = piece.offset < written;
+        if is_written { earlier.part(piece.offset, piece.chunk.size as usize) } else { Ok(None) }
+    };
+    let missing = verify_local(pieces, (0..pieces.len()).collect(), read, |piece, bytes| {
+        kept_end = piece.offset + bytes.len() as u64;
+        Ok(())
+    })?;
+    part.forget();
+    // Space that was allocated ahead counts as free again.
+    if kept_end < written {
+        part.truncate(kept_end)?;
+    }
+    Ok(missing)
 }
 
 /// Asks where else the missing pieces are, and copies them from there.
@@ -321,49 +348,65 @@ fn find(
     let hashes: Vec<Sha256> = missing.iter().map(|&at| pieces[at].chunk.hash).collect();
     let mut places = finder(&hashes).into_iter();
     let mut open: Option<(PathBuf, Reader)> = None;
-    keep_if(missing, |at| {
-        let Some((path, offset)) = places.next().flatten() else { return Ok(true) };
+    copy(part, pieces, missing, |piece| {
+        let (path, offset) = places.next()??;
         if open.as_ref().is_none_or(|(now, _)| *now != path) {
             open = Reader::open(host, &path).ok().map(|reader| (path, reader));
         }
-        match &open {
-            Some((_, reader)) => copy(part, reader, offset, &pieces[*at]),
-            None => Ok(true),
-        }
+        open.as_ref()?.1.part(offset, piece.chunk.size as usize).ok()?
     })
 }
 
-/// Those for which `missing` stays true.
-fn keep_if(
-    all: Vec<usize>,
-    mut missing: impl FnMut(&usize) -> io::Result<bool>,
+/// Copies the missing pieces that `read` finds in other files, and returns the rest. What cannot
+/// be read, as where a folder is now, has nothing to give: the server has it.
+fn copy(
+    part: &Part,
+    pieces: &[Piece],
+    missing: Vec<usize>,
+    mut read: impl FnMut(&Piece) -> Option<Vec<u8>>,
 ) -> io::Result<Vec<usize>> {
-    let mut kept = Vec::new();
-    for at in all {
-        if missing(&at)? {
-            kept.push(at);
+    let write = |piece: &Piece, bytes: &[u8]| part.write_at(bytes, piece.offset);
+    verify_local(pieces, missing, |piece| Ok(read(piece)), write)
+}
+
+/// Calls `read` for each missing piece in order, hashes the results in groups, and calls `accept`
+/// for those that match. Returns the pieces that are still missing.
+fn verify_local(
+    pieces: &[Piece],
+    missing: Vec<usize>,
+    mut read: impl FnMut(&Piece) -> io::Result<Option<Vec<u8>>>,
+    mut accept: impl FnMut(&Piece, &[u8]) -> io::Result<()>,
+) -> io::Result<Vec<usize>> {
+    let (mut unread, mut rest) = (missing.into_iter(), Vec::new());
+    while !unread.as_slice().is_empty() {
+        let (mut group, mut len) = (Vec::new(), 0);
+        while len < HASHED_AT_ONCE
+            && let Some(at) = unread.next()
+        {
+            if let Some(bytes) = read(&pieces[at])? {
+                len += bytes.len() as u64;
+                group.push((at, bytes));
+            } else {
+                rest.push(at);
+            }
+        }
+        let hashes = sha256_each(group.iter().map(|(_, bytes)| &bytes[..]));
+        for ((at, bytes), hash) in group.into_iter().zip(hashes) {
+            if hash == pieces[at].chunk.hash {
+                accept(&pieces[at], &bytes)?;
+            } else {
+                rest.push(at);
+            }
         }
     }
-    Ok(kept)
-}
-
-/// Copies a piece from another file, if it is there; whether it still is missing. What cannot be
-/// read, as where a folder is now, has nothing to give: the server has it.
-fn copy(part: &Part, from: &Reader, offset: u64, piece: &Piece) -> io::Result<bool> {
-    match verified(from, offset, piece.chunk) {
-        Ok(Some(bytes)) => part.write_at(&bytes, piece.offset).map(|()| false),
-        Ok(None) | Err(_) => Ok(true),
-    }
-}
-
-/// The bytes of a chunk, if they are there.
-fn verified(reader: &Reader, offset: u64, chunk: Chunk) -> io::Result<Option<Vec<u8>>> {
-    let bytes = reader.part(offset, chunk.size as usize)?;
-    Ok(bytes.filter(|bytes| sha256(bytes) == chunk.hash))
+    rest.sort_unstable();
+    Ok(rest)
 }
 
 /// Neighbouring missing pieces, together.
 fn ranges(pieces: &[Piece], missing: &[usize]) -> Vec<Vec<Piece>> {
+    let total: u64 = missing.iter().map(|&at| u64::from(pieces[at].chunk.size)).sum();
+    let len_max = if total >= LONG_DOWNLOAD_MIN { HASHED_AT_ONCE } else { RANGE_MAX };
     let mut ranges: Vec<Vec<Piece>> = Vec::new();
     let mut len = 0;
     for &at in missing {
@@ -371,7 +414,7 @@ fn ranges(pieces: &[Piece], missing: &[usize]) -> Vec<Vec<Piece>> {
         let size = u64::from(piece.chunk.size);
         let follows = |last: &Piece| last.offset + u64::from(last.chunk.size) == piece.offset;
         match ranges.last_mut() {
-            Some(range) if len + size <= RANGE_MAX && range.last().is_some_and(follows) => {
+            Some(range) if len + size <= len_max && range.last().is_some_and(follows) => {
                 len += size;
                 range.push(piece);
             }
@@ -391,14 +434,14 @@ type Queue = Arc<Mutex<std::vec::IntoIter<Vec<Piece>>>>;
 async fn fetch_ranges(
     engine: Engine,
     wanted: Arc<Wanted>,
-    part: Arc<Part>,
+    writer: Arc<RangeWriter>,
     queue: Queue,
 ) -> Result<(), TransferError> {
     let mut bytes = Stretch::default();
     loop {
         let next = queue.lock().unwrap_or_else(PoisonError::into_inner).next();
         let Some(range) = next else { return Ok(()) };
-        match fetch_range(&engine, &wanted, &part, &range, bytes).await {
+        match fetch_range(&engine, &wanted, &writer, &range, bytes).await {
             Ok(again) => bytes = again,
             Err(error) => {
                 // The others need not go on either.
@@ -412,7 +455,7 @@ async fn fetch_ranges(
 async fn fetch_range(
     engine: &Engine,
     wanted: &Arc<Wanted>,
-    part: &Arc<Part>,
+    writer: &Arc<RangeWriter>,
     range: &[Piece],
     mut bytes: Stretch,
 ) -> Result<Stretch, TransferError> {
@@ -426,7 +469,7 @@ async fn fetch_range(
         let asked = first.offset..last.offset + u64::from(last.chunk.size);
         let broken = receive(engine, wanted, asked, &mut bytes).await?;
         let done;
-        (done, bytes) = keep(engine, wanted, part, rest, bytes).await?;
+        (done, bytes) = keep(engine, wanted, writer, rest, bytes).await?;
         rest = &rest[done..];
         breaks = if done > 0 { 0 } else { breaks + 1 };
         match broken {
@@ -498,17 +541,20 @@ async fn append_range(
 async fn keep(
     engine: &Engine,
     wanted: &Arc<Wanted>,
-    part: &Arc<Part>,
+    writer: &Arc<RangeWriter>,
     pieces: &[Piece],
-    bytes: Stretch,
+    mut bytes: Stretch,
 ) -> Result<(usize, Stretch), TransferError> {
-    let Some(start) = pieces.first().map(|piece| piece.offset) else { return Ok((0, bytes)) };
-    let end = start + bytes.bytes().len() as u64;
+    let end = bytes.end();
     let is_whole = |piece: &&Piece| piece.offset + u64::from(piece.chunk.size) <= end;
     let whole: Vec<Chunk> = pieces.iter().take_while(is_whole).map(|piece| piece.chunk).collect();
     let (count, size) = (whole.len(), whole.iter().map(|chunk| chunk.size as usize).sum::<usize>());
-    let part = Arc::clone(part);
-    let write = move |_: &Host| Ok((write_verified(&part, &whole, &bytes, size, start)?, bytes));
+    bytes.truncate(size);
+    let writer = Arc::clone(writer);
+    let write = move |_: &Host| {
+        let is_good = write_verified(&writer, &whole, &mut bytes)?;
+        Ok((is_good, bytes))
+    };
     let (is_good, bytes) = blocking(engine, wanted, "writing", write).await?;
     if !is_good {
         return Err(TransferError::NotAsAnnounced(wanted.path.clone()));
@@ -517,20 +563,14 @@ async fn keep(
     Ok((count, bytes))
 }
 
-/// Writes chunks that follow each other, `len` bytes in all, if those are what their hashes say.
-fn write_verified(
-    part: &Part,
-    chunks: &[Chunk],
-    bytes: &Stretch,
-    len: usize,
-    offset: u64,
-) -> io::Result<bool> {
+/// Writes `bytes`, which consist of `chunks`, if those are what their hashes say.
+fn write_verified(writer: &RangeWriter, chunks: &[Chunk], bytes: &mut Stretch) -> io::Result<bool> {
     let mut rest = bytes.bytes();
     let pieces = chunks.iter().map_while(|chunk| rest.split_off(..chunk.size as usize));
     if !sha256_each(pieces).iter().eq(chunks.iter().map(|chunk| &chunk.hash)) {
         return Ok(false);
     }
-    part.write(bytes, len, offset).map(|()| true)
+    writer.write(bytes).map(|()| true)
 }
 
 #[cfg(test)]
@@ -541,7 +581,8 @@ mod tests {
     use api_types::v1::files::{Manifest, ManifestChunk};
     use node_base::sha256;
 
-    use super::{RANGE_MAX, Wanted, pieces, ranges};
+    use super::{HASHED_AT_ONCE, Piece, RANGE_MAX, Wanted, pieces, ranges, verify_local};
+    use crate::state::Chunk;
 
     fn wanted(size: u64) -> Wanted {
         Wanted {
@@ -597,5 +638,31 @@ mod tests {
         let limit = (RANGE_MAX / mib) as usize;
         assert_eq!(lens(&(0..20).collect::<Vec<_>>()), vec![limit; 20 / limit]);
         assert_eq!(lens(&[]), [] as [usize; 0]);
+    }
+
+    #[test]
+    fn a_long_download_has_ranges_that_fill_the_hash_lanes() {
+        let chunks: Vec<(u64, u32)> = (0..512).map(|at| (at << 18, 1 << 18)).collect();
+        let all = pieces(&wanted(128 << 20), &manifest("ver_1", &chunks)).expect("sound");
+        let first_len = |count| ranges(&all, &(0..count).collect::<Vec<_>>())[0].len();
+        assert_eq!((first_len(511), first_len(512)), (16, 32));
+    }
+
+    #[test]
+    fn local_bytes_are_accepted_only_if_they_match_in_every_group() {
+        let content = vec![7; HASHED_AT_ONCE as usize / 2];
+        let chunk = Chunk { hash: sha256(&content), size: content.len() as u32 };
+        let all: Vec<Piece> = (0..7).map(|offset| Piece { chunk, offset }).collect();
+        let read = |piece: &Piece| match piece.offset {
+            1 | 6 => Ok(Some(vec![8; 10])),
+            2 => Ok(None),
+            _ => Ok(Some(content.clone())),
+        };
+        let mut accepted = Vec::new();
+        let missing = verify_local(&all, (0..7).collect(), read, |piece, _| {
+            accepted.push(piece.offset);
+            Ok(())
+        });
+        assert_eq!((missing.expect("readable"), accepted), (vec![1, 2, 6], vec![0, 3, 4, 5]));
     }
 }

@@ -1,6 +1,7 @@
 //! A partial download: a locked file beside its target, which is renamed once it is durable.
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -102,6 +103,15 @@ impl Part {
 
     pub fn write(&self, stretch: &Stretch, len: usize, offset: u64) -> io::Result<()> {
         self.file.write_uncached(stretch, len, offset)
+    }
+
+    /// See [`OpenFile::preallocate`].
+    pub fn preallocate(&self, range: Range<u64>) {
+        self.file.preallocate(range);
+    }
+
+    pub fn truncate(&self, size: u64) -> io::Result<()> {
+        self.file.set_len(size)
     }
 
     /// Whether there is room for so many more bytes, as far as the file system tells.
