@@ -35,7 +35,8 @@ pub struct BatchDownloadEntry {
     pub version_id: Option<String>,
     /// The bytes of content that follow this line.
     pub size: u64,
-    /// The chunks that make up the content.
+    /// The chunks that make up the content. With `Prefer: return=minimal`, it is empty for a file
+    /// of one chunk, whose hash is the file's checksum.
     pub chunks: Vec<ManifestChunk>,
     /// Why the file was not sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]

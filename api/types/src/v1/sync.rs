@@ -5,6 +5,8 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::conflicts::{Conflict, Strategy};
 use super::error::ItemError;
+use super::files::File;
+use super::folders::Folder;
 use super::{Item, ItemType, ResourceType};
 use crate::{Hash, Patch, Time};
 
@@ -212,6 +214,86 @@ pub struct SnapshotEnd {
 pub enum SnapshotLine {
     Item(Item),
     End(SnapshotEnd),
+}
+
+/// A line of a snapshot with `Prefer: return=minimal`. A full line can be read as one too.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+#[allow(clippy::large_enum_variant, reason = "all lines but one are items")]
+pub enum MinimalSnapshotLine {
+    Item(SnapshotItem),
+    End(SnapshotEnd),
+}
+
+/// The fields of an [`Item`] that a sync client needs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+#[allow(clippy::large_enum_variant, reason = "most items are files")]
+pub enum SnapshotItem {
+    File(SnapshotFile),
+    Folder(SnapshotFolder),
+}
+
+impl SnapshotItem {
+    pub fn id(&self) -> &str {
+        match self {
+            Self::File(file) => &file.id,
+            Self::Folder(folder) => &folder.id,
+        }
+    }
+}
+
+impl From<Item> for SnapshotItem {
+    fn from(item: Item) -> Self {
+        match item {
+            Item::File(file) => Self::File(file.into()),
+            Item::Folder(Folder { id, parent_id, name, .. }) => {
+                Self::Folder(SnapshotFolder { id, parent_id, name })
+            }
+        }
+    }
+}
+
+/// The fields of a [`File`] that a sync client needs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotFile {
+    pub id: String,
+    pub folder_id: Option<String>,
+    pub name: String,
+    pub size: u64,
+    pub checksum_sha256: Option<Hash>,
+    pub version: u32,
+    pub version_id: String,
+    pub created_by: String,
+    pub modified_by: String,
+    pub client_modified_at: Option<Time>,
+    pub executable: bool,
+}
+
+impl From<File> for SnapshotFile {
+    fn from(file: File) -> Self {
+        Self {
+            id: file.id,
+            folder_id: file.folder_id,
+            name: file.name,
+            size: file.size,
+            checksum_sha256: file.checksum_sha256,
+            version: file.version,
+            version_id: file.version_id,
+            created_by: file.created_by,
+            modified_by: file.modified_by,
+            client_modified_at: file.client_modified_at,
+            executable: file.executable,
+        }
+    }
+}
+
+/// The fields of a [`Folder`] that a sync client needs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotFolder {
+    pub id: String,
+    pub parent_id: Option<String>,
+    pub name: String,
 }
 
 /// A request to record how far a device has synced.

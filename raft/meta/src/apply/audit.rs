@@ -144,9 +144,10 @@ pub(super) fn append(
 ) -> Result<(), Stop> {
     let mut chain = audit_log::head(step.reader(), tenant)?;
     let names_subjects = step.level()? >= 3;
+    let mut last_folder = subject::LastFolder::default();
     for mut new in events {
         if names_subjects {
-            subject::identify(step.reader(), &mut new)?;
+            subject::identify(step.reader(), &mut new, &mut last_folder)?;
         }
         let mut event = Event {
             id: step.new_id(),

@@ -2,9 +2,10 @@
 
 use node_base::{Permission, ShareId};
 
-use crate::access::Viewer;
+use crate::access::{Verdict, Viewer};
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
+use crate::table::acl::Target;
 use crate::table::item::ItemId;
 use crate::tables::{Reader, TableError};
 
@@ -63,14 +64,24 @@ fn require_read(
     chain: Chain,
     noun: Noun,
 ) -> Result<Chain, Denied> {
-    let verdict = viewer.verdict(tables, &chain)?;
+    require_read_verdict(viewer, chain.target(), viewer.verdict(tables, &chain)?, noun)?;
+    Ok(chain)
+}
+
+/// Fails unless the verdict on `target` has READ. Notes an administrator's override.
+pub(super) fn require_read_verdict(
+    viewer: &Viewer,
+    target: Target,
+    verdict: Verdict,
+    noun: Noun,
+) -> Result<(), Refusal> {
     let mask = verdict.mask();
     if mask.contains(Permission::Read) {
-        viewer.note_verdict(chain.target(), verdict, Permission::Read);
-        Ok(chain)
+        viewer.note_verdict(target, verdict, Permission::Read);
+        Ok(())
     } else if mask.is_empty() {
-        Err(Refusal::NotFound(noun).into())
+        Err(Refusal::NotFound(noun))
     } else {
-        Err(Refusal::PermissionDenied.into())
+        Err(Refusal::PermissionDenied)
     }
 }

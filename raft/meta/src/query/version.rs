@@ -1,15 +1,22 @@
 //! The versions of a file, and the chunks that each is made of.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::ops::ControlFlow;
 
-use node_base::{FileId, TenantId, VersionId, limits};
+use node_base::{FileId, ShareId, TenantId, VersionId, limits};
 
 use super::denied::{self, Denied};
 use super::page::{Page, Pager};
-use crate::access::Viewer;
+use crate::access::{FolderFilter, Viewer};
+use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
 use crate::table;
-use crate::table::item::{Body, ChunkRef, Content, ItemId, ManifestPages, Version, Versions};
+use crate::table::acl::Target;
+use crate::table::item::{
+    Body, ChunkRef, Content, Item, ItemId, ItemState, Items, ManifestPages, Parent, Version,
+    Versions,
+};
 use crate::tables::{Reader, TableError};
 
 /// Which version is meant.
@@ -70,13 +77,58 @@ pub fn get(
     which: Which,
 ) -> Result<Numbered, Denied> {
     let chain = denied::live(tables, viewer, ItemId::File(file))?;
-    let (current, file_name) = match chain.item() {
-        Some(item) => match &item.body {
-            Body::File(file) => (file.version, item.name.as_str().to_owned()),
-            Body::Folder => return Err(Refusal::NotFound(Noun::File).into()),
-        },
-        None => return Err(Refusal::NotFound(Noun::File).into()),
-    };
+    let item = chain.item().ok_or(Refusal::NotFound(Noun::File))?;
+    of_readable(tables, viewer, (file, item), which)
+}
+
+/// Looks up the current versions of many files, and evaluates the permissions of each folder once.
+pub struct CurrentVersions<'a> {
+    tables: &'a dyn Reader,
+    viewer: &'a Viewer,
+    /// The filter of each folder, and whether the folder is in the trash.
+    folders: BTreeMap<(ShareId, Parent), (FolderFilter<'a>, bool)>,
+}
+
+impl<'a> CurrentVersions<'a> {
+    pub fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
+        Self { tables, viewer, folders: BTreeMap::new() }
+    }
+
+    /// Returns the same as [`get`] for [`Which::Current`].
+    ///
+    /// # Errors
+    /// As [`get`].
+    pub fn get(&mut self, file: FileId) -> Result<Numbered, Denied> {
+        let (tables, viewer, id) = (self.tables, self.viewer, ItemId::File(file));
+        let missing = || Refusal::NotFound(Noun::File);
+        let item = table::get::<Items>(tables, &(viewer.tenant(), id))?;
+        let item = item.filter(|item| item.state != ItemState::Purging).ok_or_else(missing)?;
+        let (filter, is_trashed) = match self.folders.entry((item.share, item.parent)) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(slot) => {
+                let mut chain = Chain::of(tables, viewer.tenant(), id)?.ok_or_else(missing)?;
+                chain.items.remove(0);
+                slot.insert((FolderFilter::of(tables, viewer, &chain)?, chain.is_trashed()))
+            }
+        };
+        let verdict = filter.verdict(tables, id, &item)?;
+        denied::require_read_verdict(viewer, Target::Item(id), verdict, Noun::File)?;
+        if *is_trashed || matches!(item.state, ItemState::Trashed(_)) {
+            return Err(Refusal::Trashed.into());
+        }
+        of_readable(tables, viewer, (file, &item), Which::Current)
+    }
+}
+
+/// Returns a version of a file that the viewer is known to be allowed to read.
+fn of_readable(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (file, item): (FileId, &Item),
+    which: Which,
+) -> Result<Numbered, Denied> {
+    let Body::File(body) = &item.body else { return Err(Refusal::NotFound(Noun::File).into()) };
+    let (current, file_name) = (body.version, item.name.as_str().to_owned());
     let number = match which {
         Which::Current => Some(current),
         Which::Number(number) => Some(number),
@@ -160,4 +212,57 @@ pub fn page_of_byte(
         if page.offset <= byte { low = middle } else { high = middle }
     }
     chunks(tables, tenant, content, u64::from(low) * length)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::{CurrentVersions, ItemId, Reader, TableError, Which, get};
+    use crate::command::ItemCommand;
+    use crate::query::feed::tests::Tree;
+    use crate::tables::Visitor;
+
+    /// Counts the rows that are looked up.
+    struct Counter<'a>(&'a dyn Reader, Cell<usize>);
+
+    impl Reader for Counter<'_> {
+        fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, TableError> {
+            self.1.set(self.1.get() + 1);
+            self.0.get(key)
+        }
+
+        fn scan(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+            self.0.scan(from, to, visit)
+        }
+
+        fn scan_back(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+            self.0.scan_back(from, to, visit)
+        }
+    }
+
+    #[test]
+    fn a_further_file_of_a_folder_costs_two_rows_and_has_its_own_state() {
+        let mut tree = Tree::new();
+        let top = tree.folder(None, "top");
+        let inner = tree.folder(Some(top), "inner");
+        let files = [1, 2, 3].map(|n| tree.file(Some(inner), &n.to_string(), n));
+        let (ann, viewer) = (tree.fixture.ann, tree.viewer(tree.fixture.ann));
+        let counter = Counter(&tree.fixture.tables, Cell::new(0));
+        let mut versions = CurrentVersions::new(&counter, &viewer);
+        versions.get(files[0]).unwrap();
+        counter.1.set(0);
+        assert_eq!(versions.get(files[1]).unwrap().file_name, "2");
+        assert_eq!(counter.1.get(), 2);
+
+        for (item, readable) in [(ItemId::File(files[0]), 2), (ItemId::Folder(top), 0)] {
+            tree.run(ann, ItemCommand::Delete { item }).unwrap();
+            let tables = &tree.fixture.tables;
+            let mut versions = CurrentVersions::new(tables, &viewer);
+            let together = files.map(|file| versions.get(file));
+            let singly = files.map(|file| get(tables, &viewer, file, Which::Current));
+            assert_eq!(format!("{together:?}"), format!("{singly:?}"));
+            assert_eq!(together.iter().flatten().count(), readable);
+        }
+    }
 }

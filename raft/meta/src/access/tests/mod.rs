@@ -1,6 +1,7 @@
 //! The evaluator against the text of the rules, read naively; and the cases people ask about.
 
 mod actors;
+mod batches;
 mod sketch;
 
 use node_base::{AceId, Permission, PermissionSet, Role};

@@ -7,7 +7,7 @@ use crate::command::audit::BufferedEvent;
 use crate::table::audit::Category;
 use crate::table::compliance::LegalHolds;
 use crate::table::connector::Connectors;
-use crate::table::item::{Body, Item, ItemId, Items};
+use crate::table::item::{Body, Item, ItemId, Items, Parent};
 use crate::table::link::Links;
 use crate::table::people::{Groups, Tenants, Users};
 use crate::table::share::Shares;
@@ -22,14 +22,41 @@ const REFERENCES: [[&str; 3]; 3] = [
     ["scope_id", "scope_path", "share_id"],
 ];
 
+/// The folder of the previous event's item, and its path with a slash at the end. The events of a
+/// batch download come folder by folder.
+#[derive(Default)]
+pub(super) struct LastFolder(Option<(Parent, String)>);
+
+impl LastFolder {
+    /// Returns the same as [`path`].
+    fn path(
+        &mut self,
+        tables: &dyn Reader,
+        tenant: TenantId,
+        item: &Item,
+    ) -> Result<String, TableError> {
+        let name = item.name.as_str();
+        if let Some((_, folder)) = self.0.as_ref().filter(|(parent, _)| *parent == item.parent) {
+            return Ok([folder.as_str(), name].concat());
+        }
+        let found = path(tables, tenant, item)?;
+        self.0 = found.strip_suffix(name).map(|folder| (item.parent, folder.to_owned()));
+        Ok(found)
+    }
+}
+
 /// Adds the names of the event's resource and of the items that it refers to. Values that the event
 /// already has are kept.
-pub(super) fn identify(tables: &dyn Reader, event: &mut BufferedEvent) -> Result<(), TableError> {
+pub(super) fn identify(
+    tables: &dyn Reader,
+    event: &mut BufferedEvent,
+    last: &mut LastFolder,
+) -> Result<(), TableError> {
     let (tenant, Some(id)) = (event.tenant, event.resource.as_deref()) else { return Ok(()) };
     let payload = &mut event.payload;
     if let Some(item) = find_item(tables, tenant, id)? {
         add(payload, "name", item.name.as_str());
-        add(payload, "path", path(tables, tenant, &item)?);
+        add(payload, "path", last.path(tables, tenant, &item)?);
         add(payload, "share_id", item.share);
         if let (Body::File(file), Category::FileModification) = (&item.body, event.category)
             && value(payload, "version").is_none()

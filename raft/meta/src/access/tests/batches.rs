@@ -1,0 +1,44 @@
+//! A batch of files gets the same decisions as each file alone.
+
+use node_base::FileId;
+use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
+use proptest::test_runner::RngSeed;
+
+use super::sketch::{folder, sketches, tenant, user};
+use crate::query::version::{self, CurrentVersions, Which};
+use crate::table;
+use crate::table::item::{Item, ItemId, Items};
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        rng_seed: RngSeed::Fixed(73),
+        ..ProptestConfig::with_cases(128)
+    })]
+
+    #[test]
+    fn files_are_judged_together_as_alone(sketch in sketches(), who in 0..3u8) {
+        let (mut tables, last) = (sketch.tables(), sketch.nodes.len() - 1);
+        let mut files = Vec::new();
+        for parent in (0..last).map(|at| Some(folder(at))).chain([None]) {
+            for (owner, inherits) in [(0, true), (1, false), (1, true), (2, true)] {
+                let (file, owner) = (FileId::from(1_000 + files.len() as u128), user(owner));
+                let item =
+                    Item { parent, owner, inherits, has_own_entries: false, ..sketch.item(last) };
+                let key = (tenant(), ItemId::File(file));
+                table::put::<Items>(&mut tables, &key, &item).expect("memory");
+                files.push(file);
+            }
+        }
+        // The sketch's own file may have an ACL. No file has a version, so one that may be read
+        // fails for that reason.
+        files.extend([FileId::from(last as u128 + 1), FileId::from(999)]);
+        let [alone, together] = [(); 2].map(|()| sketch.viewer(&tables, who, "*"));
+        let mut versions = CurrentVersions::new(&tables, &together);
+        for file in files {
+            let expected = version::get(&tables, &alone, file, Which::Current);
+            prop_assert_eq!(format!("{:?}", versions.get(file)), format!("{expected:?}"));
+        }
+        drop(versions);
+        prop_assert_eq!(together.into_passes(), alone.into_passes());
+    }
+}
