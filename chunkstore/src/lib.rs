@@ -11,6 +11,7 @@
 //! Never here: the agreed tables or how they are agreed, HTTP, and what chunks are chunks of.
 
 mod drive;
+mod hash_queue;
 mod keys;
 mod peer;
 mod settings;
@@ -25,6 +26,7 @@ pub use chunkstore_core::payload::{InvalidFrame, Payload};
 pub use chunkstore_core::shard::ChunkKey;
 pub use drive::identity::{OpenError, drive_in};
 pub use drive::wipe::{Selection, WipeError};
+pub use hash_queue::{HASH_GROUP_BYTES, HashQueue, HashSlot};
 pub use keys::{KeyError, KeySource, MaskKey};
 pub use settings::{Settings, SettingsError};
 pub use store::Store;

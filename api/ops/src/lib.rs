@@ -29,6 +29,7 @@ mod deletion;
 mod derived;
 pub mod editor;
 mod error;
+mod file_checksum;
 pub mod files;
 mod follow;
 pub mod jobs;

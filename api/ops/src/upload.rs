@@ -5,10 +5,12 @@
 //! agreement never names bytes that a power cut could take.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
-use chunkstore::{Payload, Transfer};
-use node_base::{Generation, Sha256, ShareId, TenantId, UploadId, limits};
+use chunkstore::{HashQueue, HashSlot, Payload, Transfer};
+use futures_util::future::join;
+use node_base::{Generation, Sha256, ShareId, TenantId, UploadId, UserId, limits};
 use node_world::{Task, World};
 use raft::Consistency;
 use raft_meta::access::Viewer;
@@ -33,6 +35,18 @@ const GROUP_BYTES: usize = 4 << 20;
 
 /// A file up to this size is read back at its completion.
 const READ_BACK_MAX: u64 = 64 << 20;
+
+/// The queues in which the concurrent requests of each session are hashed together.
+#[derive(Default)]
+struct SessionQueues(Mutex<BTreeMap<(UserId, UploadId), HashQueue>>);
+
+impl SessionQueues {
+    fn get(&self, user: UserId, upload: UploadId) -> HashQueue {
+        let mut queues = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        queues.retain(|_, queue| queue.is_in_use());
+        queues.entry((user, upload)).or_default().clone()
+    }
+}
 
 /// A chunk that a session has now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -136,7 +150,7 @@ struct Looked {
 /// What a session expects at an index.
 fn expected(
     tables: &dyn Reader,
-    call: (TenantId, node_base::UserId),
+    call: (TenantId, UserId),
     upload: UploadId,
     index: u64,
 ) -> Result<Expected, Denied> {
@@ -188,7 +202,8 @@ impl Ops {
     ) -> Result<StoredIndex, OpError> {
         let (bytes, ticket) = (Payload::from(bytes), self.lease.ticket());
         let arrived = Arrived { index, bytes: bytes.clone(), declared };
-        let taken = self.take_chunks(call, upload, &ticket, vec![arrived]).await?.pop();
+        let slot = self.state::<SessionQueues>().get(call.user(), upload).reserve();
+        let taken = self.take_chunks(call, upload, &ticket, vec![arrived], slot).await?.pop();
         let Taken { chunk, known } = taken.unwrap_or(Err(OpError::Unknown))?;
         let bytes = BTreeMap::from([(chunk.hash, bytes)]);
         self.receive(call, upload, &ticket, vec![Received { index, chunk }], &bytes).await?;
@@ -197,11 +212,14 @@ impl Ops {
 
     /// Starts taking a batch of chunks of a session.
     pub(crate) fn chunk_batch(&self, call: &Call, upload: UploadId) -> ChunkBatch {
+        let queue = self.state::<SessionQueues>().get(call.user(), upload);
         ChunkBatch {
             ops: self.clone(),
             call: call.clone(),
             upload,
             ticket: self.lease.ticket(),
+            slot: Some(queue.reserve()),
+            queue,
             gathered: Vec::new(),
             gathered_bytes: 0,
             in_flight: Vec::new(),
@@ -266,6 +284,7 @@ impl Ops {
         upload: UploadId,
         ticket: &Ticket,
         chunks: Vec<Arrived>,
+        slot: HashSlot,
     ) -> Result<Vec<Result<Taken, OpError>>, OpError> {
         self.state::<Meter>()
             .count_upload(chunks.iter().map(|chunk| chunk.bytes.plain_len()).sum());
@@ -298,10 +317,9 @@ impl Ops {
                 }
             }
         }
-        if !here.is_empty() {
-            taken.extend(self.verify(here).await);
-        }
-        let written = self.write_chunks(new).await;
+        let verify = Box::pin(self.verify(here, slot.clone()));
+        let (verified, written) = join(verify, Box::pin(self.write_queued(new, Some(slot)))).await;
+        taken.extend(verified);
         taken.extend(
             new_known
                 .into_iter()
@@ -344,16 +362,19 @@ impl Ops {
     async fn verify(
         &self,
         chunks: Vec<(usize, bool, Payload, Sha256)>,
+        slot: HashSlot,
     ) -> Vec<(usize, Result<Taken, OpError>)> {
-        let each = |(at, known, bytes, hash): (usize, bool, Payload, Sha256)| {
+        let payloads = chunks.iter().map(|(_, _, bytes, _)| bytes.clone()).collect();
+        let hashes = slot.hash(&self.world, payloads).await;
+        let each = chunks.into_iter().zip(hashes).map(|((at, known, bytes, hash), actual)| {
             let chunk = NewChunk { hash, size: bytes.plain_len() as u32, written: None };
-            match bytes.decode().map(|decoded| node_base::sha256(&decoded.plain) == hash) {
-                Ok(true) => (at, Ok(Taken { chunk, known })),
-                Ok(false) => (at, Err(Refusal::ChecksumMismatch.into())),
+            match actual {
+                Ok(actual) if actual == hash => (at, Ok(Taken { chunk, known })),
+                Ok(_) => (at, Err(Refusal::ChecksumMismatch.into())),
                 Err(error) => (at, Err(error.into())),
             }
-        };
-        self.world.blocking(move || chunks.into_iter().map(each).collect()).await
+        });
+        each.collect()
     }
 
     /// Has chunks agreed on as received. Those that were here a moment ago and are gone now are
@@ -431,6 +452,9 @@ pub struct ChunkBatch {
     upload: UploadId,
     /// Keeps the lease open until the chunks are reported.
     ticket: Ticket,
+    queue: HashQueue,
+    /// Announces the chunks that are being gathered.
+    slot: Option<HashSlot>,
     gathered: Vec<(u64, Payload)>,
     gathered_bytes: usize,
     in_flight: Vec<InFlight>,
@@ -446,6 +470,7 @@ impl ChunkBatch {
     /// Why chunks cannot be stored at all just now; what is wrong with one is its own outcome.
     pub async fn push(&mut self, index: u64, bytes: impl Into<Payload>) -> Result<(), OpError> {
         let bytes = bytes.into();
+        self.slot.get_or_insert_with(|| self.queue.reserve());
         self.gathered_bytes += bytes.weight();
         self.gathered.push((index, bytes));
         if self.gathered_bytes >= GROUP_BYTES { self.send().await } else { Ok(()) }
@@ -486,12 +511,9 @@ impl ChunkBatch {
 
     /// Sends what was gathered on its way.
     async fn send(&mut self) -> Result<(), OpError> {
-        if self.gathered.is_empty() {
+        let Some(slot) = self.slot.take().filter(|_| !self.gathered.is_empty()) else {
             return Ok(());
-        }
-        if self.in_flight_bytes + self.gathered_bytes > IN_FLIGHT_MAX {
-            self.settle().await?;
-        }
+        };
         self.in_flight_bytes += std::mem::take(&mut self.gathered_bytes);
         let chunks = std::mem::take(&mut self.gathered);
         let arrived = |(index, bytes): &(u64, Payload)| Arrived {
@@ -502,9 +524,9 @@ impl ChunkBatch {
         let arrived: Vec<Arrived> = chunks.iter().map(arrived).collect();
         let (ops, call, upload) = (self.ops.clone(), self.call.clone(), self.upload);
         let ticket = self.ticket.clone();
-        let task = async move { ops.take_chunks(&call, upload, &ticket, arrived).await };
+        let task = async move { ops.take_chunks(&call, upload, &ticket, arrived, slot).await };
         self.in_flight.push(InFlight { chunks, taken: self.ops.world.spawn(task) });
-        Ok(())
+        if self.in_flight_bytes >= IN_FLIGHT_MAX { self.settle().await } else { Ok(()) }
     }
 
     async fn settle(&mut self) -> Result<(), OpError> {

@@ -1,27 +1,32 @@
 //! The content of a file, written while it arrives.
 //!
-//! Bytes come in pieces of any size. They are cut by content, each chunk goes to the drives as soon
-//! as it is complete, and only hashes stay here: memory does not grow with the file.
+//! Bytes come in pieces of any size. They are cut by content, the chunks go to the drives in groups
+//! that are hashed together, and only hashes stay here: memory does not grow with the file.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::{Bytes, BytesMut};
-use chunkstore::{ChunkKey, Cutter, StoredChunk};
-use node_base::limits::CDC_MIN;
-use node_base::{Generation, Sha256, Sha256Hasher, TenantId};
-use node_world::Task;
+use chunkstore::{ChunkKey, Cutter, HASH_GROUP_BYTES, HashSlot, StoredChunk};
+use node_base::limits::{CDC_MAX, CDC_MIN};
+use node_base::{Duration, Generation, Sha256, TenantId};
+use node_world::{Instant, Task};
 use raft_meta::command::{NewChunk, Written};
 use raft_meta::query::chunk::Standing;
 use raft_meta::{Reader, query};
 
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::file_checksum::FileChecksum;
 use crate::lease::Ticket;
 use crate::meter::Meter;
 
 /// Bytes of one file on their way to the drives; more wait.
 const IN_FLIGHT_MAX: usize = 16 << 20;
+/// A group is written once it is this old, so that a slow upload holds little memory.
+const GROUP_AGE_MAX: Duration = Duration::from_millis(100);
+/// A long file is received into buffers of this size, so that few chunks move to the next one.
+const BUFFER_BYTES: usize = 2 * CDC_MAX;
 
 /// Written copies that no agreement names yet. They are deleted when nobody holds this any more:
 /// when a client hung up, or was refused.
@@ -49,20 +54,37 @@ impl Drop for Unnamed {
     }
 }
 
-/// Writes one file's content under this node's lease.
+/// Writes one file's content under this node's lease, and computes its checksum.
 pub(crate) struct FileWriter {
+    writer: ChunkWriter,
+    checksum: FileChecksum,
+}
+
+/// Splits a stream of bytes into chunks and writes them under this node's lease.
+pub(crate) struct ChunkWriter {
     ops: Ops,
     tenant: TenantId,
     ticket: Ticket,
     cutter: Cutter,
-    lengths: Vec<usize>,
     uncut: BytesMut,
-    whole: Sha256Hasher,
     size: u64,
+    /// Complete chunks whose write has not started, and when the group before them started.
+    group: Vec<Bytes>,
+    group_since: Instant,
     chunks: Vec<NewChunk>,
     unnamed: Arc<Unnamed>,
-    in_flight: VecDeque<(usize, Task<Result<NewChunk, OpError>>)>,
+    in_flight: VecDeque<(usize, GroupWrite)>,
     in_flight_bytes: usize,
+}
+
+type GroupWrite = Task<Result<Vec<NewChunk>, OpError>>;
+
+/// Durable chunks that no commit references yet.
+pub(crate) struct WrittenChunks {
+    pub(crate) chunks: Vec<NewChunk>,
+    pub(crate) unnamed: Arc<Unnamed>,
+    /// Keeps the lease open until the commit has a result.
+    pub(crate) ticket: Ticket,
 }
 
 /// A content whose chunks are all durable, and that no commit names yet.
@@ -78,20 +100,8 @@ pub(crate) struct Finished {
 
 impl FileWriter {
     pub(crate) fn new(ops: &Ops, tenant: TenantId, ticket: Ticket) -> Self {
-        Self {
-            ops: ops.clone(),
-            tenant,
-            ticket,
-            cutter: Cutter::by_content(),
-            lengths: Vec::new(),
-            uncut: BytesMut::new(),
-            whole: Sha256Hasher::new(),
-            size: 0,
-            chunks: Vec::new(),
-            unnamed: Arc::new(Unnamed { ops: ops.clone(), tenant, copies: Mutex::default() }),
-            in_flight: VecDeque::new(),
-            in_flight_bytes: 0,
-        }
+        let writer = ChunkWriter::new(ops, tenant, ticket);
+        Self { writer, checksum: FileChecksum::new(&ops.world) }
     }
 
     /// Takes the next bytes; waits while too many are on their way to the drives.
@@ -99,32 +109,8 @@ impl FileWriter {
     /// # Errors
     /// Why a chunk before could not be written.
     pub(crate) async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
-        self.ops.state::<Meter>().count_upload(bytes.len());
-        self.size += bytes.len() as u64;
-        self.uncut.extend_from_slice(bytes);
-        self.cutter.feed(bytes, &mut self.lengths);
-        for length in std::mem::take(&mut self.lengths) {
-            let chunk = self.uncut.split_to(length).freeze();
-            self.whole.update(&chunk);
-            self.send(chunk).await?;
-        }
-        Ok(())
-    }
-
-    /// Ends the content and starts writing its last chunk, without waiting for the drives.
-    ///
-    /// # Errors
-    /// Why an earlier chunk could not be written.
-    pub(crate) async fn close(&mut self) -> Result<(), OpError> {
-        if !self.uncut.is_empty() {
-            let chunk = self.uncut.split().freeze();
-            // A file of one chunk has that chunk's hash, which the store computes.
-            if (chunk.len() as u64) < self.size {
-                self.whole.update(&chunk);
-            }
-            self.send(chunk).await?;
-        }
-        Ok(())
+        let started = self.writer.push(bytes).await?;
+        self.checksum.add(started).await
     }
 
     /// Waits until all is durable.
@@ -132,43 +118,117 @@ impl FileWriter {
     /// # Errors
     /// Why a chunk could not be written.
     pub(crate) async fn finish(mut self) -> Result<Finished, OpError> {
+        let (size, last) = (self.writer.size, self.writer.close().await?);
+        // A file of one chunk has that chunk's hash, which the store computes.
+        if last.first().is_some_and(|chunk| (chunk.len() as u64) < size) {
+            self.checksum.add(last).await?;
+        }
+        let WrittenChunks { chunks, unnamed, ticket } = Box::pin(self.writer.finish()).await?;
+        let sha256 = match chunks[..] {
+            [NewChunk { hash, .. }] => hash,
+            _ => self.checksum.finish().await?,
+        };
+        Ok(Finished { size, sha256, chunks, unnamed, ticket })
+    }
+}
+
+impl ChunkWriter {
+    pub(crate) fn new(ops: &Ops, tenant: TenantId, ticket: Ticket) -> Self {
+        Self {
+            ops: ops.clone(),
+            tenant,
+            ticket,
+            cutter: Cutter::by_content(),
+            uncut: BytesMut::new(),
+            size: 0,
+            group: Vec::new(),
+            group_since: ops.world.now(),
+            chunks: Vec::new(),
+            unnamed: Arc::new(Unnamed { ops: ops.clone(), tenant, copies: Mutex::default() }),
+            in_flight: VecDeque::new(),
+            in_flight_bytes: 0,
+        }
+    }
+
+    /// Like [`FileWriter::push`]. Returns the chunks whose write it has started.
+    pub(crate) async fn push(&mut self, bytes: &[u8]) -> Result<Vec<Bytes>, OpError> {
+        self.ops.state::<Meter>().count_upload(bytes.len());
+        if self.size >= BUFFER_BYTES as u64
+            && self.uncut.capacity() < self.uncut.len() + bytes.len()
+        {
+            let mut next =
+                BytesMut::with_capacity(BUFFER_BYTES.max(self.uncut.len() + bytes.len()));
+            next.extend_from_slice(&self.uncut);
+            self.uncut = next;
+        }
+        self.size += bytes.len() as u64;
+        self.uncut.extend_from_slice(bytes);
+        let mut lengths = Vec::new();
+        self.cutter.feed(bytes, &mut lengths);
+        self.group.extend(lengths.into_iter().map(|len| self.uncut.split_to(len).freeze()));
+        let age = self.ops.world.now().since(self.group_since);
+        if is_group_due(self.group.iter().map(Bytes::len).sum(), self.size, age) {
+            return self.start_group().await;
+        }
+        Ok(Vec::new())
+    }
+
+    /// Ends the content. Starts writing its last chunks, and returns them.
+    async fn close(&mut self) -> Result<Vec<Bytes>, OpError> {
+        if !self.uncut.is_empty() {
+            self.group.push(self.uncut.split().freeze());
+        }
+        self.start_group().await
+    }
+
+    /// Waits until all chunks are durable.
+    pub(crate) async fn finish(mut self) -> Result<WrittenChunks, OpError> {
         self.close().await?;
         while !self.in_flight.is_empty() {
             self.settle_one().await?;
         }
-        Ok(Finished {
-            size: self.size,
-            sha256: if let [only] = self.chunks[..] { only.hash } else { self.whole.finish() },
-            chunks: self.chunks,
-            unnamed: self.unnamed,
-            ticket: self.ticket,
-        })
+        Ok(WrittenChunks { chunks: self.chunks, unnamed: self.unnamed, ticket: self.ticket })
     }
 
-    async fn send(&mut self, chunk: Bytes) -> Result<(), OpError> {
-        while self.in_flight_bytes + chunk.len() > IN_FLIGHT_MAX && !self.in_flight.is_empty() {
+    async fn start_group(&mut self) -> Result<Vec<Bytes>, OpError> {
+        let size: usize = self.group.iter().map(Bytes::len).sum();
+        if size == 0 {
+            return Ok(Vec::new());
+        }
+        while self.in_flight_bytes + size > IN_FLIGHT_MAX && !self.in_flight.is_empty() {
             self.settle_one().await?;
         }
-        let generation = self.ticket.next().ok_or(OpError::unavailable())?;
-        let (ops, tenant, size) = (self.ops.clone(), self.tenant, chunk.len());
-        let unnamed = Arc::clone(&self.unnamed);
-        let written = self.ops.world.spawn(async move {
-            let written = ops.write_chunk(tenant, generation, chunk, None).await?;
-            unnamed.add(&written);
-            Ok::<_, OpError>(written)
+        let mut chunks = Vec::new();
+        for plain in &self.group {
+            let generation = self.ticket.next().ok_or(OpError::unavailable())?;
+            let (tenant, payload) = (self.tenant, plain.clone().into());
+            chunks.push(chunkstore::NewChunk { tenant, generation, payload, expected: None });
+        }
+        let (ops, unnamed) = (self.ops.clone(), Arc::clone(&self.unnamed));
+        let written: GroupWrite = self.ops.world.spawn(async move {
+            let written = ops.write_chunks(chunks).await;
+            written.iter().flatten().for_each(|chunk| unnamed.add(chunk));
+            written.into_iter().collect()
         });
         self.in_flight_bytes += size;
         self.in_flight.push_back((size, written));
-        Ok(())
+        self.group_since = self.ops.world.now();
+        Ok(std::mem::take(&mut self.group))
     }
 
     async fn settle_one(&mut self) -> Result<(), OpError> {
         if let Some((size, written)) = self.in_flight.pop_front() {
             self.in_flight_bytes -= size;
-            self.chunks.push(written.await.map_err(|_| OpError::unavailable())??);
+            self.chunks.extend(written.await.map_err(|_| OpError::unavailable())??);
         }
         Ok(())
     }
+}
+
+/// Whether to start writing a group, after `received` bytes of its file. Groups double in size, so
+/// that a short file is mostly written when its last byte arrives.
+fn is_group_due(group_bytes: usize, received: u64, age: Duration) -> bool {
+    group_bytes >= HASH_GROUP_BYTES || group_bytes as u64 >= received / 2 || age >= GROUP_AGE_MAX
 }
 
 /// A file in memory, split into chunks.
@@ -193,30 +253,23 @@ impl ChunkedFile {
 }
 
 impl Ops {
-    /// Makes a chunk durable under a generation.
-    ///
-    /// # Errors
-    /// [`raft_meta::Refusal::ChecksumMismatch`] when it is not what was expected, or why it could
-    /// not be stored.
-    pub(crate) async fn write_chunk(
-        &self,
-        tenant: TenantId,
-        generation: Generation,
-        chunk: Bytes,
-        expected: Option<Sha256>,
-    ) -> Result<NewChunk, OpError> {
-        let stored = self.store.put(tenant, generation, chunk, expected).await?;
-        Ok(written(generation, stored))
-    }
-
-    /// Makes chunks durable together; answers for each in the order given, as
-    /// [`Ops::write_chunk`] does.
+    /// Makes chunks durable together, and returns a result for each in the order given. One that
+    /// does not have its expected hash fails with [`raft_meta::Refusal::ChecksumMismatch`].
     pub(crate) async fn write_chunks(
         &self,
         chunks: Vec<chunkstore::NewChunk>,
     ) -> Vec<Result<NewChunk, OpError>> {
+        self.write_queued(chunks, None).await
+    }
+
+    /// Like [`Self::write_chunks`]. With a slot, the chunks are hashed with others of its queue.
+    pub(crate) async fn write_queued(
+        &self,
+        chunks: Vec<chunkstore::NewChunk>,
+        slot: Option<HashSlot>,
+    ) -> Vec<Result<NewChunk, OpError>> {
         let generations: Vec<Generation> = chunks.iter().map(|chunk| chunk.generation).collect();
-        let stored = self.store.put_many(chunks).await.into_iter();
+        let stored = self.store.put_queued(chunks, slot).await.into_iter();
         let pairs = stored.zip(generations);
         pairs.map(|(stored, generation)| Ok(written(generation, stored?))).collect()
     }
@@ -318,4 +371,29 @@ fn written(generation: Generation, stored: StoredChunk) -> NewChunk {
     let stored_size = u32::try_from(stored.stored_size).unwrap_or(u32::MAX);
     let written = Written { generation, stored_size, profile: stored.profile };
     NewChunk { hash: stored.hash, size: stored.size, written: Some(written) }
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::Duration;
+
+    use super::{GROUP_AGE_MAX, is_group_due};
+
+    /// Returns the MiB in each group of a file of 48 MiB, of which one arrives per `interval`.
+    fn groups(interval: Duration) -> Vec<u32> {
+        let (mut groups, mut open) = (Vec::new(), 0);
+        for received in 1..=48_u64 {
+            open += 1;
+            if is_group_due((open as usize) << 20, received << 20, interval * open) {
+                groups.push(std::mem::take(&mut open));
+            }
+        }
+        groups
+    }
+
+    #[test]
+    fn the_groups_of_a_fast_upload_grow_and_those_of_a_slow_one_stay_small() {
+        assert_eq!(groups(Duration::ZERO), [1, 1, 2, 4, 8, 15, 15]);
+        assert_eq!(groups(GROUP_AGE_MAX), [1; 48]);
+    }
 }

@@ -11,11 +11,14 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use chunkstore_core::shard::ChunkKey;
+use node_base::sha256_each;
 use node_world::OpenMode;
 
 use super::list::last_of;
 use super::{Inner, Store};
+use crate::HASH_GROUP_BYTES;
 use crate::drive::index::{Index, Print};
 use crate::drive::record::Walk;
 use crate::drive::{Drive, Held, ReadError, pack_path};
@@ -116,6 +119,13 @@ struct Page {
     wrong: Vec<ChunkKey>,
 }
 
+/// Returns the keys of the chunks that do not match their hash.
+fn mismatched(chunks: &[(ChunkKey, Bytes)]) -> Vec<ChunkKey> {
+    let hashes = sha256_each(chunks.iter().map(|(_, plain)| &plain[..]));
+    let keys = chunks.iter().map(|(key, _)| *key).zip(hashes);
+    keys.filter(|(key, hash)| key.hash != *hash).map(|(key, _)| key).collect()
+}
+
 impl Inner {
     /// Reads all heads in the packs of a drive, and compares what they tell with its index.
     fn check_index(&self, drive: &Drive) -> DriveCheck {
@@ -173,6 +183,7 @@ impl Inner {
                 }
             }
         }
+        let mut unhashed: Vec<(ChunkKey, Bytes)> = Vec::new();
         for (key, is_encrypted) in keys {
             let sources = self.sources(&key);
             if !self.is_enough(&sources) {
@@ -183,12 +194,20 @@ impl Inner {
                 self.examine(&key).is_readable
             } else {
                 let (plain, is_damaged) = self.read_chunk(&key, &sources);
-                !is_damaged && plain.is_ok_and(|chunk| node_base::sha256(&chunk.plain) == key.hash)
+                let chunk = plain.ok().filter(|_| !is_damaged);
+                let is_read = chunk.is_some();
+                unhashed.extend(chunk.map(|chunk| (key, chunk.plain)));
+                is_read
             };
             if !is_intact {
                 page.wrong.push(key);
             }
+            if unhashed.iter().map(|(_, plain)| plain.len()).sum::<usize>() >= HASH_GROUP_BYTES {
+                page.wrong.extend(mismatched(&std::mem::take(&mut unhashed)));
+            }
         }
+        page.wrong.extend(mismatched(&unhashed));
+        page.wrong.sort_unstable();
         Some(page)
     }
 

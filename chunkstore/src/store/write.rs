@@ -12,7 +12,7 @@ use chunkstore_core::shard::{ChunkKey, ShardHeader, checksum};
 use chunkstore_core::stripe::{Form, Shape, encode};
 use futures_util::future::join_all;
 use node_base::limits::CHUNK_MAX;
-use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId, sha256_each};
+use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId};
 use node_world::Class;
 
 use super::encryption::WriteKey;
@@ -20,6 +20,7 @@ use super::error::PutError;
 use super::fresh::Writing;
 use super::{Inner, Store, held};
 use crate::drive::{AppendError, SyncFailed, Ticket, shard_record};
+use crate::hash_queue::{HashQueue, HashSlot, Hashed, hash_alone};
 use crate::peer::spread;
 
 /// A chunk to be stored.
@@ -57,13 +58,22 @@ impl Store {
     ) -> Result<StoredChunk, PutError> {
         let _transfer = self.0.transfers.begin();
         let chunk = NewChunk { tenant, generation, payload: plain.into(), expected };
-        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardForeground);
+        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardForeground, None);
         let mut results = put.await;
         results.pop().unwrap_or(Err(PutError::NotDurable { durable: 0 }))
     }
 
     /// Stores chunks that share their syncs; answers for each in the order given.
     pub async fn put_many(&self, chunks: Vec<NewChunk>) -> Vec<Result<StoredChunk, PutError>> {
+        self.put_queued(chunks, None).await
+    }
+
+    /// Like [`Self::put_many`]. With a slot, the chunks are hashed with others of its queue.
+    pub async fn put_queued(
+        &self,
+        chunks: Vec<NewChunk>,
+        slot: Option<HashSlot>,
+    ) -> Vec<Result<StoredChunk, PutError>> {
         let _transfer = self.0.transfers.begin();
         let mut batches: Vec<Vec<NewChunk>> = Vec::new();
         let mut room = 0;
@@ -78,8 +88,11 @@ impl Store {
             }
             room = room.saturating_sub(len);
         }
-        let put = |batch| Arc::clone(&self.0).put_batch(batch, Class::ShardForeground);
-        let batches = batches.into_iter().map(put);
+        let slot = slot.or_else(|| (batches.len() > 1).then(|| HashQueue::default().reserve()));
+        let put =
+            |batch| Arc::clone(&self.0).put_batch(batch, Class::ShardForeground, slot.clone());
+        let batches: Vec<_> = batches.into_iter().map(put).collect();
+        drop(slot);
         join_all(batches).await.into_iter().flatten().collect()
     }
 }
@@ -90,22 +103,33 @@ impl Inner {
         self: Arc<Self>,
         chunks: Vec<NewChunk>,
         class: Class,
+        slot: Option<HashSlot>,
     ) -> Vec<Result<StoredChunk, PutError>> {
         let keys = self.write_keys(&chunks).await;
         let bytes = chunks.iter().map(|chunk| chunk.payload.weight().min(CHUNK_MAX)).sum::<usize>();
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(self.settings.in_flight_bytes);
         // The semaphore is never closed.
         let in_flight = Arc::clone(&self.writing).acquire_many_owned(bytes).await;
+        let mut hashed = None;
+        if let Some(slot) = slot {
+            let payloads = chunks.iter().map(|chunk| chunk.payload.clone()).collect();
+            hashed = Some(Box::pin(slot.decode_and_hash(&self.world, payloads)).await);
+        }
         let inner = Arc::clone(&self);
+        let code = move || {
+            let decode = || chunks.iter().map(|chunk| chunk.payload.decode()).collect();
+            let hashed = hashed.unwrap_or_else(|| hash_alone(decode()));
+            Batch::code_all(inner, &chunks, keys, hashed)
+        };
         if self.layout().is_shared(self.settings.node) {
-            let batch = self.world.blocking(move || Batch::code_all(inner, chunks, keys)).await;
+            let batch = self.world.blocking(code).await;
             let until_written = (in_flight, batch.begin());
             let coded = |chunk: Coded| (chunk.stored, chunk.shape);
             let chunks = batch.chunks.into_iter().map(|chunk| chunk.map(coded)).collect();
             return spread(Arc::clone(&self), chunks, batch.pending, class, until_written).await;
         }
         let write = move || {
-            let batch = Batch::code_all(inner, chunks, keys);
+            let batch = code();
             let writing = batch.begin();
             (batch.write(), writing)
         };
@@ -164,7 +188,12 @@ struct Written {
 
 impl Batch {
     /// Makes the shards of all chunks; blocks.
-    fn code_all(inner: Arc<Inner>, chunks: Vec<NewChunk>, keys: Vec<WriteKey>) -> Self {
+    fn code_all(
+        inner: Arc<Inner>,
+        chunks: &[NewChunk],
+        keys: Vec<WriteKey>,
+        hashed: Vec<Hashed>,
+    ) -> Self {
         let (layout, drives) = (inner.layout(), inner.drives.len());
         let mut suspects: BTreeSet<usize> = (0..drives).collect();
         suspects.retain(|drive| inner.drives[*drive].is_suspect());
@@ -183,12 +212,8 @@ impl Batch {
         let kept = held(&inner.packers).pop();
         match kept.map_or_else(Packer::new, Ok) {
             Ok(mut packer) => {
-                let decoded: Vec<_> = chunks.iter().map(|chunk| chunk.payload.decode()).collect();
-                let plain = decoded.iter().map(|it| it.as_ref().map_or(&[][..], |it| &it.plain));
-                let hashes = sha256_each(plain);
-                let contents = decoded.into_iter().zip(hashes);
-                for ((chunk, key), (decoded, hash)) in chunks.iter().zip(keys).zip(contents) {
-                    let coded = decoded.map_err(PutError::from).and_then(|decoded| {
+                for ((chunk, key), hashed) in chunks.iter().zip(keys).zip(hashed) {
+                    let coded = hashed.map_err(PutError::from).and_then(|(decoded, hash)| {
                         batch.code(layout.current(), &mut packer, chunk, decoded, hash, key?)
                     });
                     batch.chunks.push(coded);

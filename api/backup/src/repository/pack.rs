@@ -10,7 +10,7 @@ use std::mem::take;
 
 use bytes::{Buf, BufMut, Bytes};
 use futures_util::{StreamExt, stream};
-use node_base::sha256;
+use node_base::sha256_each;
 
 use super::format::{
     Block, DATA, Location, Name, RepositoryKey, Row, encode, parse_rows, push_row,
@@ -98,12 +98,27 @@ fn check_chunks(key: &RepositoryKey, path: &str, pack: &[u8]) -> Option<u64> {
     };
     let len = u32::from_le_bytes(*len);
     let index = open(u32::try_from(blobs.len()).ok()?.checked_sub(len)?, len)?;
-    let sizes = parse_rows(&index)?.into_iter().map(|(chunk_key, location)| {
+    let chunks = parse_rows(&index)?.into_iter().map(|(chunk_key, location)| {
         let Location { offset, len, .. } = postcard::from_bytes(&location).ok()?;
-        let plain = open(offset, len)?;
-        chunk_key.ends_with(&sha256(&plain).0).then_some(plain.len() as u64)
+        Some((chunk_key, open(offset, len)?))
     });
-    sizes.sum()
+    let (mut chunks, mut size) = (chunks.peekable(), 0);
+    while chunks.peek().is_some() {
+        let (mut group, mut bytes) = (Vec::new(), 0);
+        while bytes < PACK_BYTES_MAX
+            && let Some(chunk) = chunks.next()
+        {
+            let (chunk_key, plain) = chunk?;
+            bytes += plain.len();
+            group.push((chunk_key, plain));
+        }
+        let hashes = sha256_each(group.iter().map(|(_, plain)| &plain[..]));
+        if !group.iter().zip(hashes).all(|((chunk_key, _), hash)| chunk_key.ends_with(&hash.0)) {
+            return None;
+        }
+        size += bytes as u64;
+    }
+    Some(size)
 }
 
 impl Repository {

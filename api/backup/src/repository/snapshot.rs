@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use node_base::{Sha256, TenantId, sha256};
+use node_base::{Sha256, TenantId, sha256_each};
 use raft_meta::restore::needed;
 use serde::{Deserialize, Serialize};
 
@@ -172,9 +172,12 @@ impl Snapshot {
         let blobs = self.repository.read_blobs(&locations).await?;
         let target = self.repository.target.clone();
         let check = move || {
-            for ((at, hash, location), blob) in found.into_iter().zip(blobs) {
+            let plain = blobs.iter().map(|blob| blob.as_deref().unwrap_or_default());
+            let hashes = sha256_each(plain);
+            let blobs = blobs.into_iter().zip(hashes);
+            for ((at, hash, location), (blob, actual)) in found.into_iter().zip(blobs) {
                 chunks[at] = match blob {
-                    Ok(plain) if sha256(&plain) != hash => {
+                    Ok(_) if actual != hash => {
                         Err(target.damaged(&location.pack.path(DATA), "a chunk fails its checksum"))
                     }
                     blob => blob,

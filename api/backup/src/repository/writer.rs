@@ -5,7 +5,7 @@ use std::mem::take;
 
 use api_ops::{Copied, Ops};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node_base::sha256;
+use node_base::{Sha256, sha256, sha256_each};
 use raft::CopyReader;
 use raft_meta::restore::{Needed, needed};
 
@@ -248,7 +248,14 @@ impl SnapshotWriter {
     /// # Errors
     /// If they are other chunks, or the target fails.
     pub async fn add_chunks(&mut self, chunks: Vec<Copied>) -> Result<()> {
-        let mut chunks = chunks.into_iter();
+        let hash = move || {
+            let hashes = sha256_each(chunks.iter().map(|chunk| match chunk {
+                Copied::Whole(plain) => &plain[..],
+                Copied::Gone | Copied::Lost => &[][..],
+            }));
+            chunks.into_iter().zip(hashes)
+        };
+        let mut chunks = self.repository.target.world.blocking(hash).await;
         for (chunk, action) in take(&mut self.batch) {
             let location = match action {
                 Action::Reuse(location) => Some(location),
@@ -272,22 +279,25 @@ impl SnapshotWriter {
     async fn store(
         &mut self,
         Needed { tenant, hash, .. }: Needed,
-        copied: Option<Copied>,
+        copied: Option<(Copied, Sha256)>,
         fallback: Option<Location>,
     ) -> Result<Option<Location>> {
         let plain = match (copied, fallback) {
-            (Some(Copied::Whole(plain)), _) => Some(plain),
-            (Some(Copied::Lost), Some(old)) => isolate(self.repository.read_blob(old).await)?.ok(),
-            (Some(Copied::Lost), None) => None,
-            (Some(Copied::Gone) | None, _) => {
+            (Some((Copied::Whole(plain), actual)), _) => Some((actual, plain)),
+            (Some((Copied::Lost, _)), Some(old)) => {
+                let plain = isolate(self.repository.read_blob(old).await)?.ok();
+                let with_hash = move || plain.map(|plain| (sha256(&plain), plain));
+                self.repository.target.world.blocking(with_hash).await
+            }
+            (Some((Copied::Lost, _)), None) => None,
+            (Some((Copied::Gone, _)) | None, _) => {
                 return Err(invalid_source(format!("chunk {hash} was deleted during the backup")));
             }
         };
-        let Some(plain) = plain else { return Ok(None) };
-        let check = move || (sha256(&plain) == hash).then_some(plain);
-        let plain = self.repository.target.world.blocking(check).await;
-        let plain =
-            plain.ok_or_else(|| invalid_source(format!("chunk {hash} fails its checksum")))?;
+        let Some((actual, plain)) = plain else { return Ok(None) };
+        if actual != hash {
+            return Err(invalid_source(format!("chunk {hash} fails its checksum")));
+        }
         self.info.copied_chunks += 1;
         self.info.copied_bytes += plain.len() as u64;
         self.content.add(Some(&chunk_key(tenant, hash)), plain).await.map(Some)

@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
-use node_base::Sha256Hasher;
 use raft_meta::Refusal;
 use raft_meta::command::dav::{DiscardMultipart, PutPart, StartMultipart};
 use raft_meta::command::output::CommitResult;
@@ -14,7 +13,8 @@ use super::{FileDetails, Files, Operation};
 use crate::call::{Call, Ops};
 use crate::content::read_chunks;
 use crate::error::OpError;
-use crate::write::{FileWriter, Finished};
+use crate::file_checksum::FileChecksum;
+use crate::write::{ChunkWriter, Finished, WrittenChunks};
 
 /// A part that is being written. Dropping it deletes the chunks written so far.
 pub struct PartWrite {
@@ -26,7 +26,7 @@ pub struct PartWrite {
     size: u64,
     /// The largest size that is known to fit the quotas.
     size_checked: u64,
-    writer: FileWriter,
+    writer: ChunkWriter,
 }
 
 /// A file that is being joined from parts. Its content is read once, to compute its checksum, and
@@ -39,7 +39,7 @@ pub struct Assembly {
     details: FileDetails,
     chunks: Vec<NewChunk>,
     content: BoxStream<'static, Result<Bytes, OpError>>,
-    hasher: Sha256Hasher,
+    checksum: FileChecksum,
 }
 
 impl Files<'_> {
@@ -72,7 +72,7 @@ impl Files<'_> {
         });
         let size_max = self.run(Operation::PutChunks, check).await?;
         let (ops, call) = (self.ops.clone(), self.call.clone());
-        let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket());
+        let writer = ChunkWriter::new(&ops, call.tenant(), ops.lease.ticket());
         Ok(PartWrite {
             ops,
             call,
@@ -114,8 +114,8 @@ impl Files<'_> {
             readers.push(read_chunks(&ops, call.tenant(), part.chunks).boxed());
         }
         let content = stream::iter(readers).flatten().boxed();
-        let hasher = Sha256Hasher::new();
-        Ok(Assembly { ops, call, upload, destination, details, chunks, content, hasher })
+        let checksum = FileChecksum::new(&ops.world);
+        Ok(Assembly { ops, call, upload, destination, details, chunks, content, checksum })
     }
 }
 
@@ -134,7 +134,7 @@ impl PartWrite {
         if self.size / 2 > self.size_checked {
             self.check_quotas().await?;
         }
-        self.writer.push(bytes).await
+        self.writer.push(bytes).await.map(drop)
     }
 
     async fn check_quotas(&mut self) -> Result<(), OpError> {
@@ -155,7 +155,7 @@ impl PartWrite {
             self.check_quotas().await?;
         }
         let Self { ops, call, upload, part, writer, .. } = self;
-        let Finished { chunks, unnamed, ticket, .. } = writer.finish().await?;
+        let WrittenChunks { chunks, unnamed, ticket } = writer.finish().await?;
         let commit = {
             let (ops, call) = (ops.clone(), call.clone());
             async move {
@@ -180,9 +180,7 @@ impl Assembly {
     /// Why the bytes could not be read.
     pub async fn read(&mut self) -> Result<Option<Bytes>, OpError> {
         let bytes = self.content.try_next().await?;
-        if let Some(bytes) = &bytes {
-            self.hasher.update(bytes);
-        }
+        self.checksum.add(Vec::from_iter(bytes.clone())).await?;
         Ok(bytes)
     }
 
@@ -196,14 +194,15 @@ impl Assembly {
         expected: Option<node_base::Sha256>,
     ) -> Result<CommitResult, OpError> {
         while self.read().await?.is_some() {}
-        let Self { ops, call, upload, destination, details, chunks, hasher, .. } = self;
-        let sha256 = hasher.finish();
+        let sha256 = self.checksum.finish().await?;
+        let Self { ops, call, upload, destination, details, chunks, .. } = self;
         if expected.is_some_and(|expected| expected != sha256) {
             return Err(Refusal::ChecksumMismatch.into());
         }
         let size = chunks.iter().map(|chunk| u64::from(chunk.size)).sum();
-        let empty = FileWriter::new(&ops, call.tenant(), ops.lease.ticket()).finish().await?;
-        let finished = Finished { size, sha256, chunks, ..empty };
+        let empty = ChunkWriter::new(&ops, call.tenant(), ops.lease.ticket());
+        let WrittenChunks { unnamed, ticket, .. } = empty.finish().await?;
+        let finished = Finished { size, sha256, chunks, unnamed, ticket };
         let commit = {
             let (ops, call) = (ops.clone(), call.clone());
             async move {

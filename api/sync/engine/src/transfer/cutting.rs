@@ -6,8 +6,9 @@ use std::path::Path;
 use bytes::Bytes;
 use chunkstore_core::cut::Cutter;
 use node_base::buffer::Buffers;
+use node_base::hash::LANES_MAX;
 use node_base::limits::{CDC_MAX, CDC_MIN};
-use node_base::{Sha256, sha256, sha256_each};
+use node_base::{Sha256, sha256_each};
 
 use crate::host::Host;
 use crate::local::disk::{Reader, Seen};
@@ -18,6 +19,10 @@ pub const SMALL_MAX: u64 = CDC_MIN as u64;
 
 /// Bytes read at once. The pieces are slices of what was read, so nothing is copied again.
 pub const READ: usize = 4 << 20;
+/// Bytes that are hashed together: every lane has work for as long as the longest chunk takes.
+const GROUP_BYTES: usize = LANES_MAX * CDC_MAX;
+/// The reads that make up a group.
+pub(super) const GROUP_READS: usize = GROUP_BYTES / READ;
 
 /// Pieces that follow each other in a file, with their bytes.
 pub type Group = Vec<(Chunk, Bytes)>;
@@ -25,9 +30,10 @@ pub type Group = Vec<(Chunk, Bytes)>;
 /// Cuts all of a file and gives the pieces to `take` in groups; how long the file was. Ends early
 /// when `take` answers that nobody wants more.
 pub fn cut(host: &Host, path: &Path, mut take: impl FnMut(Group) -> bool) -> io::Result<u64> {
-    let mut splitter = Splitter::open(host, path, Buffers::keeping(2 * (READ + CDC_MAX)))?;
+    let mut splitter =
+        Splitter::open(host, path, Buffers::keeping(GROUP_READS * (READ + CDC_MAX)))?;
     while !splitter.is_done() {
-        let group = hashed(splitter.read()?);
+        let group = hashed(splitter.read_group(GROUP_READS)?);
         if !group.is_empty() && !take(group) {
             break;
         }
@@ -66,8 +72,20 @@ impl Splitter {
         self.offset
     }
 
+    /// Reads up to `reads` times, and returns the chunks that end in those bytes.
+    pub(super) fn read_group(&mut self, reads: usize) -> io::Result<Vec<Bytes>> {
+        let mut pieces = Vec::new();
+        for _ in 0..reads {
+            pieces.append(&mut self.read()?);
+            if self.is_done {
+                break;
+            }
+        }
+        Ok(pieces)
+    }
+
     /// Reads up to [`READ`] bytes, and returns the chunks that end in them.
-    pub(super) fn read(&mut self) -> io::Result<Vec<Bytes>> {
+    fn read(&mut self) -> io::Result<Vec<Bytes>> {
         let carried = self.pending.len();
         // Buffers of one size can be reused.
         let room = if self.step == READ { CDC_MAX } else { carried };
@@ -137,14 +155,44 @@ fn named(bytes: &[u8], hash: Sha256) -> Chunk {
 /// Whether a file consists of these pieces and nothing else.
 pub fn consists_of(host: &Host, path: &Path, chunks: &[Chunk]) -> io::Result<bool> {
     let reader = Reader::open(host, path)?;
-    let mut offset = 0;
-    for piece in chunks {
-        match reader.part(offset, piece.size as usize)? {
-            Some(bytes) if sha256(&bytes) == piece.hash => offset += u64::from(piece.size),
-            Some(_) | None => return Ok(false),
+    let size: u64 = chunks.iter().map(|chunk| u64::from(chunk.size)).sum();
+    if reader.size()? != size {
+        return Ok(false);
+    }
+    let (mut buffer, mut offset) = (Vec::new(), 0);
+    for (group, len) in groups(chunks) {
+        if buffer.len() < len {
+            buffer = vec![0; len.max(size.min(GROUP_BYTES as u64) as usize)];
         }
+        if reader.read_at(&mut buffer[..len], offset)? < len {
+            return Ok(false);
+        }
+        let mut rest = &buffer[..len];
+        let pieces = group.iter().map_while(|chunk| rest.split_off(..chunk.size as usize));
+        if !sha256_each(pieces).iter().eq(group.iter().map(|chunk| &chunk.hash)) {
+            return Ok(false);
+        }
+        offset += len as u64;
     }
     Ok(reader.read_at(&mut [0], offset)? == 0)
+}
+
+/// Splits chunks into groups to hash together, each with its bytes. The first chunk is alone,
+/// because a file with other content usually differs there.
+fn groups(mut chunks: &[Chunk]) -> Vec<(&[Chunk], usize)> {
+    let mut groups = Vec::new();
+    while let Some(first) = chunks.first() {
+        let limit = if groups.is_empty() { 0 } else { GROUP_BYTES };
+        let (mut count, mut len) = (1, first.size as usize);
+        while let Some(next) = chunks.get(count).filter(|next| len + next.size as usize <= limit) {
+            len += next.size as usize;
+            count += 1;
+        }
+        let (group, rest) = chunks.split_at(count);
+        groups.push((group, len));
+        chunks = rest;
+    }
+    groups
 }
 
 /// What was seen of a file; or what is to be seen of it now, if it still consists of these pieces.
@@ -164,5 +212,26 @@ pub fn seen_again(
             now
         }
         _ => was,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::sha256;
+
+    use super::{Chunk, groups};
+
+    #[test]
+    fn a_file_is_compared_in_groups_that_fill_the_lanes() {
+        let check = |count: usize, size: u32, expected: &[usize]| {
+            let chunks = vec![Chunk { hash: sha256(b""), size }; count];
+            let actual = groups(&chunks).into_iter().map(|(group, len)| (group.len(), len));
+            let expected = expected.iter().map(|count| (*count, count * size as usize));
+            assert_eq!(Vec::from_iter(actual), Vec::from_iter(expected));
+        };
+        check(0, 1, &[]);
+        check(1, 5, &[1]);
+        check(140, 256 << 10, &[1, 64, 64, 11]);
+        check(4, 8 << 20, &[1, 2, 1]);
     }
 }

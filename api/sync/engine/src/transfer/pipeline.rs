@@ -12,17 +12,15 @@ use node_world::World;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::host::Host;
-use crate::transfer::cutting::{self, Group, READ, Splitter};
+use crate::transfer::cutting::{self, GROUP_READS, Group, READ, Splitter};
 
-/// Reads whose chunks are declared in one request.
-const GROUP_READS: usize = 4;
 /// Bytes that all uploads together have read and not yet sent.
 const BUDGET: u32 = 80 << 20;
 /// Full groups in memory, over all files. They leave part of the budget to short files.
 const GROUPS_MAX: usize = 4;
 const _: () = assert!(GROUPS_MAX * GROUP_READS * READ < BUDGET as usize);
-/// Bytes of free buffers that are kept for reuse.
-const KEPT_MAX: usize = 24 << 20;
+/// Bytes of free buffers that are kept for reuse: those of two groups, which often end together.
+const KEPT_MAX: usize = 40 << 20;
 
 /// A share of the budget, which is returned when the last clone is dropped.
 pub(super) type Reservation = Vec<Arc<OwnedSemaphorePermit>>;
@@ -113,13 +111,7 @@ async fn acquire(semaphore: &Arc<Semaphore>, permits: u32) -> Reservation {
 }
 
 fn read_group(mut splitter: Splitter, reads: usize) -> io::Result<(Splitter, Vec<Bytes>)> {
-    let mut pieces = Vec::new();
-    for _ in 0..reads {
-        pieces.append(&mut splitter.read()?);
-        if splitter.is_done() {
-            break;
-        }
-    }
+    let pieces = splitter.read_group(reads)?;
     Ok((splitter, pieces))
 }
 

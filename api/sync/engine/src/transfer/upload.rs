@@ -38,7 +38,7 @@ use crate::transfer::pipeline::Reservation;
 
 /// A file from this size on has several requests in flight, and is resumed after a crash.
 pub const LARGE_MIN: u64 = 4 << 20;
-/// Bytes of chunks in one request.
+/// A request ends with the chunk that takes it to this size, so a group needs four, not five.
 const BATCH_BYTES: usize = 4 << 20;
 /// How often a completion may find that chunks went away meanwhile.
 const COMPLETIONS_MAX: u32 = 3;
@@ -254,13 +254,16 @@ async fn fill<'a>(
     keep: Keep<'_>,
 ) -> Result<Sender<'a>, TransferError> {
     let replaces = destination.replaces.as_ref();
-    let base = BaseVersion::fetch(engine, replaces, source.stamp.size).await?;
     let (groups, taken) = mpsc::channel(1);
     let (host, path) = (engine.host.clone(), source.disk.clone());
     let cutting = Box::pin(engine.pipeline.run(&engine.world, host, path, stamp.size, groups));
     let chunks = Vec::new();
-    let mut sender = Sender { engine, source, stamp, destination, session, chunks, base };
-    let (cut, sent) = tokio::join!(cutting, sender.send_groups(taken, keep));
+    let mut sender = Sender { engine, source, stamp, destination, session, chunks, base: None };
+    let sending = async {
+        sender.base = BaseVersion::fetch(engine, replaces, source.stamp.size).await?;
+        sender.send_groups(taken, keep).await
+    };
+    let (cut, sent) = tokio::join!(cutting, Box::pin(sending));
     let total = cut.map_err(|error| reading(source, error))?;
     // The server refuses what is longer than it was told: that is no fault of the request's.
     if still(&engine.host, source)? != Some(source.stamp)
@@ -478,29 +481,32 @@ impl Sender<'_> {
     /// Chunks of the session, in requests of about [`BATCH_BYTES`].
     fn batches(&self, frames: Vec<ChunkFrame>) -> Vec<Batch> {
         let Some(Session { id, .. }) = &self.session else { return Vec::new() };
-        let mut batches: Vec<Batch> = Vec::new();
-        let mut room = 0;
-        for frame in frames {
-            let size = frame.bytes.len();
-            match batches.last_mut() {
-                Some(batch) if size <= room => {
-                    room -= size;
-                    batch.frames.push(frame);
-                }
-                _ => {
-                    let limit = self.engine.client.upload_request_max().min(BATCH_BYTES as u64);
-                    room = (limit as usize).saturating_sub(size);
-                    batches.push(Batch {
-                        session: id.clone(),
-                        frames: vec![frame],
-                        search: None,
-                        reservation: Vec::new(),
-                    });
-                }
+        let batch =
+            |frames| Batch { session: id.clone(), frames, search: None, reservation: Vec::new() };
+        split_requests(frames, self.engine.client.upload_request_max())
+            .into_iter()
+            .map(batch)
+            .collect()
+    }
+}
+
+/// Distributes chunks over requests. Only a single chunk may exceed `request_max` bytes.
+fn split_requests(frames: Vec<ChunkFrame>, request_max: u64) -> Vec<Vec<ChunkFrame>> {
+    let (mut requests, mut filled): (Vec<Vec<ChunkFrame>>, usize) = (Vec::new(), 0);
+    for frame in frames {
+        let size = frame.bytes.len();
+        match requests.last_mut() {
+            Some(request) if filled < BATCH_BYTES && (filled + size) as u64 <= request_max => {
+                filled += size;
+                request.push(frame);
+            }
+            _ => {
+                filled = size;
+                requests.push(vec![frame]);
             }
         }
-        batches
     }
+    requests
 }
 
 /// Appends chunks to a session, by reference to the base version where it has them. Returns the
@@ -601,4 +607,21 @@ fn read_frames(
         frames.push(ChunkFrame { index: place.index, bytes: Bytes::from(bytes) });
     }
     Ok(Some(frames))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Bytes, ChunkFrame, split_requests};
+
+    #[test]
+    fn a_group_takes_four_requests_unless_the_bandwidth_is_limited() {
+        let bytes = Bytes::from(vec![0; 300 << 10]);
+        let counts = |request_max| {
+            let frames = (0..54).map(|index| ChunkFrame { index, bytes: bytes.clone() });
+            Vec::from_iter(split_requests(frames.collect(), request_max).iter().map(Vec::len))
+        };
+        assert_eq!(counts(u64::MAX), [14, 14, 14, 12]);
+        assert_eq!(counts(1 << 20), [3; 18]);
+        assert_eq!(counts(1), [1; 54]);
+    }
 }
