@@ -11,8 +11,10 @@ use std::io::{self, IoSlice};
 use std::ops::Range;
 #[cfg(unix)]
 use std::os::unix::fs::FileExt;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{LazyLock, OnceLock};
+
+use node_base::buffer::Buffers;
 
 #[cfg(windows)]
 use crate::positional::FileExt;
@@ -23,6 +25,14 @@ const STRETCH_MIN: usize = 64 << 10;
 /// Written at once. Longer writes take larger blocks of memory, which come fresh from the machine
 /// instead of those that the last write gave up.
 const STEP: usize = 512 << 10;
+
+/// From this size on, a direct write repays its wait for the drive: even with a copy into aligned
+/// memory, it takes less CPU time than filling the page cache and emptying it again.
+const DIRECT_WRITE_MIN: usize = 1 << 20;
+/// The most bytes in one direct write.
+const DIRECT_WRITE_MAX: usize = 5 << 20;
+/// The memory for direct writes.
+static ALIGNED: LazyLock<Buffers> = LazyLock::new(|| Buffers::keeping(3 * DIRECT_WRITE_MAX));
 
 /// Pieces of one write; Linux takes a few more.
 const PIECES_MAX: usize = 1_000;
@@ -41,7 +51,9 @@ pub fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<()> {
 /// # Errors
 /// What the machine says.
 pub fn write_at(file: &File, pieces: &[&[u8]], offset: u64) -> io::Result<()> {
-    Support::default().write_at(file, pieces, offset)
+    // One write does not repay opening the file again.
+    let support = Support { direct_writer: OnceLock::from(None), ..Support::default() };
+    support.write_at(file, pieces, offset)
 }
 
 /// Remembers that one file has refused the flag. Support depends on the file system, so a refusal
@@ -52,6 +64,8 @@ pub(crate) struct Support {
     /// The file for direct reads of aligned blocks, which take less CPU time. It is opened only
     /// after the flag was accepted, so other file systems keep their page cache.
     direct: OnceLock<Option<File>>,
+    /// The same for direct writes.
+    direct_writer: OnceLock<Option<File>>,
 }
 
 impl Support {
@@ -93,6 +107,10 @@ impl Support {
         let tail = len - (len - head) % PAGE as usize;
         write_cached_at(file, pieces, 0..head, offset)?;
         let mut done = head;
+        let is_long = tail - head >= DIRECT_WRITE_MIN;
+        if is_long && let Some(Some(direct)) = self.direct_writer.get() {
+            done = write_direct_at(direct, pieces, head..tail, offset)?;
+        }
         while done < tail && len >= STRETCH_MIN && !self.is_refused() {
             let some = stretch_of(pieces, done..tail.min(done + STEP));
             match flagged::write(file, &some, offset + done as u64) {
@@ -100,6 +118,9 @@ impl Support {
                 Ok(count) => done += count,
                 Err(error) => self.handle_error(error)?,
             }
+        }
+        if is_long && !self.is_refused() {
+            self.direct_writer.get_or_init(|| direct(file, Access::Write));
         }
         write_cached_at(file, pieces, done..len, offset)
     }
@@ -115,6 +136,34 @@ impl Support {
             _ => Err(error),
         }
     }
+}
+
+/// Writes a range of `pieces` that covers whole pages of the file. Returns the end of what was
+/// written, which is early if the file system refuses the alignment.
+fn write_direct_at(
+    direct: &File,
+    pieces: &[&[u8]],
+    range: Range<usize>,
+    offset: u64,
+) -> io::Result<usize> {
+    let page = PAGE as usize;
+    // The longest buffers all have one size, so that they can be reused.
+    let step = if range.len() > DIRECT_WRITE_MAX / 2 { DIRECT_WRITE_MAX } else { range.len() };
+    let mut memory = ALIGNED.take(step + page);
+    let start = memory.as_ref().as_ptr().addr().wrapping_neg() % page;
+    let blocks = &mut memory.as_mut()[start..];
+    for from in range.clone().step_by(step) {
+        let mut len = 0;
+        for piece in within(pieces, from..range.end.min(from + step)) {
+            blocks[len..len + piece.len()].copy_from_slice(piece);
+            len += piece.len();
+        }
+        match direct.write_all_at(&blocks[..len], offset + from as u64) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Ok(from),
+            written => written?,
+        }
+    }
+    Ok(range.end)
 }
 
 /// Writes a range of `pieces`, which begin at `offset`, the plain way.
@@ -348,6 +397,23 @@ mod tests {
         assert_eq!(support.direct.get().is_none(), support.is_refused());
         let error = support.read_at(&file, blocks, 3 * PAGE).expect_err("the file ends before");
         assert_eq!(error.kind(), std::io::ErrorKind::UnexpectedEof);
+    }
+
+    #[test]
+    fn long_appends_keep_the_unsynced_bytes_in_the_pages_at_their_ends() {
+        let (support, file) = (Support::default(), tempfile::tempfile().expect("a file"));
+        let bytes = (0..251).collect::<Vec<u8>>().repeat(45_000);
+        let mut end = 0;
+        for len in [1_100_001, 7, 2_000_003, 100_000, 6_000_005, 1_200_000] {
+            let pieces: Vec<&[u8]> = bytes[end..end + len].chunks(300_007).collect();
+            support.write_at(&file, &pieces, end as u64).expect("written");
+            end += len;
+        }
+        assert_eq!(support.direct_writer.get().is_none(), support.is_refused());
+        file.sync_data().expect("synced");
+        let mut read = vec![0; file.metadata().expect("a length").len() as usize];
+        read_at(&file, &mut read, 0).expect("read");
+        assert!(read == bytes[..end]);
     }
 
     /// Neighbours share blocks, and memory is used again at another alignment.
