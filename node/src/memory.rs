@@ -6,8 +6,10 @@ use futures_util::future::join_all;
 use node_base::{Duration, buffer};
 use node_world::World;
 
-/// Buffers that are unused for this long are freed.
-const INTERVAL: Duration = Duration::from_millis(500);
+/// A pool of buffers that is unused for this long is emptied.
+const INTERVAL: Duration = Duration::from_millis(150);
+/// The interval while there is nothing to free.
+const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 /// Collections after buffers were freed. A thread that is busy at the first gets a later one.
 const COLLECTIONS: u32 = 3;
 /// A job holds its thread for this long, so that the next job runs on another.
@@ -18,7 +20,8 @@ pub(crate) async fn release_when_idle(world: World) {
     // The start also leaves freed memory behind.
     let mut remaining = COLLECTIONS;
     loop {
-        world.sleep(INTERVAL).await;
+        let is_idle = remaining == 0 && !buffer::is_any_kept();
+        world.sleep(if is_idle { IDLE_INTERVAL } else { INTERVAL }).await;
         if buffer::release_unused() > 0 {
             remaining = COLLECTIONS;
         }
