@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use chunkstore_core::shard::{ChunkKey, HEADER_LEN};
+use chunkstore_core::shard::ChunkKey;
 use node_base::limits::CHUNK_MAX;
 use node_base::{DriveId, NodeId};
+use node_world::net::whole;
 use node_world::{BoxFuture, Class, Handler, Refusal};
 use tokio::sync::Semaphore;
 
 use super::wire::{self, Found, Kept, Reply, Request, SHARDS_MAX, Shard, Wanted};
 use crate::drive::index::Note;
-use crate::drive::{AppendError, Held, Ticket, shard_record};
+use crate::drive::{AppendError, Held, Prefetched, Ticket, shard_record};
 use crate::store::read::read_checked;
 use crate::store::{Inner, Store, fresh, stats};
 
@@ -43,6 +44,15 @@ impl Server {
 
 impl Handler for Server {
     fn handle(&self, from: NodeId, request: Bytes) -> BoxFuture<Result<Bytes, Refusal>> {
+        let reply = self.handle_in_pieces(from, request);
+        Box::pin(async move { reply.await.map(whole) })
+    }
+
+    fn handle_in_pieces(
+        &self,
+        from: NodeId,
+        request: Bytes,
+    ) -> BoxFuture<Result<Vec<Bytes>, Refusal>> {
         let (inner, in_flight) = (self.inner.upgrade(), Arc::clone(&self.in_flight));
         let class = self.class;
         Box::pin(async move {
@@ -82,8 +92,7 @@ impl Inner {
         sources.iter().take(usize::from(*count)).map(|(_, held)| held.slot.record_len()).sum()
     }
 
-    async fn answer(self: Arc<Self>, request: Request, shards: Vec<Shard>) -> Bytes {
-        let cluster = self.settings.cluster;
+    async fn answer(self: Arc<Self>, request: Request, shards: Vec<Shard>) -> Vec<Bytes> {
         let (reply, shards) = match request {
             Request::Put { drives, away } => {
                 if away {
@@ -129,10 +138,7 @@ impl Inner {
                 (Reply::Told(stats.into()), Vec::new())
             }
         };
-        let is_bare = shards.is_empty();
-        // Copying shards into the message is work like any other.
-        let encode = move || Bytes::from(wire::encode(cluster, &reply, &shards).concat());
-        if is_bare { encode() } else { self.world.blocking(encode).await }
+        wire::encode(self.settings.cluster, &reply, &shards)
     }
 
     /// Makes shards durable on this node's drives; says of each what became of it.
@@ -230,37 +236,20 @@ impl Inner {
         (selected, bytes)
     }
 
-    /// Reads shards directly into the reply to [`Request::GetMany`]. Also returns the chunks with
-    /// a shard that could not be read. Blocks.
-    fn read_many(&self, wanted: &[Wanted]) -> (Bytes, Vec<ChunkKey>) {
-        let (selected, bytes) = self.select_shards(wanted);
-        let frame = wire::encode(self.settings.cluster, &Reply::Get, &[]).concat();
-        let mut reply = self.buffers.take(frame.len() + bytes as usize);
-        let (mut len, mut damaged) = (frame.len(), Vec::new());
-        reply.as_mut()[..len].copy_from_slice(&frame);
+    /// Returns the reply to [`Request::GetMany`], in which large shards stay in the buffers that
+    /// the drives filled. Also returns the chunks with a shard that could not be read. Blocks.
+    fn read_many(&self, wanted: &[Wanted]) -> (Vec<Bytes>, Vec<ChunkKey>) {
+        let (selected, _) = self.select_shards(wanted);
+        let places = selected.iter().map(|(_, at, held)| (*at, *held));
+        let prefetched = Prefetched::read(&self.drives, places, &self.buffers);
+        let (mut shards, mut damaged) = (Vec::with_capacity(selected.len()), Vec::new());
         for (key, at, held) in selected {
-            let drive = &self.drives[at];
-            // A record is longer than a header and its shard.
-            let room = &mut reply.as_mut()[len..len + held.slot.record_len() as usize];
-            let (head, body) = room.split_at_mut(HEADER_LEN);
-            let body_max = body.len();
-            let read = drive.read_shard(&held, &self.buffers, move |header| {
-                body.get_mut(..header.shape.shard_len())
-            });
-            match read {
-                Ok(header) if header.shape.shard_len() <= body_max => {
-                    head.copy_from_slice(&header.encode());
-                    len += HEADER_LEN + header.shape.shard_len();
-                }
-                // The shard was replaced by a longer one after it was selected.
-                Ok(_) => {}
-                Err(_) => {
-                    self.note_unread(drive, &held);
-                    damaged.push(key);
-                }
+            match self.read_unverified(at, &held, &prefetched) {
+                Some(shard) => shards.push(shard),
+                None => damaged.push(key),
             }
         }
-        (reply.freeze(len), damaged)
+        (wire::encode(self.settings.cluster, &Reply::Get, &shards), damaged)
     }
 
     /// Up to `count` shards of a chunk on this node's drives, and whether damage was met; blocks.
@@ -282,18 +271,12 @@ impl Inner {
             }
             let drive = &self.drives[at];
             let result = if check {
-                read_checked(drive, &held)
+                read_checked(drive, &held).map(|(header, body)| (header, Bytes::from(body)))
             } else {
-                let mut body = Vec::new();
-                let out = &mut body;
-                let read = drive.read(held.print, move |header| {
-                    out.resize(header.shape.shard_len(), 0);
-                    Some(&mut out[..])
-                });
-                read.map(|header| (header, body))
+                drive.read_shard(&held, &self.buffers)
             };
             match result {
-                Ok((header, body)) => shards.push((header, Bytes::from(body))),
+                Ok(shard) => shards.push(shard),
                 Err(_) => {
                     self.note_unread(drive, &held);
                     is_damaged = true;

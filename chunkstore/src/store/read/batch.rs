@@ -1,4 +1,4 @@
-//! Reads several chunks of a cluster together.
+//! Reads several chunks together, in a cluster or from several drives.
 //!
 //! A batch takes one pass over the local drives, one message per peer, and one pass that decodes
 //! and hashes. A chunk that does not come out intact is read again on its own, which finds out
@@ -6,23 +6,33 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use chunkstore_core::pack::unpack;
-use chunkstore_core::shard::ChunkKey;
+use chunkstore_core::shard::{ChunkKey, ShardHeader};
+use chunkstore_core::stripe::{self, Form};
 use futures_util::future::join_all;
+use node_base::buffer::Buffers;
 use node_base::limits::CHUNK_MAX;
+use node_base::plant::{self, Bug};
 use node_base::sha256_each;
 
-use super::{REMOTE_GUESS, Reading, VerifiedChunk, on_drives};
-use crate::drive::Held;
-use crate::peer::{Fetch, KEYS_MAX};
+use super::{REMOTE_GUESS, Reading, VerifiedChunk, belongs, on_drives};
+use crate::drive::{Held, Prefetched};
+use crate::peer::{Fetch, KEYS_MAX, Shard};
 use crate::store::error::GetError;
 use crate::store::{Inner, Store};
 
-/// A batch is closed at this many chunks, or at this many bytes of local shards.
+/// A batch is closed at this many chunks, or at this many bytes of local shards. Both leave room
+/// for enough chunks to fill the lanes of the hash function.
 const CHUNKS_MAX: usize = 256;
-const LOCAL_BYTES_MAX: u64 = 2 << 20;
+const LOCAL_BYTES_MAX: u64 = 4 << 20;
+/// The limit on a single node, which has all shards of a chunk.
+const SINGLE_NODE_BYTES_MAX: u64 = 16 << 20;
 /// Decoding and hashing this many plain bytes costs less than a change of threads.
 const INLINE_BYTES_MAX: usize = 32 << 10;
+/// Stripes are restored into shared buffers of up to this size. A buffer for each would be a third
+/// empty, and the pool would keep spares of every size.
+const BUFFER_BYTES_MAX: usize = 2 << 20;
 
 const _: () = assert!(CHUNKS_MAX <= KEYS_MAX, "a batch fits one message");
 
@@ -33,21 +43,81 @@ struct Batch {
     local_bytes: u64,
 }
 
-/// A chunk that waits for remote shards.
-struct Partial {
+/// The unverified shards of one chunk. They have one shape and distinct indexes.
+struct ShardSet {
+    /// Of the chunk in its batch.
     position: usize,
     key: ChunkKey,
-    reading: Reading,
+    shards: Vec<Shard>,
 }
 
-/// What the local drives gave.
+impl ShardSet {
+    fn header(&self) -> Option<&ShardHeader> {
+        self.shards.first().map(|(header, _)| header)
+    }
+
+    fn is_enough(&self) -> bool {
+        self.header().is_some_and(|header| self.shards.len() >= header.shape.needed())
+    }
+
+    /// Returns false if the shard contradicts the others.
+    fn add(&mut self, (header, body): Shard) -> bool {
+        let is_consistent = self.header().is_none_or(|first| belongs(first, &header));
+        let is_new = self.shards.iter().all(|(other, _)| other.index != header.index);
+        if is_consistent && is_new && !self.is_enough() {
+            self.shards.push((header, body));
+        }
+        is_consistent
+    }
+
+    /// The length of all data shards, including their padding.
+    fn data_len(&self) -> usize {
+        self.header().map_or(0, |header| header.shape.shard_len() * header.shape.needed())
+    }
+
+    /// Returns the length of the stored bytes, which `data` now starts with.
+    fn restore_into(&self, data: &mut [u8]) -> Option<usize> {
+        let shape = self.header()?.shape;
+        let mut shards: Vec<Option<&[u8]>> = vec![None; shape.shards()];
+        for (header, body) in &self.shards {
+            *shards.get_mut(usize::from(header.index))? = Some(&body[..]);
+        }
+        stripe::restore_into(shape, &shards, data).ok().map(|()| shape.stored_len)
+    }
+
+    fn unpack(&self, stored: Bytes) -> Option<Decoded> {
+        let header = self.header()?;
+        let plain = unpack(header.compression, header.plain_len, stored.clone()).ok()?;
+        let chunk = VerifiedChunk::new(header.compression, stored, plain);
+        Some(Decoded { position: self.position, key: self.key, chunk })
+    }
+
+    /// Verifies a chunk that needs no SHA-256: a full copy from this node, or an encrypted chunk.
+    fn verify_alone(self, store: &Inner) -> Option<VerifiedChunk> {
+        let mut reading = Reading::default();
+        for (header, body) in &self.shards {
+            reading.adopt(*header, body, &store.buffers);
+        }
+        reading.plain(&self.key, store).ok()
+    }
+}
+
+/// A chunk whose SHA-256 has not been checked yet.
+struct Decoded {
+    position: usize,
+    key: ChunkKey,
+    chunk: VerifiedChunk,
+}
+
+/// The state of a batch after the local drives were read.
 #[derive(Default)]
 struct LocalPass {
     /// One for each chunk of the batch.
     results: Vec<Option<VerifiedChunk>>,
-    /// These two are in the same order.
-    partials: Vec<Partial>,
+    /// The chunks that wait for remote shards. These two are in the same order.
+    partials: Vec<ShardSet>,
     fetches: Vec<Fetch>,
+    damaged: Vec<ChunkKey>,
 }
 
 impl Store {
@@ -56,9 +126,10 @@ impl Store {
         &self,
         keys: Vec<ChunkKey>,
     ) -> Vec<Result<VerifiedChunk, GetError>> {
+        let bytes_max = if self.0.is_shared() { LOCAL_BYTES_MAX } else { SINGLE_NODE_BYTES_MAX };
         let (mut batches, mut batch) = (Vec::new(), Batch::default());
         for key in keys {
-            if batch.chunks.len() == CHUNKS_MAX || batch.local_bytes >= LOCAL_BYTES_MAX {
+            if batch.chunks.len() == CHUNKS_MAX || batch.local_bytes >= bytes_max {
                 batches.push(std::mem::take(&mut batch));
             }
             let sources = self.0.sources(&key);
@@ -75,8 +146,12 @@ impl Store {
         let results = self.0.read_batch(batch).await;
         let failed = keys.into_iter().zip(&results).filter(|(_, result)| result.is_none());
         let failed: Vec<ChunkKey> = failed.map(|(key, _)| key).collect();
-        let retries = failed.into_iter().map(|key| self.get_shared(key));
-        let mut retried = join_all(retries).await.into_iter();
+        let retried = if failed.is_empty() || self.0.is_shared() {
+            join_all(failed.into_iter().map(|key| self.get_shared(key))).await
+        } else {
+            self.get_local(failed).await
+        };
+        let mut retried = retried.into_iter();
         results.into_iter().filter_map(|result| result.map(Ok).or_else(|| retried.next())).collect()
     }
 }
@@ -87,84 +162,124 @@ impl Inner {
         let remote = batch.chunks.iter().filter(|(_, sources)| sources.is_empty()).count();
         let remote_bytes = (remote as u64 * REMOTE_GUESS).min(CHUNK_MAX as u64);
         let _in_flight = self.reading_room(2 * batch.local_bytes + remote_bytes).await;
-        let LocalPass { mut results, partials, mut fetches } = if remote == batch.chunks.len() {
+        let pass = if remote == batch.chunks.len() {
             self.read_local_shards(batch)
         } else {
             let inner = Arc::clone(self);
             self.world.blocking(move || inner.read_local_shards(batch)).await
         };
+        let LocalPass { mut results, mut partials, mut fetches, damaged } = pass;
+        // The next read would prefer other shards, and so not meet this damage.
+        damaged.into_iter().for_each(|key| self.mend_soon(key));
         if fetches.is_empty() {
             return results;
         }
         self.fetch_shards(&mut fetches).await;
-        let plain_bytes: usize = fetches
-            .iter()
-            .flat_map(|fetch| &fetch.shards)
-            .map(|(header, _)| header.plain_len)
-            .sum();
-        let inner = Arc::clone(self);
-        let verify = move || verify_all(partials, fetches, &inner);
-        let is_small = plain_bytes <= INLINE_BYTES_MAX;
-        let verified = if is_small { verify() } else { self.world.blocking(verify).await };
-        for (position, chunk) in verified {
-            results[position] = Some(chunk);
+        for (set, fetch) in partials.iter_mut().zip(fetches) {
+            for shard in fetch.shards {
+                set.add(shard);
+            }
         }
-        results
+        let plain_bytes: usize =
+            partials.iter().filter_map(ShardSet::header).map(|header| header.plain_len).sum();
+        let inner = Arc::clone(self);
+        let verify = move || {
+            verify_all(partials, &inner, &mut results);
+            results
+        };
+        if plain_bytes <= INLINE_BYTES_MAX { verify() } else { self.world.blocking(verify).await }
     }
 
     /// Blocks if this node has a shard of the batch.
     fn read_local_shards(&self, batch: Batch) -> LocalPass {
-        let mut pass = LocalPass::default();
+        let needed = usize::from(self.layout().current().profile().data);
+        let wanted = batch.chunks.iter().flat_map(|(_, sources)| sources.iter().take(needed));
+        let prefetched = Prefetched::read(&self.drives, wanted.copied(), &self.buffers);
+        let (mut pass, mut stripes) = (LocalPass::default(), Vec::new());
+        pass.results.resize(batch.chunks.len(), None);
         for (position, (key, sources)) in batch.chunks.into_iter().enumerate() {
-            let reading = self.read_shards(&sources, false);
-            let assembly = reading.assembly.as_ref();
-            let is_enough = assembly.is_some_and(|(_, assembly)| assembly.is_enough());
-            let shape = assembly.map(|(header, _)| header.shape);
-            let result = if reading.is_damaged {
-                None
-            } else if is_enough {
-                reading.plain(&key, self).ok()
-            } else {
-                let mut indexes: Vec<u8> = sources.iter().map(|(_, at)| at.print.index()).collect();
-                indexes.sort_unstable();
-                indexes.dedup();
+            let mut set = ShardSet { position, key, shards: Vec::new() };
+            let is_intact = sources.iter().all(|(at, held)| {
+                set.is_enough()
+                    || self.read_unverified(*at, held, &prefetched).is_some_and(|it| set.add(it))
+            });
+            let shape = set.header().map(|header| header.shape);
+            if !is_intact {
+                pass.damaged.push(key);
+            } else if !set.is_enough() {
+                let indexes = set.shards.iter().map(|(header, _)| header.index).collect();
                 pass.fetches.push(Fetch::new(key, indexes, shape));
-                pass.partials.push(Partial { position, key, reading });
-                None
-            };
-            pass.results.push(result);
+                pass.partials.push(set);
+            } else if shape.is_some_and(|shape| shape.form == Form::Copies) {
+                pass.results[position] = set.verify_alone(self);
+            } else {
+                stripes.push(set);
+            }
         }
+        drop(prefetched);
+        verify_all(stripes, self, &mut pass.results);
         pass
     }
+
+    /// Returns a shard of the drive at position `at`, or records that it cannot be read. Blocks.
+    pub(crate) fn read_unverified(
+        &self,
+        at: usize,
+        held: &Held,
+        prefetched: &Prefetched,
+    ) -> Option<Shard> {
+        let drive = &self.drives[at];
+        let shard = prefetched.get(at, held).or_else(|| drive.read_shard(held, &self.buffers).ok());
+        if shard.is_none() {
+            self.note_unread(drive, held);
+        }
+        shard
+    }
 }
 
-/// Returns the chunks that match their SHA-256 or tag, each with its position in the batch.
-fn verify_all(
-    partials: Vec<Partial>,
-    fetches: Vec<Fetch>,
-    store: &Inner,
-) -> Vec<(usize, VerifiedChunk)> {
-    let (mut decoded, mut verified) = (Vec::new(), Vec::with_capacity(partials.len()));
-    for (Partial { position, key, mut reading }, fetch) in partials.into_iter().zip(fetches) {
-        for (header, body) in fetch.shards {
-            reading.take(header, &body, &store.buffers);
-        }
-        if reading.assembly.as_ref().is_some_and(|(header, _)| header.is_encrypted) {
-            verified.extend(reading.plain(&key, store).ok().map(|chunk| (position, chunk)));
-        } else if let Some(chunk) = decode(reading) {
-            decoded.push((position, key.hash, chunk));
+/// Puts the chunks that match their SHA-256 or tag at their positions in `results`.
+fn verify_all(sets: Vec<ShardSet>, store: &Inner, results: &mut [Option<VerifiedChunk>]) {
+    let (mut decoded, mut stripes) = (Vec::new(), Vec::new());
+    for set in sets.into_iter().filter(ShardSet::is_enough) {
+        let (header, position) = (set.shards[0].0, set.position);
+        if header.is_encrypted {
+            results[position] = set.verify_alone(store);
+        } else if header.shape.form == Form::Copies {
+            // A slice would keep the whole message in memory.
+            decoded.extend(set.unpack(Bytes::copy_from_slice(&set.shards[0].1)));
+        } else {
+            stripes.push(set);
         }
     }
-    let hashes = sha256_each(decoded.iter().map(|(_, _, chunk)| &chunk.plain[..]));
-    let intact = decoded.into_iter().zip(hashes).filter(|((_, wanted, _), hash)| wanted == hash);
-    verified.extend(intact.map(|((position, _, chunk), _)| (position, chunk)));
-    verified
+    let mut rest = &stripes[..];
+    while !rest.is_empty() {
+        let mut len = 0;
+        let fits = |set: &&ShardSet| {
+            len += set.data_len();
+            len <= BUFFER_BYTES_MAX
+        };
+        let (now, later) = rest.split_at(rest.iter().take_while(fits).count().max(1));
+        decoded.extend(restore_together(now, &store.buffers));
+        rest = later;
+    }
+    // Other batches can use the shards' buffers while this one is hashed.
+    drop(stripes);
+    let hashes = sha256_each(decoded.iter().map(|it| &it.chunk.plain[..]));
+    for (Decoded { position, key, chunk }, hash) in decoded.into_iter().zip(hashes) {
+        results[position] = (hash == key.hash || plant::on(Bug::UncheckedShard)).then_some(chunk);
+    }
 }
 
-/// Restores a chunk from its local and remote shards. The result is not verified yet.
-fn decode(reading: Reading) -> Option<VerifiedChunk> {
-    let (header, assembly) = reading.assembly?;
-    let stored = assembly.finish().ok()?;
-    let plain = unpack(header.compression, header.plain_len, stored.clone()).ok()?;
-    Some(VerifiedChunk::new(header.compression, stored, plain))
+/// Restores stripes into one buffer, and leaves out those that cannot be decoded.
+fn restore_together(stripes: &[ShardSet], buffers: &Buffers) -> Vec<Decoded> {
+    let len: usize = stripes.iter().map(ShardSet::data_len).sum();
+    let (mut buffer, mut end, mut restored) = (buffers.take(len), 0, Vec::new());
+    for set in stripes {
+        let start = end;
+        end += set.data_len();
+        let stored_len = set.restore_into(&mut buffer.as_mut()[start..end]);
+        restored.extend(stored_len.map(|stored_len| (set, start..start + stored_len)));
+    }
+    let stored = buffer.freeze(len);
+    restored.into_iter().filter_map(|(set, range)| set.unpack(stored.slice(range))).collect()
 }

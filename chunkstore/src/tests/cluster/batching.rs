@@ -1,7 +1,8 @@
-//! Small shards share messages.
+//! Shards that are written or read together share messages and buffers.
 
 use std::path::Path;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use node_base::{Duration, FIRST_LEVEL, Generation, LEVELS, NodeId};
 use simulator_world::{Options, Sim, Simulation};
@@ -57,4 +58,65 @@ fn concurrent_writes_and_batched_reads_share_messages() {
         }
         check_read(&cluster, &keys).await;
     });
+}
+
+const STRIPES: u64 = 16;
+const STRIPE_LEN: usize = 320_000;
+
+/// Writes the stripes, of which every fourth has shards that are too short for a direct read.
+async fn put_stripes(cluster: &Cluster) -> (Vec<ChunkKey>, Vec<Bytes>) {
+    let (mut keys, mut contents) = (Vec::new(), Vec::new());
+    for n in 0..STRIPES {
+        let len = if n % 4 == 1 { STRIPE_LEN / 4 } else { STRIPE_LEN };
+        keys.push(cluster.put(1, n, len).await);
+        contents.push(noise(n, len));
+    }
+    cluster.sim.sleep(Duration::from_secs(1)).await;
+    (keys, contents)
+}
+
+async fn get_all(cluster: &Cluster, node: u64, keys: &[ChunkKey]) -> Vec<Bytes> {
+    let keys = keys.to_vec();
+    let read = cluster.on(node, |store| async move { store.get_many(keys).await }).await;
+    read.into_iter().map(|chunk| chunk.expect("the chunk is readable")).collect()
+}
+
+/// Chunks that were restored and hashed together follow each other in memory.
+fn count_buffers(chunks: &[Bytes]) -> usize {
+    1 + chunks.windows(2).filter(|pair| pair[0].as_ptr_range().end != pair[1].as_ptr()).count()
+}
+
+#[test]
+fn sixteen_stripes_take_as_many_messages_as_one() {
+    Simulation::new(2, Options { trace_kept: 100_000, ..Options::default() }).run(async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        let (keys, contents) = put_stripes(&cluster).await;
+        for node in 1..=3 {
+            let start = count_messages(&sim);
+            get_all(&cluster, node, &keys[..1]).await;
+            let for_one = count_messages(&sim) - start;
+            let chunks = get_all(&cluster, node, &keys).await;
+            assert!(chunks == contents && count_buffers(&chunks) <= 3, "node {node}");
+            assert_eq!(count_messages(&sim) - start, 2 * for_one, "node {node}");
+        }
+    });
+}
+
+#[test]
+fn stripes_are_verified_together_and_a_corrupt_shard_reaches_no_reader() {
+    for (nodes, drives) in [(1, 3), (3, 1)] {
+        Simulation::new(3, Options::default()).run(async |sim| {
+            let cluster = Cluster::start(&sim, nodes, drives).await;
+            let (keys, contents) = put_stripes(&cluster).await;
+            let chunks = get_all(&cluster, 1, &keys).await;
+            assert!(chunks == contents && count_buffers(&chunks) <= 3, "{nodes} nodes");
+            for pack in 0..4 {
+                let path = format!("/drive-0/packs/{pack:08}.pack");
+                assert!(sim.rot(NodeId(1), Path::new(&path), 20_000, 1), "{path}");
+            }
+            for node in 1..=nodes {
+                assert!(get_all(&cluster, node, &keys).await == contents, "{nodes} nodes");
+            }
+        });
+    }
 }
