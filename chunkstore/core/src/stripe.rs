@@ -97,6 +97,37 @@ pub fn encode(shape: Shape, stored: &Bytes, buffers: &Buffers) -> Result<Vec<Byt
     Ok(shards)
 }
 
+/// Fills `data` with the data shards of a stripe. `shards` has one entry for each index. Unlike an
+/// [`Assembly`], this reads parity shards where they are.
+///
+/// # Errors
+/// [`CodecError::Shape`] if a length does not match `shape`, or [`CodecError::TooFew`].
+pub fn restore_into(
+    shape: Shape,
+    shards: &[Option<&[u8]>],
+    data: &mut [u8],
+) -> Result<(), CodecError> {
+    let len = shape.shard_len();
+    let is_stripe = shape.form == Form::Stripe && shards.len() == shape.shards() && len > 0;
+    let is_even = shards.iter().flatten().all(|shard| shard.len() == len);
+    if !is_stripe || !is_even || data.len() != len * shape.needed() {
+        return Err(CodecError::Shape);
+    }
+    let (mut wanted, mut out) = (Vec::new(), Vec::new());
+    for (index, part) in data.chunks_exact_mut(len).enumerate() {
+        if let Some(shard) = shards[index] {
+            part.copy_from_slice(shard);
+        } else {
+            wanted.push(index);
+            out.push(part);
+        }
+    }
+    if wanted.is_empty() {
+        return Ok(());
+    }
+    codec(shape.profile)?.reconstruct(shards, &wanted, &mut out)
+}
+
 /// A chunk being put together: read what shards there are into [`Assembly::slot`], then
 /// [`Assembly::finish`].
 pub struct Assembly {
@@ -235,7 +266,7 @@ mod tests {
     use proptest::prelude::{ProptestConfig, any, prop_assert, prop_assert_eq, proptest};
     use proptest::sample::select;
 
-    use super::{Assembly, Form, Shape, encode};
+    use super::{Assembly, Form, Shape, encode, restore_into};
     use crate::codec::CodecError;
 
     const PROFILES: [(u8, u8); 6] = [(1, 0), (1, 1), (2, 0), (2, 1), (3, 2), (10, 4)];
@@ -263,6 +294,17 @@ mod tests {
             let mut assembly = Assembly::new(shape);
             let mut indexes: Vec<usize> = (0..shards.len()).collect();
             indexes.sort_by_key(|index| (*index as u64).wrapping_mul(order | 1).rotate_left(17));
+            if shape.form == Form::Stripe {
+                let mut present: Vec<Option<&[u8]>> = vec![None; shards.len()];
+                for &index in &indexes[..shape.needed()] {
+                    present[index] = Some(&shards[index][..]);
+                }
+                let mut data = vec![0xEE; shape.shard_len() * shape.needed()];
+                prop_assert_eq!(restore_into(shape, &present, &mut data), Ok(()));
+                prop_assert!(data.starts_with(&stored));
+                let short = restore_into(shape, &present, &mut data[1..]);
+                prop_assert_eq!(short, Err(CodecError::Shape));
+            }
             for index in indexes {
                 prop_assert!(assembly.slot(99).is_none());
                 // A read that failed half-way leaves no trace.

@@ -26,15 +26,18 @@ const RUN_MAX: u64 = (4 << 20) - 3 * BLOCK as u64;
 pub(crate) struct Prefetched(BTreeMap<(usize, Print), (ShardHeader, Bytes)>);
 
 impl Prefetched {
-    /// Reads those of `shards` that are large and next to each other. Each comes with the position
-    /// of its drive in `drives`. Blocks.
+    /// Reads the runs of neighbours among `shards` that consist mostly of large ones. Each comes
+    /// with the position of its drive in `drives`. Blocks.
     pub(crate) fn read(
         drives: &[Arc<Drive>],
         shards: impl IntoIterator<Item = (usize, Held)>,
         buffers: &Buffers,
     ) -> Self {
-        let mut shards: Vec<(usize, Held)> =
-            shards.into_iter().filter(|(at, held)| drives[*at].is_read_in_blocks(held)).collect();
+        let mut shards: Vec<(usize, Held)> = shards.into_iter().collect();
+        if !shards.iter().any(|(_, held)| is_large(held)) {
+            return Self::default();
+        }
+        shards.retain(|(at, held)| drives[*at].is_in_place(held));
         shards.sort_unstable_by_key(|(at, held)| (*at, held.slot.pack, held.slot.at()));
         shards.dedup();
         let mut runs: Vec<(usize, Vec<Held>)> = Vec::new();
@@ -45,7 +48,7 @@ impl Prefetched {
             }
         }
         let mut found = BTreeMap::new();
-        for (at, run) in runs.into_iter().filter(|(_, run)| run.len() > 1) {
+        for (at, run) in runs.into_iter().filter(|(_, run)| run.len() > 1 && is_mostly_large(run)) {
             let read = drives[at].read_run(&run, buffers).unwrap_or_default();
             found.extend(read.into_iter().map(|(print, shard)| ((at, print), shard)));
         }
@@ -56,6 +59,17 @@ impl Prefetched {
     pub(crate) fn get(&self, at: usize, held: &Held) -> Option<(ShardHeader, Bytes)> {
         self.0.get(&(at, held.print)).cloned()
     }
+}
+
+fn is_large(held: &Held) -> bool {
+    held.slot.record_len() >= RECORD_MIN
+}
+
+/// The stripes of a large file include short shards, which should not split its reads.
+fn is_mostly_large(run: &[Held]) -> bool {
+    let len = |held: &Held| held.slot.record_len();
+    let large: u64 = run.iter().filter(|held| is_large(held)).map(len).sum();
+    2 * large >= run.iter().map(len).sum::<u64>()
 }
 
 fn end_of(held: &Held) -> u64 {
@@ -71,20 +85,22 @@ fn continues(run: &[Held], next: &Held) -> bool {
 }
 
 impl Drive {
-    /// Like [`Drive::read`], and faster for a caller that wants the shard's bytes.
-    pub(crate) fn read_shard<'b>(
+    /// Returns a shard of any size, unverified.
+    pub(crate) fn read_shard(
         &self,
         held: &Held,
         buffers: &Buffers,
-        place: impl FnOnce(&ShardHeader) -> Option<&'b mut [u8]>,
-    ) -> Result<ShardHeader, ReadError> {
-        let Some((header, shard)) = self.read_blocks(held, buffers) else {
-            return self.read(held.print, place);
-        };
-        if let Some(body) = place(&header) {
-            body.copy_from_slice(&shard);
+    ) -> Result<(ShardHeader, Bytes), ReadError> {
+        if let Some(shard) = self.read_blocks(held, buffers) {
+            return Ok(shard);
         }
-        Ok(header)
+        let mut body = Vec::new();
+        let out = &mut body;
+        let header = self.read(held.print, move |header| {
+            out.resize(header.shape.shard_len(), 0);
+            Some(&mut out[..])
+        })?;
+        Ok((header, Bytes::from(body)))
     }
 
     /// Returns a large shard, unverified, in the buffer that the drive filled. A failure says
@@ -94,15 +110,14 @@ impl Drive {
         held: &Held,
         buffers: &Buffers,
     ) -> Option<(ShardHeader, Bytes)> {
-        if !self.is_read_in_blocks(held) {
+        if !is_large(held) || !self.is_in_place(held) {
             return None;
         }
         self.read_run(&[*held], buffers)?.pop().map(|(_, shard)| shard)
     }
 
-    fn is_read_in_blocks(&self, held: &Held) -> bool {
-        held.slot.record_len() >= RECORD_MIN
-            && self.with_index(|index| index.get(held.print)) == Some(held.slot)
+    fn is_in_place(&self, held: &Held) -> bool {
+        self.with_index(|index| index.get(held.print)) == Some(held.slot)
     }
 
     /// Reads records of one pack, in ascending order, and returns those with a valid header.

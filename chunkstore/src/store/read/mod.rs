@@ -69,6 +69,14 @@ impl Store {
             }
             return join_all(keys.into_iter().map(|key| self.get_shared(key))).await;
         }
+        if keys.len() > 1 && self.0.drives.len() > 1 {
+            return Box::pin(self.get_batched(keys)).await;
+        }
+        self.get_local(keys).await
+    }
+
+    /// Reads chunks from this node's drives alone, and verifies one at a time.
+    async fn get_local(&self, keys: Vec<ChunkKey>) -> Vec<Result<VerifiedChunk, GetError>> {
         let inner = Arc::clone(&self.0);
         let sources: Vec<_> = keys.iter().map(|key| inner.sources(key)).collect();
         let in_flight = self.0.reading_room(sources.iter().map(|of| on_drives(of)).sum()).await;
