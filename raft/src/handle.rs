@@ -303,6 +303,13 @@ impl Raft {
         later.unwrap_or(command)
     }
 
+    /// Waits while this node's metadata store is behind with flushing. Background work calls this
+    /// before each command, so that it never fills the buffer at which all writes stall.
+    pub async fn wait_for_buffer_room(&self) {
+        // The sender lives in the machine that this handle holds.
+        let _ = self.group.machine.flush_due().wait_for(|is_due| !is_due).await;
+    }
+
     /// Watches `topics` for writes by the commands after `since`, a value of [`Self::applied`].
     pub fn watch(&self, since: u64, topics: Vec<Topic>) -> Watch {
         self.group.machine.watches().watch(since, topics)
@@ -663,7 +670,8 @@ async fn keep(world: World, group: std::sync::Weak<Group>) {
     while let Some(group) = group.upgrade() {
         let every = Duration::from_millis(group.settings.durable_every_ms.max(1));
         group.keep().await;
+        let mut flush_due = group.machine.flush_due();
         drop(group);
-        world.sleep(every).await;
+        let _ = world.within(every, flush_due.wait_for(|is_due| *is_due)).await;
     }
 }

@@ -104,6 +104,7 @@ struct Shared {
     progress: watch::Sender<Progress>,
     watches: Watches,
     durable: watch::Sender<Durable>,
+    flush_due: watch::Sender<bool>,
     log: OnceLock<watch::Receiver<Durable>>,
     behind: watch::Sender<BTreeSet<u64>>,
     misfit: Arc<OnceLock<Misfit>>,
@@ -139,6 +140,7 @@ impl Machine {
             watches: Watches::default(),
             // What is found at a start was found on the drive.
             durable: watch::channel(Durable { entry: last_entry(&note), failure: None }).0,
+            flush_due: watch::channel(false).0,
             log: OnceLock::new(),
             behind: watch::channel(BTreeSet::new()).0,
             misfit: Arc::default(),
@@ -166,6 +168,15 @@ impl Machine {
     /// Up to where the tables no longer need the log.
     pub(crate) fn durable(&self) -> watch::Receiver<Durable> {
         self.0.durable.subscribe()
+    }
+
+    /// Whether the tables hold so many changes that a flush should start, and none has yet.
+    pub(crate) fn flush_due(&self) -> watch::Receiver<bool> {
+        self.0.flush_due.subscribe()
+    }
+
+    fn set_flush_due(&self, is_due: bool) {
+        self.0.flush_due.send_if_modified(|was| std::mem::replace(was, is_due) != is_due);
     }
 
     /// From now on nothing is applied that this log does not hold durably.
@@ -198,6 +209,7 @@ impl Machine {
     pub(crate) async fn sync(&self) -> Result<(), TableError> {
         // What is noted was written before.
         let written = last_entry(&lock(&self.0.note));
+        self.set_flush_due(false);
         self.on_tables(|tables| tables.sync()).await?;
         self.kept(written);
         Ok(())
@@ -258,6 +270,7 @@ impl Machine {
         };
         let (note, touched, outcomes) = self.on_tables(write).await?;
         self.arrived(note, Some(&touched));
+        self.set_flush_due(self.tables().is_flush_due());
         Ok(outcomes)
     }
 

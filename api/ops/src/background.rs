@@ -28,7 +28,7 @@ use crate::mail::MailWorker;
 use crate::settings::BackgroundSettings;
 use crate::{lost, recode, verify};
 
-/// Commands of one kind in one round: what is left waits for the next.
+/// A round does this many times `rows_per_command` of one kind of work. The rest waits.
 const COMMANDS_PER_ROUND: u32 = 20;
 /// Chunks that are looked up and deleted together.
 const TOGETHER: usize = 1_000;
@@ -168,14 +168,14 @@ impl Upkeeper {
     }
 
     async fn keep_tables(&mut self) -> Result<(), OpError> {
-        let limit = self.settings.rows_per_command;
+        let limit = self.step_rows();
         let now = self.ops.world.wall();
         if self.expired_at.is_none_or(|at| self.due(at, self.settings.expire_seconds))
             || self.ops.read_local(move |tables| is_membership_due(tables, now)).await?
         {
             self.repeat(command::upkeep::Expire { limit }).await?;
             self.expired_at = Some(self.ops.world.now());
-            self.ops.links().sweep_links(limit).await?;
+            self.ops.links().sweep_links(self.settings.rows_per_command).await?;
         }
         let (pending, is_correcting) = self
             .ops
@@ -200,14 +200,19 @@ impl Upkeeper {
         Ok(())
     }
 
+    fn step_rows(&self) -> u32 {
+        self.settings.rows_per_command.clamp(1, jobs::STEP_ROWS_MAX)
+    }
+
     /// Proposes a command until it finds nothing more to do, or has done enough for this round.
     async fn repeat(
         &self,
         command: impl TypedCommand<Output = u32> + Clone,
     ) -> Result<(), OpError> {
-        for _ in 0..COMMANDS_PER_ROUND {
-            let worked: u32 = self.ops.propose_as_node(command.clone()).await?;
-            if worked < self.settings.rows_per_command {
+        let steps = self.settings.rows_per_command.div_ceil(self.step_rows());
+        for _ in 0..COMMANDS_PER_ROUND.saturating_mul(steps) {
+            let worked: u32 = self.ops.jobs().propose_step(command.clone()).await?;
+            if worked < self.step_rows() {
                 break;
             }
         }

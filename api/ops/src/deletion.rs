@@ -66,7 +66,7 @@ impl Worker for PurgeWorker {
             };
             let rows = job.ops.jobs().job_step_rows();
             for tenant in tenants {
-                job.ops.propose_as_node(Advance { lease: job.lease, tenant, rows }).await?;
+                job.ops.jobs().propose_step(Advance { lease: job.lease, tenant, rows }).await?;
             }
             Ok(LeaseStatus::Held)
         })

@@ -294,8 +294,8 @@ pub(super) const ENTRIES: &[Entry] = &[
     entry("upkeep.round_ms", "Interval between rounds of background maintenance."),
     entry(
         "upkeep.rows_per_command",
-        "Maximum number of rows that one maintenance command or job step changes (200 at most for \
-         a job). A larger copy or move runs as a job.",
+        "Maximum number of rows that one command changes. A larger copy or move runs as a job, in \
+         steps of at most 500 rows. Maintenance works in steps of at most 200.",
     ),
     entry(
         "upkeep.expire_seconds",

@@ -20,8 +20,10 @@ use super::base::Base;
 use super::memtable::Memtable;
 use super::{Engine, Replacement, Row, Snapshot, Work};
 
-/// With so many bytes of changes the engine below is given them, though nobody asked for it.
-const BYTES_MAX: usize = 64 << 20;
+/// Above this many bytes of changes, a flush starts early and runs beside further writes.
+const FLUSH_BYTES: usize = 32 << 20;
+/// Above this many, the writer itself flushes, and all other writes wait for that.
+const BYTES_MAX: usize = 2 * FLUSH_BYTES;
 /// What a row costs in a layer, beside its bytes.
 pub(super) const ROW_BYTES: usize = 128;
 /// What one that is gone counts for: whoever looks for what comes after it passes it each time.
@@ -113,6 +115,10 @@ impl Engine for Buffered {
         Ok(())
     }
 
+    fn is_flush_due(&self) -> bool {
+        held(&self.now).bytes > FLUSH_BYTES
+    }
+
     fn replacement(&self) -> Result<Box<dyn Replacement>, TableError> {
         Ok(Box::new(Filling(self.below.replacement()?)))
     }
@@ -132,7 +138,7 @@ impl Replacement for Filling {
 }
 
 impl Now {
-    /// Ends a transaction. Returns its cache, and whether a flush is due.
+    /// Ends a transaction. Returns its cache, and whether the open layer is full.
     fn take(&mut self, transaction: Transaction<'_>, note: Vec<u8>) -> (RowCache, bool) {
         self.moment.at += 1;
         self.moment.note = Some(note);

@@ -45,6 +45,10 @@ pub(crate) trait Engine: Send + Sync {
     fn write(&self, work: Work<'_>, durable: bool) -> Result<(), TableError>;
     /// Makes everything written so far durable.
     fn sync(&self) -> Result<(), TableError>;
+    /// Returns whether so many changes are held in memory that [`Self::sync`] should run now.
+    fn is_flush_due(&self) -> bool {
+        false
+    }
     /// Begins tables that are to take the place of these. Given up when dropped.
     fn replacement(&self) -> Result<Box<dyn Replacement>, TableError>;
 }

@@ -7,15 +7,16 @@ use node_base::limits::COMMAND_MAX;
 use node_base::{Duration, LEVELS, NodeId};
 use node_world::World;
 use raft_meta::command::{Command, Upkeep};
-use raft_meta::{Caller, MemoryTables, Proposal};
+use raft_meta::{Caller, MemoryTables, Proposal, TableError, Writer};
 use simulator_world::{DiskFaults, Options, Sim, Simulation, run};
 
-use super::{key, open, rows, settings};
+use super::{KEY, key, open, rows, settings};
 use crate::folder::FolderError;
 use crate::handle::{FoundError, OpenError, Raft};
-use crate::machine::RULES;
+use crate::machine::{Durable, RULES, Rules};
 use crate::propose::ProposeError;
 use crate::read::Consistency;
+use crate::settings::Settings;
 
 const NODE: NodeId = NodeId(1);
 const CLIENTS: u64 = 6;
@@ -94,6 +95,34 @@ fn a_node_that_loses_power_at_any_moment_keeps_what_it_acknowledged() {
         acknowledged += run.run(lose_power_again_and_again);
     }
     assert!(acknowledged > 1000, "the runs did something: {acknowledged}");
+}
+
+#[test]
+fn a_filling_buffer_is_flushed_early_and_not_by_the_writer() {
+    /// Fills 0.6 of the size at which a flush is due.
+    fn delete_rows(tables: &mut dyn Writer, number: u64, it: &[u8]) -> Result<Vec<u8>, TableError> {
+        if it != [KEY] {
+            return super::apply(tables, number, it);
+        }
+        (0..17_000).try_for_each(|row| tables.delete(&key(number, row)))?;
+        Ok(Vec::new())
+    }
+    run(1, async |world| {
+        let settings = Settings { durable_every_ms: 3_600_000, ..settings() };
+        let rules = Rules { apply: delete_rows, ..super::RULES };
+        let raft = Raft::open_with(&world, NODE, "/raft".into(), &settings, rules).await;
+        let raft = raft.expect("it opens");
+        raft.found("node-1").await.expect("it is new");
+        let machine = &raft.group.machine;
+        // Without the early flush, only the fourth command would flush, inside its own write.
+        for is_flushed in [false, true, false, true] {
+            raft.wait_for_buffer_room().await;
+            raft.propose_bytes(vec![KEY].into()).await.expect("it leads");
+            let (entry, durable) = (machine.progress().borrow().entry, machine.durable());
+            let flush = world.within(Duration::from_secs(5), Durable::reach(&durable, entry)).await;
+            assert_eq!(flush.is_ok(), is_flushed);
+        }
+    });
 }
 
 #[test]

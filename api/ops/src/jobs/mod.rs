@@ -10,10 +10,12 @@ mod worker;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use node_base::JobId;
+use raft_meta::TypedCommand;
 use raft_meta::command::job::Cancel;
 use raft_meta::query::job::{self, JobCounts, JobFilter};
 use raft_meta::query::page::Page;
 use raft_meta::table::job::Job;
+use tokio::sync::Mutex;
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -24,6 +26,13 @@ pub use subtree::{Completion, Execution};
 pub use worker::{HeldJob, Worker};
 
 const COMMAND_ROWS_MAX: u32 = 5_000;
+/// Steps of jobs and of maintenance follow each other without a pause, and other requests wait for
+/// them. So a step is kept smaller than a single command may be.
+pub(crate) const STEP_ROWS_MAX: u32 = 200;
+
+/// Held for each step, so that another write waits for one step however many jobs run.
+#[derive(Default)]
+struct StepTurn(Mutex<()>);
 
 struct StepRows(AtomicU32);
 
@@ -46,13 +55,24 @@ impl Ops {
 }
 
 impl JobOps<'_> {
-    /// The rows that one step of a job touches. Larger operations become jobs.
+    /// The rows that one command may touch. Larger operations become jobs.
     pub(crate) fn job_step_rows(self) -> u32 {
         self.ops.state::<StepRows>().0.load(Ordering::Relaxed)
     }
 
     fn set_job_step_rows(self, rows: u32) {
         self.ops.state::<StepRows>().0.store(rows, Ordering::Relaxed);
+    }
+
+    /// Commits one step of a job or of maintenance, once it is its turn and the metadata store has
+    /// room for it.
+    pub(crate) async fn propose_step<C: TypedCommand>(
+        self,
+        command: C,
+    ) -> Result<C::Output, OpError> {
+        let _turn = self.ops.state::<StepTurn>().0.lock().await;
+        self.ops.raft.wait_for_buffer_room().await;
+        self.ops.propose_as_node(command).await
     }
 
     /// Returns a job that the caller started or administers.

@@ -9,14 +9,14 @@ use raft_meta::command::job::{LISTING_INDEX, OFFBOARDING_JOB, Report, Step};
 use raft_meta::command::{JobLease, JobReport, LeaseStatus, SubtreeOperation};
 use raft_meta::table::job::Job;
 use raft_meta::{Reader, Refusal, TableError, query};
-use tokio::sync::Semaphore;
 
+use super::STEP_ROWS_MAX;
 use crate::call::Ops;
 use crate::error::OpError;
 
-/// Steps follow each other without a pause and a staged row costs more than a plain one, so a step
-/// is kept smaller than a single command may be.
-const STEP_ROWS_MAX: u32 = 200;
+/// A subtree job writes no change or audit event per item, so its rows cost less than those of
+/// other steps.
+const SUBTREE_ROWS_MAX: u32 = 500;
 
 /// Runs the jobs of one kind.
 pub trait Worker: Send + Sync {
@@ -79,8 +79,7 @@ impl HeldJob {
 struct MetadataWorker {
     kind: &'static str,
     is_wanted: fn(&dyn Reader) -> Result<bool, TableError>,
-    /// One permit for all these workers, so that another write waits for at most one step.
-    turn: Arc<Semaphore>,
+    rows_max: u32,
 }
 
 impl Worker for MetadataWorker {
@@ -94,22 +93,22 @@ impl Worker for MetadataWorker {
 
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
         Box::pin(async move {
-            let _turn = self.turn.acquire().await;
-            let rows = job.ops.jobs().job_step_rows().min(STEP_ROWS_MAX);
-            job.ops.propose_as_node(Step { lease: job.lease, rows }).await
+            let rows = job.ops.jobs().job_step_rows().min(self.rows_max);
+            job.ops.jobs().propose_step(Step { lease: job.lease, rows }).await
         })
     }
 }
 
 /// Returns the workers of all kinds of job that the server has.
 pub(super) fn built_in() -> Vec<Arc<dyn Worker>> {
-    let turn = Arc::new(Semaphore::new(1));
-    let worker = |kind, is_wanted: fn(&dyn Reader) -> Result<bool, TableError>| {
-        Arc::new(MetadataWorker { kind, is_wanted, turn: Arc::clone(&turn) }) as Arc<dyn Worker>
+    let worker = |kind, rows_max, is_wanted: fn(&dyn Reader) -> Result<bool, TableError>| {
+        Arc::new(MetadataWorker { kind, rows_max, is_wanted }) as Arc<dyn Worker>
     };
-    let mut workers = Vec::from(SubtreeOperation::KINDS.map(|kind| worker(kind, |_| Ok(false))));
-    workers.extend([RESTORE_JOB, RETENTION_JOB].map(|kind| worker(kind, |_| Ok(false))));
-    workers.push(worker(OFFBOARDING_JOB, |_| Ok(false)));
-    workers.push(worker(LISTING_INDEX, |tables| Ok(!query::children::is_index_complete(tables)?)));
-    workers
+    let subtree = SubtreeOperation::KINDS.map(|it| worker(it, SUBTREE_ROWS_MAX, |_| Ok(false)));
+    let others = [RESTORE_JOB, RETENTION_JOB, OFFBOARDING_JOB];
+    let others = others.map(|kind| worker(kind, STEP_ROWS_MAX, |_| Ok(false)));
+    let index = worker(LISTING_INDEX, STEP_ROWS_MAX, |tables| {
+        Ok(!query::children::is_index_complete(tables)?)
+    });
+    subtree.into_iter().chain(others).chain([index]).collect()
 }

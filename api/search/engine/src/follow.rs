@@ -32,16 +32,21 @@ pub(crate) async fn run(engine: &Arc<Engine>) -> Result<Infallible, SearchError>
         // Taken before the pass, so that no later write is missed.
         let (applied, started) = (ops.applied(), ops.world.now());
         let own = Arc::clone(engine);
-        ops.read_local(move |tables| pass(&own, tables)).await?;
+        let has_backlog = ops.read_local(move |tables| pass(&own, tables)).await?;
         let took = ops.world.now().since(started);
         engine.check_catalogs()?;
+        if has_backlog {
+            continue;
+        }
         let pause = if engine.demand() == Demand::Load { PASS_PAUSE * 3 } else { PASS_PAUSE };
         ops.world.sleep((took * REST_FACTOR).clamp(pause, PASS_PAUSE_MAX)).await;
         ops.applied_after(applied).await;
     }
 }
 
-fn pass(engine: &Engine, tables: &dyn Reader) -> Result<(), TableError> {
+/// Returns whether a catalog has work left.
+fn pass(engine: &Engine, tables: &dyn Reader) -> Result<bool, TableError> {
+    let mut has_backlog = false;
     for id in system_feed::tenants(tables)? {
         engine.tenant(id);
     }
@@ -52,8 +57,9 @@ fn pass(engine: &Engine, tables: &dyn Reader) -> Result<(), TableError> {
         if plan != state.vectors.plan {
             engine.wake_vectors(&tenant);
         }
+        has_backlog |= state.catalog.has_backlog();
     }
-    Ok(())
+    Ok(has_backlog)
 }
 
 impl Engine {

@@ -72,7 +72,8 @@ impl Engine {
         }
     }
 
-    /// Returns `None` if permissions changed after the snapshot was taken.
+    /// Returns `None` if permissions changed after the snapshot was taken, or if the catalog needs
+    /// another slice of work for this viewer.
     fn scope<'a>(
         &'a self,
         tables: &'a dyn Reader,

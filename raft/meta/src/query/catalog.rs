@@ -8,6 +8,7 @@
 //! A *domain* is a share's root, or an item with its own ACL, together with the descendants that
 //! only inherit from it. READ is evaluated once per domain, not once per item.
 
+mod backlog;
 mod entry;
 mod filter;
 mod fixed;
@@ -30,17 +31,20 @@ pub use paged_map::PagedMap;
 pub use pages::{Page, PageCache, PageFile};
 pub use readable::{Visible, visible};
 
+use self::backlog::Backlog;
 use super::system_feed::{self, FeedEntry, FeedPosition};
 use crate::chain::Chain;
 use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::ChangeKind;
-use crate::table::item::{Body, Children, ItemId, Items};
+use crate::table::item::ItemId;
 use crate::table::share::Shares;
 use crate::tables::{Reader, TableError};
 
 /// The changes or children that are read at once.
 const ROWS_PER_READ: usize = if cfg!(test) { 3 } else { 1_024 };
+/// The entries after which a catch-up leaves the rest of its backlog to the next.
+const ROWS_PER_SLICE: usize = if cfg!(test) { 2 } else { 2_000 };
 /// The folders that one catch-up remembers as current.
 const CURRENT_FOLDERS_MAX: usize = 16_384;
 
@@ -91,6 +95,7 @@ pub struct Catalog {
     /// Numbered in the order of their first use.
     media_types: BTreeMap<String, u32>,
     changes: Changes,
+    backlog: Backlog,
     readers: readable::Cache,
 }
 
@@ -137,12 +142,23 @@ struct Update<'a> {
     allocate: AllocateKey<'a>,
     /// Shares and folders whose entries match the snapshot.
     current: BTreeSet<Target>,
-    /// Shares and folders whose descendants all match the snapshot.
-    scanned: RoaringBitmap,
-    /// Shares and folders whose descendants are still to be compared.
-    to_scan: Vec<Key>,
-    /// Entries that may be gone. They are checked last, when all that moved out of them has.
-    suspects: RoaringBitmap,
+    /// The shares for which earlier catch-ups left a backlog.
+    unsettled: RoaringBitmap,
+    /// The entries that it may still visit for the backlog.
+    rows_left: usize,
+}
+
+impl Update<'_> {
+    fn note_current(&mut self, target: Target) {
+        if self.current.len() >= CURRENT_FOLDERS_MAX {
+            self.current.clear();
+        }
+        self.current.insert(target);
+    }
+
+    fn spend(&mut self, rows: usize) {
+        self.rows_left = self.rows_left.saturating_sub(rows);
+    }
 }
 
 impl Catalog {
@@ -165,6 +181,7 @@ impl Catalog {
             owned: KeySets::new(),
             media_types: BTreeMap::new(),
             changes: Changes::default(),
+            backlog: Backlog::default(),
             readers: readable::Cache::default(),
         }
     }
@@ -194,6 +211,9 @@ impl Catalog {
     /// Applies the changes up to this snapshot, or reloads if the feed no longer has them. Does
     /// nothing if the catalog has already seen a later snapshot.
     ///
+    /// Except in the first call, work on a large subtree takes several calls: see
+    /// [`Self::has_backlog`].
+    ///
     /// # Errors
     /// Only if the metadata store fails.
     pub fn catch_up(
@@ -202,31 +222,29 @@ impl Catalog {
         allocate: AllocateKey<'_>,
     ) -> Result<(), TableError> {
         let latest = system_feed::latest(tables, self.tenant)?;
-        if self.position.is_some_and(|position| !is_before(position, latest)) {
+        if self.position.is_some_and(|position| is_before(latest, position))
+            || (self.position == Some(latest) && !self.has_backlog())
+        {
             return Ok(());
         }
         let mut update = Update {
             tables,
             allocate,
             current: BTreeSet::new(),
-            scanned: RoaringBitmap::new(),
-            to_scan: Vec::new(),
-            suspects: RoaringBitmap::new(),
+            unsettled: self.backlog.shares.clone(),
+            rows_left: if self.position.is_some() { ROWS_PER_SLICE } else { usize::MAX },
         };
-        let epoch = self.access_epoch;
+        let (epoch, queued) = (self.access_epoch, self.backlog.to_scan.len());
         if !self.follow_feed(&mut update)? {
             self.reload(&mut update)?;
         }
-        while let Some(key) = update.to_scan.pop() {
-            self.scan_children(&mut update, key)?;
+        for at in queued..self.backlog.to_scan.len() {
+            self.backlog.scanned.clear();
+            self.unsettle(self.backlog.to_scan[at]);
         }
-        for key in update.suspects {
-            if let Some(target) = self.target(key)
-                && live_chain(tables, self.tenant, target)?.is_none()
-            {
-                self.remove_subtree(key);
-            }
-        }
+        self.work_off(&mut update)?;
+        // A reader may have lost all grants in a share whose removed items are still listed.
+        self.access_epoch += u64::from(self.has_backlog());
         self.readers.forget_keys();
         self.position = Some(latest);
         if self.access_epoch != epoch {
@@ -259,17 +277,21 @@ impl Catalog {
             Some(system_feed::Record::Item { id, item, .. }) => {
                 let folder = item.parent.map(|folder| Target::Item(ItemId::Folder(folder)));
                 let parent = self.ensure(update, folder.unwrap_or(Target::Share(item.share)))?;
-                let queued = update.to_scan.len();
+                let queued = self.backlog.to_scan.len();
                 let key = parent.map(|parent| self.put_item(update, parent, *id, item));
                 // The feed reports everything that enters a folder that was created empty.
                 if kind == ChangeKind::Created && !entry.change.subtree {
-                    update.to_scan.truncate(queued);
+                    self.backlog.to_scan.truncate(queued);
                 }
                 key
             }
         };
         let Some(key) = key else {
-            update.suspects.extend(self.keys.get(target));
+            match (self.keys.get(target), target) {
+                (Some(key), Target::Item(ItemId::File(_))) => self.remove(key),
+                (Some(key), _) => self.suspect(key),
+                (None, _) => {}
+            }
             return Ok(());
         };
         if (kind == ChangeKind::Permissions || matches!(target, Target::Share(_)))
@@ -279,17 +301,19 @@ impl Catalog {
         }
         // What happens in the trash is not reported item by item.
         if kind == ChangeKind::Restored || (kind == ChangeKind::Created && entry.change.subtree) {
-            update.to_scan.push(key);
+            self.backlog.to_scan.push(key);
         }
         Ok(())
     }
 
     fn reload(&mut self, update: &mut Update<'_>) -> Result<(), TableError> {
-        update.suspects.extend(self.share_epochs.keys());
+        for share in self.share_epochs.keys().copied().collect::<Vec<_>>() {
+            self.suspect(share);
+        }
         for ((_, share), _) in table::all::<Shares>(update.tables, &(self.tenant,))? {
             if let Some(key) = self.ensure(update, Target::Share(share))? {
                 self.invalidate_access(key);
-                update.to_scan.push(key);
+                self.backlog.to_scan.push(key);
             }
         }
         Ok(())
@@ -310,51 +334,9 @@ impl Catalog {
             for (id, item) in chain.items.iter().rev() {
                 parent = self.put_item(update, parent, *id, item);
             }
-            if update.current.len() >= CURRENT_FOLDERS_MAX {
-                update.current.clear();
-            }
-            update.current.insert(target);
+            update.note_current(target);
         }
         Ok(self.keys.get(target))
-    }
-
-    /// Compares the children of a share or folder with the snapshot, and queues its subfolders.
-    fn scan_children(&mut self, update: &mut Update<'_>, key: Key) -> Result<(), TableError> {
-        let Some(entry) = self.entries.get(key).filter(|_| update.scanned.insert(key)) else {
-            return Ok(());
-        };
-        let prefix = match (self.target(entry.share), entry.item()) {
-            (Some(Target::Share(share)), None) => (self.tenant, share, None),
-            (Some(Target::Share(share)), Some(ItemId::Folder(id))) => {
-                (self.tenant, share, Some(id))
-            }
-            _ => return Ok(()),
-        };
-        let mut missing: RoaringBitmap = self.children_of(key).collect();
-        let (tables, mut start) = (update.tables, None);
-        loop {
-            let mut rows = table::range::read::<Children>(
-                tables,
-                &prefix,
-                start.as_ref(),
-                false,
-                ROWS_PER_READ,
-            )?;
-            start = if rows.len() == ROWS_PER_READ { rows.pop().map(|(at, _)| at) } else { None };
-            for (_, child) in rows {
-                if let Some(item) = table::get::<Items>(tables, &(self.tenant, child.item))? {
-                    let child_key = self.put_item(update, key, child.item, &item);
-                    missing.remove(child_key);
-                    if item.body == Body::Folder && update.to_scan.last() != Some(&child_key) {
-                        update.to_scan.push(child_key);
-                    }
-                }
-            }
-            if start.is_none() {
-                update.suspects |= missing;
-                return Ok(());
-            }
-        }
     }
 
     /// Makes readers evaluate the domains of this share again.

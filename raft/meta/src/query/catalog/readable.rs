@@ -75,8 +75,8 @@ struct ShareGrants {
 
 impl Catalog {
     /// Returns the keys of the items that a signed-in user may read. Call [`Self::catch_up`] first.
-    /// Returns `None` if the catalog has seen a permission change that this snapshot lacks: repeat
-    /// with a new snapshot.
+    /// Returns `None` if the catalog has seen a permission change that this snapshot lacks, or if
+    /// its backlog affects the user's shares: repeat both calls with a new snapshot.
     ///
     /// # Errors
     /// Refused for other actors, and for a token that may not read files.
@@ -88,6 +88,9 @@ impl Catalog {
         let Actor::User(user) = viewer.actor() else { return Err(Refusal::WrongCaller.into()) };
         if !user.scopes.contains(Scope::FilesRead) && !user.scopes.contains(Scope::FilesWrite) {
             return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
+        }
+        if self.is_behind_for(tables, viewer)? {
+            return Ok(None);
         }
         if viewer.passes_all() {
             return Ok(Some(Arc::new(self.items.clone())));

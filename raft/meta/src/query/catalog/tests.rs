@@ -6,11 +6,12 @@ use std::sync::Arc;
 use node_base::{Duration, Permission, Role, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
+use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 
 use super::paged_map::tests::small_cache;
-use super::{Catalog, Filter, Key, PageCache, live_chain, visible};
-use crate::command::{Command, ItemCommand, ShareCommand};
+use super::{Catalog, Filter, Key, PageCache, ROWS_PER_READ, ROWS_PER_SLICE, live_chain, visible};
+use crate::command::{Command, ItemCommand, ParentRef, ShareCommand};
 use crate::query::feed::tests::Tree;
 use crate::query::workload::{Operation, Workload, operations};
 use crate::table;
@@ -33,14 +34,24 @@ impl Follower {
         Self { catalog: Catalog::new(tree.fixture.tenant, |stored, _| stored, cache), next_key: 0 }
     }
 
-    fn find(&mut self, tree: &Tree, user: UserId, filter: &Filter) -> BTreeSet<ItemId> {
-        let (tables, viewer) = (&tree.fixture.tables, tree.viewer(user));
+    /// Returns the items that one catch-up has added or removed.
+    fn catch_up(&mut self, tree: &Tree) -> u64 {
+        let before = self.catalog.items().clone();
         let mut allocate = |_| {
             self.next_key += 1;
             self.next_key
         };
-        self.catalog.catch_up(tables, &mut allocate).expect("memory");
-        let keys = self.catalog.readable(tables, &viewer).expect("a user").expect("it is current");
+        self.catalog.catch_up(&tree.fixture.tables, &mut allocate).expect("memory");
+        (before ^ self.catalog.items()).len()
+    }
+
+    fn find(&mut self, tree: &Tree, user: UserId, filter: &Filter) -> BTreeSet<ItemId> {
+        let (tables, viewer) = (&tree.fixture.tables, tree.viewer(user));
+        let keys = (0..10_000).find_map(|_| {
+            self.catch_up(tree);
+            self.catalog.readable(tables, &viewer).expect("a user")
+        });
+        let keys = keys.expect("the backlog ends");
         let keys = self.catalog.narrow(tables, &viewer, filter, Arc::clone(&keys)).expect("valid");
         keys.iter().map(|key| self.catalog.item(key).expect("an item")).collect()
     }
@@ -92,10 +103,21 @@ fn check(steps: &[(Operation, u8, u8)]) {
         workload.run(*operation);
         workload.enter(workload.tenants[0]);
         disturb(&mut workload.tree, *disturbance);
-        if *lag > 0 {
+        let tree = &workload.tree;
+        if *lag > 1 {
             continue;
         }
-        let tree = &workload.tree;
+        if *lag == 1 {
+            // One slice, so that the next changes meet a backlog.
+            follower.catch_up(tree);
+            for user in [tree.fixture.bob, tree.fixture.cleo] {
+                let keys = follower.catalog.readable(&tree.fixture.tables, &tree.viewer(user));
+                let Some(keys) = keys.expect("a user") else { continue };
+                let found = keys.iter().map(|key| follower.catalog.item(key).expect("an item"));
+                assert_eq!(found.collect::<BTreeSet<_>>(), expected(tree, user), "{user}");
+            }
+            continue;
+        }
         let all: Vec<ItemId> = tree.items().into_iter().map(|(id, _)| id).collect();
         for user in [tree.fixture.ann, tree.fixture.bob, tree.fixture.cleo, tree.fixture.root] {
             let expected = expected(tree, user);
@@ -121,9 +143,89 @@ proptest! {
     /// P7
     #[test]
     fn the_readable_keys_are_what_the_evaluator_allows(
-        steps in vec((operations(), 0..30_u8, 0..3_u8), 1..120),
+        steps in vec((operations(), 0..30_u8, select(&[0_u8, 1, 1, 1, 2, 2][..])), 1..120),
     ) {
         check(&steps);
+    }
+}
+
+/// Returns a tree with a folder of five subfolders, that folder, the subfolders, and the root of
+/// another share. Cleo can read only a third share.
+fn large_folder() -> (Tree, ItemId, Vec<ItemId>, ParentRef) {
+    let mut tree = Tree::new();
+    let top = tree.folder(None, "top");
+    let inner = ["a", "b", "c", "d", "e"].map(|name| {
+        let inner = tree.folder(Some(top), name);
+        for name in ["1", "2", "3", "4"] {
+            tree.file(Some(inner), name, 1);
+        }
+        ItemId::Folder(inner)
+    });
+    let (ann, cleo) = (tree.fixture.ann, tree.fixture.cleo);
+    let [other, own] = [ann, cleo].map(|owner| {
+        let share = tree.fixture.project(owner, &format!("Of {owner}"));
+        ParentRef { share, parent: None }
+    });
+    tree.run(cleo, ItemCommand::CreateFolder { place: own, name: "own".to_owned() }).unwrap();
+    (tree, ItemId::Folder(top), inner.to_vec(), other)
+}
+
+#[test]
+fn a_large_subtree_is_followed_in_slices_that_only_its_readers_wait_for() {
+    let (mut tree, item, _, to) = large_folder();
+    let (ann, cleo) = (tree.fixture.ann, tree.fixture.cleo);
+    let mut follower = Follower::new(&tree);
+    follower.catch_up(&tree);
+    for command in [
+        ItemCommand::Copy { item, to, name: Some("copy".to_owned()) },
+        ItemCommand::Move { item, to, name: None },
+        ItemCommand::Delete { item },
+        ItemCommand::Restore { item },
+        ItemCommand::Purge { item },
+    ] {
+        tree.run(ann, command.clone()).expect("the owner may");
+        let mut slices = 0;
+        while slices == 0 || follower.catalog.has_backlog() {
+            assert!(follower.catch_up(&tree) <= (ROWS_PER_SLICE + ROWS_PER_READ) as u64);
+            let [of_ann, of_cleo] = [ann, cleo].map(|user| {
+                follower.catalog.readable(&tree.fixture.tables, &tree.viewer(user)).unwrap()
+            });
+            assert_eq!(of_ann.is_none(), follower.catalog.has_backlog(), "{command:?}");
+            assert_eq!(of_cleo.map(|keys| keys.len()), Some(1), "{command:?}");
+            slices += 1;
+        }
+        assert!(slices > 5, "{command:?}: {slices}");
+        assert_eq!(follower.find(&tree, ann, &Filter::default()), expected(&tree, ann));
+    }
+}
+
+#[test]
+fn a_subtree_may_change_between_any_two_slices() {
+    for (slices, which) in (0..24).flat_map(|slices| [(slices, 0), (slices, 4)]) {
+        let (mut tree, item, inner, to) = large_folder();
+        let (ann, bob, home) = (tree.fixture.ann, tree.fixture.bob, tree.place(None));
+        let mut follower = Follower::new(&tree);
+        follower.catch_up(&tree);
+        let out = |to| ItemCommand::Move { item: inner[which], to, name: None };
+        for commands in [
+            vec![ItemCommand::Delete { item }],
+            vec![ItemCommand::Restore { item }, out(home)],
+            vec![ItemCommand::Move { item, to, name: None }],
+            vec![ItemCommand::Delete { item }],
+            vec![ItemCommand::Restore { item }],
+            vec![ItemCommand::Move { item, to: home, name: None }, out(to)],
+        ] {
+            for command in commands {
+                tree.run(ann, command).expect("the owner may");
+            }
+            for _ in 0..slices {
+                follower.catch_up(&tree);
+            }
+        }
+        for user in [bob, ann] {
+            let found = follower.find(&tree, user, &Filter::default());
+            assert_eq!(found, expected(&tree, user), "{slices} slices, folder {which}");
+        }
     }
 }
 

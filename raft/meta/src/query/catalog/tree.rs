@@ -50,7 +50,7 @@ impl Catalog {
         self.keys.insert(target, key);
         self.entries.insert(key, entry);
         self.invalidate_access(key);
-        update.to_scan.push(key);
+        self.backlog.to_scan.push(key);
         key
     }
 
@@ -89,7 +89,7 @@ impl Catalog {
         self.link(key, entry);
         let Some(old) = old else {
             self.changes.items.insert(key);
-            update.to_scan.extend(is_folder.then_some(key));
+            self.backlog.to_scan.extend(is_folder.then_some(key));
             if starts_domain {
                 self.invalidate_access(share);
             }
@@ -101,13 +101,20 @@ impl Catalog {
         }
         if old.name_digest != entry.name_digest || old.parent != entry.parent {
             self.changes.moved.insert(key);
-        }
-        if (old.parent, old.share, old.domain) != (entry.parent, share, entry.domain) {
-            self.relabel_descendants(key);
-            if is_folder || starts_domain || old.domain == key {
-                self.invalidate_access(old.share);
-                self.invalidate_access(share);
+            // It may lack descendants, and has left the place where a scan would find it.
+            if is_folder && update.unsettled.contains(old.share) {
+                self.backlog.to_scan.push(key);
             }
+        }
+        if is_folder && (old.share, old.domain) != (share, entry.domain) {
+            self.backlog.to_relabel.push((key, 0));
+            self.backlog.shares.extend([old.share, share]);
+        }
+        if (old.parent, old.share, old.domain) != (entry.parent, share, entry.domain)
+            && (is_folder || starts_domain || old.domain == key)
+        {
+            self.invalidate_access(old.share);
+            self.invalidate_access(share);
         }
         key
     }
@@ -121,36 +128,17 @@ impl Catalog {
         Some(FileEntry { version: file.version_id, size: file.size, media_type })
     }
 
-    /// Gives the descendants of a folder the share and domain that they now inherit.
-    fn relabel_descendants(&mut self, top: Key) {
-        let mut open = vec![top];
-        while let Some(parent) = open.pop() {
-            let Some(Entry { share, domain, .. }) = self.entries.get(parent) else { continue };
-            for key in self.children_of(parent).collect::<RoaringBitmap>() {
-                let Some(old) = self.entries.get(key) else { continue };
-                let domain = if old.domain == key { key } else { domain };
-                if (old.share, old.domain) != (share, domain)
-                    && let Some(old) = self.unlink(key)
-                {
-                    self.link(key, Entry { share, domain, ..old });
-                    open.extend(old.file.is_none().then_some(key));
-                }
-            }
+    /// Removes an entry that has no children.
+    pub(super) fn remove(&mut self, key: Key) {
+        let Some(entry) = self.unlink(key) else { return };
+        self.keys.remove(entry.target);
+        match entry.target {
+            Target::Share(_) => drop(self.share_epochs.remove(&key)),
+            Target::Item(_) => drop(self.changes.items.insert(key)),
         }
     }
 
-    pub(super) fn remove_subtree(&mut self, top: Key) {
-        for key in self.descendants(top).into_iter().chain([top]) {
-            let Some(entry) = self.unlink(key) else { continue };
-            self.keys.remove(entry.target);
-            match entry.target {
-                Target::Share(_) => drop(self.share_epochs.remove(&key)),
-                Target::Item(_) => drop(self.changes.items.insert(key)),
-            }
-        }
-    }
-
-    fn link(&mut self, key: Key, entry: Entry) {
+    pub(super) fn link(&mut self, key: Key, entry: Entry) {
         if let Some(parent) = entry.parent {
             self.items.insert(key);
             if entry.file.is_none() {
@@ -168,7 +156,7 @@ impl Catalog {
     }
 
     /// Takes an entry out of every set. Its children stay attached to its key.
-    fn unlink(&mut self, key: Key) -> Option<Entry> {
+    pub(super) fn unlink(&mut self, key: Key) -> Option<Entry> {
         let entry = self.entries.remove(key)?;
         if let Some(parent) = entry.parent {
             self.items.remove(key);
