@@ -22,8 +22,29 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`]. See [`CallError::is_unknown_route`] for servers without batch downloads.
     pub async fn download_batch(&self, file_ids: Vec<String>) -> Result<BatchFiles, CallError> {
+        self.request_batch(file_ids, false).await
+    }
+
+    /// Like [`Client::download_batch`], for a caller that knows each file's checksum. The entry of
+    /// a file of one chunk may then list no chunks.
+    ///
+    /// # Errors
+    /// As [`Client::download_batch`].
+    pub async fn download_batch_minimal(
+        &self,
+        file_ids: Vec<String>,
+    ) -> Result<BatchFiles, CallError> {
+        self.request_batch(file_ids, true).await
+    }
+
+    async fn request_batch(
+        &self,
+        file_ids: Vec<String>,
+        is_minimal: bool,
+    ) -> Result<BatchFiles, CallError> {
         let remaining = file_ids.len();
         let call = Call::post(&["files", "batch", "download"]).unkeyed().accepting_zstd();
+        let call = if is_minimal { call.minimal() } else { call };
         let response = self.request_content(call.json(&BatchDownload { file_ids })?, true).await?;
         let expanded_max = remaining as u64 * (LINE_MAX as u64 + BATCH_DOWNLOAD_FILE_MAX);
         let body = BodyReader::new(self, response, expanded_max);

@@ -165,6 +165,11 @@ impl Call {
         self.header("accept-encoding", ZSTD.to_owned())
     }
 
+    /// Lets the server shorten the response (RFC 7240). An older server ignores this.
+    pub(crate) fn minimal(self) -> Self {
+        self.header("prefer", "return=minimal".to_owned())
+    }
+
     /// How messages name it.
     pub(crate) fn name(&self) -> String {
         format!("{} /{}", self.method, self.segments.join("/"))

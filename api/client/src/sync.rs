@@ -5,9 +5,10 @@ use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
 use api_types::v1::restrictions::{RestrictedItemList, RestrictionsQuery};
 use api_types::v1::sync::{
-    AcknowledgeCursor, Applied, Apply, Changes, ChangesQuery, Device, RegisterDevice, SnapshotEnd,
-    SnapshotLine, SnapshotQuery,
+    AcknowledgeCursor, Applied, Apply, Changes, ChangesQuery, Device, MinimalSnapshotLine,
+    RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
 };
+use serde::de::DeserializeOwned;
 
 use crate::Client;
 use crate::body::BodyReader;
@@ -38,7 +39,24 @@ impl Client {
     pub async fn snapshot(&self, query: &SnapshotQuery) -> Result<SnapshotLines, CallError> {
         let call = Call::get(&["sync", "snapshot"]).query(query).accepting_zstd();
         let body = BodyReader::new(self, self.send(call).await?, u64::MAX);
-        Ok(SnapshotLines { body, pending: Vec::new(), read: 0, ended: false })
+        Ok(SnapshotLines::new(body, |line| {
+            parse(line, Item::File, SnapshotLine::Item, SnapshotLine::End)
+        }))
+    }
+
+    /// Like [`Client::snapshot`], with only those fields of each item that a sync client needs.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn snapshot_minimal(
+        &self,
+        query: &SnapshotQuery,
+    ) -> Result<SnapshotLines<MinimalSnapshotLine>, CallError> {
+        let call = Call::get(&["sync", "snapshot"]).query(query).accepting_zstd();
+        let body = BodyReader::new(self, self.send(call.minimal()).await?, u64::MAX);
+        Ok(SnapshotLines::new(body, |line| {
+            parse(line, SnapshotItem::File, MinimalSnapshotLine::Item, MinimalSnapshotLine::End)
+        }))
     }
 
     /// # Errors
@@ -96,21 +114,29 @@ impl Client {
     }
 }
 
+/// Returns a line, and whether it is the last one.
+type LineParser<L> = fn(&[u8]) -> Result<(L, bool), CallError>;
+
 /// A snapshot on its way.
-pub struct SnapshotLines {
+pub struct SnapshotLines<L = SnapshotLine> {
     body: BodyReader,
+    parse: LineParser<L>,
     pending: Vec<u8>,
     /// How much of `pending` was given out.
     read: usize,
     ended: bool,
 }
 
-impl SnapshotLines {
+impl<L> SnapshotLines<L> {
+    fn new(body: BodyReader, parse: LineParser<L>) -> Self {
+        Self { body, parse, pending: Vec::new(), read: 0, ended: false }
+    }
+
     /// The next line; nothing after the one with the cursor.
     ///
     /// # Errors
     /// The connection broke, or the snapshot ended without a cursor: then it is not whole.
-    pub async fn next(&mut self) -> Result<Option<SnapshotLine>, CallError> {
+    pub async fn next(&mut self) -> Result<Option<L>, CallError> {
         while !self.ended {
             let rest = &self.pending[self.read..];
             if let Some(end) = rest.iter().position(|&byte| byte == b'\n') {
@@ -119,7 +145,9 @@ impl SnapshotLines {
                 if line.trim_ascii().is_empty() {
                     continue;
                 }
-                return self.finish(parse(&self.pending[self.read - end - 1..self.read])?);
+                let (line, is_last) = (self.parse)(line)?;
+                self.ended = is_last;
+                return Ok(Some(line));
             }
             if rest.len() > LINE_MAX {
                 return Err(CallError::Malformed("a line of the snapshot is too long"));
@@ -133,33 +161,32 @@ impl SnapshotLines {
         Ok(None)
     }
 
-    fn finish(&mut self, line: SnapshotLine) -> Result<Option<SnapshotLine>, CallError> {
-        self.ended = matches!(line, SnapshotLine::End(_));
-        Ok(Some(line))
-    }
-
     /// What stands behind the last line feed.
-    fn last(&mut self) -> Result<Option<SnapshotLine>, CallError> {
-        let line = self.pending.split_off(self.read);
-        let truncated = || CallError::Truncated { call: SNAPSHOT.to_owned() };
-        match parse(&line) {
-            Ok(line @ SnapshotLine::End(_)) => self.finish(line),
-            Ok(SnapshotLine::Item(_)) | Err(_) => Err(truncated()),
-        }
+    fn last(&mut self) -> Result<Option<L>, CallError> {
+        let Ok((line, true)) = (self.parse)(&self.pending.split_off(self.read)) else {
+            return Err(CallError::Truncated { call: SNAPSHOT.to_owned() });
+        };
+        self.ended = true;
+        Ok(Some(line))
     }
 }
 
 /// Items first, since all lines but one are; the error of the commoner kind is told.
-fn parse(line: &[u8]) -> Result<SnapshotLine, CallError> {
+fn parse<F: DeserializeOwned, I: DeserializeOwned, L>(
+    line: &[u8],
+    file: fn(F) -> I,
+    item: fn(I) -> L,
+    end: fn(SnapshotEnd) -> L,
+) -> Result<(L, bool), CallError> {
     // A tagged enum is parsed through a copy of all its fields, which most lines can do without.
     if line.starts_with(br#"{"type":"file","#)
-        && let Ok(Ok(file)) = str::from_utf8(line).map(serde_json::from_str)
+        && let Ok(Ok(fields)) = str::from_utf8(line).map(serde_json::from_str)
     {
-        return Ok(SnapshotLine::Item(Item::File(file)));
+        return Ok((item(file(fields)), false));
     }
-    serde_json::from_slice::<Item>(line).map(SnapshotLine::Item).or_else(|source| {
-        serde_json::from_slice::<SnapshotEnd>(line)
-            .map(SnapshotLine::End)
+    serde_json::from_slice(line).map(|it| (item(it), false)).or_else(|source| {
+        serde_json::from_slice(line)
+            .map(|it| (end(it), true))
             .map_err(|_| CallError::Unreadable { call: SNAPSHOT.to_owned(), source })
     })
 }

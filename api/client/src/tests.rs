@@ -368,6 +368,20 @@ async fn a_snapshot_without_its_last_line_is_not_whole() {
 }
 
 #[tokio::test]
+async fn a_minimal_snapshot_accepts_the_full_lines_of_an_older_server() {
+    let item = format!("{{\"type\":\"folder\",{}\n", &FOLDER.replace('\n', " ")[1..]);
+    let fake = Fake::answering(vec![answer(200, &item)]).await;
+    let client = client(&[&fake.address], token("t"), &FakeMachine::default());
+    let query = SnapshotQuery { share_id: "shr_1".to_owned(), folder_id: None };
+    let mut lines = client.snapshot_minimal(&query).await.expect("begun");
+    let full: api_types::v1::Item = serde_json::from_str(&item).expect("an item");
+    let expected = api_types::v1::sync::MinimalSnapshotLine::Item(full.into());
+    assert_eq!(lines.next().await.expect("a line"), Some(expected));
+    assert!(matches!(lines.next().await, Err(CallError::Truncated { .. })));
+    assert_eq!(fake.asked()[0].header("prefer"), "return=minimal");
+}
+
+#[tokio::test]
 async fn a_part_of_a_file_is_asked_for_by_its_ends() {
     let mut part = answer(206, "bcd");
     part.headers_mut().insert("content-range", "bytes 1-3/9".parse().expect("a header"));

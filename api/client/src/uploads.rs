@@ -138,7 +138,7 @@ impl Client {
     ) -> Result<MinimalBatchResults, CallError> {
         let call = self.file_batch(share_id, items, &contents)?;
         drop(contents);
-        self.ask(call.header("prefer", "return=minimal".to_owned())).await
+        self.ask(call.minimal()).await
     }
 
     fn file_batch(

@@ -3,10 +3,12 @@
 //! JSON and batch downloads use `Accept-Encoding`. A file's content uses headers of its own,
 //! because `Content-Encoding` would make ranges and the ETag refer to the compressed bytes.
 
+pub mod batch;
+
 use std::io::{self, Write};
 
 use api_ops::{OpError, VerifiedChunk};
-use api_types::v1::download::{BATCH_MEDIA_TYPE, UNCOMPRESSED_LENGTH, ZSTD};
+use api_types::v1::download::{UNCOMPRESSED_LENGTH, ZSTD};
 use axum::body::{Body, BodyDataStream};
 use axum::extract::Request;
 use axum::response::Response;
@@ -22,15 +24,11 @@ use crate::state::HttpState;
 const LEVEL: i32 = 2;
 /// Shorter bodies are sent as they are.
 const LENGTH_MIN: u64 = 4 << 10;
-const MEDIA_TYPES: [&str; 3] = ["application/json", "application/x-ndjson", BATCH_MEDIA_TYPE];
+const MEDIA_TYPES: [&str; 2] = ["application/json", "application/x-ndjson"];
 
 /// The magic number and a frame header with a window of 128 KiB (RFC 8878, section 3.1.1).
 const RAW_FRAME_HEADER: [u8; 6] = [0x28, 0xB5, 0x2F, 0xFD, 0x00, 0x38];
 const RAW_BLOCK_MAX: usize = 128 << 10;
-
-/// Samples from all over a part of a batch download decide whether it is worth compressing.
-const SAMPLES: usize = 16;
-const SAMPLE_LEN: usize = 1 << 10;
 
 type Encoder = zstd::stream::write::Encoder<'static, Vec<u8>>;
 
@@ -40,17 +38,26 @@ pub(crate) async fn around<F: Future<Output = Response>>(
     request: Request,
     next: impl FnOnce(Request) -> F,
 ) -> Response {
-    // Another site can make a browser send cookies, and guess content from compressed lengths
-    // (BREACH). It cannot make it send a bearer token.
-    let is_accepted = request.method() != Method::HEAD
-        && accepts_zstd(request.headers(), header::ACCEPT_ENCODING.as_str())
-        && crate::extract::bearer(request.headers()).is_ok();
+    let is_accepted = request.method() != Method::HEAD && may_compress(request.headers());
     let response = next(request).await;
     if is_accepted && is_compressible(&response) {
         compress(state.world.clone(), response)
     } else {
         response
     }
+}
+
+/// Returns whether the response to a request with these headers may be compressed.
+fn may_compress(headers: &HeaderMap) -> bool {
+    // Another site can make a browser send cookies, and guess content from compressed lengths
+    // (BREACH). It cannot make it send a bearer token.
+    accepts_zstd(headers, header::ACCEPT_ENCODING.as_str())
+        && crate::extract::bearer(headers).is_ok()
+}
+
+fn mark_compressed(headers: &mut HeaderMap) {
+    headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(ZSTD));
+    headers.append(header::VARY, HeaderValue::from_static("accept-encoding"));
 }
 
 /// Returns whether a header in the syntax of `Accept-Encoding` lists zstd with a weight above 0.
@@ -82,14 +89,11 @@ fn compress(world: World, response: Response) -> Response {
     let Ok(encoder) = new_encoder(length) else { return response };
     let (mut parts, body) = response.into_parts();
     parts.headers.remove(header::CONTENT_LENGTH);
-    parts.headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(ZSTD));
-    parts.headers.append(header::VARY, HeaderValue::from_static("accept-encoding"));
+    mark_compressed(&mut parts.headers);
     if let Some(length) = length {
         parts.headers.insert(UNCOMPRESSED_LENGTH, HeaderValue::from(length));
     }
-    let is_batch = parts.headers.get(header::CONTENT_TYPE).is_some_and(|it| it == BATCH_MEDIA_TYPE);
-    let frames = Frames { encoder, may_split: is_batch && length.is_none() };
-    let compression = Compression { world, source: body.into_data_stream(), frames };
+    let compression = Compression { world, source: body.into_data_stream(), encoder };
     let compressed = stream::try_unfold(Some(compression), next_part);
     Response::from_parts(parts, Body::from_stream(compressed))
 }
@@ -104,47 +108,27 @@ fn new_encoder(length: Option<u64>) -> io::Result<Box<Encoder>> {
 struct Compression {
     world: World,
     source: BodyDataStream,
-    frames: Frames,
-}
-
-struct Frames {
     encoder: Box<Encoder>,
-    /// Whether the body may have several frames. Some HTTP libraries decode only the first.
-    may_split: bool,
 }
 
-impl Frames {
-    /// Encodes and flushes one part of the body, so that the client can use it at once.
-    fn encode(&mut self, plain: &[u8]) -> io::Result<Bytes> {
-        if self.may_split && is_incompressible(plain) {
-            let mut encoded = std::mem::replace(&mut self.encoder, new_encoder(None)?).finish()?;
-            append_raw_frame(&mut encoded, plain);
-            return Ok(Bytes::from(encoded));
-        }
-        self.encoder.write_all(plain)?;
-        self.encoder.flush()?;
-        Ok(Bytes::from(std::mem::take(self.encoder.get_mut())))
-    }
-}
-
-/// Returns whether samples of a large part shrink by less than a tenth, as those of photos do.
-fn is_incompressible(plain: &[u8]) -> bool {
-    let stride = plain.len() / SAMPLES;
-    if stride < 4 * SAMPLE_LEN {
-        return false;
-    }
-    let samples: Vec<&[u8]> = plain.chunks_exact(stride).map(|it| &it[..SAMPLE_LEN]).collect();
-    let samples = samples.concat();
-    zstd::bulk::compress(&samples, 1).is_ok_and(|frame| frame.len() * 10 > samples.len() * 9)
+/// Encodes and flushes one part of a body, so that the client can use it at once.
+fn encode<'a>(
+    encoder: &mut Encoder,
+    pieces: impl IntoIterator<Item = &'a [u8]>,
+) -> io::Result<Bytes> {
+    pieces.into_iter().try_for_each(|piece| encoder.write_all(piece))?;
+    encoder.flush()?;
+    Ok(Bytes::from(std::mem::take(encoder.get_mut())))
 }
 
 async fn next_part(state: Option<Compression>) -> io::Result<Option<(Bytes, Option<Compression>)>> {
-    let Some(Compression { world, mut source, mut frames }) = state else { return Ok(None) };
+    let Some(Compression { world, mut source, mut encoder }) = state else { return Ok(None) };
     let Some(plain) = source.next().await.transpose().map_err(io::Error::other)? else {
-        return Ok(Some((Bytes::from(frames.encoder.finish()?), None)));
+        return Ok(Some((Bytes::from(encoder.finish()?), None)));
     };
-    let (encoded, frames) = world.blocking(move || (frames.encode(&plain), frames)).await;
-    Ok(Some((encoded?, Some(Compression { world, source, frames }))))
+    let work = move || (encode(&mut encoder, [&plain[..]]), encoder);
+    let (encoded, encoder) = world.blocking(work).await;
+    Ok(Some((encoded?, Some(Compression { world, source, encoder }))))
 }
 
 /// Returns a body of zstd frames, one for each chunk. Nothing is compressed here.
@@ -156,19 +140,17 @@ pub fn stored_frames(chunks: stream::BoxStream<'static, Result<VerifiedChunk, Op
 /// Wraps bytes in a zstd frame of uncompressed blocks. No bytes need no frame.
 fn raw_frame(plain: &[u8]) -> Bytes {
     let mut frame = Vec::new();
-    append_raw_frame(&mut frame, plain);
+    append_raw_frame(&mut frame, &[plain]);
     Bytes::from(frame)
 }
 
-fn append_raw_frame(frame: &mut Vec<u8>, plain: &[u8]) {
-    if plain.is_empty() {
-        return;
-    }
-    let blocks = plain.len().div_ceil(RAW_BLOCK_MAX);
-    frame.reserve(RAW_FRAME_HEADER.len() + 3 * blocks + plain.len());
+fn append_raw_frame(frame: &mut Vec<u8>, pieces: &[&[u8]]) {
+    let blocks = || pieces.iter().flat_map(|piece| piece.chunks(RAW_BLOCK_MAX));
+    let Some(last) = blocks().count().checked_sub(1) else { return };
+    frame.reserve(RAW_FRAME_HEADER.len() + blocks().map(|block| 3 + block.len()).sum::<usize>());
     frame.extend_from_slice(&RAW_FRAME_HEADER);
-    for (index, block) in plain.chunks(RAW_BLOCK_MAX).enumerate() {
-        let block_header = (block.len() << 3) | usize::from(index + 1 == blocks);
+    for (index, block) in blocks().enumerate() {
+        let block_header = (block.len() << 3) | usize::from(index == last);
         frame.extend_from_slice(&block_header.to_le_bytes()[..3]);
         frame.extend_from_slice(block);
     }
@@ -178,7 +160,7 @@ fn append_raw_frame(frame: &mut Vec<u8>, plain: &[u8]) {
 mod tests {
     use http::{HeaderMap, HeaderValue};
 
-    use super::{Frames, RAW_BLOCK_MAX, accepts_zstd, new_encoder, raw_frame};
+    use super::{RAW_BLOCK_MAX, accepts_zstd, raw_frame};
 
     #[test]
     fn zstd_is_accepted_only_by_name_and_with_a_weight() {
@@ -193,25 +175,6 @@ mod tests {
             let mut headers = HeaderMap::new();
             headers.insert("accept-encoding", HeaderValue::from_static(value));
             assert_eq!(accepts_zstd(&headers, "accept-encoding"), expected, "{value}");
-        }
-    }
-
-    #[test]
-    fn incompressible_parts_of_a_batch_are_sent_as_raw_frames() {
-        let hashes = (0..8_192_u32).flat_map(|at| node_base::sha256(&at.to_le_bytes()).0);
-        let (noise, text) = (hashes.collect::<Vec<u8>>(), b"some text ".repeat(20_000));
-        let parts = [&noise, &text, &noise, &noise, &text];
-        for may_split in [true, false] {
-            let mut frames = Frames { encoder: new_encoder(None).expect("memory"), may_split };
-            let mut body = Vec::new();
-            for part in parts {
-                let encoded = frames.encode(part).expect("memory");
-                assert_eq!(encoded.ends_with(&raw_frame(part)), may_split && *part == noise);
-                body.extend(encoded);
-            }
-            body.extend(frames.encoder.finish().expect("memory"));
-            let decoded = zstd::decode_all(&body[..]).expect("valid frames");
-            assert!(decoded == parts.map(Vec::as_slice).concat());
         }
     }
 

@@ -75,6 +75,47 @@ fn a_batch_checks_and_charges_each_file() {
 }
 
 #[test]
+fn a_minimal_batch_of_incompressible_files_has_no_hashes_and_is_not_compressed() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (mut ids, contents) = (Vec::new(), [noise(40_000, 1), noise(40_000, 2)]);
+        for (name, content) in ["a", "b"].into_iter().zip(&contents) {
+            ids.push(text(&desk.file(name, content).await["id"]));
+        }
+        let headers = [("accept-encoding", "zstd"), ("prefer", "return=minimal")];
+        let reply = send(&desk, BATCH, Some(&json!({"file_ids": ids})), &headers).await;
+        let entries = reply.body.windows(12).filter(|bytes| bytes == b"\"chunks\":[]}");
+        assert_eq!(entries.count(), 2);
+        let body = zstd::decode_all(&reply.body[..]).expect("zstd frames");
+        assert!(parse_batch(&body) == contents.map(Ok));
+    });
+}
+
+#[test]
+fn the_audit_log_has_the_path_of_each_file_of_a_batch() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let folder = json!({"share_id": desk.share, "name": "d"});
+        let folder = desk.post("/folders", folder).await.expect(201).json()["id"].clone();
+        let mut ids = Vec::new();
+        for name in ["a", "b", "c", "e"] {
+            ids.push(text(&desk.file(name, b"1").await["id"]));
+        }
+        for id in &ids[1..3] {
+            let to = json!({"folder_id": folder});
+            desk.post(&format!("/files/{id}/move"), to).await.expect(200);
+        }
+        desk.post(BATCH, json!({"file_ids": ids})).await.expect(200);
+        let root = desk.fixture.token(desk.fixture.root).await;
+        let events = "/enterprise/audit/events?action=file.downloaded";
+        let events = desk.fixture.get(&root, events).await.expect(200).json();
+        for (at, path) in ["/e", "/d/c", "/d/b", "/a"].into_iter().enumerate() {
+            assert_eq!(events["events"][at]["payload"]["path"], path, "{events}");
+        }
+    });
+}
+
+#[test]
 fn content_is_sent_as_stored_only_to_clients_that_ask_for_it() {
     run(|fixture| async move {
         let desk = Desk::new(fixture).await;

@@ -1,5 +1,6 @@
 //! Changes, snapshots and devices through the whole surface.
 
+use api_types::v1::sync::MinimalSnapshotLine;
 use http::header;
 use serde_json::{Value, json};
 
@@ -65,6 +66,15 @@ fn a_snapshot_names_parents_first_and_ends_with_a_cursor_that_goes_on() {
         assert_eq!(paths.len(), 5);
         for path in ["/x", "/x/y", "/x/y/z", "/file"] {
             assert!(paths.contains(&&json!(path)), "{path}");
+        }
+        let request = desk.fixture.request("GET", &url).header("prefer", "return=minimal");
+        let request = request.header("authorization", format!("Bearer {}", desk.token));
+        let short = request.body(axum::body::Body::empty()).expect("a request");
+        let short = desk.fixture.send(short).await.expect(200);
+        assert_eq!(short.text().lines().count(), lines.len());
+        for (short, full) in short.text().lines().zip(&lines) {
+            let full: MinimalSnapshotLine = serde_json::from_value(full.clone()).expect("a line");
+            assert_eq!(short, serde_json::to_string(&full).expect("a line"));
         }
         let cursor = text(&lines[4]["cursor"]);
         let after = format!("/sync/changes?share_id={}&cursor={cursor}", desk.share);

@@ -10,13 +10,15 @@ use api_http::limits::Cost;
 use api_identity::caller::Authenticated;
 use api_ops::files::{BatchFileWrite, BatchItem as Accepted, FileDetails};
 use api_ops::meta::command::BatchTarget;
-use api_ops::meta::outcome::{BatchResult as Row, BatchStatus as RowStatus};
+use api_ops::meta::outcome::{BatchResult as Row, BatchStatus as RowStatus, ItemView};
 use api_ops::meta::table::item::Parent;
 use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
+use api_types::v1::files::File;
+use api_types::v1::sync::{SnapshotFile, SnapshotItem};
 use api_types::v1::uploads::{
     BatchItem, BatchResult, BatchResults, BatchStatus, FileBatchQuery, MinimalBatchResult,
-    MinimalBatchResults,
+    MinimalBatchResults, MinimalFile,
 };
 use axum::Json;
 use axum::extract::State;
@@ -109,15 +111,22 @@ async fn create(
     let committed = batch.commit(&digest).await?;
     let results = committed.into_iter().map(|row| result(&state, tenant, row));
     Ok(if prefers_minimal(&parts.headers) {
-        let results = results.map(MinimalBatchResult::from).collect();
-        Json(MinimalBatchResults { results }).into_response()
+        let results = results.map(|(result, view)| MinimalBatchResult {
+            file: view.as_ref().and_then(minimal_file),
+            ..MinimalBatchResult::from(result)
+        });
+        Json(MinimalBatchResults { results: results.collect() }).into_response()
     } else {
+        let results = results.map(|(result, view)| BatchResult {
+            file: view.and_then(|view| full_file(tenant, &view)),
+            ..result
+        });
         Json(BatchResults { results: results.collect() }).into_response()
     })
 }
 
 /// Whether the request has `Prefer: return=minimal` (RFC 7240).
-fn prefers_minimal(headers: &HeaderMap) -> bool {
+pub(super) fn prefers_minimal(headers: &HeaderMap) -> bool {
     let values = headers.get_all("prefer").iter().filter_map(|value| value.to_str().ok());
     let mut preferences = values.flat_map(|value| value.split(','));
     preferences.any(|preference| preference.trim().eq_ignore_ascii_case("return=minimal"))
@@ -203,7 +212,8 @@ async fn write_part(
     Ok(file.finish().await?)
 }
 
-fn result(state: &ApiState, tenant: TenantId, row: Row) -> BatchResult {
+/// Returns a result without its `file`, and the view to make that from.
+fn result(state: &ApiState, tenant: TenantId, row: Row) -> (BatchResult, Option<ItemView>) {
     let (status, view, conflict, error) = match row.status {
         RowStatus::Created(view) => (BatchStatus::Created, Some(view), None, None),
         RowStatus::Replaced(view) => (BatchStatus::Replaced, Some(view), None, None),
@@ -217,9 +227,16 @@ fn result(state: &ApiState, tenant: TenantId, row: Row) -> BatchResult {
             (BatchStatus::Rejected, None, None, Some(item_error(refusal)))
         }
     };
-    let file = view.and_then(|view| match present::item(tenant, &view) {
-        Some(Item::File(file)) => Some(file),
-        _ => None,
-    });
-    BatchResult { client_ref: row.client_ref, status, file, conflict, error }
+    (BatchResult { client_ref: row.client_ref, status, file: None, conflict, error }, view)
+}
+
+fn full_file(tenant: TenantId, view: &ItemView) -> Option<File> {
+    let Item::File(file) = present::item(tenant, view)? else { return None };
+    Some(file)
+}
+
+fn minimal_file(view: &ItemView) -> Option<MinimalFile> {
+    let SnapshotItem::File(file) = present::item::snapshot_item(view)? else { return None };
+    let SnapshotFile { id, folder_id, name, version_id, .. } = file;
+    Some(MinimalFile { id, folder_id, name, version_id })
 }

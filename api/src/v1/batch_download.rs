@@ -1,24 +1,24 @@
 //! Downloads many small files in one request.
 
+use api_http::compression::batch::{self, BatchFile};
 use api_http::error::ApiError;
 use api_http::extract::id;
 use api_http::limits::Cost;
 use api_identity::caller::AuthenticatedJson;
 use api_ops::files::{BATCH_READ_FILE_MAX, BatchRead};
 use api_types::Hash;
-use api_types::v1::download::{BATCH_MEDIA_TYPE, BatchDownload, BatchDownloadEntry};
+use api_types::v1::download::{BatchDownload, BatchDownloadEntry};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::ManifestChunk;
-use axum::body::Body;
 use axum::extract::State;
-use axum::response::{IntoResponse, Response};
-use bytes::Bytes;
-use futures_util::TryStreamExt;
-use http::header;
+use axum::response::Response;
+use futures_util::{StreamExt, TryStreamExt};
+use http::HeaderMap;
 use node_base::{FileId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use super::batch::prefers_minimal;
 use super::uploads::entry_error;
 use crate::state::ApiState;
 
@@ -34,9 +34,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 /// Returns the current versions of up to 1,000 files of at most 1 MiB each, in the order of the
 /// request. For each file, the response has one line of JSON, followed by `size` bytes of content.
 /// A file that cannot be sent has an `error` and no content. A response with fewer entries than the
-/// request is incomplete. `Idempotency-Key` is ignored.
+/// request is incomplete. `Idempotency-Key` is ignored. With `Prefer: return=minimal`, `chunks` is
+/// empty for a file of one chunk, whose hash is the file's checksum.
 #[utoipa::path(
     post, path = "/files/batch/download", operation_id = "download_files", tag = "files",
+    params(("Prefer" = Option<String>, Header, description = "`return=minimal` shortens entries")),
     request_body = BatchDownload,
     responses(
         (status = 200, description = "An entry and the content for each file.",
@@ -45,6 +47,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
 )]
 async fn download_files(
     State(state): State<ApiState>,
+    headers: HeaderMap,
     AuthenticatedJson(call, request): AuthenticatedJson<BatchDownload>,
 ) -> Result<Response, ApiError> {
     if !(1..=limits::BATCH_ITEMS_MAX).contains(&request.file_ids.len()) {
@@ -56,35 +59,25 @@ async fn download_files(
         files.push(id("body", "file_ids", text)?);
     }
     let groups = state.ops.files(&call).read_batch(files).await?;
-    let body = Body::from_stream(groups.map_ok(encode_group));
-    Ok(([(header::CONTENT_TYPE, BATCH_MEDIA_TYPE)], body).into_response())
+    let is_minimal = prefers_minimal(&headers);
+    let groups = groups.map_ok(move |group| {
+        Vec::from_iter(group.into_iter().map(|(file, read)| present(file, read, is_minimal)))
+    });
+    Ok(batch::respond(&state.world, &headers, groups.boxed()))
 }
 
-fn encode_group(group: Vec<(FileId, BatchRead)>) -> Bytes {
-    let files: Vec<_> = group.into_iter().map(|(file, read)| present(file, read)).collect();
-    let length = files.iter().map(|(entry, _)| ENTRY_BYTES + entry.size as usize).sum();
-    let mut encoded = Vec::with_capacity(length);
-    for (entry, content) in files {
-        serde_json::to_writer(&mut encoded, &entry).expect("entries are plain data");
-        encoded.push(b'\n');
-        for bytes in content {
-            encoded.extend_from_slice(&bytes);
-        }
-    }
-    Bytes::from(encoded)
-}
-
-fn present(file: FileId, read: BatchRead) -> (BatchDownloadEntry, Vec<Bytes>) {
+fn present(file: FileId, read: BatchRead, is_minimal: bool) -> BatchFile {
     let mut entry = BatchDownloadEntry { id: file.to_string(), ..BatchDownloadEntry::default() };
     let mut content = Vec::new();
     match read {
         BatchRead::Content(numbered, chunks) => {
             entry.version_id = Some(numbered.version.id.to_string());
-            for (chunk, bytes) in chunks {
-                let (sha256, offset) = (Hash(chunk.hash), entry.size);
-                entry.chunks.push(ManifestChunk { sha256, offset, size: chunk.size });
-                entry.size += bytes.len() as u64;
-                content.push(bytes);
+            let is_listed = !is_minimal || chunks.len() > 1;
+            for (chunk, verified) in chunks {
+                let (sha256, offset, size) = (Hash(chunk.hash), entry.size, chunk.size);
+                entry.chunks.extend(is_listed.then_some(ManifestChunk { sha256, offset, size }));
+                entry.size += verified.plain.len() as u64;
+                content.push(verified);
             }
         }
         BatchRead::TooLarge => {
@@ -97,5 +90,8 @@ fn present(file: FileId, read: BatchRead) -> (BatchDownloadEntry, Vec<Bytes>) {
         }
         BatchRead::Failed(error) => entry.error = Some(entry_error(error.into())),
     }
-    (entry, content)
+    let mut line = Vec::with_capacity(ENTRY_BYTES);
+    serde_json::to_writer(&mut line, &entry).expect("entries are plain data");
+    line.push(b'\n');
+    BatchFile { line, chunks: content }
 }

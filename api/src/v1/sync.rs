@@ -27,6 +27,7 @@ use node_base::{DeviceId, Duration, ShareId, TenantId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use super::batch::prefers_minimal;
 use super::files::{file_id, which};
 use crate::present;
 use crate::state::ApiState;
@@ -152,9 +153,16 @@ async fn changes(
 ///
 /// Returns one line of JSON per item, parents first. The last line holds the cursor from which to
 /// list later changes. A response without that line is incomplete.
+///
+/// With `Prefer: return=minimal`, a folder has only `type`, `id`, `parent_id` and `name`. A file
+/// has `type`, `id`, `folder_id`, `name`, `size`, `checksum_sha256`, `version`, `version_id`,
+/// `created_by`, `modified_by`, `client_modified_at` and `executable`.
 #[utoipa::path(
     get, path = "/sync/snapshot", operation_id = "get_snapshot", tag = "sync",
-    params(SnapshotQuery),
+    params(
+        SnapshotQuery,
+        ("Prefer" = Option<String>, Header, description = "`return=minimal` shortens the items"),
+    ),
     responses(
         (status = 200, description = "The items, then the cursor.", body = SnapshotLine,
             content_type = "application/x-ndjson")
@@ -164,13 +172,15 @@ async fn snapshot(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(asked): Query<SnapshotQuery>,
+    headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let share = id("query", "share_id", &asked.share_id)?;
     let folder = asked.folder_id.as_deref().filter(|folder| *folder != ROOT);
     let folder = folder.map(|folder| id("query", "folder_id", folder)).transpose()?;
     let walking = state.ops.files(&call).snapshot(share, folder).await?;
-    let tenant = call.tenant();
-    let lines = stream::try_unfold(Some(walking), move |walking| page_of_lines(tenant, walking));
+    let (tenant, is_minimal) = (call.tenant(), prefers_minimal(&headers));
+    let page = move |walking| page_of_lines(tenant, is_minimal, walking);
+    let lines = stream::try_unfold(Some(walking), page);
     let ndjson = [(header::CONTENT_TYPE, "application/x-ndjson")];
     Ok((ndjson, Body::from_stream(lines)).into_response())
 }
@@ -178,6 +188,7 @@ async fn snapshot(
 /// The next lines of a snapshot: a page of items, or the end.
 async fn page_of_lines(
     tenant: TenantId,
+    is_minimal: bool,
     walking: Option<Walking>,
 ) -> Result<Option<(Bytes, Option<Walking>)>, OpError> {
     let Some(mut walking) = walking else { return Ok(None) };
@@ -188,13 +199,19 @@ async fn page_of_lines(
         write_line(&mut lines, &SnapshotLine::End(SnapshotEnd { cursor }));
         return Ok(Some((lines.into(), None)));
     }
-    for item in views.iter().filter_map(|view| present::item(tenant, view)) {
-        write_line(&mut lines, &SnapshotLine::Item(item));
+    if is_minimal {
+        for item in views.iter().filter_map(present::item::snapshot_item) {
+            write_line(&mut lines, &item);
+        }
+    } else {
+        for item in views.iter().filter_map(|view| present::item(tenant, view)) {
+            write_line(&mut lines, &item);
+        }
     }
     Ok(Some((lines.into(), Some(walking))))
 }
 
-fn write_line(lines: &mut Vec<u8>, line: &SnapshotLine) {
+fn write_line(lines: &mut Vec<u8>, line: &impl serde::Serialize) {
     serde_json::to_writer(&mut *lines, line).expect("lines are plain data");
     lines.push(b'\n');
 }

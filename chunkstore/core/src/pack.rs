@@ -98,9 +98,13 @@ impl Packer {
     }
 
     fn saved(&mut self, plain: &[u8]) -> Option<Bytes> {
-        let mut stored = vec![0; compressed_len_max(plain.len())];
-        let len = self.compressor.compress_to_buffer(plain, &mut stored[..]).ok()?;
-        stored.truncate(len);
+        // zstd fills the spare capacity, which need not be cleared first.
+        let len_max = compressed_len_max(plain.len());
+        let mut stored = Vec::with_capacity(len_max);
+        self.compressor
+            .compress_to_buffer(plain, &mut stored)
+            .ok()
+            .filter(|len| *len <= len_max)?;
         stored.shrink_to_fit();
         Some(Bytes::from(stored))
     }

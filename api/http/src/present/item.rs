@@ -6,6 +6,7 @@ use api_ops::meta::table::people::Principal;
 use api_ops::meta::table::share::Share;
 use api_types::v1::files::{ChecksumStatus, File};
 use api_types::v1::folders::{Folder, ROOT};
+use api_types::v1::sync::{SnapshotFile, SnapshotFolder, SnapshotItem};
 use api_types::v1::{Item, ResourceType};
 use api_types::{Hash, Time};
 use node_base::{ShareId, TenantId};
@@ -61,6 +62,29 @@ pub fn item(tenant: TenantId, view: &ItemView) -> Option<Item> {
     Some(match &row.body {
         Body::Folder => Item::Folder(folder(tenant, view, row)),
         Body::File(body) => Item::File(file(tenant, view, row, body)),
+    })
+}
+
+/// Like [`item`], with only the fields that a sync client needs.
+pub fn snapshot_item(view: &ItemView) -> Option<SnapshotItem> {
+    let row = view.item.as_ref()?;
+    let (id, name) = (item_id(view.id), row.name.as_str().to_owned());
+    let parent_id = row.parent.map(|parent| parent.to_string());
+    Some(match &row.body {
+        Body::Folder => SnapshotItem::Folder(SnapshotFolder { id, parent_id, name }),
+        Body::File(body) => SnapshotItem::File(SnapshotFile {
+            id,
+            folder_id: parent_id,
+            name,
+            size: body.size,
+            checksum_sha256: checksum(body.checksum).0,
+            version: body.version,
+            version_id: body.version_id.to_string(),
+            created_by: row.created_by.to_string(),
+            modified_by: row.modified_by.to_string(),
+            client_modified_at: body.client_modified_at.map(Time),
+            executable: body.executable,
+        }),
     })
 }
 

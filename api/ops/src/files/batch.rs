@@ -22,9 +22,9 @@ const BATCH_FILE_MAX: u64 = (limits::MANIFEST_PAGE * limits::CDC_MIN) as u64;
 /// Files up to this size are small: they are received in memory.
 const SMALL_FILE_MAX: u64 = 1 << 20;
 /// Small files are written in groups of this many files or bytes. A group shares one
-/// message to each node and one sync of each drive.
+/// message to each node, one sync of each drive, and the lanes in which it is hashed.
 const GROUP_FILES: usize = 256;
-const GROUP_BYTES: u64 = 1 << 20;
+const GROUP_BYTES: u64 = 4 << 20;
 /// The groups and larger files of a batch that are written at a time, and their bytes.
 const IN_FLIGHT_WRITES_MAX: usize = 256;
 const IN_FLIGHT_BYTES_MAX: u64 = 16 << 20;

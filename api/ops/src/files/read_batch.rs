@@ -2,15 +2,13 @@
 
 use std::collections::VecDeque;
 
-use bytes::Bytes;
-use chunkstore::ChunkKey;
+use chunkstore::{ChunkKey, VerifiedChunk};
 use futures_util::stream::{self, BoxStream, StreamExt};
-use node_base::FileId;
 use node_base::limits::CDC_MAX;
+use node_base::{FileId, TenantId};
 use raft::Consistency;
-use raft_meta::access::Viewer;
 use raft_meta::outcome::Noun;
-use raft_meta::query::version::{self, Numbered, Which};
+use raft_meta::query::version::{self, CurrentVersions, Numbered};
 use raft_meta::query::{Denied, chunk};
 use raft_meta::table::budget::BudgetKind;
 use raft_meta::table::item::ChunkRef;
@@ -33,7 +31,7 @@ const GROUP_CHUNKS: usize = 128;
 #[derive(Debug)]
 pub enum BatchRead {
     /// The current version, and its chunks with their verified bytes.
-    Content(Box<Numbered>, Vec<(ChunkRef, Bytes)>),
+    Content(Box<Numbered>, Vec<(ChunkRef, VerifiedChunk)>),
     /// The file exceeds [`BATCH_READ_FILE_MAX`] or has more than one page of chunks.
     TooLarge,
     Failed(OpError),
@@ -49,8 +47,10 @@ impl Files<'_> {
         let admission = self.ops.admission();
         let located = self.ops.query(self.call, move |tables, viewer| {
             let mut pending = VecDeque::with_capacity(files.len());
+            let mut versions = CurrentVersions::new(tables, viewer);
             for file in files {
-                let located = match locate(tables, viewer, file) {
+                let version = versions.get(file);
+                let located = match version.and_then(|it| locate(tables, viewer.tenant(), it)) {
                     Ok(Some(located)) => Ok(located),
                     Ok(None) => Err(BatchRead::TooLarge),
                     Err(Denied::Refused(refusal)) => Err(BatchRead::Failed(refusal.into())),
@@ -77,14 +77,12 @@ struct LocatedVersion {
 /// Returns `None` for a file that is too large for a batch.
 fn locate(
     tables: &dyn Reader,
-    viewer: &Viewer,
-    file: FileId,
+    tenant: TenantId,
+    numbered: Numbered,
 ) -> Result<Option<LocatedVersion>, Denied> {
-    let numbered = Box::new(version::get(tables, viewer, file, Which::Current)?);
     if numbered.version.size > BATCH_READ_FILE_MAX {
         return Ok(None);
     }
-    let tenant = viewer.tenant();
     let mut chunks = Vec::new();
     if numbered.version.size > 0 {
         let removed = || Refusal::NotFound(Noun::Version);
@@ -99,7 +97,7 @@ fn locate(
             chunks.push((listed, key));
         }
     }
-    Ok(Some(LocatedVersion { numbered, chunks }))
+    Ok(Some(LocatedVersion { numbered: Box::new(numbered), chunks }))
 }
 
 /// Files that are still to be read, or whose result is known without reading.
@@ -140,7 +138,7 @@ impl BatchReader {
             let result = match charged {
                 Ok((located, egress)) => {
                     let chunks = read.by_ref().take(located.chunks.len());
-                    let chunks = chunks.map(|chunk| Ok(chunk?.plain)).collect();
+                    let chunks = chunks.map(|chunk| chunk.map_err(OpError::from)).collect();
                     self.deliver(file, located, egress, chunks)
                 }
                 Err(result) => result,
@@ -194,13 +192,13 @@ impl BatchReader {
         file: FileId,
         LocatedVersion { numbered, chunks }: LocatedVersion,
         mut egress: EgressCharge,
-        read: Vec<Result<Bytes, OpError>>,
+        read: Vec<Result<VerifiedChunk, OpError>>,
     ) -> BatchRead {
         let read = match read.into_iter().collect::<Result<Vec<_>, _>>() {
             Ok(read) => read,
             Err(error) => return BatchRead::Failed(error),
         };
-        let size = read.iter().map(Bytes::len).sum();
+        let size = read.iter().map(|chunk| chunk.plain.len()).sum();
         self.ops.audit().record_read(
             &self.call.actor,
             (file, &*numbered),

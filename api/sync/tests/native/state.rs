@@ -71,3 +71,21 @@ fn a_folder_moves_and_goes_with_what_is_in_it_and_no_more() {
     assert_eq!(keys(&state), ["d-e", "d0", "f"]);
     assert_eq!(state.chunks("n/x").expect("read"), None);
 }
+
+#[test]
+fn files_that_are_written_together_replace_their_folders_and_small_ones_have_no_place() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let state = State::open(host(), &folder.path().join("state")).expect("made");
+    let (small, large) = (chunk(b"small"), chunk(&b"0".repeat((64 << 10) + 1)));
+    for (at, old) in ["d", "d-e", "d0"].into_iter().enumerate() {
+        let child = format!("{at}/{old}/x");
+        state.write(&[base(&child, Some(vec![small]))]).expect("written");
+        let names = ["d", "d-e", "d0"].into_iter().take(at.max(1) + 1);
+        let edits = names.map(|name| base(&format!("{at}/{name}"), Some(vec![large])));
+        state.write(&Vec::from_iter(edits)).expect("written");
+        assert_eq!(state.base().expect("read").get(&child), None, "{child}");
+        assert_eq!(state.chunks(&child).expect("read"), None, "{child}");
+    }
+    let places = state.places(&[small.hash, large.hash]).expect("read");
+    assert_eq!(places, [None, Some(Place { path: "2/d0".to_owned(), offset: 0 })]);
+}

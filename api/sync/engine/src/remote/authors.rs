@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api_types::v1::Item;
-use api_types::v1::sync::{Change, ChangeType};
+use api_types::v1::sync::{Change, ChangeType, SnapshotItem};
 
 use crate::remote::items;
 
@@ -74,11 +73,11 @@ impl Authors {
         }
     }
 
-    pub(crate) fn record_item(&self, item: &Item) {
-        let Item::File(file) = item else { return };
+    pub(crate) fn record_item(&self, item: &SnapshotItem) {
+        let SnapshotItem::File(file) = item else { return };
         let (mut entries, key) = (self.lock(), AuthorKey::Version(file.version_id.clone()));
         if !entries.users.contains_key(&key) {
-            entries.insert(key, items::content_author(file));
+            entries.insert(key, items::author(file.version, &file.created_by, &file.modified_by));
         }
     }
 }

@@ -18,7 +18,10 @@ use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, FolderQuery};
 use api_types::v1::restrictions::ITEM_IDS_MAX;
-use api_types::v1::sync::{Change, ChangeType, ChangesQuery, SnapshotLine, SnapshotQuery};
+use api_types::v1::sync::{
+    Change, ChangeType, ChangesQuery, MinimalSnapshotLine, SnapshotFolder, SnapshotItem,
+    SnapshotQuery,
+};
 use api_types::v1::{Item, ResourceType};
 use node_base::limits::DEPTH_MAX;
 use node_base::{Name, NamePolicy, sha256};
@@ -183,15 +186,27 @@ impl Feed {
 
     /// Returns the id and node of an item that belongs in the tree.
     fn entry(&self, item: Item) -> Option<(String, Node)> {
-        if is_trashed(&item) || Some(item.id()) == self.root.as_deref() {
+        if is_trashed(&item) { None } else { self.live_entry(item.into()) }
+    }
+
+    /// The same for an item that is not in the trash.
+    fn live_entry(&self, item: SnapshotItem) -> Option<(String, Node)> {
+        if Some(item.id()) == self.root.as_deref() {
             return None;
         }
         match item {
-            Item::Folder(Folder { id, parent_id, name, .. }) => {
+            SnapshotItem::Folder(SnapshotFolder { id, parent_id, name }) => {
                 validated(id, Node { parent: parent_id, name, file: None })
             }
-            Item::File(file) => {
-                let known = Some(remote_file(&file));
+            SnapshotItem::File(file) => {
+                let known = Some(RemoteFile {
+                    id: file.id.clone(),
+                    version_id: file.version_id,
+                    size: file.size,
+                    checksum: file.checksum_sha256.map(|hash| hash.0),
+                    modified: file.client_modified_at.map(|time| time.0),
+                    executable: Some(file.executable),
+                });
                 validated(file.id, Node { parent: file.folder_id, name: file.name, file: known })
             }
         }
@@ -271,18 +286,18 @@ impl Pull<'_> {
         let top = folder_id.clone().unwrap_or_default();
         let is_known = self.tree.has_children(&top)?;
         let query = SnapshotQuery { share_id: self.feed.share_id.clone(), folder_id };
-        let mut lines = client.snapshot(&query).await?;
+        let mut lines = client.snapshot_minimal(&query).await?;
         let (mut batch, mut listed, mut cursor) = (Vec::new(), Vec::new(), String::new());
         while let Some(line) = lines.next().await? {
             match line {
-                SnapshotLine::Item(item) => {
+                MinimalSnapshotLine::Item(item) => {
                     lacks_root &= item.id() != top;
                     self.compare_versions(&item)?;
                     self.feed.authors.iter().for_each(|authors| authors.record_item(&item));
                     listed.extend(is_known.then(|| id_hash(item.id())));
-                    batch.extend(self.feed.entry(item));
+                    batch.extend(self.feed.live_entry(item));
                 }
-                SnapshotLine::End(end) => cursor = end.cursor,
+                MinimalSnapshotLine::End(end) => cursor = end.cursor,
             }
             if batch.len() == BATCH {
                 self.tree.put(batch.drain(..))?;

@@ -35,7 +35,11 @@ pub fn parent_id(item: &Item) -> Option<&str> {
 /// Returns the id of the user who saved a file's content. After its first version, that may also
 /// be the user who last renamed it.
 pub fn content_author(file: &File) -> &str {
-    if file.version == 1 { &file.created_by } else { &file.modified_by }
+    author(file.version, &file.created_by, &file.modified_by)
+}
+
+pub(super) fn author<'a>(version: u32, created_by: &'a str, modified_by: &'a str) -> &'a str {
+    if version == 1 { created_by } else { modified_by }
 }
 
 /// Returns whether a path leads through a folder that the user cannot read.

@@ -136,7 +136,12 @@ async fn receive(
         let requests = split(engine, rest.clone(), request_max, |at| files[*at].size);
         let Some(requested) = requests.into_iter().next() else { break };
         let ids: Vec<String> = requested.iter().map(|at| files[*at].id.clone()).collect();
-        let mut batch = match engine.client.download_batch(ids).await {
+        let response = if requested.iter().all(|at| files[*at].checksum.is_some()) {
+            engine.client.download_batch_minimal(ids).await
+        } else {
+            engine.client.download_batch(ids).await
+        };
+        let mut batch = match response {
             Err(CallError::Truncated { .. })
                 if engine.client.download_request_max() < request_max =>
             {
@@ -173,7 +178,9 @@ fn expected_chunks(wanted: &Wanted, entry: &BatchDownloadEntry) -> Option<Vec<Ch
         && entry.version_id == wanted.version_id
         && entry.size == wanted.size;
     let chunks: Vec<Chunk> = match wanted.checksum {
-        Some(hash) if wanted.size <= SMALL_MAX => vec![Chunk { hash, size: wanted.size as u32 }],
+        Some(hash) if wanted.size <= SMALL_MAX || entry.chunks.is_empty() => {
+            vec![Chunk { hash, size: wanted.size as u32 }]
+        }
         _ => entry.chunks.iter().map(|it| Chunk { hash: it.sha256.0, size: it.size }).collect(),
     };
     let size: u64 = chunks.iter().map(|chunk| u64::from(chunk.size)).sum();

@@ -4,8 +4,8 @@
 //! that the item's contents never look deleted.
 
 use api_client::Client;
-use api_types::v1::sync::{Change, ChangeType, ChangesQuery};
-use api_types::v1::{Item, ResourceType};
+use api_types::v1::ResourceType;
+use api_types::v1::sync::{Change, ChangeType, ChangesQuery, SnapshotItem};
 
 use super::{Pull, PullError, remote_file, validated};
 use crate::remote::items;
@@ -59,14 +59,14 @@ impl Pull<'_> {
             return Err(PullError::RootGone);
         }
         let node = Node { parent: None, name, file: Some(remote_file(&file)) };
-        self.compare_versions(&Item::File(file))?;
+        self.compare_versions(&SnapshotItem::File(file.into()))?;
         Ok(self.tree.put(validated(id, node))?)
     }
 
     /// A cursor does not carry over to another share, so there only a version that went back shows
     /// that the server was restored. An id begins with the time when it was made.
-    pub(super) fn compare_versions(&mut self, item: &Item) -> Result<(), StateError> {
-        if let (true, Item::File(file)) = (self.has_changed_share, item) {
+    pub(super) fn compare_versions(&mut self, item: &SnapshotItem) -> Result<(), StateError> {
+        if let (true, SnapshotItem::File(file)) = (self.has_changed_share, item) {
             let known = self.tree.get(&file.id)?.and_then(|node| node.file);
             self.has_gone_back |= known.is_some_and(|known| known.version_id > file.version_id);
         }
