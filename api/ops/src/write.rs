@@ -239,16 +239,28 @@ struct ChunkedFile {
 }
 
 impl ChunkedFile {
-    fn new(content: Bytes) -> Self {
+    /// Splits files, and hashes those of several chunks together.
+    fn split_all(files: &[Bytes]) -> Vec<Self> {
+        let split: Vec<Vec<Bytes>> = files.iter().map(Self::split).collect();
+        let others = files.iter().zip(&split).filter(|(_, chunks)| chunks.len() != 1);
+        let mut hashes = node_base::sha256_each(others.map(|(file, _)| &file[..])).into_iter();
+        let file = |chunks: Vec<Bytes>| {
+            let sha256 = if chunks.len() == 1 { None } else { hashes.next() };
+            Self { chunks, sha256 }
+        };
+        split.into_iter().map(file).collect()
+    }
+
+    fn split(content: &Bytes) -> Vec<Bytes> {
         let (mut lengths, mut rest) = (Vec::new(), content.clone());
         if content.len() > CDC_MIN {
-            Cutter::by_content().feed(&content, &mut lengths);
+            Cutter::by_content().feed(content, &mut lengths);
         }
         let mut chunks: Vec<Bytes> = lengths.into_iter().map(|len| rest.split_to(len)).collect();
         if !rest.is_empty() {
             chunks.push(rest);
         }
-        Self { sha256: (chunks.len() != 1).then(|| node_base::sha256(&content)), chunks }
+        chunks
     }
 }
 
@@ -283,7 +295,7 @@ impl Ops {
     ) -> Result<Vec<Finished>, OpError> {
         self.state::<Meter>().count_upload(files.iter().map(Bytes::len).sum());
         let is_trivial = files.iter().all(|file| file.len() <= CDC_MIN);
-        let split = move || files.into_iter().map(ChunkedFile::new).collect::<Vec<_>>();
+        let split = move || ChunkedFile::split_all(&files);
         let files = if is_trivial { split() } else { self.world.blocking(split).await };
         let mut chunks = Vec::new();
         for plain in files.iter().flat_map(|file| &file.chunks) {

@@ -122,8 +122,9 @@ pub struct Hashes {
 pub fn hash_files(files: &[Bytes]) -> Vec<Hashes> {
     let split: Vec<Vec<&[u8]>> = files.iter().map(|file| split(file)).collect();
     let others = files.iter().zip(&split).filter(|(_, pieces)| pieces.len() != 1);
-    let mut of_files = sha256_each(others.map(|(file, _)| &file[..])).into_iter();
-    let mut of_chunks = sha256_each(split.iter().flatten().copied()).into_iter();
+    let all = sha256_each(split.iter().flatten().copied().chain(others.map(|it| &it.0[..])));
+    let (of_chunks, of_files) = all.split_at(split.iter().map(Vec::len).sum());
+    let (mut of_chunks, mut of_files) = (of_chunks.iter().copied(), of_files.iter().copied());
     let hashes = |pieces: &Vec<&[u8]>| {
         let chunks: Vec<Chunk> =
             pieces.iter().zip(&mut of_chunks).map(|(piece, hash)| named(piece, hash)).collect();
