@@ -4,6 +4,7 @@
 //! meanwhile shares the next one; each proposal still has its own outcome.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, Weak};
 
 use bytes::Bytes;
@@ -11,12 +12,13 @@ use futures_util::future::join_all;
 use node_base::limits::{COMMAND_MAX, MESSAGE_MAX};
 use node_base::{Duration, NodeId};
 use node_world::{Class, Instant, NetError};
-use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::sync::{Semaphore, watch};
 
 use crate::batch::FULL_BYTES;
+use crate::gather::Gatherer;
 use crate::group::{Group, Leader};
 use crate::members::REMOVED;
-use crate::propose::{Unanswered, Waiting, await_ready, gather, refuse};
+use crate::propose::{Unanswered, Waiting, refuse};
 use crate::wire::{Control, ControlReply, Raw, Told, pack, unpack_reply};
 
 /// Messages under way at one time.
@@ -29,21 +31,22 @@ const GRACE: Duration = Duration::from_millis(100);
 const _: () = assert!(FULL_BYTES + COMMAND_MAX + (1 << 20) < MESSAGE_MAX, "a batch fits a message");
 
 /// Sends what waits, in the order it came, until the group is gone.
-pub(crate) async fn run(group: Weak<Group>, mut proposals: mpsc::UnboundedReceiver<Waiting>) {
+pub(crate) async fn run(group: Weak<Group>, mut proposals: Gatherer) {
     let slots = Arc::new(Semaphore::new(MESSAGES_MAX));
-    let mut previous_len = 0;
-    while let Some(first) = proposals.recv().await {
+    let in_flight = Arc::new(AtomicUsize::new(0));
+    while let Some(first) = proposals.first().await {
         let Ok(slot) = Arc::clone(&slots).acquire_owned().await else { return };
         let Some(group) = group.upgrade() else { return };
-        await_ready(previous_len).await;
-        let batch = gather(first, &mut proposals);
-        previous_len = batch.len();
+        let batch = proposals.gather(first, in_flight.load(Ordering::Relaxed)).await;
         if batch.is_empty() {
             continue;
         }
-        let world = group.world.clone();
+        let count = batch.len();
+        proposals.count_writers(in_flight.fetch_add(count, Ordering::Relaxed) + count);
+        let (world, in_flight) = (group.world.clone(), Arc::clone(&in_flight));
         let task = async move {
             group.send(batch).await;
+            in_flight.fetch_sub(count, Ordering::Relaxed);
             drop(slot);
         };
         drop(world.spawn(task));

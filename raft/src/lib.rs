@@ -20,6 +20,7 @@ mod copy;
 mod deposed;
 mod folder;
 mod forward;
+mod gather;
 mod group;
 mod handle;
 mod join;

@@ -13,7 +13,8 @@ use raft_meta::query::level;
 use raft_meta::{Outcome, Proposal, Refusal, TableError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
-use crate::batch::{FULL_BYTES, FULL_COUNT, join};
+use crate::batch::join;
+use crate::gather::Gatherer;
 use crate::group::{Group, Leader};
 use crate::tables::Engine;
 use crate::types::encode;
@@ -43,9 +44,6 @@ impl ProposeError {
 
 /// When to try again.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// How often the tasks that are ready run before a batch is closed. Each time they wake others, and
-/// more comes in from the network.
-const ROUNDS: usize = 4;
 /// How long what a leader proposed may still be applied here once another leads.
 const SETTLES_WITHIN: Duration = Duration::from_secs(1);
 
@@ -58,7 +56,7 @@ pub(crate) struct Waiting {
 
 impl Waiting {
     /// Takes room for a proposal, once there is some.
-    async fn new(
+    pub(crate) async fn new(
         proposal: Bytes,
         room: &Arc<Semaphore>,
     ) -> Result<(Self, oneshot::Receiver<Result<Bytes, Unanswered>>), Unanswered> {
@@ -196,19 +194,17 @@ fn stopping() -> Unanswered {
 ///
 /// One is under way at a time, and what comes meanwhile shares the next. So they grow with the
 /// load, and what each costs every node (a message, a sync, a transaction) is shared by more.
-pub(crate) async fn run(group: Weak<Group>, mut proposals: mpsc::UnboundedReceiver<Waiting>) {
-    let mut previous_len = 0;
-    while let Some(first) = proposals.recv().await {
+pub(crate) async fn run(group: Weak<Group>, mut proposals: Gatherer) {
+    while let Some(first) = proposals.first().await {
         let Some(group) = group.upgrade() else { return };
-        await_ready(previous_len).await;
-        let batch = gather(first, &mut proposals);
-        previous_len = batch.len();
+        let batch = proposals.gather(first, 0).await;
         if batch.is_empty() {
             continue;
         }
         let joined = join(batch.iter().map(|waiting| &waiting.proposal));
         let cuts = group.log.cuts();
         let cuts_before = cuts.load(Ordering::Relaxed);
+        group.machine.prepare(joined.clone());
         let answer = match group.raft.client_write_ff(joined).await {
             Ok(answer) => answer,
             Err(error) => {
@@ -223,38 +219,9 @@ pub(crate) async fn run(group: Weak<Group>, mut proposals: mpsc::UnboundedReceiv
             written = answer => written.ok(),
             () = stood_down => None,
         };
+        proposals.count_writers(batch.len());
         tell(batch, written, cuts.load(Ordering::Relaxed) != cuts_before);
     }
-}
-
-/// Lets those tasks run that are ready to: what they propose shares the next batch. A previous
-/// batch of one suggests a single client, which would only be delayed.
-pub(crate) async fn await_ready(previous_len: usize) {
-    if previous_len == 1 {
-        return;
-    }
-    for _ in 0..ROUNDS {
-        tokio::task::yield_now().await;
-    }
-}
-
-/// The first, and what came after it, up to a full batch; without those that nobody waits for any
-/// more.
-pub(crate) fn gather(
-    first: Waiting,
-    proposals: &mut mpsc::UnboundedReceiver<Waiting>,
-) -> Vec<Waiting> {
-    let (mut bytes, mut batch) = (0, Vec::new());
-    let mut next = Some(first);
-    while let Some(waiting) = next {
-        if !waiting.answer.is_closed() {
-            bytes += waiting.proposal.len();
-            batch.push(waiting);
-        }
-        let is_full = bytes >= FULL_BYTES || batch.len() >= FULL_COUNT;
-        next = if is_full { None } else { proposals.try_recv().ok() };
-    }
-    batch
 }
 
 type Written =

@@ -24,11 +24,40 @@ pub(super) struct Memtable {
     /// The hash index, with linear probing. Its size is a power of two, and at most half is used.
     buckets: Vec<Bucket>,
     /// Keyed, because users choose parts of keys. No result or order depends on it.
-    hasher: RandomState,
+    hasher: KeyHasher,
     /// By [`table_of`].
     tables: BTreeMap<u32, Mutex<Order>>,
     /// The versions that later ones have replaced.
     older: Vec<Version>,
+}
+
+/// Hashes 16 bytes with one multiplication, of two words that are masked with secrets.
+struct KeyHasher([u64; 3]);
+
+impl Default for KeyHasher {
+    fn default() -> Self {
+        let random = RandomState::new();
+        Self([0u8, 1, 2].map(|number| random.hash_one(number)))
+    }
+}
+
+impl KeyHasher {
+    fn hash(&self, key: &[u8]) -> u32 {
+        let [start, left, right] = self.0;
+        let fold = |one: u64, other: u64| {
+            let product = u128::from(one) * u128::from(other);
+            (product >> 64) as u64 ^ product as u64
+        };
+        let mix = |hash: u64, block: &[u8; 16]| {
+            let block = u128::from_le_bytes(*block);
+            fold(hash ^ block as u64, left ^ (block >> 64) as u64)
+        };
+        let (blocks, rest) = key.as_chunks::<16>();
+        let mut last = [0; 16];
+        last[..rest.len()].copy_from_slice(rest);
+        last[15] = rest.len() as u8;
+        fold(mix(blocks.iter().fold(start, mix), &last), right) as u32
+    }
 }
 
 #[derive(Clone, Copy, Default)]
@@ -123,7 +152,7 @@ impl Memtable {
 
     /// Returns the key's entry, or else its hash.
     fn find(&self, key: &[u8]) -> Result<u32, u32> {
-        let hash = (self.hasher.hash_one(key) as u32).max(1);
+        let hash = self.hasher.hash(key).max(1);
         let (mask, mut at) = (self.buckets.len().saturating_sub(1), hash as usize);
         while let Some(bucket) = self.buckets.get(at & mask).filter(|bucket| bucket.hash != 0) {
             if bucket.hash == hash && self.key(bucket.entry) == key {
@@ -245,17 +274,29 @@ impl Memtable {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
+    use std::collections::{BTreeMap, BTreeSet};
 
     use proptest::collection::vec;
     use proptest::option;
     use proptest::prelude::{Strategy, any, proptest};
     use proptest::sample::select;
 
-    use super::Memtable;
+    use super::{KeyHasher, Memtable};
 
     fn key() -> impl Strategy<Value = Vec<u8>> {
         vec(select(&[0, 1, 254][..]), 0..5)
+    }
+
+    #[test]
+    fn keys_that_differ_in_a_counter_spread_over_the_buckets() {
+        let hasher =
+            KeyHasher([0x243F_6A88_85A3_08D3, 0x1319_8A2E_0370_7344, 0xA409_3822_299F_31D1]);
+        for (before, after) in [(0, 0), (17, 0), (8, 0), (4, 30), (33, 9)] {
+            let key = |n: u64| [&vec![7; before][..], &n.to_be_bytes(), &vec![0; after]].concat();
+            let buckets: BTreeSet<u32> = (0..1_024).map(|n| hasher.hash(&key(n)) % 2_048).collect();
+            // A random function fills 806 on average.
+            assert!(buckets.len() > 750, "{} for {before} and {after}", buckets.len());
+        }
     }
 
     proptest! {

@@ -1,0 +1,163 @@
+//! Lets the leader run the commands of a batch while the batch is replicated.
+//!
+//! `apply` is a pure function of the tables and the batch, so its writes and outcomes can be
+//! computed early. Nobody sees them until the entry is committed, and they are used only if it
+//! directly follows the state that they were computed from. Otherwise it is applied as usual.
+
+use bytes::Bytes;
+use node_world::Task;
+use openraft::EntryPayload;
+use raft_meta::TableError;
+use raft_meta::query::level;
+
+use super::{Machine, apply_batch, lock};
+use crate::noted::{Noted, Touched};
+use crate::snapshot::Note;
+use crate::tables::buffered::PreparedWrites;
+use crate::types::{Entry, LogId};
+
+/// The work on the batch that this node proposed last.
+pub(super) struct Preparation {
+    batch: Bytes,
+    /// The last entry that was applied before.
+    after: Option<LogId>,
+    task: Task<Option<PreparedBatch>>,
+}
+
+struct PreparedBatch {
+    writes: PreparedWrites,
+    /// The note after the batch, but for the id of its entry.
+    note: Note,
+    touched: Touched,
+    outcomes: Vec<Bytes>,
+}
+
+impl Machine {
+    /// Starts to run a batch that this node is about to propose as the leader.
+    pub(crate) fn prepare(&self, batch: Bytes) {
+        let after = lock(&self.0.note).applied;
+        let (machine, world, commands) = (self.clone(), self.0.world.clone(), batch.clone());
+        let run = move || machine.run_ahead(&commands, after);
+        let task = self.0.world.spawn(async move { world.blocking(run).await });
+        *lock(&self.0.preparation) = Some(Preparation { batch, after, task });
+    }
+
+    /// Blocks. A failure is left for the usual path to find and report.
+    fn run_ahead(&self, batch: &Bytes, after: Option<LogId>) -> Option<PreparedBatch> {
+        let (tables, rules) = (self.tables(), self.0.rules);
+        let prepared = tables.as_buffered()?.prepare(|before, rows| {
+            let mut note = Note::of(before).ok().filter(|note| note.applied == after)?;
+            let mut rows = Noted::new(rows);
+            let outcomes = apply_batch(&mut rows, &mut note, batch, rules).ok()?;
+            level::require_known(&rows, rules.levels.newest).ok()?;
+            Some((note, rows.into_touched(), outcomes))
+        });
+        let (writes, (note, touched, outcomes)) = prepared?;
+        Some(PreparedBatch { writes, note, touched, outcomes })
+    }
+
+    /// Applies `entries` if they are the prepared batch, and returns its outcomes.
+    pub(super) async fn commit_prepared(
+        &self,
+        entries: &[Entry],
+    ) -> Result<Option<Vec<Bytes>>, TableError> {
+        let (preparation, applied) = (lock(&self.0.preparation).take(), lock(&self.0.note).applied);
+        let (Some(Preparation { batch, after, task }), [entry]) = (preparation, entries) else {
+            return Ok(None);
+        };
+        let is_batch = matches!(&entry.payload, EntryPayload::Normal(other) if *other == batch);
+        if !is_batch || after != applied {
+            return Ok(None);
+        }
+        let Ok(Some(PreparedBatch { writes, mut note, touched, outcomes })) = task.await else {
+            return Ok(None);
+        };
+        note.applied = Some(entry.log_id);
+        let (tables, encoded) = (self.tables(), note.encode());
+        let Some(buffered) = tables.as_buffered() else { return Ok(None) };
+        if let Some(writes) = buffered.try_commit(writes, &encoded) {
+            self.on_tables(move |tables| {
+                let buffered = tables.as_buffered().expect("a node keeps its kind of engine");
+                buffered.commit(writes, encoded)
+            })
+            .await?;
+        }
+        self.arrived(note, Some(&touched));
+        Ok(Some(outcomes))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use node_base::{Duration, LEVELS};
+    use openraft::CommittedLeaderId;
+    use raft_meta::Writer;
+
+    use super::*;
+    use crate::machine::Rules;
+    use crate::tables::buffered::Buffered;
+    use crate::tables::memory::Memory;
+
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    const KEY: &[u8] = &[250];
+
+    /// Appends the proposal to one row, and returns the number of the command.
+    fn append(tables: &mut dyn Writer, number: u64, text: &[u8]) -> Result<Vec<u8>, TableError> {
+        RUNS.fetch_add(1, Ordering::Relaxed);
+        let row = [&tables.get(KEY)?.unwrap_or_default()[..], text].concat();
+        tables.put(KEY, &row)?;
+        Ok(number.to_le_bytes().to_vec())
+    }
+
+    fn batch(text: &str) -> Bytes {
+        crate::batch::join(&[Bytes::from(text.to_owned())])
+    }
+
+    async fn read(machine: &Machine) -> Option<Vec<u8>> {
+        machine.moment().await.unwrap().1.get(KEY).unwrap()
+    }
+
+    /// Prepares one batch, and then applies groups of entries. Returns how many commands ran.
+    async fn check(machine: Machine, prepared: &str, groups: &[Vec<&str>]) -> u64 {
+        machine.prepare(batch(prepared));
+        machine.0.world.sleep(Duration::from_secs(1)).await;
+        assert_eq!(read(&machine).await, None, "prepared writes are not visible");
+        let mut count = 0;
+        for group in groups {
+            let numbers = count + 1..=count + group.len() as u64;
+            let entry = |(index, text): (u64, &&str)| Entry {
+                log_id: LogId::new(CommittedLeaderId::new(1, 1), index),
+                payload: EntryPayload::Normal(batch(text)),
+            };
+            let entries: Vec<Entry> = numbers.clone().zip(group).map(entry).collect();
+            let expected: Vec<Vec<u8>> = numbers.map(|it| it.to_le_bytes().to_vec()).collect();
+            assert_eq!(machine.apply_all(entries).await.unwrap().concat(), expected);
+            count += group.len() as u64;
+        }
+        assert_eq!(read(&machine).await, Some(groups.concat().concat().into_bytes()));
+        let (note, _) = machine.moment().await.unwrap();
+        assert_eq!((note.commands, note.applied.map(|id| id.index)), (count, Some(count)));
+        RUNS.swap(0, Ordering::Relaxed)
+    }
+
+    #[test]
+    fn a_prepared_batch_is_used_only_if_it_is_the_next_entry() {
+        simulator_world::run(1, async |world| {
+            let large = "a".repeat(1 << 20);
+            for (prepared, groups, runs) in [
+                ("a", vec![vec!["a"], vec!["b"]], 2),
+                (large.as_str(), vec![vec![large.as_str()], vec!["b"]], 2),
+                ("a", vec![vec!["b"], vec!["a"]], 3),
+                ("a", vec![vec!["b", "a"]], 3),
+            ] {
+                let tables = Arc::new(Buffered::over(Arc::new(Memory::default())).unwrap());
+                let rules = Rules { check: |_| true, apply: append, levels: LEVELS };
+                let (machine, _closed) = Machine::new(&world, tables, rules).unwrap();
+                assert_eq!(check(machine, prepared, &groups).await, runs);
+            }
+        });
+    }
+}
