@@ -16,6 +16,7 @@ use raft_meta::{Outcome, Proposal, Reader, TableError};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 use crate::folder::{Folder, FolderError};
+use crate::gather::Gatherer;
 use crate::group::Group;
 use crate::log::{LogError, LogStore};
 use crate::machine::{Machine, RULES, Rules};
@@ -625,8 +626,8 @@ async fn start(
     world.net().serve(Class::Consensus, Arc::new(ConsensusHandler(weak.clone())));
     world.net().serve(Class::Control, Arc::new(ControlHandler(weak.clone())));
     let tasks = vec![
-        world.spawn(propose::run(weak.clone(), proposed)),
-        world.spawn(forward::run(weak.clone(), forwarded)),
+        world.spawn(propose::run(weak.clone(), Gatherer::new(&world, proposed))),
+        world.spawn(forward::run(weak.clone(), Gatherer::new(&world, forwarded))),
         world.spawn(read::run(weak.clone(), asked)),
         world.spawn(deposed::run(weak.clone(), votes)),
         world.spawn(members::run(weak.clone())),

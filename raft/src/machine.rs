@@ -1,5 +1,7 @@
 //! openraft's view of the tables: applies entries, and gives and takes snapshots.
 
+mod prepare;
+
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
@@ -14,6 +16,7 @@ use raft_meta::query::level;
 use raft_meta::{Outcome, Proposal, Reader, TableError, Writer};
 use tokio::sync::{oneshot, watch};
 
+use self::prepare::Preparation;
 use crate::batch;
 use crate::noted::{Noted, Touched};
 use crate::snapshot::{Note, SnapshotData, part};
@@ -99,6 +102,7 @@ struct Shared {
     /// Replaced when a snapshot is installed.
     tables: RwLock<Arc<dyn Engine>>,
     note: Mutex<Note>,
+    preparation: Mutex<Option<Preparation>>,
     /// Whether a snapshot was built or installed since the start.
     has_snapshot: Mutex<bool>,
     progress: watch::Sender<Progress>,
@@ -145,6 +149,7 @@ impl Machine {
             behind: watch::channel(BTreeSet::new()).0,
             misfit: Arc::default(),
             note: Mutex::new(note.clone()),
+            preparation: Mutex::default(),
             has_snapshot: Mutex::new(false),
             _open: open,
         };
@@ -250,6 +255,9 @@ impl Machine {
         &self,
         entries: Vec<Entry>,
     ) -> Result<Vec<Vec<Bytes>>, TableError> {
+        if let Some(outcomes) = self.commit_prepared(&entries).await? {
+            return Ok(vec![outcomes]);
+        }
         let (rules, before) = (self.0.rules, lock(&self.0.note).clone());
         let write = move |tables: &dyn Engine| -> Result<_, TableError> {
             let (mut note, mut outcomes) = (before.clone(), Vec::new());
@@ -358,15 +366,24 @@ fn apply_entry(
             note.members = StoredMembership::new(Some(entry.log_id), members.clone());
             Ok(Vec::new())
         }
-        EntryPayload::Normal(batch) => batch::split(batch.clone())
-            .map_err(|_| TableError::Invariant("a Raft log entry is not a batch of proposals"))?
-            .iter()
-            .map(|proposal| {
-                note.commands += 1;
-                (rules.apply)(rows, note.commands, proposal).map(Bytes::from)
-            })
-            .collect(),
+        EntryPayload::Normal(batch) => apply_batch(rows, note, batch, rules),
     }
+}
+
+fn apply_batch(
+    rows: &mut dyn Writer,
+    note: &mut Note,
+    batch: &Bytes,
+    rules: Rules,
+) -> Result<Vec<Bytes>, TableError> {
+    batch::split(batch.clone())
+        .map_err(|_| TableError::Invariant("a Raft log entry is not a batch of proposals"))?
+        .iter()
+        .map(|proposal| {
+            note.commands += 1;
+            (rules.apply)(rows, note.commands, proposal).map(Bytes::from)
+        })
+        .collect()
 }
 
 /// Fills new tables from a moment of others.

@@ -17,7 +17,7 @@ use raft_meta::tables::Visitor;
 use raft_meta::{Reader, RowCache, TableError, Transaction, Writer, scan_over};
 
 use super::base::Base;
-use super::memtable::Memtable;
+use super::memtable::{Memtable, Write};
 use super::{Engine, Replacement, Row, Snapshot, Work};
 
 /// Above this many bytes of changes, a flush starts early and runs beside further writes.
@@ -32,6 +32,8 @@ const GONE_BYTES: usize = 1 << 10;
 /// end after a few rows.
 const PAGE_MIN: usize = 8;
 const PAGE_MAX: usize = 512;
+/// Prepared writes up to this size are committed without a thread that may block.
+const SMALL_BYTES: usize = 256 << 10;
 /// The rows that transactions keep in their cache.
 const CACHED_ROWS: usize = 4_096;
 
@@ -70,6 +72,17 @@ struct Moment {
     note: Option<Vec<u8>>,
 }
 
+/// The writes of a transaction that has run and is not committed. Dropping them changes nothing.
+pub(crate) struct PreparedWrites {
+    /// The number of the transaction that they follow.
+    after: u64,
+    cache: RowCache,
+    /// Each key, followed by its value.
+    bytes: Vec<u8>,
+    /// The length of each key, and of its value unless the row is deleted.
+    lengths: Vec<(usize, Option<usize>)>,
+}
+
 #[derive(Default)]
 struct Layer(RwLock<Memtable>);
 
@@ -80,6 +93,59 @@ impl Buffered {
         let moment = Moment { base, layers: vec![Arc::default()], at: 0, note };
         let now = Mutex::new(Now { moment, flushed: 0, seen: 0, bytes: 0 });
         Ok(Self { below, now, writing: Mutex::default(), flushing: Mutex::default() })
+    }
+
+    /// Runs `work` in a transaction over the snapshot that it is shown, and holds its writes back.
+    pub(crate) fn prepare<T>(
+        &self,
+        work: impl FnOnce(&dyn Snapshot, &mut dyn Writer) -> Option<T>,
+    ) -> Option<(PreparedWrites, T)> {
+        let mut writing = held(&self.writing);
+        let before = held(&self.now).moment.clone();
+        let cache = writing.take().unwrap_or_else(|| RowCache::new(CACHED_ROWS));
+        let mut transaction = Transaction::new(&before, cache);
+        let output = work(&before, &mut transaction)?;
+        let (mut bytes, mut lengths) = (Vec::with_capacity(4 << 10), Vec::with_capacity(32));
+        let cache = transaction.finish(|key, value| {
+            bytes.extend_from_slice(key);
+            bytes.extend_from_slice(value.unwrap_or_default());
+            lengths.push((key.len(), value.map(<[u8]>::len)));
+        });
+        Some((PreparedWrites { after: before.at, cache, bytes, lengths }, output))
+    }
+
+    /// Commits prepared writes. Fails if another transaction has ended since they were prepared.
+    pub(crate) fn commit(&self, writes: PreparedWrites, note: Vec<u8>) -> Result<(), TableError> {
+        let is_full = {
+            let (mut writing, mut now) = (held(&self.writing), held(&self.now));
+            if now.moment.at != writes.after {
+                return Err(TableError::Invariant("prepared writes are out of date"));
+            }
+            let layer = now.open_layer();
+            let mut rows = layer.0.write().unwrap_or_else(PoisonError::into_inner);
+            *writing = Some(now.take_prepared(&mut rows, writes, note));
+            now.bytes > BYTES_MAX
+        };
+        if is_full { self.sync() } else { Ok(()) }
+    }
+
+    /// Like [`Self::commit`], but never blocks: it returns the writes if they are large, a lock is
+    /// taken or a flush is due.
+    #[must_use]
+    pub(crate) fn try_commit(&self, writes: PreparedWrites, note: &[u8]) -> Option<PreparedWrites> {
+        let (Ok(mut writing), Ok(mut now)) = (self.writing.try_lock(), self.now.try_lock()) else {
+            return Some(writes);
+        };
+        if writes.bytes.len() > SMALL_BYTES
+            || now.bytes > BYTES_MAX
+            || now.moment.at != writes.after
+        {
+            return Some(writes);
+        }
+        let layer = now.open_layer();
+        let Ok(mut rows) = layer.0.try_write() else { return Some(writes) };
+        *writing = Some(now.take_prepared(&mut rows, writes, note.to_vec()));
+        None
     }
 }
 
@@ -122,6 +188,10 @@ impl Engine for Buffered {
     fn replacement(&self) -> Result<Box<dyn Replacement>, TableError> {
         Ok(Box::new(Filling(self.below.replacement()?)))
     }
+
+    fn as_buffered(&self) -> Option<&Self> {
+        Some(self)
+    }
 }
 
 /// New tables are filled as they are, without a layer.
@@ -140,16 +210,39 @@ impl Replacement for Filling {
 impl Now {
     /// Ends a transaction. Returns its cache, and whether the open layer is full.
     fn take(&mut self, transaction: Transaction<'_>, note: Vec<u8>) -> (RowCache, bool) {
-        self.moment.at += 1;
-        self.moment.note = Some(note);
-        let last = self.moment.layers.last().expect("one layer is always open");
-        let mut rows = last.0.write().unwrap_or_else(PoisonError::into_inner);
-        let cache = transaction.finish(|key, value| {
-            if rows.insert((key, value), self.moment.at, self.seen) {
-                self.bytes += key.len() + value.map_or(GONE_BYTES, <[u8]>::len) + ROW_BYTES;
-            }
-        });
+        (self.moment.at, self.moment.note) = (self.moment.at + 1, Some(note));
+        let layer = self.open_layer();
+        let mut rows = layer.0.write().unwrap_or_else(PoisonError::into_inner);
+        let cache = transaction.finish(|key, value| self.insert(&mut rows, (key, value)));
         (cache, self.bytes > BYTES_MAX)
+    }
+
+    /// Ends a prepared transaction, and returns its cache. `rows` are those of the open layer.
+    fn take_prepared(
+        &mut self,
+        rows: &mut Memtable,
+        writes: PreparedWrites,
+        note: Vec<u8>,
+    ) -> RowCache {
+        (self.moment.at, self.moment.note) = (self.moment.at + 1, Some(note));
+        let mut rest = writes.bytes.as_slice();
+        for (key_len, value_len) in writes.lengths {
+            let (row, later) = rest.split_at(key_len + value_len.unwrap_or(0));
+            let (key, value) = row.split_at(key_len);
+            self.insert(rows, (key, value_len.and(Some(value))));
+            rest = later;
+        }
+        writes.cache
+    }
+
+    fn open_layer(&self) -> Arc<Layer> {
+        Arc::clone(self.moment.layers.last().expect("one layer is always open"))
+    }
+
+    fn insert(&mut self, rows: &mut Memtable, (key, value): Write<'_>) {
+        if rows.insert((key, value), self.moment.at, self.seen) {
+            self.bytes += key.len() + value.map_or(GONE_BYTES, <[u8]>::len) + ROW_BYTES;
+        }
     }
 
     /// Closes the layers that the engine below has not, with the note and the number that belong to

@@ -51,6 +51,10 @@ pub(crate) trait Engine: Send + Sync {
     }
     /// Begins tables that are to take the place of these. Given up when dropped.
     fn replacement(&self) -> Result<Box<dyn Replacement>, TableError>;
+    /// Returns the engine's write buffer, if it has one.
+    fn as_buffered(&self) -> Option<&buffered::Buffered> {
+        None
+    }
 }
 
 /// Tables being filled.
