@@ -102,7 +102,7 @@ fn the_audit_log_has_the_path_of_each_file_of_a_batch() {
             ids.push(text(&desk.file(name, b"1").await["id"]));
         }
         for id in &ids[1..3] {
-            let to = json!({"folder_id": folder});
+            let to = json!({"target_folder_id": folder});
             desk.post(&format!("/files/{id}/move"), to).await.expect(200);
         }
         desk.post(BATCH, json!({"file_ids": ids})).await.expect(200);
