@@ -8,6 +8,10 @@ use serde::Serialize;
 
 use crate::etag::metadata_tag;
 
+/// Room for a typical item, and for its headers with those that the layers add.
+const TAGGED_BODY_BYTES: usize = 1 << 10;
+const TAGGED_HEADERS: usize = 12;
+
 /// Something was made.
 pub struct Created<T>(pub T);
 
@@ -45,10 +49,12 @@ pub struct Tagged<T>(pub u64, pub T);
 impl<T: Serialize> IntoResponse for Tagged<Json<T>> {
     fn into_response(self) -> Response {
         let Json(shape) = self.1;
-        let body = serde_json::to_vec(&shape).expect("answers are plain data");
+        let mut body = Vec::with_capacity(TAGGED_BODY_BYTES);
+        serde_json::to_writer(&mut body, &shape).expect("answers are plain data");
         let tag = HeaderValue::from_str(&metadata_tag(self.0, &body));
         let json = HeaderValue::from_static("application/json");
         let mut response = Response::new(Body::from(body));
+        response.headers_mut().reserve(TAGGED_HEADERS);
         response.headers_mut().insert(header::CONTENT_TYPE, json);
         response.headers_mut().insert(header::ETAG, tag.expect("digits are a header's text"));
         response

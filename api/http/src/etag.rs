@@ -56,8 +56,9 @@ fn revision(tag: &str) -> Option<u64> {
 
 /// The tag of metadata at a revision, as this body shows it.
 pub fn metadata_tag(revision: u64, body: &[u8]) -> String {
-    let digest = node_base::sha256(body).to_string();
-    format!("\"r{revision}-{}\"", &digest[..16])
+    let digest = node_base::sha256(body).0;
+    let digest = u64::from_be_bytes(*digest.first_chunk().expect("a digest has 32 bytes"));
+    format!("\"r{revision}-{digest:016x}\"")
 }
 
 #[cfg(test)]
@@ -80,6 +81,14 @@ mod tests {
             let tags = EntityTags::parse(&header);
             let found = (tags.matches_strongly("\"a\""), tags.matches_weakly("\"a\""));
             assert_eq!(found, (strong, weak), "{value}");
+        }
+    }
+
+    #[test]
+    fn a_tag_has_the_first_sixteen_digits_of_the_digest() {
+        for number in 0..=u8::MAX {
+            let digest = node_base::sha256(&[number]).to_string();
+            assert_eq!(metadata_tag(7, &[number]), format!("\"r7-{}\"", &digest[..16]));
         }
     }
 

@@ -127,9 +127,19 @@ pub async fn admit(
     call: &Call,
     token: Option<&str>,
 ) -> Result<(), ApiError> {
+    let digest = token.map(|token| node_base::sha256(token.as_bytes()));
+    admit_by_digest(extensions, state, call, digest).await
+}
+
+/// Like [`admit`], for a caller that has hashed the token already.
+pub async fn admit_by_digest(
+    extensions: &Extensions,
+    state: &HttpState,
+    call: &Call,
+    digest: Option<node_base::Sha256>,
+) -> Result<(), ApiError> {
     let Some(limits) = extensions.get::<RequestLimits>() else { return Ok(()) };
-    let digest = token.map(|token| node_base::sha256(token.as_bytes()).0);
-    let token = digest.and_then(|digest| digest.first_chunk().copied()).map(u128::from_le_bytes);
+    let token = digest.and_then(|digest| digest.0.first_chunk().copied()).map(u128::from_le_bytes);
     let units = extensions.get::<Cost>().map_or(limits.cost.units, |cost| cost.units);
     let cost = RequestCost { units, token, ..limits.cost };
     Ok(state.ops.limits().admit_and_report(call, cost, |status| limits.note(status)).await?)

@@ -33,8 +33,10 @@ impl<S: AsRef<IdentityState> + Sync> FromRequestParts<S> for Authenticated {
 
 async fn asking(parts: &mut Parts, state: &IdentityState) -> Result<Call, ApiError> {
     let token = access_token(parts, state)?;
-    let mut call = Call::new(caller(parts, state, &token).await?);
-    api_http::limits::admit(&parts.extensions, state, &call, Some(&token)).await?;
+    let digest = node_base::sha256(token.as_bytes());
+    let user = state.identity.authenticate_with_digest(&token, digest).await?;
+    let mut call = Call::new(describe_request(parts, user));
+    api_http::limits::admit_by_digest(&parts.extensions, state, &call, Some(digest)).await?;
     call.consistency = consistency(parts.uri.query().unwrap_or_default())?;
     call.if_revision = EntityTags::if_match(&parts.headers).and_then(EntityTags::revisions);
     call.remember = idempotency(parts, &[])?;

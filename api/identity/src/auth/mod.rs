@@ -215,7 +215,15 @@ impl Authenticator {
     /// 401 with what is wrong with the token, 403 for a suspended user, 502 or 504 when its issuer
     /// cannot be asked.
     pub async fn authenticate(&self, token: &str) -> Result<UserCaller, ApiError> {
-        let key = node_base::sha256(token.as_bytes());
+        self.authenticate_with_digest(token, node_base::sha256(token.as_bytes())).await
+    }
+
+    /// Like [`Self::authenticate`]. `key` is the SHA-256 of the token.
+    pub(crate) async fn authenticate_with_digest(
+        &self,
+        token: &str,
+        key: Sha256,
+    ) -> Result<UserCaller, ApiError> {
         if credentials::is_secret(token) {
             return Ok(caller_of(&Box::pin(self.credentials.resolve(key)).await?));
         }

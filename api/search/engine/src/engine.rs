@@ -189,7 +189,7 @@ impl Engine {
         self.sample_activity(0)
     }
 
-    fn sample_activity(&self, changes: u64) -> Demand {
+    pub(crate) fn sample_activity(&self, changes: u64) -> Demand {
         let (ops, mut activity) = (&self.shared.contents.ops, lock(&self.activity));
         let files = ops.file_stats();
         activity.sample(ops.world.now(), files.uploaded_bytes + files.downloaded_bytes, changes)

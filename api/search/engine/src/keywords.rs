@@ -19,8 +19,7 @@ use node_world::Instant;
 
 use crate::content::{FileContent, Outcome, encode};
 use crate::engine::Engine;
-use crate::follow::DEFERRAL_MAX;
-use crate::pacing::Demand;
+use crate::pacing::{DEFERRAL_MAX, Demand};
 use crate::resources::lock;
 use crate::storage::index_tenant;
 use crate::tenant::{Indexed, NameRecord, Tenant, item_stamp};

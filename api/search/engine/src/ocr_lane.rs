@@ -20,8 +20,8 @@ use node_world::Instant;
 
 use crate::content::{Contents, FileContent, LOST, Outcome, outcome};
 use crate::engine::Engine;
-use crate::follow::DEFERRAL_MAX;
 use crate::keywords::{Reread, write_text};
+use crate::pacing::DEFERRAL_MAX;
 use crate::tenant::Tenant;
 
 /// The files whose stored results are looked up together.

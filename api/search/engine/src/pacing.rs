@@ -2,7 +2,8 @@
 //!
 //! On an idle node it runs at once. While users are *active*, it rests after each step. Under
 //! *load*, such as a sync or a large transfer, it waits for the load to end and gets only an
-//! occasional time slice.
+//! occasional time slice. During a burst of changes, so does the catalog of a tenant in which
+//! nobody searches.
 
 use node_base::Duration;
 use node_world::Instant;
@@ -17,6 +18,42 @@ const BYTES_PER_CHANGE: u64 = 32 << 10;
 /// The level above which the node is under load, and the level of a full bucket.
 const LEVEL_LOADED: Duration = Duration::from_millis(500);
 const LEVEL_MAX: Duration = Duration::from_millis(1_500);
+
+/// Under load, indexing waits this long for each time slice.
+pub(crate) const DEFERRAL_MAX: Duration = Duration::from_secs(15);
+/// A tenant is in a burst if it has this many changes between two passes.
+const BURST_CHANGES: u64 = 50;
+/// The most changes that a pass leaves for the next query to apply.
+const DEFERRED_CHANGES_MAX: u64 = 50_000;
+/// A catalog is kept current for this long after a query.
+const QUERIED_FOR: Duration = Duration::from_secs(300);
+
+/// Decides which passes of the follower leave one tenant's catalog as it is.
+#[derive(Default)]
+pub(crate) struct CatalogDeferral {
+    pub(crate) queried_at: Option<Instant>,
+    /// The feed's sequence number at the last pass.
+    seen: u64,
+    /// The same for the last pass that was not deferred, and its time.
+    applied: (u64, Instant),
+}
+
+impl CatalogDeferral {
+    /// Takes the feed's sequence number at a pass. If the pass is deferred, returns the number of
+    /// changes since the previous one.
+    pub(crate) fn defer(&mut self, now: Instant, sequence: u64, may_defer: bool) -> Option<u64> {
+        let changes = sequence.saturating_sub(std::mem::replace(&mut self.seen, sequence));
+        let is_deferred = may_defer
+            && changes >= BURST_CHANGES
+            && sequence.saturating_sub(self.applied.0) <= DEFERRED_CHANGES_MAX
+            && now.since(self.applied.1) < DEFERRAL_MAX
+            && self.queried_at.is_none_or(|at| now.since(at) >= QUERIED_FOR);
+        if !is_deferred {
+            self.applied = (sequence, now);
+        }
+        is_deferred.then_some(changes)
+    }
+}
 
 /// Measures what users do on this node.
 #[derive(Default)]
@@ -58,7 +95,35 @@ impl Activity {
 #[cfg(test)]
 mod tests {
     use super::Demand::{Active, Idle, Load};
-    use super::{Activity, Duration, Instant};
+    use super::{Activity, CatalogDeferral, Duration, Instant};
+
+    #[test]
+    fn a_catalog_is_deferred_only_for_a_limited_burst_without_queries() {
+        // Milliseconds, changes, load, a query just before, and whether the pass is deferred.
+        let steps = [
+            (300, 1_000, false, false, false),
+            (300, 1_000, true, false, true),
+            (300, 49_000, true, false, true),
+            (300, 1_000, true, false, false),
+            (14_000, 1_000, true, false, true),
+            (1_000, 1_000, true, false, false),
+            (300, 1_000, true, false, true),
+            (300, 10, true, false, false),
+            (300, 1_000, true, true, false),
+            (299_000, 1_000, true, false, false),
+            (1_000, 1_000, true, false, true),
+        ];
+        let (mut deferral, mut now, mut total) =
+            (CatalogDeferral::default(), Instant::default(), 0);
+        for step @ (millis, changes, is_loaded, is_queried, expected) in steps {
+            (now, total) = (now.after(Duration::from_millis(millis)), total + changes);
+            if is_queried {
+                deferral.queried_at = Some(now);
+            }
+            let deferred = deferral.defer(now, total, is_loaded);
+            assert_eq!(deferred, expected.then_some(changes), "{step:?}");
+        }
+    }
 
     #[test]
     fn only_a_high_rate_counts_as_load_and_it_ends_within_a_second() {

@@ -20,6 +20,7 @@ use tokio::sync::{Notify, RwLock};
 use crate::content::stamp;
 use crate::failures::Failures;
 use crate::ocr::Ocr;
+use crate::pacing::CatalogDeferral;
 use crate::text_record::{ScanMark, TextDetails, TextRecord};
 
 /// Stored in the keyword index with an item's name.
@@ -108,6 +109,7 @@ impl VectorState {
 
 pub(crate) struct TenantState {
     pub(crate) catalog: Catalog,
+    pub(crate) deferral: CatalogDeferral,
     /// The keys that the index had at startup. `None` once the catalog is loaded.
     stored_keys: Option<PagedMap<Target, Key>>,
     pub(crate) indexed: PagedMap<Key, Indexed>,
@@ -147,6 +149,7 @@ impl Tenant {
     pub(crate) fn new(id: TenantId, media_type_of: MediaTypeOf, cache: &PageCache) -> Self {
         let state = TenantState {
             catalog: Catalog::new(id, media_type_of, cache),
+            deferral: CatalogDeferral::default(),
             stored_keys: Some(PagedMap::new(cache)),
             indexed: PagedMap::new(cache),
             has_indexed: false,

@@ -3,7 +3,7 @@
 use node_base::Name;
 
 use super::place::{
-    change, list_new, name, new_item, policy, record, require_free, require_room, target,
+    change, list_new, name, new_item, policy, record_new_folder, require_free, require_room, target,
 };
 use crate::apply::permission::restrict::Age;
 use crate::apply::quota::{self, Delta};
@@ -35,7 +35,7 @@ pub(crate) fn make(step: &mut Step<'_>, above: &Chain, name: Name) -> Result<(It
     list_new(step, tenant, id, &item, policy(above))?;
     quota::charge(step, tenant, item.share, user, Delta { folders: 1, ..Delta::default() })?;
     feed::append(step, tenant, item.share, change(id, &item, ChangeKind::Created))?;
-    record(step, tenant, "folder.created", id, Vec::new())?;
+    record_new_folder(step, tenant, (id, &item), above)?;
     if successor::inherit(step, id, (above, &item.name), Age::New)? {
         item = crate::table::get::<Items>(step.reader(), &(tenant, id))?.unwrap_or(item);
     }

@@ -20,7 +20,7 @@ use crate::command::ParentRef;
 use crate::outcome::{Invalid, Noun, Refusal};
 use crate::query::children;
 use crate::table::acl::Target;
-use crate::table::audit::{Category, Severity};
+use crate::table::audit::Category;
 use crate::table::item::{
     Body, Child, Children, Extent, Extents, Item, ItemId, ItemState, Items, Parent, Trash,
     TrashByAge, Trashed, TrashedChildren,
@@ -441,13 +441,24 @@ pub(crate) fn record(
     mut payload: Vec<(&'static str, String)>,
 ) -> Result<(), Stop> {
     payload.extend(crate::apply::link::audit_detail(step));
-    let draft = Draft {
-        category: Category::FileModification,
-        severity: Severity::Info,
-        action,
-        resource: Some(text(id)),
-        payload,
-    };
+    audit::record(step, tenant, Draft::info(Category::FileModification, action, text(id), payload))
+}
+
+/// Like [`record`] for a folder that was just created, without reading it and its ancestors again.
+pub(super) fn record_new_folder(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    (id, item): (ItemId, &Item),
+    above: &Chain,
+) -> Result<(), Stop> {
+    let names = above.items.iter().rev().map(|(_, folder)| &folder.name).chain([&item.name]);
+    let mut path = String::with_capacity(path_bytes(above) + 1 + item.name.as_str().len());
+    path.extend(names.flat_map(|name| ["/", name.as_str()]));
+    let name = item.name.as_str().to_owned();
+    let details = [("name", name), ("path", path), ("share_id", item.share.to_string())];
+    let payload = Vec::from_iter(crate::apply::link::audit_detail(step));
+    let payload = audit::with_details(step, payload, details)?;
+    let draft = Draft::info(Category::FileModification, "folder.created", text(id), payload);
     audit::record(step, tenant, draft)
 }
 
