@@ -21,8 +21,6 @@ const PASS_PAUSE_MAX: Duration = Duration::from_millis(700);
 /// While users are active, indexing rests this many times as long as it works.
 const REST_FACTOR: u32 = 15;
 const REST_MAX: Duration = Duration::from_millis(1_500);
-/// Under load, indexing waits this long for each time slice.
-pub(crate) const DEFERRAL_MAX: Duration = Duration::from_secs(15);
 const SLICE: Duration = Duration::from_secs(1);
 
 /// The cursor is the catalog's own position, so following the feed writes nothing to Raft.
@@ -32,34 +30,57 @@ pub(crate) async fn run(engine: &Arc<Engine>) -> Result<Infallible, SearchError>
         // Taken before the pass, so that no later write is missed.
         let (applied, started) = (ops.applied(), ops.world.now());
         let own = Arc::clone(engine);
-        let has_backlog = ops.read_local(move |tables| pass(&own, tables)).await?;
+        let outcome = ops.read_local(move |tables| pass(&own, tables)).await?;
         let took = ops.world.now().since(started);
         engine.check_catalogs()?;
-        if has_backlog {
+        if outcome == PassOutcome::Backlog {
             continue;
         }
         let pause = if engine.demand() == Demand::Load { PASS_PAUSE * 3 } else { PASS_PAUSE };
         ops.world.sleep((took * REST_FACTOR).clamp(pause, PASS_PAUSE_MAX)).await;
-        ops.applied_after(applied).await;
+        if outcome == PassOutcome::Current {
+            ops.applied_after(applied).await;
+        }
     }
 }
 
-/// Returns whether a catalog has work left.
-fn pass(engine: &Engine, tables: &dyn Reader) -> Result<bool, TableError> {
-    let mut has_backlog = false;
+/// The state of the catalogs after a pass, the least urgent first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum PassOutcome {
+    Current,
+    /// The changes of a burst wait for a later pass.
+    Deferred,
+    /// A catalog has work left that needs no pause.
+    Backlog,
+}
+
+fn pass(engine: &Engine, tables: &dyn Reader) -> Result<PassOutcome, TableError> {
+    let (now, demand) = (engine.shared.contents.ops.world.now(), engine.demand());
+    let mut outcome = PassOutcome::Current;
     for id in system_feed::tenants(tables)? {
         engine.tenant(id);
     }
     for tenant in engine.tenants() {
         let plan = vectorization::plan(tables, tenant.id)?;
         let mut state = tenant.state.blocking_write();
-        engine.catch_up(tables, &tenant, &mut state)?;
+        let sequence = system_feed::latest(tables, tenant.id)?.sequence;
+        let may_defer =
+            demand == Demand::Load && state.has_catalog() && !state.catalog.has_backlog();
+        match state.deferral.defer(now, sequence, may_defer) {
+            Some(changes) => {
+                engine.sample_activity(changes);
+                outcome = outcome.max(PassOutcome::Deferred);
+            }
+            None => engine.catch_up(tables, &tenant, &mut state)?,
+        }
         if plan != state.vectors.plan {
             engine.wake_vectors(&tenant);
         }
-        has_backlog |= state.catalog.has_backlog();
+        if state.catalog.has_backlog() {
+            outcome = PassOutcome::Backlog;
+        }
     }
-    Ok(has_backlog)
+    Ok(outcome)
 }
 
 impl Engine {

@@ -82,6 +82,7 @@ impl Engine {
     ) -> Result<Option<Scope<'a>>, Denied> {
         let tenant = self.tenant(viewer.tenant());
         let mut state = tenant.state.blocking_write();
+        state.deferral.queried_at = Some(self.shared.contents.ops.world.now());
         self.catch_up(tables, &tenant, &mut state)?;
         let Some(readable) = state.catalog.readable(tables, viewer)? else { return Ok(None) };
         let keys = state.downgrade().catalog.narrow(tables, viewer, filter, readable)?;

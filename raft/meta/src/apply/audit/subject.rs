@@ -1,6 +1,6 @@
 //! Names what an event is about, so that the event stays meaningful after that is deleted.
 
-use node_base::{TenantId, limits};
+use node_base::{FolderId, TenantId, limits};
 
 use crate::access::id_text;
 use crate::command::audit::BufferedEvent;
@@ -54,7 +54,10 @@ pub(super) fn identify(
 ) -> Result<(), TableError> {
     let (tenant, Some(id)) = (event.tenant, event.resource.as_deref()) else { return Ok(()) };
     let payload = &mut event.payload;
-    if let Some(item) = find_item(tables, tenant, id)? {
+    let has = |key: &&str| value(payload, key).is_some();
+    if id.starts_with(FolderId::PREFIX) && ["name", "path", "share_id"].iter().all(has) {
+        // The folder's row has nothing to add.
+    } else if let Some(item) = find_item(tables, tenant, id)? {
         add(payload, "name", item.name.as_str());
         add(payload, "path", last.path(tables, tenant, &item)?);
         add(payload, "share_id", item.share);
