@@ -23,7 +23,7 @@ pub struct Settings {
     /// What is kept free on each drive, so that deleting and compacting go on when it is full. At
     /// most a fiftieth of the drive is kept.
     pub reserve_bytes: u64,
-    /// Plain bytes of chunks being written, and being read, at any time; more have to wait.
+    /// Plain bytes of chunks being written, and being read, at most. A slow node admits fewer.
     pub in_flight_bytes: u32,
     /// How often scrub and compaction look whether there is something to do.
     pub care_interval: Duration,

@@ -13,6 +13,7 @@ use crate::folder::{Folder, FolderError, Identity};
 use crate::forward::Forwarded;
 use crate::log::LogStore;
 use crate::machine::Machine;
+use crate::overload::Delays;
 use crate::pacing::FollowerReads;
 use crate::propose::Waiting;
 use crate::read::Asking;
@@ -30,6 +31,7 @@ pub(crate) struct Group {
     pub(crate) machine: Machine,
     pub(crate) log: LogStore,
     pub(crate) addresses: Arc<AddressBook>,
+    pub(crate) delays: Delays,
     /// The cluster's number, which stands in every message.
     pub(crate) cluster: watch::Sender<Option<u128>>,
     /// A feature level that the cluster has reached. It saves most proposals a read.

@@ -173,9 +173,11 @@ impl Group {
             let peer = Peer { node: row.id, address: row.address.clone() };
             let request = pack(*self.cluster.borrow(), &Control::Probe);
             let call = self.world.net().call(peer, Class::Control, request, limit);
-            let node = row.id.0;
+            let (node, sent_at) = (row.id.0, self.world.now());
             async move {
-                match unpack_reply(&call.await.ok()?) {
+                let reply = call.await.ok()?;
+                self.delays.record_since(sent_at);
+                match unpack_reply(&reply) {
                     Ok(ControlReply::Applied(entry)) => Some((node, entry.unwrap_or(0))),
                     _ => None,
                 }

@@ -25,6 +25,7 @@ use crate::machine::Durable;
 use crate::members::REMOVED;
 use crate::notice::CommitNotices;
 use crate::older::Acknowledged;
+use crate::overload::{Delays, SLACK_MAX};
 use crate::pacing::{FollowerReads, Pacer};
 use crate::snapshot::{Note, SnapshotData, part};
 use crate::tables::{Row, Snapshot};
@@ -65,6 +66,7 @@ pub(crate) struct Network {
     pub(crate) acknowledged: Acknowledged,
     pub(crate) follower_reads: FollowerReads,
     pub(crate) addresses: Arc<AddressBook>,
+    pub(crate) delays: Delays,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -160,8 +162,12 @@ impl Way {
             self.network.world.net().call(self.destination(), Class::Consensus, request, limit);
         let (broken, behind) = (self.network.broken.clone(), self.network.behind.clone());
         let node = self.peer.node.0;
+        let (delays, sent_at) = (self.network.delays.clone(), self.network.world.now());
         async move {
             let reply = call.await;
+            if reply.is_ok() {
+                delays.record_since(sent_at);
+            }
             if matches!(reply, Err(NetError::Unreachable(_))) {
                 // The log is not kept for who is down.
                 behind.send_if_modified(|nodes| nodes.remove(&node));
@@ -189,7 +195,7 @@ impl Way {
                 old.reply.abort();
             }
             let message = self.append(request);
-            let limit = entries_limit(message.len());
+            let limit = entries_limit(message.len()) + self.network.delays.slack();
             let reply = self.network.world.spawn(self.send(message, limit));
             let (vote, previous) = (request.vote, request.prev_log_id);
             self.under_way = Some(UnderWay { vote, previous, last, reply });
@@ -341,8 +347,9 @@ impl From<SendError> for StreamingError<Types, Fatal<u64>> {
     }
 }
 
-impl RaftNetwork<Types> for Way {
-    async fn append_entries(
+impl Way {
+    /// Sends entries or a heartbeat. Each message gets the time in `option`.
+    async fn replicate(
         &mut self,
         mut request: AppendEntriesRequest<Types>,
         option: RPCOption,
@@ -408,6 +415,19 @@ impl RaftNetwork<Types> for Way {
             _ => Err(CallError::Unasked.into()),
         }
     }
+}
+
+impl RaftNetwork<Types> for Way {
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+        option: RPCOption,
+    ) -> Result<AppendEntriesResponse<u64>, RpcError> {
+        let limit = option.hard_ttl() + self.network.delays.slack();
+        let world = self.network.world.clone();
+        let reply = world.within(limit, Box::pin(self.replicate(request, RPCOption::new(limit))));
+        reply.await.unwrap_or_else(|_| Err(CallError::Net(NetError::Elapsed).into()))
+    }
 
     async fn vote(
         &mut self,
@@ -416,7 +436,8 @@ impl RaftNetwork<Types> for Way {
     ) -> Result<VoteResponse<u64>, RpcError> {
         let last = request.last_log_id.map(Into::into);
         let message = Consensus::Vote { vote: request.vote.into(), last };
-        match self.ask(&message, option.hard_ttl()).await? {
+        // A late vote does no harm, and shows how long an election takes.
+        match self.ask(&message, option.hard_ttl() + SLACK_MAX).await? {
             ConsensusReply::Vote { vote, granted, last } => {
                 Ok(VoteResponse::new(Vote::from(vote), last.map(Into::into), granted))
             }
@@ -476,7 +497,7 @@ mod tests {
     use simulator_world::run;
     use tokio::sync::{mpsc, watch};
 
-    use super::{FollowerReads, Network, Way};
+    use super::{Delays, FollowerReads, Network, Way};
     use crate::log::LogStore;
     use crate::machine::Durable;
     use crate::older::Acknowledged;
@@ -499,6 +520,7 @@ mod tests {
             acknowledged: Acknowledged::default(),
             follower_reads: FollowerReads::default(),
             addresses: std::sync::Arc::default(),
+            delays: Delays::new(world, &Settings::default()),
         };
         let way = network.new_client(2, &"node-2".to_owned()).await;
         (log, way)
@@ -533,7 +555,8 @@ mod tests {
             for (committed, is_sent) in [(None, true), (Some(unwritten), false)] {
                 let option = RPCOption::new(Duration::from_secs(1));
                 let sending = way.append_entries(heartbeat(vote, committed), option);
-                let answer = world.within(Duration::from_secs(60), sending).await;
+                // Sending to a node that is not there fails at once.
+                let answer = world.within(Duration::from_millis(500), sending).await;
                 assert_eq!(answer.is_ok(), is_sent, "{committed:?}");
             }
         });

@@ -5,7 +5,7 @@
 
 use std::sync::Weak;
 
-use node_base::Duration;
+use node_base::{Duration, backoff};
 use node_world::{Class, NetError};
 use raft_meta::TableError;
 use tokio::sync::{mpsc, oneshot};
@@ -46,11 +46,9 @@ pub(crate) struct NoLeader;
 impl Group {
     /// Waits until this node's tables show all that was acknowledged before.
     pub(crate) async fn catch_up(&self) -> Result<(), ReadError> {
-        let patience = self.settings.patience();
-        let unavailable = ReadError::Unavailable { retry_after: RETRY_AFTER };
-        match self.world.within(patience, self.caught_up()).await {
-            Ok(Ok(())) => Ok(()),
-            _ => Err(unavailable),
+        match self.while_progressing(self.caught_up()).await {
+            Some(Ok(())) => Ok(()),
+            _ => Err(ReadError::Unavailable { retry_after: RETRY_AFTER }),
         }
     }
 
@@ -64,15 +62,23 @@ impl Group {
     }
 
     async fn read_index(&self) -> Result<Option<u64>, NoLeader> {
-        let until = self.world.now().after(self.settings.patience());
+        let mut limit = Duration::from_millis(self.settings.election_max_ms);
         loop {
-            let left = until.since(self.world.now());
             let answer = match self.leader() {
                 Leader::This => self.read_index_here().await,
                 Leader::Other(peer) => {
                     let request = pack(*self.cluster.borrow(), &Control::ReadIndex);
-                    let limit = left.min(Duration::from_millis(self.settings.election_max_ms));
-                    let reply = self.world.net().call(peer, Class::Control, request, limit).await;
+                    let (node, allowed) = (peer.node, limit + self.delays.slack());
+                    let call = self.world.net().call(peer, Class::Control, request, allowed);
+                    let reply = tokio::select! {
+                        biased;
+                        reply = call => reply,
+                        () = self.deposed(node) => Err(NetError::Elapsed),
+                    };
+                    if reply == Err(NetError::Elapsed) {
+                        // The leader may be slower than this node knows.
+                        limit = backoff::next(limit, self.settings.patience());
+                    }
                     let was_removed = matches!(reply, Err(NetError::Removed));
                     match reply.ok().and_then(|reply| unpack_reply(&reply).ok()) {
                         Some(ControlReply::ReadIndex(index)) => Ok(index),
@@ -86,7 +92,7 @@ impl Group {
                 Leader::Unknown => Err(NoLeader),
             };
             match answer {
-                Err(NoLeader) if !left.is_zero() => self.pause().await,
+                Err(NoLeader) => self.pause().await,
                 answer => return answer,
             }
         }
@@ -111,7 +117,7 @@ pub(crate) async fn run(group: Weak<Group>, mut readers: mpsc::UnboundedReceiver
             asking.push(next);
         }
         let Some(group) = group.upgrade() else { return };
-        let index = group.read_index().await;
+        let index = group.while_progressing(group.read_index()).await.unwrap_or(Err(NoLeader));
         for ask in asking {
             // A read that was given up does not hear it.
             let _ = ask.send(index);

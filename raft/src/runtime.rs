@@ -20,6 +20,8 @@ use openraft::{AsyncRuntime, OptionalSend};
 use rand_core::{RngCore, impls};
 use tokio::sync::oneshot;
 
+use crate::overload::SLACK_MAX;
+
 /// See the module.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Runtime;
@@ -183,7 +185,9 @@ impl AsyncRuntime for Runtime {
         span: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Timeout { future: Box::pin(future), limit: Self::sleep(span), output: PhantomData }
+        // openraft times its messages with this. The network applies the actual limits.
+        let limit = Self::sleep(span + SLACK_MAX);
+        Timeout { future: Box::pin(future), limit, output: PhantomData }
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(

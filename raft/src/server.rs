@@ -61,7 +61,8 @@ impl Group {
         }
         match message {
             Consensus::Append { vote, previous, committed, entries } => {
-                self.heard.send_replace(self.world.now());
+                let received_at = self.world.now();
+                self.heard.send_replace(received_at);
                 let entries = entries
                     .iter()
                     .map(|raw| decode_entry(request.slice_ref(raw.0)))
@@ -74,6 +75,7 @@ impl Group {
                     leader_commit: committed.map(Into::into),
                 };
                 let reply = self.raft.append_entries(request).await.map_err(refuse)?;
+                self.delays.record_since(received_at);
                 Ok(match reply {
                     AppendEntriesResponse::Success => ConsensusReply::Appended,
                     AppendEntriesResponse::PartialSuccess(last) => {

@@ -34,7 +34,7 @@ pub struct Settings {
     /// process has ended, and its machine says so, the next one is elected right after that.
     pub election_min_ms: u64,
     pub election_max_ms: u64,
-    /// How long a proposal or a read waits for a leader, and for its turn, in milliseconds.
+    /// How long a proposal or a read waits while the cluster makes no progress, in milliseconds.
     pub patience_ms: u64,
     /// How often the leader asks the other nodes how far they are, in milliseconds.
     pub probe_ms: u64,

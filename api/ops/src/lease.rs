@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use node_base::Generation;
 use node_base::plant::{self, Bug};
+use node_base::{Generation, UserId};
 use tokio::sync::watch;
 
 /// A lease as the agreement gave it.
@@ -24,7 +24,7 @@ pub struct Lease(watch::Sender<Arc<Open>>);
 
 /// The right to write under one lease, for one request.
 #[derive(Debug, Clone)]
-pub struct Ticket(Arc<Open>);
+pub struct Ticket(Arc<Open>, Option<UserId>);
 
 impl Lease {
     /// The lease with this agreed number.
@@ -39,7 +39,12 @@ impl Lease {
 
     /// A ticket for one request.
     pub fn ticket(&self) -> Ticket {
-        Ticket(Arc::clone(&self.0.borrow()))
+        Ticket(Arc::clone(&self.0.borrow()), None)
+    }
+
+    /// A ticket whose writes count towards this user's share of a busy node.
+    pub(crate) fn ticket_for(&self, user: UserId) -> Ticket {
+        Ticket(Arc::clone(&self.0.borrow()), Some(user))
     }
 
     /// Puts another lease in its place. The answer is ready for closing once it is
@@ -65,6 +70,10 @@ impl Retired {
 }
 
 impl Ticket {
+    pub(crate) fn user(&self) -> Option<UserId> {
+        self.1
+    }
+
     /// A generation that nothing was ever written under; nothing when the lease is used up.
     pub fn next(&self) -> Option<Generation> {
         let step = u64::from(!plant::on(Bug::ReuseGeneration));

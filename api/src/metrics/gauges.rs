@@ -61,6 +61,7 @@ pub(super) async fn write(page: &mut Page, state: &ApiState) {
     shards(page, &stats);
     drives(page, &stats);
     totals(page, &stats);
+    admission(page, &stats);
     if let Some(stats) = state.metrics.process() {
         process(page, &stats);
     }
@@ -241,6 +242,21 @@ fn totals(page: &mut Page, stats: &StorageStats) {
     ] {
         page.counter(counter, help, value);
         page.gauge(gauge, &format!("Deprecated: use scaidrive_{counter}_total"), value);
+    }
+}
+
+fn admission(page: &mut Page, stats: &StorageStats) {
+    let kinds = [("write", stats.write_admission), ("read", stats.read_admission)];
+    let help = "Content that this node processes at once, by kind: write or read. It falls under \
+                overload";
+    let limits = kinds.map(|(kind, stats)| (kind, stats.limit_bytes));
+    page.gauges(("admission_limit_bytes", "kind"), help, limits);
+    let waiting = kinds.map(|(kind, stats)| (kind, stats.waiting_bytes));
+    page.gauges(("admission_waiting_bytes", "kind"), "Content that waits for its turn", waiting);
+    let help = "Time that writes and reads have waited for their turn";
+    page.metric("counter", "scaidrive_admission_wait_seconds", help);
+    for (kind, stats) in kinds {
+        page.sample(&[("kind", &kind)], stats.waited.as_secs_f64());
     }
 }
 

@@ -2,6 +2,9 @@
 //!
 //! Every call has a time limit. A node that did not answer is a suspect: it is asked last, since
 //! whoever waits for it waits in vain, and tried in the background until it answers again.
+//!
+//! Limits grow with the time that calls have recently taken. A foreground write or read turns to
+//! other nodes at its limit, and if they do not suffice it goes on waiting for the slow one.
 
 mod collect;
 mod fetch;
@@ -17,7 +20,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 use bytes::Bytes;
 use chunkstore_core::pace::Pace;
 use node_base::{ClusterMap, Duration, NodeId, limits};
-use node_world::{Class, NetError, Peer, World};
+use node_world::{Class, Instant, NetError, PeakDelay, Peer, World};
 
 use crate::store::{Inner, Store, held, stats};
 pub(crate) use collect::Collected;
@@ -32,6 +35,13 @@ const TRIED_EVERY: Duration = Duration::from_secs(5);
 const FOREGROUND_MAX: Duration = Duration::from_secs(3);
 const BACKGROUND_MAX: Duration = Duration::from_secs(15);
 const BYTES_PER_SECOND_MIN: u64 = 1 << 20;
+/// A limit is at least this many times the slowest recent call, up to [`STRETCHED_MAX`].
+const STRETCH_FACTOR: u32 = 3;
+const STRETCHED_MAX: Duration = Duration::from_secs(30);
+/// How long a foreground write or read waits for a node that it cannot do without.
+const NEEDED_MAX: Duration = Duration::from_secs(45);
+/// Waits are counted in such steps, so that a pause of this process is not blamed on a peer.
+const WAIT_STEP: Duration = Duration::from_secs(1);
 /// What a question may take where the node did not answer lately: a machine that is off lets each
 /// one wait, and repair asks for chunk after chunk.
 const AWAY_MAX: Duration = Duration::from_millis(500);
@@ -46,6 +56,8 @@ pub(crate) struct Peers {
     /// Suspects that let a write's probe time out. No other write waits for them in this outage.
     silent: Mutex<BTreeSet<NodeId>>,
     pace: Mutex<Pace>,
+    /// Of successful foreground writes and reads on peers, and of writes on this node.
+    slowest: PeakDelay,
     outbox: outbox::Outbox,
     level: AtomicU32,
 }
@@ -107,16 +119,39 @@ impl Inner {
                     self.want_survey_now();
                 }
             }
-            Err(error) => {
-                stats::add(&self.counts.failed_calls, 1);
-                tracing::debug!(%node, %error, "another node's drives cannot be asked");
-                if held(&self.peers.suspects).insert(node) {
-                    held(&self.peers.silent).remove(&node);
-                    self.world.spawn(try_again(self.world.clone(), Arc::downgrade(self), node));
-                }
-            }
+            Err(error) => self.note_failure(node, error),
         }
         result
+    }
+
+    /// Makes a node a suspect.
+    fn note_failure(self: &Arc<Self>, node: NodeId, error: &AskError) {
+        stats::add(&self.counts.failed_calls, 1);
+        tracing::debug!(%node, %error, "another node's drives cannot be asked");
+        if held(&self.peers.suspects).insert(node) {
+            held(&self.peers.silent).remove(&node);
+            self.world.spawn(try_again(self.world.clone(), Arc::downgrade(self), node));
+        }
+    }
+
+    /// Returns `limit`, or more while shard transfers are slow.
+    fn stretched(&self, limit: Duration) -> Duration {
+        let slowest = self.peers.slowest.at(self.world.now());
+        limit.max((slowest * STRETCH_FACTOR).min(STRETCHED_MAX))
+    }
+
+    fn record_transfer(&self, started: Instant) {
+        let now = self.world.now();
+        self.peers.slowest.record(now, now.since(started));
+    }
+
+    /// Ready when a foreground message of this size should have had its reply.
+    async fn overdue(&self, bytes: usize) {
+        let (limit, mut waited) = (FOREGROUND_MAX + transfer_time(bytes), Duration::ZERO);
+        while waited < limit || waited < self.stretched(limit) {
+            self.world.sleep(WAIT_STEP).await;
+            waited += WAIT_STEP;
+        }
     }
 
     fn is_suspect(&self, node: NodeId) -> bool {
@@ -137,20 +172,28 @@ impl Inner {
         let cluster = self.settings.cluster;
         let message = wire::encode(cluster, request, shards);
         let len: usize = message.iter().map(Bytes::len).sum();
-        let limit = match class {
-            Class::ShardBackground => BACKGROUND_MAX,
-            _ => FOREGROUND_MAX,
-        };
         // Several large chunks at once need their time on a slow network. Who waits for one of them
         // asks another node long before.
         let is_read = matches!(request, Request::Get { .. } | Request::GetMany { .. });
-        let reply_max = if is_read { limits::CHUNK_MAX } else { 0 };
-        let by_size = (len + reply_max) as u64 / BYTES_PER_SECOND_MIN;
-        let reply = self
-            .world
-            .net()
-            .call_in_pieces(address, class, message, limit + Duration::from_secs(by_size))
-            .await?;
+        let by_size = transfer_time(len + if is_read { limits::CHUNK_MAX } else { 0 });
+        let is_awaited = class == Class::ShardForeground && (is_read || !shards.is_empty());
+        let limit = match class {
+            _ if is_awaited => NEEDED_MAX,
+            Class::ShardBackground => self.stretched(BACKGROUND_MAX + by_size),
+            _ => self.stretched(FOREGROUND_MAX + by_size),
+        };
+        let (net, started) = (self.world.net(), self.world.now());
+        if !is_awaited {
+            let reply = net.call_in_pieces(address, class, message, limit).await?;
+            return Ok(wire::reply(cluster, request, reply)?);
+        }
+        let reply = match net.call_in_pieces(address.clone(), class, message.clone(), limit).await {
+            // The connection may have timed out while either node was starved. A process that has
+            // ended refuses the next one at once.
+            Err(NetError::Broken(_)) => net.call_in_pieces(address, class, message, limit).await?,
+            reply => reply?,
+        };
+        self.record_transfer(started);
         Ok(wire::reply(cluster, request, reply)?)
     }
 
@@ -217,6 +260,10 @@ impl Inner {
         });
         futures_util::future::join_all(calls).await
     }
+}
+
+fn transfer_time(bytes: usize) -> Duration {
+    Duration::from_secs(bytes as u64 / BYTES_PER_SECOND_MIN)
 }
 
 /// Tries a suspect until it answers, or is none any more: nobody else need find out.

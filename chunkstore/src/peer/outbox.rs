@@ -110,12 +110,22 @@ impl Inner {
 
     async fn flush_puts(self: Arc<Self>, node: NodeId, drive: DriveId, in_flight: Arc<Semaphore>) {
         let _permit = self.world.within(WAIT_MAX, in_flight.acquire_owned()).await;
-        let Combined { put, waiters, .. } = {
+        let Combined { put, mut waiters, .. } = {
             let mut queues = held(&self.peers.outbox.0);
             std::mem::take(&mut queues.entry((node, drive)).or_default().next)
         };
+        let abandoned = async {
+            for (_, waiter) in &mut waiters {
+                waiter.closed().await;
+            }
+        };
+        let kept = tokio::select! {
+            biased;
+            kept = self.send_put(node, Class::ShardForeground, put) => kept,
+            () = abandoned => None,
+        };
         // Dropping the waiters reports that the node did not respond.
-        let Some(kept) = self.send_put(node, Class::ShardForeground, put).await else { return };
+        let Some(kept) = kept else { return };
         let mut kept = kept.into_iter();
         for (count, waiter) in waiters {
             // A cancelled write needs no result.
@@ -126,7 +136,10 @@ impl Inner {
     async fn send_put(self: &Arc<Self>, node: NodeId, class: Class, put: Put) -> Option<Vec<Kept>> {
         let Put { drives, shards, away } = put;
         if node == self.settings.node {
-            return Some(self.keep(drives, shards, false).await);
+            let started = self.world.now();
+            let kept = self.keep(drives, shards, false).await;
+            self.record_transfer(started);
+            return Some(kept);
         }
         match self.ask(node, class, &Request::Put { drives, away }, &shards).await {
             Ok((Reply::Put(kept), _)) => Some(kept),

@@ -3,7 +3,8 @@
 //! Each shard goes to a drive of its own, in the chunk's rank; what a node does not take in time
 //! goes to the next. A chunk is answered for as soon as it is durable on one node more than reading
 //! it needs; its other shards go on being written behind that. A shard that found no place, or one
-//! elsewhere than where it belongs, is left to the survey.
+//! elsewhere than where it belongs, is left to the survey. A node that is late still counts if
+//! its reply comes while a chunk lacks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use node_base::limits::CHUNK_MAX;
 use node_base::{DriveId, NodeId, Profile};
-use node_world::{BoxFuture, Class};
+use node_world::{BoxFuture, Class, NetError};
 use tokio::sync::oneshot;
 
 use super::outbox::Put;
@@ -40,7 +41,8 @@ struct Chunk {
     ranked: Vec<(DriveId, NodeId)>,
     /// How many of its shards were sent to each drive.
     placed: BTreeMap<DriveId, usize>,
-    durable: Vec<NodeId>,
+    /// Shard indexes, each with a node that has it. One that was sent again may be on two.
+    durable: Vec<(u8, NodeId)>,
     answer: Option<oneshot::Sender<Answer>>,
 }
 
@@ -50,7 +52,12 @@ struct Sent {
     shards: Vec<(DriveId, Pending)>,
     /// Nothing when the node did not answer.
     kept: Option<Vec<Kept>>,
+    /// The call, if it is overdue and still running.
+    late: Option<BoxFuture<Option<Vec<Kept>>>>,
 }
+
+/// The shards that an overdue call made durable after all: chunk, shard index and node.
+type LateShards = Vec<(usize, u8, NodeId)>;
 
 struct Spread {
     inner: Arc<Inner>,
@@ -137,10 +144,19 @@ pub(crate) async fn spread(
 
 impl Spread {
     async fn run(mut self) {
-        let mut running = FuturesUnordered::new();
+        let (mut running, mut late) = (FuturesUnordered::new(), FuturesUnordered::new());
         running.extend(self.send());
-        while let Some(sent) = running.next().await {
-            self.take(sent);
+        loop {
+            let awaits_late = !late.is_empty() && self.is_awaited();
+            tokio::select! {
+                biased;
+                Some(mut sent) = running.next() => {
+                    late.extend(late_shards(&mut sent));
+                    self.take(sent);
+                }
+                Some(shards) = late.next(), if awaits_late => self.take_late(shards),
+                else => break,
+            }
             running.extend(self.send());
             self.answer(false);
         }
@@ -215,9 +231,19 @@ impl Spread {
         let drives: Vec<DriveId> = shards.iter().map(|(drive, _)| *drive).collect();
         let bodies: Vec<Shard> =
             shards.iter().map(|(_, shard)| (shard.header, shard.body.clone())).collect();
+        let bytes = bodies.iter().map(|(_, body)| body.len()).sum();
+        let may_be_late = class == Class::ShardForeground && node != inner.settings.node;
+        let (sender, put) = (Arc::clone(&inner), Put { drives, shards: bodies, away });
+        let mut put: BoxFuture<_> =
+            Box::pin(async move { sender.put_shards(node, class, put).await });
         Box::pin(async move {
-            let kept = inner.put_shards(node, class, Put { drives, shards: bodies, away }).await;
-            Sent { node, shards, kept }
+            tokio::select! {
+                biased;
+                kept = &mut put => return Sent { node, shards, kept, late: None },
+                () = inner.overdue(bytes), if may_be_late => {}
+            }
+            inner.note_failure(node, &NetError::Elapsed.into());
+            Sent { node, shards, kept: None, late: Some(put) }
         })
     }
 
@@ -229,7 +255,7 @@ impl Spread {
     }
 
     fn take(&mut self, sent: Sent) {
-        let Sent { node, shards, kept } = sent;
+        let Sent { node, shards, kept, .. } = sent;
         if kept.is_none() {
             self.failed_nodes.insert(node);
         }
@@ -237,7 +263,7 @@ impl Spread {
             let kept = kept.as_ref().and_then(|kept| kept.get(at));
             if kept == Some(&Kept::Durable) {
                 if let Some(chunk) = &mut self.chunks[shard.chunk] {
-                    chunk.durable.push(node);
+                    chunk.durable.push((shard.header.index, node));
                 }
                 continue;
             }
@@ -248,6 +274,20 @@ impl Spread {
             }
             self.pending.push(shard);
         }
+    }
+
+    fn take_late(&mut self, shards: LateShards) {
+        for (chunk, index, node) in shards {
+            if let Some(chunk) = &mut self.chunks[chunk] {
+                chunk.durable.push((index, node));
+            }
+        }
+    }
+
+    /// Whether a caller still waits for a chunk.
+    fn is_awaited(&self) -> bool {
+        let mut answers = self.chunks.iter().flatten().filter_map(|chunk| chunk.answer.as_ref());
+        answers.any(|answer| !answer.is_closed())
     }
 
     /// Answers for the chunks that are safe; at the end for all.
@@ -261,7 +301,7 @@ impl Spread {
                 true => Ok(chunk.stored),
                 false if !is_end => continue,
                 false if self.is_full => Err(PutError::Full),
-                false => Err(PutError::NotDurable { durable: distinct(&chunk.durable) }),
+                false => Err(PutError::NotDurable { durable: holders(&chunk.durable) }),
             };
             if let Some(answer) = self.chunks[at].as_mut().and_then(|chunk| chunk.answer.take()) {
                 // Who does not wait any more does not mind.
@@ -271,8 +311,9 @@ impl Spread {
     }
 
     fn is_safe(&self, chunk: &Chunk) -> bool {
-        let nodes = distinct(&chunk.durable);
-        let is_whole = chunk.durable.len() == chunk.shape.shards() || nodes > chunk.shape.needed();
+        let nodes = holders(&chunk.durable);
+        let indexes: BTreeSet<u8> = chunk.durable.iter().map(|(index, _)| *index).collect();
+        let is_whole = indexes.len() == chunk.shape.shards() || nodes > chunk.shape.needed();
         if !is_whole {
             return false;
         }
@@ -293,4 +334,45 @@ impl Spread {
 
 fn distinct(nodes: &[NodeId]) -> usize {
     nodes.iter().collect::<BTreeSet<_>>().len()
+}
+
+fn late_shards(sent: &mut Sent) -> Option<BoxFuture<LateShards>> {
+    let (put, node) = (sent.late.take()?, sent.node);
+    let shards = sent.shards.iter().map(|(_, shard)| (shard.chunk, shard.header.index, node));
+    let shards: LateShards = shards.collect();
+    Some(Box::pin(async move {
+        let results = shards.into_iter().zip(put.await.unwrap_or_default());
+        results.filter(|(_, kept)| *kept == Kept::Durable).map(|(shard, _)| shard).collect()
+    }))
+}
+
+/// Counts nodes that each have a different shard. Nodes with few shards choose first.
+fn holders(durable: &[(u8, NodeId)]) -> usize {
+    let mut copies = durable.to_vec();
+    copies.sort_by_key(|(_, node)| durable.iter().filter(|(_, other)| other == node).count());
+    let (mut indexes, mut nodes) = (BTreeSet::new(), BTreeSet::new());
+    for (index, node) in copies {
+        if !indexes.contains(&index) && nodes.insert(node) {
+            indexes.insert(index);
+        }
+    }
+    nodes.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::NodeId;
+
+    use super::holders;
+
+    #[test]
+    fn a_shard_on_two_nodes_counts_for_one_of_them() {
+        let check = |copies: &[(u8, u64)], expected| {
+            let copies: Vec<_> = copies.iter().map(|(index, at)| (*index, NodeId(*at))).collect();
+            assert_eq!(holders(&copies), expected, "{copies:?}");
+        };
+        check(&[(0, 1), (1, 2), (2, 1)], 2);
+        check(&[(0, 1), (1, 2), (2, 3), (1, 4)], 3);
+        check(&[(1, 1), (0, 1), (2, 1), (1, 2)], 2);
+    }
 }

@@ -15,7 +15,7 @@ use node_world::Instant;
 use super::{Inner, held};
 use crate::peer::{Kept, Shard};
 
-/// Longer than a writer tries.
+/// Longer than a writer tries, unless it is overloaded.
 const LOOKED_AFTER: Duration = Duration::from_secs(30);
 /// Chunks kept in mind; where there are more, a survey looks at all.
 const FRESH_MAX: usize = 100_000;

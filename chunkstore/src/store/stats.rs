@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use node_base::{DriveId, Epoch};
 
 use super::Store;
+use crate::admission::AdmissionStats;
 
 /// Chunks are counted by how many of their shards are missing: one, two, three, and more.
 pub(crate) const LACKING: usize = 4;
@@ -65,6 +66,8 @@ pub struct Stats {
     pub failed_calls: u64,
     /// Since the start: messages of others that are not of this cluster, or not to be read.
     pub refused_messages: u64,
+    pub write_admission: AdmissionStats,
+    pub read_admission: AdmissionStats,
 }
 
 #[derive(Default)]
@@ -138,6 +141,8 @@ impl Store {
             settled: counts.settled.load(Ordering::Relaxed).checked_sub(1).map(Epoch),
             failed_calls: counts.failed_calls.load(Ordering::Relaxed),
             refused_messages: counts.refused_messages.load(Ordering::Relaxed),
+            write_admission: self.0.writing.stats(),
+            read_admission: self.0.reading.stats(),
         }
     }
 }

@@ -4,6 +4,7 @@ mod cluster;
 mod join;
 mod leaders;
 mod levels;
+mod overload;
 mod recover;
 mod single;
 mod succession;

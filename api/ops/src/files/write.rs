@@ -13,12 +13,16 @@ use raft_meta::outcome::Noun;
 use raft_meta::query::{Denied, directory, lock};
 use raft_meta::table::acl::Target;
 use raft_meta::table::item::ItemId;
-use raft_meta::{Reader, Refusal, Scope, media_type};
+use raft_meta::{Reader, Refusal, Remember, Scope, media_type};
 
 use super::{Files, Operation};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::write::{FileWriter, Finished};
+
+/// From this size, a commit without an idempotency key gets one. The node then repeats it after an
+/// election, which spares the client sending the content again.
+const KEYED_BYTES_MIN: u64 = 4 << 20;
 
 /// A file's attributes other than its name and content.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -101,7 +105,8 @@ impl Files<'_> {
                 Ok(tenant.map(|tenant| tenant.settings.max_file_size_bytes))
             });
             let size_max = size_max.await?.unwrap_or(limits::FILE_MAX_DEFAULT);
-            let writer = FileWriter::new(self.ops, self.call.tenant(), self.ops.lease.ticket());
+            let ticket = self.ops.lease.ticket_for(self.call.user());
+            let writer = FileWriter::new(self.ops, self.call.tenant(), ticket);
             Ok(StagedContent { size_max, size: 0, writer })
         };
         self.run(Operation::Write, start).await
@@ -131,7 +136,7 @@ impl Files<'_> {
             media_type::check(details.mime_type.as_deref())?;
             let size_max = self.check_write(destination.clone()).await?;
             let (ops, call) = (self.ops.clone(), self.call.clone());
-            let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket());
+            let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket_for(call.user()));
             Ok(FileWrite {
                 ops,
                 call,
@@ -231,6 +236,11 @@ impl Ops {
     ) -> Result<CommitResult, OpError> {
         // The lease must stay open until the commit has a result.
         let ticket = finished.ticket.clone();
+        let keyed = (call.remember.is_none() && finished.size >= KEYED_BYTES_MIN).then(|| {
+            let key = format!("{:032x}", self.world.random());
+            Box::new(Call { remember: Some(Remember::new(key, finished.sha256)), ..call.clone() })
+        });
+        let call = keyed.as_deref().unwrap_or(call);
         let output = if finished.chunks.len() <= limits::MANIFEST_PAGE {
             let copies = finished.unnamed.take();
             let file = NewFile { destination, content: details.with_content(finished) };

@@ -4,6 +4,7 @@ mod batching;
 mod encryption;
 mod lasting;
 mod mending;
+mod overload;
 mod reading;
 mod strangers;
 mod writing;

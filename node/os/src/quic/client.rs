@@ -20,13 +20,13 @@ use super::{ENDING, REFUSED, settings};
 use crate::cause::chain;
 use crate::net::{Shared, now, pause, within};
 
-const CONNECT_MAX: Duration = Duration::from_secs(3);
+/// As long as an open connection may be silent: the handshake of a busy peer takes seconds.
+const CONNECT_MAX: Duration = settings::IDLE_MAX;
+/// The time that is shared by the addresses of a name before its last one.
+const OTHER_ADDRESSES_MAX: Duration = Duration::from_secs(3);
 /// How long a connection is used: the next one shows the certificates as they are then.
 const AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
 
-/// A connection on which nothing moves for this long, while something is waited for, is given up:
-/// below what any message about shards may take.
-const SILENT_MAX: Duration = Duration::from_secs(2);
 /// A message without a reply for this long casts doubt on its peer. A process that has ended says
 /// nothing over UDP, but its machine refuses connections over TCP, at the same port.
 const DOUBT_AFTER: Duration = Duration::from_millis(200);
@@ -65,43 +65,20 @@ impl Open {
         let age = clock().duration_since(self.made);
         self.connection.close_reason().is_none() && age < AGE_MAX
     }
-
-    /// Counts what comes of replies, and what the peer reads of messages. That it acknowledges them
-    /// is its machine's work, and says nothing of the peer.
-    fn moved(&self) -> u64 {
-        let came = self.connection.stats().frame_rx;
-        came.stream + came.max_data + came.max_stream_data
-    }
 }
 
-/// A message on its way, and the wait for its reply.
-struct Waiting<'a> {
-    open: &'a Open,
+/// A message on its way, and the wait for its reply. Giving it up leaves the connection to the
+/// other messages: that of a lost peer ends by its idle timeout, or by a stateless reset.
+struct Waiting {
     stream: SendStream,
-    begun: Instant,
-    /// What had moved then.
-    moved: u64,
     answered: bool,
 }
 
-impl<'a> Waiting<'a> {
-    fn begin(open: &'a Open, stream: SendStream) -> Self {
-        Self { open, stream, begun: clock(), moved: open.moved(), answered: false }
-    }
-}
-
-impl Drop for Waiting<'_> {
+impl Drop for Waiting {
     fn drop(&mut self) {
-        if self.answered {
-            return;
-        }
-        // What is not sent yet need not be. Only a stream that was reset before cannot be.
-        let _ = self.stream.reset(ENDING);
-        // The peer may have restarted without this end's noticing: the next message finds out. Who
-        // waits no longer because another node was quicker has nothing to say about this one.
-        let waited = clock().duration_since(self.begun) >= SILENT_MAX;
-        if waited && self.open.moved() == self.moved {
-            self.open.connection.close(ENDING, b"no reply");
+        if !self.answered {
+            // What is not sent yet need not be. Only a stream that was reset before cannot be.
+            let _ = self.stream.reset(ENDING);
         }
     }
 }
@@ -160,7 +137,7 @@ async fn exchange(
 ) -> Result<Result<Bytes, NetError>, Broken> {
     let unsent = |error: &ConnectionError| Broken { sent: false, why: failure(error) };
     let (send, mut receive) = open.connection.open_bi().await.map_err(|error| unsent(&error))?;
-    let mut waiting = Waiting::begin(open, send);
+    let mut waiting = Waiting { stream: send, answered: false };
     let broken = |error: FrameError| {
         let lost = open.connection.close_reason();
         let why = lost.map_or_else(|| NetError::Broken(chain(&error)), |why| failure(&why));
@@ -308,17 +285,17 @@ async fn connect(
     let mut config = ClientConfig::new(shown.quic_client.clone());
     let found = resolve(endpoint, &to.address).await?;
     // The network of the first one may be down.
-    let share = CONNECT_MAX / found.len().max(1) as u32;
+    let (count, share) = (found.len(), OTHER_ADDRESSES_MAX / found.len().max(1) as u32);
     let mut last = unreachable(format!(
         "'{}' does not resolve to an address of this node's IP version",
         to.address
     ));
-    for address in found {
+    for (number, address) in (1..).zip(found) {
         config.transport_config(settings::transport(class, address.ip()));
         let connecting = endpoint
             .connect_with(config.clone(), address, &name)
             .map_err(|error| unreachable(format!("'{}': {error}", to.address)))?;
-        match within(share, connecting).await {
+        match within(if number == count { CONNECT_MAX } else { share }, connecting).await {
             Some(Ok(connection)) => return Ok(connection),
             Some(Err(error)) => last = failure(&error),
             None => last = unreachable(format!("no response from {address} over UDP")),

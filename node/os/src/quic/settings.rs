@@ -26,7 +26,7 @@ const MESSAGES_MAX: u32 = 256;
 /// An idle connection is kept, so that a read does not begin with a handshake; a dead one is found
 /// out in this time, well below what repair waits for.
 const KEEP_ALIVE: Duration = Duration::from_secs(3);
-const IDLE_MAX: Duration = Duration::from_secs(10);
+pub(super) const IDLE_MAX: Duration = Duration::from_secs(10);
 /// What is received before it is acknowledged, where nothing is lost: 20 of Ethernet's packets. Of
 /// all settings this saved most time: from 0.20 to 0.31 of TCP's throughput.
 const ACKNOWLEDGED_BYTES: u32 = 20 * PACKET_OF_ETHERNET as u32;

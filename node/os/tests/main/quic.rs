@@ -69,7 +69,7 @@ async fn a_slow_peer_slows_nobody_else() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_silent_connection_is_given_up_for_a_new_one() {
+async fn a_message_that_is_given_up_ends_no_other() {
     let (a, b) = (node(1, anywhere()).expect("a port"), node(2, anywhere()).expect("a port"));
     let gate = Arc::new(Semaphore::new(0));
     let class = Class::ShardForeground;
@@ -86,9 +86,8 @@ async fn a_silent_connection_is_given_up_for_a_new_one() {
     let waiting = a.world.spawn(ask(LONG));
     // This end alone gives up: a peer that says that the time is over is not silent.
     assert!(a.world.within(Duration::from_secs(3), ask(LONG)).await.is_err());
-    let waiting = waiting.await.expect("it runs on");
-    assert!(matches!(waiting, Err(NetError::Broken(_))), "the connection is gone: {waiting:?}");
     gate.add_permits(1);
+    assert_eq!(waiting.await.expect("it runs on"), Ok(Bytes::from_static(b"x")));
     assert_eq!(ask(LONG).await, Ok(Bytes::from_static(b"x")));
 }
 

@@ -1,0 +1,127 @@
+//! Tells a slow cluster from one without a leader.
+//!
+//! A request fails only after a time in which nothing shows that the cluster works. The timeouts of
+//! messages and elections grow by a slack while this node observes delays, and are otherwise as
+//! configured. Waits are counted in steps, so that a pause of this process is not blamed on others.
+
+use std::sync::{Arc, Weak};
+
+use node_base::Duration;
+use node_world::{Instant, PeakDelay, World};
+use openraft::ServerState;
+use openraft::metrics::RaftServerMetrics;
+
+use crate::group::Group;
+use crate::settings::Settings;
+
+/// The most that is added to a timeout.
+pub(crate) const SLACK_MAX: Duration = Duration::from_secs(3);
+/// The slack is this many times the longest recent delay.
+const SLACK_FACTOR: u32 = 4;
+/// How often a waiting request looks for progress within the patience.
+const STEPS: u32 = 5;
+/// A request waits at most this many times the patience, however much else is committed.
+const PATIENCE_FACTOR: u32 = 9;
+
+/// The delays that this node has recently observed. Clones share them.
+#[derive(Clone)]
+pub(crate) struct Delays {
+    world: World,
+    /// Shorter delays fit the configured timeouts.
+    significant: Duration,
+    peak: Arc<PeakDelay>,
+}
+
+impl Delays {
+    pub(crate) fn new(world: &World, settings: &Settings) -> Self {
+        let significant = Duration::from_millis(settings.heartbeat_ms) * 3 / 4;
+        Self { world: world.clone(), significant, peak: Arc::default() }
+    }
+
+    /// Records something that was due at `since` and has happened now.
+    pub(crate) fn record_since(&self, since: Instant) {
+        let now = self.world.now();
+        if now.since(since) > self.significant {
+            self.peak.record(now, now.since(since));
+        }
+    }
+
+    /// Returns the time to add to a timeout, which is zero without overload.
+    pub(crate) fn slack(&self) -> Duration {
+        (self.peak.at(self.world.now()) * SLACK_FACTOR).min(SLACK_MAX)
+    }
+}
+
+impl Settings {
+    /// The longest wait of a request in a cluster that makes progress.
+    pub(crate) fn wait_max(&self) -> Duration {
+        self.patience() * PATIENCE_FACTOR
+    }
+}
+
+impl Group {
+    /// Waits for `work` while the cluster makes progress. `None` means that it was given up.
+    pub(crate) async fn while_progressing<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            biased;
+            output = work => Some(output),
+            () = self.stalled() => None,
+        }
+    }
+
+    async fn stalled(&self) {
+        let (patience, step) = (self.settings.patience(), self.settings.patience() / STEPS);
+        let (mut silence, mut applied) = (Duration::ZERO, None);
+        for _ in 0..STEPS * PATIENCE_FACTOR {
+            self.world.sleep(step).await;
+            let entry = self.machine.progress().borrow().entry;
+            let has_applied = applied.replace(entry).is_some_and(|before| before != entry);
+            let is_working = has_applied || self.led_a_quorum_within(step);
+            silence = if is_working { Duration::ZERO } else { silence + step };
+            // An election takes longer too.
+            if silence >= patience + self.delays.slack() * 3 {
+                return;
+            }
+        }
+    }
+
+    fn led_a_quorum_within(&self, span: Duration) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow();
+        let since = metrics.millis_since_quorum_ack.map(Duration::from_millis);
+        metrics.state == ServerState::Leader && since.is_some_and(|since| since < span)
+    }
+}
+
+/// Lets openraft start an election only after a silence that this node was awake for, plus the
+/// slack. Without delays, that is sooner than openraft's own timeout. Runs until the group is gone.
+pub(crate) async fn guard_elections(weak: Weak<Group>) {
+    let (mut silence, mut seen) = (Duration::ZERO, None);
+    while let Some(group) = weak.upgrade() {
+        let step = Duration::from_millis(group.settings.election_min_ms);
+        let (world, mut role) = (group.world.clone(), group.raft.server_metrics());
+        if !has_other_voters(&role.borrow()) {
+            group.raft.runtime_config().elect(true);
+        }
+        drop(group);
+        if role.wait_for(has_other_voters).await.is_err() {
+            return;
+        }
+        let due = world.now().after(step);
+        world.sleep(step).await;
+        let Some(group) = weak.upgrade() else { return };
+        group.delays.record_since(due);
+        let (slack, heard, vote) =
+            (group.delays.slack(), *group.heard.borrow(), role.borrow().vote);
+        // Under overload, an election that has begun gets time to finish.
+        let has_news = seen.replace((heard, vote)).is_some_and(|(heard_before, vote_before)| {
+            heard != heard_before || (vote != vote_before && !slack.is_zero())
+        });
+        silence = if has_news { Duration::ZERO } else { silence + step };
+        group.raft.runtime_config().elect(silence >= step + slack);
+    }
+}
+
+fn has_other_voters(metrics: &RaftServerMetrics<u64, String>) -> bool {
+    metrics.membership_config.membership().voter_ids().count() > 1
+}
