@@ -10,6 +10,7 @@
 //!
 //! Never here: the agreed tables or how they are agreed, HTTP, and what chunks are chunks of.
 
+mod admission;
 mod drive;
 mod hash_queue;
 mod keys;
@@ -20,6 +21,7 @@ mod store;
 mod tests;
 mod transfers;
 
+pub use admission::AdmissionStats;
 pub use chunkstore_core::cut::{Cutter, Parameters};
 pub use chunkstore_core::envelope::DataKey;
 pub use chunkstore_core::payload::{InvalidFrame, Payload};

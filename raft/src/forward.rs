@@ -81,14 +81,29 @@ impl Group {
         let message = self.world.random();
         let proposals = batch.iter().map(|waiting| Raw(&waiting.proposal)).collect();
         let request = pack(*self.cluster.borrow(), &Control::Propose { term, message, proposals });
-        let (node, limit) = (leader.node, self.settings.patience());
+        let (node, limit, sent_at) = (leader.node, self.settings.wait_max(), self.world.now());
         let call = self.world.net().call(leader, Class::Control, request, limit);
         let reply = tokio::select! {
             biased;
-            reply = call => reply?,
+            reply = self.while_progressing(call) => reply.ok_or(NetError::Elapsed)??,
             () = self.deposed(node) => return Err(NetError::Elapsed),
+            () = self.overtaken(sent_at) => return Err(NetError::Elapsed),
         };
+        let mut forwarded = self.forwarded.lock().unwrap_or_else(PoisonError::into_inner);
+        forwarded.newest_answered = forwarded.newest_answered.max(sent_at);
         Ok(unpack_reply(&reply).unwrap_or(ControlReply::Uncertain))
+    }
+
+    /// Ready when a message has had its time and a later one has its reply. The leader commits in
+    /// order, so the earlier one is lost and not queued.
+    async fn overtaken(&self, sent_at: Instant) {
+        let newest =
+            || self.forwarded.lock().unwrap_or_else(PoisonError::into_inner).newest_answered;
+        self.world.sleep(self.settings.patience()).await;
+        while newest() <= sent_at {
+            self.world.sleep(GRACE).await;
+        }
+        self.world.sleep(GRACE + self.delays.slack()).await;
     }
 
     /// Who no longer waits does not hear it.
@@ -115,7 +130,7 @@ impl Group {
 
     /// Ready when another node leads for a while: what a former leader does not answer by then is
     /// not worth the wait, because whoever asked can ask the new one.
-    async fn deposed(&self, leader: NodeId) {
+    pub(crate) async fn deposed(&self, leader: NodeId) {
         let mut metrics = self.raft.server_metrics();
         let other = |now: &Option<u64>| now.is_some_and(|now| now != leader.0);
         if metrics.wait_for(|now| other(&now.current_leader)).await.is_err() {
@@ -198,6 +213,8 @@ pub(crate) struct Forwarded {
     replies: BTreeMap<u128, watch::Receiver<Option<ControlReply>>>,
     /// Oldest first.
     kept_until: VecDeque<(Instant, u128)>,
+    /// When this node sent the latest of its own messages that has a reply.
+    newest_answered: Instant,
 }
 
 impl Forwarded {

@@ -22,6 +22,7 @@ use crate::log::{LogError, LogStore};
 use crate::machine::{Machine, RULES, Rules};
 use crate::network::Network;
 use crate::older::Acknowledged;
+use crate::overload::{self, Delays};
 use crate::pacing::FollowerReads;
 use crate::proof::{self, ProofError};
 use crate::propose::{self, ProposeError};
@@ -570,12 +571,13 @@ async fn start(
     let config = Arc::new(settings.openraft().map_err(OpenError::Settings)?);
     let opened = open_files(&world, node, &path, &settings, rules).await?;
     let Opened { folder, machine, closed, log } = opened;
-    let (cluster, known_cluster) =
-        watch::channel(folder.identity().and_then(|identity| identity.cluster));
+    let (cluster, known_cluster) = watch::channel(folder.identity().and_then(|it| it.cluster));
     let broken = watch::channel(None).0;
     let (higher, votes) = mpsc::unbounded_channel();
     let (follower_reads, addresses) = (FollowerReads::default(), Arc::default());
+    let delays = Delays::new(&world, &settings);
     let network = Network {
+        delays: delays.clone(),
         world: world.clone(),
         cluster: known_cluster,
         broken: broken.clone(),
@@ -604,6 +606,7 @@ async fn start(
         machine,
         log,
         addresses,
+        delays,
         cluster,
         check: rules.check,
         known_level: node_base::FIRST_LEVEL.into(),
@@ -623,8 +626,7 @@ async fn start(
         gossip_handler: std::sync::OnceLock::new(),
     });
     let weak = Arc::downgrade(&group);
-    world.net().serve(Class::Consensus, Arc::new(ConsensusHandler(weak.clone())));
-    world.net().serve(Class::Control, Arc::new(ControlHandler(weak.clone())));
+    serve(&group);
     let tasks = vec![
         world.spawn(propose::run(weak.clone(), Gatherer::new(&world, proposed))),
         world.spawn(forward::run(weak.clone(), Gatherer::new(&world, forwarded))),
@@ -632,10 +634,17 @@ async fn start(
         world.spawn(deposed::run(weak.clone(), votes)),
         world.spawn(members::run(weak.clone())),
         world.spawn(succession::run(weak.clone())),
+        world.spawn(overload::guard_elections(weak.clone())),
         world.spawn(keep(world.clone(), weak)),
     ];
     elect_the_only_voter(&group).await;
     Ok(Raft { group, tasks, closed })
+}
+
+fn serve(group: &Arc<Group>) {
+    let net = group.world.net();
+    net.serve(Class::Consensus, Arc::new(ConsensusHandler(Arc::downgrade(group))));
+    net.serve(Class::Control, Arc::new(ControlHandler(Arc::downgrade(group))));
 }
 
 pub(crate) fn open_tables(

@@ -31,6 +31,7 @@ mod network;
 mod noted;
 mod notice;
 mod older;
+mod overload;
 mod pacing;
 mod proof;
 mod propose;

@@ -117,41 +117,33 @@ impl Group {
         if size > max {
             return Err(ProposeError::TooLarge { size, max });
         }
-        let until = self.world.now().after(self.settings.patience());
-        let mut may_have_happened = false;
+        let (mut may_have_happened, mut is_pending) = (false, false);
         let stamped_at = self.world.wall();
-        loop {
+        let attempts = async {
             // Once a wrong clock is corrected, the leader would accept the time in the proposal.
-            let is_misdated = stamped_at.since(self.world.wall()) > CLOCKS_DIFFER_MAX;
-            let left = if is_misdated { Duration::ZERO } else { until.since(self.world.now()) };
-            if left.is_zero() && may_have_happened {
-                return Err(ProposeError::uncertain());
-            }
-            if left.is_zero() {
-                return Err(ProposeError::Unavailable { retry_after: RETRY_AFTER });
-            }
-            let answer = async {
-                match self.leader() {
+            while stamped_at.since(self.world.wall()) <= CLOCKS_DIFFER_MAX {
+                is_pending = true;
+                let answer = match self.leader() {
                     Leader::This => self.propose_here(proposal.clone()).await,
                     Leader::Other(_) => self.forward(proposal.clone()).await,
                     Leader::Unknown => Err(Unanswered::NotLeader),
+                };
+                is_pending = false;
+                may_have_happened |= answer == Err(Unanswered::Uncertain);
+                match answer {
+                    Err(Unanswered::NotLeader) => self.pause().await,
+                    Err(Unanswered::Uncertain) if is_keyed => self.pause().await,
+                    answer => return answer,
                 }
-            };
-            let answered = self.world.within(left, answer).await;
-            let answered = answered.unwrap_or(Err(Unanswered::Uncertain));
-            match answered {
-                Ok(outcome) => return Ok(outcome),
-                Err(Unanswered::NotLeader) => self.pause().await,
-                Err(Unanswered::Uncertain) if is_keyed => {
-                    may_have_happened = true;
-                    self.pause().await;
-                }
-                Err(Unanswered::Uncertain) => return Err(ProposeError::uncertain()),
-                Err(Unanswered::Stopped(_)) if may_have_happened => {
-                    return Err(ProposeError::uncertain());
-                }
-                Err(Unanswered::Stopped(why)) => return Err(ProposeError::Stopped(why)),
             }
+            Err(Unanswered::NotLeader)
+        };
+        let answer = self.while_progressing(attempts).await;
+        match answer {
+            Some(Ok(outcome)) => Ok(outcome),
+            _ if may_have_happened || is_pending => Err(ProposeError::uncertain()),
+            Some(Err(Unanswered::Stopped(why))) => Err(ProposeError::Stopped(why)),
+            _ => Err(ProposeError::Unavailable { retry_after: RETRY_AFTER }),
         }
     }
 

@@ -318,7 +318,8 @@ impl Ops {
             }
         }
         let verify = Box::pin(self.verify(here, slot.clone()));
-        let (verified, written) = join(verify, Box::pin(self.write_queued(new, Some(slot)))).await;
+        let write = Box::pin(self.write_queued(new, Some(slot), Some(call.user())));
+        let (verified, written) = join(verify, write).await;
         taken.extend(verified);
         taken.extend(
             new_known

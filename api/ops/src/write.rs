@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::{Bytes, BytesMut};
 use chunkstore::{ChunkKey, Cutter, HASH_GROUP_BYTES, HashSlot, StoredChunk};
 use node_base::limits::{CDC_MAX, CDC_MIN};
-use node_base::{Duration, Generation, Sha256, TenantId};
+use node_base::{Duration, Generation, Sha256, TenantId, UserId};
 use node_world::{Instant, Task};
 use raft_meta::command::{NewChunk, Written};
 use raft_meta::query::chunk::Standing;
@@ -205,8 +205,9 @@ impl ChunkWriter {
             chunks.push(chunkstore::NewChunk { tenant, generation, payload, expected: None });
         }
         let (ops, unnamed) = (self.ops.clone(), Arc::clone(&self.unnamed));
+        let user = self.ticket.user();
         let written: GroupWrite = self.ops.world.spawn(async move {
-            let written = ops.write_chunks(chunks).await;
+            let written = ops.write_queued(chunks, None, user).await;
             written.iter().flatten().for_each(|chunk| unnamed.add(chunk));
             written.into_iter().collect()
         });
@@ -271,7 +272,7 @@ impl Ops {
         &self,
         chunks: Vec<chunkstore::NewChunk>,
     ) -> Vec<Result<NewChunk, OpError>> {
-        self.write_queued(chunks, None).await
+        self.write_queued(chunks, None, None).await
     }
 
     /// Like [`Self::write_chunks`]. With a slot, the chunks are hashed with others of its queue.
@@ -279,9 +280,10 @@ impl Ops {
         &self,
         chunks: Vec<chunkstore::NewChunk>,
         slot: Option<HashSlot>,
+        user: Option<UserId>,
     ) -> Vec<Result<NewChunk, OpError>> {
         let generations: Vec<Generation> = chunks.iter().map(|chunk| chunk.generation).collect();
-        let stored = self.store.put_queued(chunks, slot).await.into_iter();
+        let stored = self.store.put_queued(chunks, slot, user).await.into_iter();
         let pairs = stored.zip(generations);
         pairs.map(|(stored, generation)| Ok(written(generation, stored?))).collect()
     }
@@ -303,7 +305,7 @@ impl Ops {
             let payload = plain.clone().into();
             chunks.push(chunkstore::NewChunk { tenant, generation, payload, expected: None });
         }
-        let mut written = self.write_chunks(chunks).await.into_iter();
+        let mut written = self.write_queued(chunks, None, ticket.user()).await.into_iter();
         let finish = |file: &ChunkedFile| {
             let chunks: Vec<_> = written.by_ref().take(file.chunks.len()).collect();
             let unnamed = Arc::new(Unnamed { ops: self.clone(), tenant, copies: Mutex::default() });

@@ -17,7 +17,7 @@ use node_base::{Duration, NodeId};
 use node_world::Class;
 
 use super::wire::Wanted;
-use super::{FOREGROUND_MAX, Reply, Request, Shard};
+use super::{Reply, Request, Shard};
 use crate::store::{Inner, held};
 
 /// The shortest wait before a hedged request, which may repeat a whole message.
@@ -106,7 +106,11 @@ impl Inner {
             chunk.peers = peers.into();
         }
         // After a timeout, the caller finds that shards are missing.
-        let _ = self.world.within(FOREGROUND_MAX, Box::pin(self.run_fetch(chunks))).await;
+        tokio::select! {
+            biased;
+            () = Box::pin(self.run_fetch(chunks)) => {}
+            () = self.overdue(0) => {}
+        }
     }
 
     async fn run_fetch(self: &Arc<Self>, chunks: &mut [Fetch]) {

@@ -38,6 +38,7 @@ use node_base::{ClusterMap, DriveId};
 use node_world::{Instant, World};
 use tokio::sync::Semaphore;
 
+use crate::admission::Admission;
 use crate::drive::identity::OpenError;
 use crate::drive::index::Print;
 use crate::drive::{Drive, DriveSettings};
@@ -60,8 +61,8 @@ pub(crate) struct Inner {
     pub(crate) drives: Vec<Arc<Drive>>,
     pub(crate) peers: Peers,
     layout: RwLock<Arc<Layout>>,
-    writing: Arc<Semaphore>,
-    reading: Semaphore,
+    writing: Admission,
+    reading: Admission,
     mending: Arc<Semaphore>,
     pub(crate) transfers: Transfers,
     repairing: repair::Budget,
@@ -111,8 +112,8 @@ impl Store {
             world: world.clone(),
             peers: Peers::default(),
             layout: RwLock::default(),
-            writing: Arc::new(Semaphore::new(settings.in_flight_bytes as usize)),
-            reading: Semaphore::new(settings.in_flight_bytes as usize),
+            writing: Admission::new(world, settings.in_flight_bytes),
+            reading: Admission::new(world, settings.in_flight_bytes),
             mending: Arc::new(Semaphore::new(MENDING_MAX)),
             transfers: Transfers::default(),
             repairing: repair::Budget::default(),

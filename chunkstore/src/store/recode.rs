@@ -75,7 +75,7 @@ impl Store {
         let _in_hand = self.0.repairing.take(&self.0.world, in_hand).await;
         let payload = self.get_behind(key).await?.into();
         let chunk = NewChunk { tenant: key.tenant, generation, payload, expected: Some(key.hash) };
-        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardBackground, None);
+        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardBackground, None, None);
         let stored = put.await.pop().unwrap_or(Err(PutError::NotDurable { durable: 0 }))?;
         stats::add(&self.0.counts.recoded_chunks, 1);
         Ok(stored)

@@ -12,7 +12,7 @@ use chunkstore_core::shard::{ChunkKey, ShardHeader, checksum};
 use chunkstore_core::stripe::{Form, Shape, encode};
 use futures_util::future::join_all;
 use node_base::limits::CHUNK_MAX;
-use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId};
+use node_base::{ClusterMap, Generation, Profile, Sha256, TenantId, UserId};
 use node_world::Class;
 
 use super::encryption::WriteKey;
@@ -58,21 +58,23 @@ impl Store {
     ) -> Result<StoredChunk, PutError> {
         let _transfer = self.0.transfers.begin();
         let chunk = NewChunk { tenant, generation, payload: plain.into(), expected };
-        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardForeground, None);
+        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardForeground, None, None);
         let mut results = put.await;
         results.pop().unwrap_or(Err(PutError::NotDurable { durable: 0 }))
     }
 
     /// Stores chunks that share their syncs; answers for each in the order given.
     pub async fn put_many(&self, chunks: Vec<NewChunk>) -> Vec<Result<StoredChunk, PutError>> {
-        self.put_queued(chunks, None).await
+        self.put_queued(chunks, None, None).await
     }
 
     /// Like [`Self::put_many`]. With a slot, the chunks are hashed with others of its queue.
+    /// While writes have to wait, each `user` gets an equal share.
     pub async fn put_queued(
         &self,
         chunks: Vec<NewChunk>,
         slot: Option<HashSlot>,
+        user: Option<UserId>,
     ) -> Vec<Result<StoredChunk, PutError>> {
         let _transfer = self.0.transfers.begin();
         let mut batches: Vec<Vec<NewChunk>> = Vec::new();
@@ -89,8 +91,9 @@ impl Store {
             room = room.saturating_sub(len);
         }
         let slot = slot.or_else(|| (batches.len() > 1).then(|| HashQueue::default().reserve()));
-        let put =
-            |batch| Arc::clone(&self.0).put_batch(batch, Class::ShardForeground, slot.clone());
+        let put = |batch| {
+            Arc::clone(&self.0).put_batch(batch, Class::ShardForeground, slot.clone(), user)
+        };
         let batches: Vec<_> = batches.into_iter().map(put).collect();
         drop(slot);
         join_all(batches).await.into_iter().flatten().collect()
@@ -104,12 +107,11 @@ impl Inner {
         chunks: Vec<NewChunk>,
         class: Class,
         slot: Option<HashSlot>,
+        user: Option<UserId>,
     ) -> Vec<Result<StoredChunk, PutError>> {
         let keys = self.write_keys(&chunks).await;
         let bytes = chunks.iter().map(|chunk| chunk.payload.weight().min(CHUNK_MAX)).sum::<usize>();
-        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX).min(self.settings.in_flight_bytes);
-        // The semaphore is never closed.
-        let in_flight = Arc::clone(&self.writing).acquire_many_owned(bytes).await;
+        let in_flight = self.writing.admit(user, bytes as u64).await;
         let mut hashed = None;
         if let Some(slot) = slot {
             let payloads = chunks.iter().map(|chunk| chunk.payload.clone()).collect();

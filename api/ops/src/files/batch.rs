@@ -81,7 +81,7 @@ impl Files<'_> {
                 ops: self.ops.clone(),
                 call: self.call.clone(),
                 share,
-                ticket: self.ops.lease.ticket(),
+                ticket: self.ops.lease.ticket_for(self.call.user()),
                 group: Vec::new(),
                 group_bytes: 0,
                 in_flight: VecDeque::new(),

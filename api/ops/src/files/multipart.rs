@@ -72,7 +72,7 @@ impl Files<'_> {
         });
         let size_max = self.run(Operation::PutChunks, check).await?;
         let (ops, call) = (self.ops.clone(), self.call.clone());
-        let writer = ChunkWriter::new(&ops, call.tenant(), ops.lease.ticket());
+        let writer = ChunkWriter::new(&ops, call.tenant(), ops.lease.ticket_for(call.user()));
         Ok(PartWrite {
             ops,
             call,

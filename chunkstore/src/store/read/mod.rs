@@ -20,10 +20,10 @@ use node_base::buffer::Buffers;
 use node_base::plant::{self, Bug};
 use node_base::sha256;
 use node_world::Class;
-use tokio::sync::SemaphorePermit;
 
 use super::error::GetError;
 use super::{Inner, Store};
+use crate::admission::Permit;
 use crate::drive::{Drive, Held, Prefetched, ReadError};
 use crate::keys::KeyError;
 use crate::peer::Collected;
@@ -157,11 +157,8 @@ struct Reading {
 
 impl Inner {
     /// Waits until so many bytes may be on their way out.
-    async fn reading_room(&self, bytes: u64) -> Option<SemaphorePermit<'_>> {
-        let most = self.settings.in_flight_bytes;
-        let bytes = u32::try_from(bytes).unwrap_or(most).min(most);
-        // The semaphore is never closed.
-        self.reading.acquire_many(bytes).await.ok()
+    async fn reading_room(&self, bytes: u64) -> Permit {
+        self.reading.admit(None, bytes).await
     }
 
     async fn read_shared(

@@ -16,7 +16,7 @@ use crate::net::{Shared, within};
 use crate::tls::{Refused, Shown, node_of};
 
 /// How long the other end may take to say who it is.
-const HANDSHAKE_MAX: Duration = Duration::from_secs(5);
+const HANDSHAKE_MAX: Duration = settings::IDLE_MAX;
 /// Kibibytes of messages that one connection has in memory before they are whole.
 const ROOM_KIB: usize = 64 << 10;
 /// How long a connection is heard: its peer makes a new one after a day, and shows its certificate

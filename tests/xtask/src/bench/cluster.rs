@@ -13,6 +13,7 @@ mod large;
 mod load;
 mod loss;
 mod nodes;
+mod overload;
 mod quic;
 mod small;
 mod users;
@@ -68,6 +69,7 @@ pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("quic", quic::measure),
     ("idle", idle::measure),
     ("failover", failover::measure),
+    ("overload", overload::measure),
     ("dav", black_box::dav),
     ("connectors", black_box::connectors),
     ("audit", black_box::audit),

@@ -46,6 +46,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("quic", "Shard writes and reads between two nodes."),
     ("idle", "CPU time and disk writes in an idle minute of a three-node cluster."),
     ("failover", "The pause in writes and reads when the leader of three nodes is killed."),
+    ("overload", "20 uploads of 100 MB and a sync of 5,000 files beside 30 busy loops."),
     ("dav", "PUT and GET of 1 GiB, and PROPFIND of 10,000 entries, over WebDAV."),
     ("connectors", "Importing 2 GiB and 20,000 files from Samba; finding changes in 50,000 files."),
     ("audit", "10,000 downloads that are recorded in the audit log."),
