@@ -5,13 +5,18 @@ use std::collections::BTreeSet;
 use api_http::error::ApiError;
 use api_http::extract::{Query, id, invalid_query};
 use api_identity::caller::Authenticated;
+use api_ops::Call;
+use api_ops::meta::query::feed::FeedEntry;
 use api_ops::meta::query::restricted;
+use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::restrictions::{
-    ITEM_IDS_MAX, RestrictedItem, RestrictedItemList, RestrictionsQuery,
+    FeedRestrictions, ITEM_IDS_MAX, RestrictedItem, RestrictedItemList, RestrictionScope,
+    RestrictionsQuery,
 };
 use axum::Json;
 use axum::extract::State;
+use node_base::ShareId;
 
 use crate::present::item::item_id;
 use crate::state::ApiState;
@@ -37,10 +42,38 @@ pub(super) async fn list(
     let found = state.ops.query(&call, move |tables, viewer| {
         restricted::list(tables, viewer, share, only.as_ref(), after)
     });
-    let present =
-        |(id, hash)| RestrictedItem { id: item_id(id), fingerprint: format!("{hash:016x}") };
     let items: Vec<RestrictedItem> = found.await?.into_iter().map(present).collect();
     Ok(Json(RestrictedItemList { has_more: items.len() == restricted::PAGE_MAX, items }))
+}
+
+/// Returns the restrictions for the last page of a share's feed, unless that is needless or they
+/// do not fit. The page is also valid without them, so a failure only omits them.
+pub(super) async fn for_feed(
+    state: &ApiState,
+    call: &Call,
+    share: ShareId,
+    scope: RestrictionScope,
+    changes: &[FeedEntry],
+) -> Option<FeedRestrictions> {
+    let scope = if changes.len() > ITEM_IDS_MAX { RestrictionScope::All } else { scope };
+    let item = |change: &FeedEntry| match change.target {
+        Target::Item(id) => Some(id),
+        Target::Share(_) => None,
+    };
+    let only: Option<BTreeSet<ItemId>> =
+        (scope == RestrictionScope::Changed).then(|| changes.iter().filter_map(item).collect());
+    if only.as_ref().is_some_and(BTreeSet::is_empty) {
+        return None;
+    }
+    let found = state.ops.query(call, move |tables, viewer| {
+        restricted::list(tables, viewer, share, only.as_ref(), None)
+    });
+    let found = found.await.ok().filter(|found| found.len() < restricted::PAGE_MAX)?;
+    Some(FeedRestrictions { scope, items: found.into_iter().map(present).collect() })
+}
+
+fn present((id, hash): (ItemId, u64)) -> RestrictedItem {
+    RestrictedItem { id: item_id(id), fingerprint: format!("{hash:016x}") }
 }
 
 fn parse_item(field: &str, text: &str) -> Result<ItemId, ApiError> {

@@ -8,7 +8,7 @@ use api_client::{Client, Lookup};
 use api_types::v1::Item;
 use api_types::v1::folders::ROOT;
 use api_types::v1::shares::Share;
-use node_base::{Name, NameKey, NamePolicy};
+use node_base::{Name, NameKey, NamePolicy, ShareId};
 
 use self::anchor::Anchor;
 pub(crate) use self::anchor::{is_item_id, shared_list};
@@ -99,6 +99,20 @@ impl Place {
         };
         let share = ShareLabel { id: id.to_owned(), name: name.to_owned() };
         Ok(Self { share, start, names, is_folder })
+    }
+
+    /// Looks up a path that follows a share's id, which need not wait for [`Self::read`]. If this
+    /// returns `None`, [`Self::find`] has the result or the error.
+    pub(crate) async fn find_early(client: &Client, text: &str) -> Option<Found> {
+        let (share, path) = split(text);
+        let names: Vec<&str> = path.split('/').filter(|name| !name.is_empty()).collect();
+        if names.is_empty() || share.parse::<ShareId>().is_err() {
+            return None;
+        }
+        match Box::pin(client.lookup(share, &format!("/{}", names.join("/")))).await.ok()? {
+            Lookup::Found(item) => Some(Found::Item(*item)),
+            Lookup::Missing | Lookup::Unsupported => None,
+        }
     }
 
     fn anchor(&self) -> Option<&Anchor> {

@@ -50,6 +50,7 @@ async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
     let share = Share::new().await;
     let ann = Person::new(&share);
     share.proxy.remove_route("/sync/restrictions");
+    share.proxy.remove_feed_restrictions();
     share.proxy.remove_route("/sync/predecessors");
     ann.write("pay.txt", b"first");
     ann.sync().await;

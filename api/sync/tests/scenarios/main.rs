@@ -14,6 +14,7 @@ mod parts;
 mod person;
 mod proxy;
 mod refusals;
+mod round_trips;
 mod share;
 mod slices;
 mod staying;

@@ -1,13 +1,16 @@
-//! Work that runs ahead: uploads during folder creation, downloads and feed pages in memory.
+//! Work that runs ahead: uploads during folder creation, downloads in memory, and later slices.
+
+use std::time::Duration;
 
 use api_sync_core::Step;
-use api_sync_engine::remote::read_ahead::ReadAhead;
 use api_sync_engine::transfer::jobs::{self, Target};
 use api_sync_engine::transfer::queue::Queue;
-use api_types::v1::sync::ChangesQuery;
+use api_types::v1::error::ErrorCode;
 use node_base::limits::BATCH_ITEMS_MAX;
+use serde_json::json;
 use tokio::sync::watch;
 
+use super::slices::sliced;
 use super::{Person, Share, alike};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -57,29 +60,67 @@ async fn a_downloaded_batch_is_written_only_when_that_is_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_read_ahead_are_used_once_and_never_end_a_pull() {
+async fn a_slice_starts_while_the_one_before_it_transfers() {
     let share = Share::new().await;
-    let ann = Person::new(&share);
-    ann.sync().await;
-    let (engine, cursor) = (ann.engine(), ann.state().cursor().expect("read"));
-    let first =
-        ChangesQuery { cursor, share_id: Some(share.id.clone()), limit: Some(1), wait: None };
-    let (mut ahead, mut query) = (ReadAhead::default(), first.clone());
-    share.proxy.forget_requests();
-    for name in ["a", "b"] {
-        share.write(name, b"x");
-        ahead.extend(&engine.world, engine.client.clone(), first.clone());
+    let (ann, bob) = (sliced(&share), sliced(&share));
+    for path in ["a/1", "a/2", "b/1", "b/2", "c/1", "c/2"] {
+        ann.write(path, path.as_bytes());
     }
-    for (name, has_more) in [("a", true), ("b", true), ("c", false)] {
-        if !has_more {
-            share.write(name, b"x");
+    for (person, route) in [(&ann, "/files/batch"), (&bob, "/batch/download")] {
+        let (count, mut batches) = watch::channel(0);
+        share.proxy.hold(route.to_owned());
+        share.proxy.intercept(move |line| {
+            count.send_modify(|count| *count += usize::from(line.ends_with(route)));
+            None
+        });
+        let release = async {
+            let both = batches.wait_for(|count| *count > 1);
+            let has_overlap = tokio::time::timeout(Duration::from_secs(60), both).await.is_ok();
+            share.proxy.clear_faults();
+            has_overlap
+        };
+        let (figures, has_overlap) = tokio::join!(person.sync(), release);
+        assert_eq!((figures.files, has_overlap), (6, true), "{route}");
+        alike(person, &share);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_failure_in_one_queued_slice_is_reported_and_holds_up_no_other() {
+    let share = Share::new().await;
+    let ann = sliced(&share);
+    ["a/x", "b/x", "c/x", "d/x"].iter().for_each(|path| ann.write(path, path.as_bytes()));
+    share.proxy.refuse_once("/files/batch", ErrorCode::PermissionDenied, json!({}));
+    let (figures, outcome) = ann.sync_with(|_| ()).await;
+    assert_eq!((figures.files, outcome.problems.len()), (3, 1), "{:?}", outcome.problems);
+    let failed = outcome.problems[0].path.clone().expect("it names the file");
+    assert!(!share.files().contains_key(&failed));
+    assert_eq!(Vec::from_iter(ann.state().unsent().expect("read").paths), [failed]);
+    assert_eq!(ann.sync().await.files, 1);
+    alike(&ann, &share);
+}
+
+/// C2, and C4 for the file that moves after its upload was planned.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_import_leaves_clashes_and_changed_folders_to_the_next_pass() {
+    let share = Share::new().await;
+    let ann = sliced(&share);
+    share.write("m/clash/theirs", b"theirs");
+    for path in ["a/moved", "b/x", "c/x", "m/clash", "m/below/x", "z/x"] {
+        ann.write(path, path.as_bytes());
+    }
+    let (from, to, mut batches) = (ann.path("a/moved"), ann.path("z/moved"), 0);
+    share.proxy.intercept(move |line| {
+        batches += usize::from(line.ends_with("/files/batch"));
+        // The slice of `c` is planned only after that of `a` has ended.
+        if batches == 3 && from.exists() {
+            std::fs::rename(&from, &to).expect("moved");
         }
-        let page = ahead.page(&engine.client, &query).await.expect("a page");
-        assert_eq!((page.changes[0].name.as_deref(), page.has_more), (Some(name), has_more));
-        query.cursor = Some(page.cursor);
-    }
-    assert_eq!(share.proxy.requests().len(), 3);
-    ahead.extend(&engine.world, engine.client.clone(), first);
-    let page = ahead.page(&engine.client, &query).await.expect("a page");
-    assert!(page.changes.is_empty(), "a page for another cursor is dropped");
+        None
+    });
+    assert_eq!(ann.sync().await.files, 7, "the moved file is sent once");
+    alike(&ann, &share);
+    let files = share.files();
+    assert_eq!((files.len(), &files["z/moved"][..]), (7, &b"a/moved"[..]));
+    assert!(files.values().any(|content| content == b"m/clash"));
 }

@@ -166,6 +166,17 @@ impl Proxy {
         self.intercept(move |it| it.ends_with(end).then(|| StatusCode::NOT_FOUND.into_response()));
     }
 
+    /// Responds as a release does whose feed has no restrictions.
+    pub(super) fn remove_feed_restrictions(&self) {
+        self.rewrite(|line, body| {
+            if line.ends_with("/changes") {
+                let mut page: Value = serde_json::from_slice(body).expect("JSON");
+                page.as_object_mut().expect("an object").remove("restrictions");
+                *body = page.to_string().into();
+            }
+        });
+    }
+
     /// Refuses the next cursor as too old, with the history unchanged.
     pub(super) fn expire_cursor(&self) {
         let fields = json!({ "history_replaced": false });

@@ -7,7 +7,7 @@ use api_sync_engine::remote::feed::Feed;
 use super::{Person, Share, alike};
 
 /// Returns a client whose slices hold one folder each.
-fn sliced(share: &Share) -> Person {
+pub(super) fn sliced(share: &Share) -> Person {
     let mut person = Person::new(share);
     person.slice_entries = 1;
     person

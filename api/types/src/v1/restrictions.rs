@@ -33,3 +33,21 @@ pub struct RestrictedItemList {
     pub items: Vec<RestrictedItem>,
     pub has_more: bool,
 }
+
+/// Which items a page of the change feed lists restrictions for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RestrictionScope {
+    /// The items of the page's changes.
+    Changed,
+    /// All items of the share.
+    All,
+}
+
+/// The restricted items that come with a page of the change feed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FeedRestrictions {
+    /// It can be wider than the requested one.
+    pub scope: RestrictionScope,
+    pub items: Vec<RestrictedItem>,
+}

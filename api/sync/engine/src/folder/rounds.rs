@@ -22,7 +22,7 @@ use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::FilterChange;
 use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{sync, wait};
-use crate::remote::read_ahead::FetchedPage;
+use crate::remote::feed::FetchedPage;
 use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
 

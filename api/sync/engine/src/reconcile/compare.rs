@@ -17,6 +17,12 @@ use crate::state::{Edit, StateError};
 
 /// How often a pass scans before it gives up on folders that keep moving.
 const SCANS_MAX: usize = 5;
+/// An import's first slice is small, so that transfers start early. Two later ones are in memory at
+/// once. These divide the entries of an ordinary slice.
+const IMPORT_FIRST_DIVISOR: usize = 8;
+const IMPORT_LATER_DIVISOR: usize = 3;
+/// Likewise, the number of changed folders above which a first sync is an import.
+const IMPORT_FOLDERS_DIVISOR: usize = 256;
 
 /// The comparison of one pass.
 pub(super) struct Comparison {
@@ -26,6 +32,11 @@ pub(super) struct Comparison {
     pub(super) slice_entries: usize,
     /// The folders of the slices after the first.
     pub(super) later: VecDeque<Deferred>,
+    /// The transfers of a slice can run while the next one is loaded.
+    pub(super) may_import: bool,
+    /// In an import, the folders that have been found and not yet read. Nothing was synced before
+    /// it, so nothing can have been moved or deleted, and no slice depends on a later one.
+    pub(super) unread: Option<BTreeSet<String>>,
     /// Some of them were left to the next pass.
     pub(super) has_skipped_folders: bool,
     /// Items that came or went during the scan were left to the next pass.
@@ -82,6 +93,10 @@ impl Comparison {
         Ok(slice)
     }
 
+    pub(super) fn has_more(&self) -> bool {
+        !self.later.is_empty() || self.unread.as_ref().is_some_and(|it| !it.is_empty())
+    }
+
     /// Leaves the later folders that were never synced to another pass. Changes in the others need
     /// not wait for a large import.
     pub(super) fn postpone_new_folders(&mut self) -> Result<(), StateError> {
@@ -93,7 +108,7 @@ impl Comparison {
     /// Loads the next slice. A folder that has gained or lost items since the scan is left to the
     /// next pass, because they may have been moved.
     pub(super) fn next_slice(&mut self) -> Result<Slice, Failure> {
-        let (mut slice, mut entries) = (Slice::default(), 0);
+        let (mut slice, mut entries) = (self.import(self.slice_entries / IMPORT_LATER_DIVISOR)?, 0);
         while entries < self.slice_entries
             && let Some(next) = self.later.pop_front()
         {
@@ -112,11 +127,63 @@ impl Comparison {
         Ok(slice)
     }
 
+    /// Loads the next folders of an import, if this is one. A folder that has changed since the
+    /// scan, or in which a file meets a folder, is left to the next pass with all below it.
+    fn import(&mut self, entries_max: usize) -> Result<Slice, StateError> {
+        let (mut slice, mut entries, mut visited) = (Slice::default(), 0, Vec::new());
+        while entries < entries_max.max(1)
+            && let Some(folder) = self.unread.as_mut().and_then(BTreeSet::pop_first)
+        {
+            let listing = self.index.list(&folder);
+            let is_current = listing.as_ref().map(|it| it.digest) == self.index.digest(&folder);
+            let scan = self.with_spellings(&folder, listing);
+            let children = self.reader.read(&folder, &scan)?;
+            let local = children.local.iter().filter(|it| it.1.is_folder()).map(|it| it.0);
+            let remote = children.remote.iter().filter(|it| it.1.is_folder()).map(|it| it.0);
+            let below = Vec::from_iter(local.chain(remote).cloned());
+            let count = children.local.len().max(children.remote.len());
+            if !is_current || fingerprint(&children).is_none() {
+                self.has_skipped_folders = true;
+            } else if slice.add(&self.reader, &self.index, &folder, (scan, children))? {
+                self.unread.get_or_insert_default().extend(below);
+                entries += count.max(1);
+            }
+            visited.push(folder);
+        }
+        self.reader.edits.extend((!visited.is_empty()).then_some(Edit::Changed(visited)));
+        Ok(slice)
+    }
+
+    /// Returns the first slice without reading the other folders, if this pass can be an import.
+    fn begin_import(&mut self, changed: usize) -> Result<Option<Slice>, StateError> {
+        if !self.may_import
+            || changed <= self.slice_entries / IMPORT_FOLDERS_DIVISOR
+            || !self.reader.state.view()?.has_no_base()?
+        {
+            return Ok(None);
+        }
+        self.unread = Some([String::new()].into());
+        let mut slice = self.import(self.slice_entries / IMPORT_FIRST_DIVISOR)?;
+        self.reader.flush()?;
+        if slice.folders.is_empty() {
+            (self.unread, self.has_skipped_folders) = (None, false);
+            return Ok(None);
+        }
+        slice.scan.is_calm = true;
+        Ok(Some(slice))
+    }
+
     fn scan(&mut self, filters: &ActiveFilters) -> Result<Slice, Failure> {
         for _ in 0..SCANS_MAX {
             let (changed, mut cache) = self.refresh()?;
             // A mistyped selection must fail before anything leaves the base.
             filters.remember(&self.reader.state, &self.index)?;
+            // An import cannot correct a scan during which items were moved.
+            self.may_import &= cache.is_calm;
+            if let Some(slice) = self.begin_import(changed.len())? {
+                return Ok(slice);
+            }
+            self.may_import = false;
             let first = self.select(changed, &mut cache)?;
             let slice = self.load(&first, cache)?;
             self.reader.flush()?;

@@ -99,6 +99,11 @@ impl Replacements {
         steps.retain(|step| !api_sync_core::is_within(&paths, step.path()));
     }
 
+    /// Continues from what is stored, which must include this plan's changes so far.
+    pub(super) fn reload(&mut self, stored: Unsent) {
+        (self.unsent, self.stored) = (stored.clone(), stored);
+    }
+
     pub(super) fn sent(&mut self, path: &str) {
         self.unsent.paths.remove(path);
     }

@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{Base, Inode, Local, Remote, Step, join};
+use api_sync_core::{Base, Inode, Local, Remote, Step, join, split};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
 use node_base::limits::BATCH_ITEMS_MAX;
@@ -111,6 +111,14 @@ pub(super) struct Executor<'a> {
     pub(super) done: Done,
 }
 
+/// A plan whose transfers are in the queue, while the next slice is planned.
+pub(super) struct QueuedPlan {
+    pub(super) round: Round,
+    pub(super) steps: Vec<Step>,
+    pub(super) replacements: Replacements,
+    pub(super) done: Done,
+}
+
 /// Who does a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Side {
@@ -139,6 +147,16 @@ fn side(step: &Step) -> Side {
         | Step::Upload { .. }
         | Step::Forget { .. } => Side::Content,
     }
+}
+
+/// Splits steps into the new folders at their start and the rest.
+fn split_folders(steps: &[Step]) -> (&[Step], &[Step]) {
+    steps.split_at(steps.iter().take_while(|step| side(step) == Side::NewFolder).count())
+}
+
+/// Returns whether no step has to wait for the end of a transfer.
+pub(super) fn can_queue(steps: &[Step]) -> bool {
+    split_folders(steps).1.iter().all(|step| side(step) == Side::Content)
 }
 
 /// The paths here that something appears at, or vanishes from.
@@ -192,14 +210,7 @@ impl<'a> Executor<'a> {
 
     /// Does all steps. What one file meets does not stop the others, unless they would meet it too.
     pub(super) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
-        // These are on the server already, so a refusal is no reason to hold anything back.
-        let drafts = std::mem::take(&mut self.round.protection.existing);
-        for path in declare::send(&self, drafts).await?.keys() {
-            self.engine.warn(format!(
-                "the temporary file {path} could not be restricted like its document. Purge it \
-                 from the share's trash"
-            ));
-        }
+        self.declare_drafts().await?;
         let continues = |a, b| a == b || (a, b) == (Side::NewFolder, Side::Content);
         for run in steps.chunk_by(|a, b| continues(side(a), side(b))) {
             let ended = match run.first().map(side) {
@@ -216,8 +227,8 @@ impl<'a> Executor<'a> {
                     self.on_server(&steps).await
                 }
                 Some(Side::NewFolder | Side::Content) => {
-                    let folders = run.partition_point(|step| side(step) == Side::NewFolder);
-                    Box::pin(self.content(&run[..folders], &run[folders..])).await
+                    let (folders, rest) = split_folders(run);
+                    Box::pin(self.content(folders, rest)).await
                 }
                 None => Ok(()),
             };
@@ -229,7 +240,64 @@ impl<'a> Executor<'a> {
                 break;
             }
         }
-        if let Some(settled) = summaries::settled(&mut self, steps) {
+        let settled =
+            summaries::settled(&mut self.round, steps, &self.transfers.completed, &self.done);
+        self.settle(settled).await
+    }
+
+    /// Starts steps that [`can_queue`] accepts. The plan must be completed also after a failure.
+    pub(super) async fn queue(mut self, steps: Vec<Step>) -> (QueuedPlan, Result<(), Failure>) {
+        let (folders, rest) = split_folders(&steps);
+        let mut started = self.declare_drafts().await;
+        if started.is_ok() {
+            started = Box::pin(self.start(folders, rest)).await;
+        }
+        self.edits.extend(self.replacements.changes());
+        let started = started.and(self.write().await);
+        let Self { round, replacements, done, .. } = self;
+        (QueuedPlan { round, steps, replacements, done }, started)
+    }
+
+    /// Waits for the transfers of a queued plan. The `next` folders belong to the next plan.
+    pub(super) async fn complete(
+        mut self,
+        steps: &[Step],
+        next: &BTreeSet<String>,
+    ) -> Result<Done, Failure> {
+        self.transfers.wait_except(next).await?;
+        self.replacements.reload(self.state.unsent()?);
+        let is_own = |path: &str| !next.contains(split(path).0);
+        let completed = Vec::from_iter(self.transfers.completed.extract_if(.., |it| is_own(&it.0)));
+        let failed = Vec::from_iter(self.transfers.failed.extract_if(.., |it| is_own(it.0.path())));
+        for (path, ..) in &completed {
+            self.replacements.sent(path);
+        }
+        for (step, error) in failed {
+            self.fail_sending(&step, error);
+        }
+        self.edits.extend(self.replacements.changes());
+        self.write().await?;
+        if self.engine.world.is_stopping() {
+            return Err(Cause::Interrupted.into());
+        }
+        let settled = summaries::settled(&mut self.round, steps, &completed, &self.done);
+        self.settle(settled).await
+    }
+
+    /// These files are on the server already, so a refusal is no reason to hold anything back.
+    async fn declare_drafts(&mut self) -> Result<(), Failure> {
+        let drafts = std::mem::take(&mut self.round.protection.existing);
+        for path in declare::send(self, drafts).await?.keys() {
+            self.engine.warn(format!(
+                "the temporary file {path} could not be restricted like its document. Purge it \
+                 from the share's trash"
+            ));
+        }
+        Ok(())
+    }
+
+    async fn settle(self, settled: Option<Edit>) -> Result<Done, Failure> {
+        if let Some(settled) = settled {
             let _turn = self.state.take_turn().await;
             self.state.update(self.pair.root_id())?.commit_unsynced(&[settled])?;
         }

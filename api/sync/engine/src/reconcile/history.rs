@@ -57,6 +57,11 @@ impl History {
         std::mem::take(&mut self.edits)
     }
 
+    /// Returns whether the latest pass saw a departure.
+    pub(super) fn has_seen_any(&self) -> bool {
+        !self.seen.is_empty()
+    }
+
     pub(super) fn add(&mut self, departure: Departure, drafts: Vec<Inode>) {
         self.insert(departure, drafts, Stage::New);
     }

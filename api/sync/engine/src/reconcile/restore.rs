@@ -97,8 +97,9 @@ impl UsedItems {
     async fn update(&mut self, client: &Client, share_id: &str) -> Result<(), CallError> {
         loop {
             let (cursor, share_id) = (self.cursor.take(), Some(share_id.to_owned()));
-            let page =
-                client.changes(&ChangesQuery { cursor, share_id, limit: None, wait: None }).await?;
+            let page = client
+                .changes(&ChangesQuery { cursor, share_id, ..ChangesQuery::default() })
+                .await?;
             self.cursor = Some(page.cursor);
             for row in page.changes.into_iter().filter(|it| it.change_type != ChangeType::Deleted) {
                 let path = row.new_path.unwrap_or_default();

@@ -32,6 +32,8 @@ pub(super) struct Round {
     pub(super) is_first: bool,
     /// The pass has more than one slice.
     pub(super) is_sliced: bool,
+    /// Nothing was synced before the pass, and its folders are read slice by slice.
+    pub(super) is_import: bool,
     /// In the first slice, the conflict copies in all folders.
     pub(super) copies: Vec<String>,
     /// In the first slice, the other synced folders that hold the items of `left_elsewhere`.
@@ -58,6 +60,7 @@ pub(super) async fn first(
     window: Option<RangeInclusive<i64>>,
     habits: Habits,
     slice_entries: usize,
+    may_import: bool,
 ) -> Result<(Round, Comparison), Failure> {
     let mut filters = ActiveFilters::load(pair, state)?;
     let (slice, comparison) = loop {
@@ -67,6 +70,8 @@ pub(super) async fn first(
             keeps_marks: habits.keeps_marks,
             slice_entries,
             later: VecDeque::new(),
+            may_import,
+            unread: None,
             has_skipped_folders: false,
             has_skipped_items: false,
         };
@@ -80,7 +85,7 @@ pub(super) async fn first(
         }
     };
     let mut round = Round::new(engine, &comparison, slice, habits);
-    (round.is_first, round.is_sliced) = (true, !comparison.later.is_empty());
+    (round.is_first, round.is_sliced) = (true, comparison.has_more());
     for path in &filters.newly_elsewhere {
         let folder = filters.elsewhere[path].display();
         engine.warn(format!("{path} is left out here, because it is already synced at {folder}"));
@@ -155,6 +160,7 @@ impl Round {
             folders,
             is_first: false,
             is_sliced: true,
+            is_import: comparison.unread.is_some(),
             copies: Vec::new(),
             neighbours: BTreeMap::new(),
             left_elsewhere: comparison.reader.elsewhere.clone(),

@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use api_sync_core::{Base, BaseFile, Inode, Local, Remote, Stamp, Step, is_within, split};
+use api_types::v1::sync::SKIP_CREATED_MAX;
 use futures_util::FutureExt;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, Timestamp};
@@ -36,6 +37,9 @@ const EXPRESS_STEPS_MAX: usize = 32;
 const EXPRESS_BYTES_MAX: u64 = 32 << 20;
 /// How long a transfer that is in the way of a plan gets to end by itself.
 const CANCEL_AFTER: Duration = Duration::from_millis(250);
+
+/// The path and base entry of a transferred file, and the change time of a download.
+pub(super) type CompletedFile = (String, BaseFile, Option<i64>);
 
 /// What is needed to record the results of a job.
 pub(super) struct JobContext {
@@ -71,12 +75,14 @@ pub(crate) struct RunningTransfers {
     pub(super) edits: Vec<Edit>,
     /// The local folders whose names must be durable before the edits are.
     pub(super) touched: BTreeSet<PathBuf>,
-    /// Recorded since the current plan began, with the change time of each download.
-    pub(super) completed: Vec<(String, BaseFile, Option<i64>)>,
+    /// Recorded since the current plan began.
+    pub(super) completed: Vec<CompletedFile>,
     pub(super) failed: Vec<(Step, TransferError)>,
     pub(super) earlier_failures: BackgroundFailures,
     /// An upload was recorded since the last pull, so older pages of the feed may lack it.
     has_uploaded: bool,
+    /// The ids of the new items on the server that were recorded since the last pull.
+    created: Vec<String>,
 }
 
 /// Returns the stamp to remember for a file that was scanned at `seen`. Where a file system counts
@@ -107,6 +113,7 @@ impl RunningTransfers {
             failed: Vec::new(),
             earlier_failures: BackgroundFailures::default(),
             has_uploaded: false,
+            created: Vec::new(),
         }
     }
 
@@ -118,6 +125,10 @@ impl RunningTransfers {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.jobs.is_empty()
+    }
+
+    pub(super) fn is_in_foreground(&self) -> bool {
+        self.deadline.is_none()
     }
 
     pub(super) fn steps(&self) -> impl Iterator<Item = &Step> {
@@ -137,10 +148,18 @@ impl RunningTransfers {
         self.deadline = self.deadline.map(|_| self.engine.world.now().after(span));
     }
 
-    /// Call it before a pull. Returns whether an upload was recorded since the last one.
-    pub(super) fn begin_pull(&mut self) -> bool {
+    /// Call it before a pull. Returns whether an upload was recorded since the last one, and the
+    /// ids of the items that were created.
+    pub(super) fn begin_pull(&mut self) -> (bool, Vec<String>) {
         self.jobs.values_mut().for_each(|job| job.is_current = false);
-        std::mem::take(&mut self.has_uploaded)
+        (std::mem::take(&mut self.has_uploaded), std::mem::take(&mut self.created))
+    }
+
+    /// Call it for a new item whose entry in the server's tree is written before the next pull.
+    pub(super) fn note_created(&mut self, id: &str) {
+        if self.created.len() <= SKIP_CREATED_MAX {
+            self.created.push(id.to_owned());
+        }
     }
 
     /// Returns the number that the plan's first job will get.
@@ -178,6 +197,15 @@ impl RunningTransfers {
             }
         };
         Ok(self.record_until(is_done, timeout).await?.is_none() && !is_done(self))
+    }
+
+    /// Records results until only jobs in these folders are left.
+    pub(super) async fn wait_except(&mut self, folders: &BTreeSet<String>) -> Result<(), Failure> {
+        let is_done = |this: &Self| this.steps().all(|it| folders.contains(split(it.path()).0));
+        while !is_done(self) {
+            self.record_until(is_done, pending::<()>()).await?;
+        }
+        Ok(())
     }
 
     /// Records results until `event` ends, or until no job is left.
@@ -349,6 +377,9 @@ impl RunningTransfers {
                 if job.is_current && name == split(&path).1 && !id.is_empty() {
                     let node = Some(Node { parent: folder_id, name, file: Some(file) });
                     self.edits.push(Edit::Node { id: id.clone(), node });
+                    if matches!(step, Step::Upload { replaces: None, .. }) {
+                        self.note_created(&id);
+                    }
                 }
                 self.has_uploaded = true;
                 (BaseFile { id, version_id, stamp: lasting(stamp, seen), executable }, chunks, None)

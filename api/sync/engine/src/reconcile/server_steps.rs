@@ -172,6 +172,7 @@ fn take(
                 return Err(TransferError::ChangedThere(path));
             }
             executor.round.trees.remote.insert(path, Remote::Folder(folder.id.clone()));
+            executor.transfers.note_created(&folder.id);
         }
         (Step::MakeRemoteFolder { .. }, _) => return Err(TransferError::Unseen(path)),
         (_, _) => {}

@@ -9,24 +9,30 @@ use api_sync_core::{Local, LocalFile, Step, split};
 use crate::local::disk::Seen;
 use crate::local::index::{self, CONFLICT_MARK};
 use crate::local::scan::Scan;
-use crate::reconcile::execute::Executor;
+use crate::reconcile::execute::Done;
+use crate::reconcile::round::Round;
+use crate::reconcile::running::CompletedFile;
 use crate::state::Edit;
 use crate::state::changes::Summary;
 
 /// Returns `None` unless the plan only adds items or versions, and all its steps have succeeded.
-pub(super) fn settled(executor: &mut Executor<'_>, steps: &[Step]) -> Option<Edit> {
-    let Executor { round, transfers, done, .. } = executor;
+pub(super) fn settled(
+    round: &mut Round,
+    steps: &[Step],
+    completed: &[CompletedFile],
+    done: &Done,
+) -> Option<Edit> {
     let scanned = round.complete_since?;
     let mut files = 0;
     for step in steps {
         match step {
-            Step::Upload { path, .. } if path.contains(CONFLICT_MARK) => return None,
+            _ if step.path().contains(CONFLICT_MARK) => return None,
             Step::Upload { .. } | Step::Download { .. } => files += 1,
             Step::MakeLocalFolder { .. } | Step::MakeRemoteFolder { .. } => {}
             _ => return None,
         }
     }
-    if transfers.completed.len() != files || !done.failed.is_empty() || !done.overtaken.is_empty() {
+    if completed.len() != files || !done.failed.is_empty() || !done.overtaken.is_empty() {
         return None;
     }
     let Scan { mut tree, mut seen, blocked, .. } = std::mem::take(&mut round.scan);
@@ -38,7 +44,7 @@ pub(super) fn settled(executor: &mut Executor<'_>, steps: &[Step]) -> Option<Edi
     };
     unsettled.extend(tree.keys().filter(is_unplanned).map(parent));
     let mut downloaded = BTreeSet::new();
-    for (path, file, noted) in &transfers.completed {
+    for (path, file, noted) in completed {
         let (stamp, executable) = (file.stamp, file.executable);
         if let Some(noted) = *noted {
             let local = LocalFile { stamp, executable, same_as_base: None, same_as_remote: None };

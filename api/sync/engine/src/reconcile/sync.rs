@@ -2,8 +2,11 @@
 //!
 //! A pass makes either moves or everything else, so content is only compared and deleted when both
 //! sides agree on where each item is. It plans only the folders that changed, in slices.
+//! In a single round, a pass that settles all its folders is followed by a pull, and by no scan.
 //! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
+mod overlap;
+mod pull;
 mod single_file;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +17,6 @@ use api_sync_core::{
     Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, is_within, leave_out_names,
 };
 use api_types::v1::conflicts::Strategy;
-use futures_util::future::{OptionFuture, join};
 use node_base::{Duration, Timestamp};
 
 use crate::failure::Failure;
@@ -25,9 +27,9 @@ use crate::local::scan::{self, LeftAlone};
 use crate::local::trash::{Trash, time_in_name};
 use crate::local::{index, regenerated};
 use crate::reconcile::arrivals::Arrivals;
-use crate::reconcile::compare::moving_too_fast;
+use crate::reconcile::compare::{Comparison, moving_too_fast};
 use crate::reconcile::deletions::{self, Replacements};
-use crate::reconcile::execute::Executor;
+use crate::reconcile::execute::{Done, Executor, QueuedPlan, can_queue};
 use crate::reconcile::history::History;
 use crate::reconcile::moves::{self, MoveFailures};
 use crate::reconcile::omit::{Failures, drop_deletions};
@@ -36,8 +38,7 @@ use crate::reconcile::pair::Pair;
 use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{answers, filters, protection, recover, restore, transfers};
-use crate::remote::feed::{Feed, Pulled};
-use crate::remote::read_ahead::FetchedPage;
+use crate::remote::feed::{Feed, FetchedPage};
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
@@ -52,8 +53,6 @@ const TICK_MS: i64 = 20;
 /// A pass waits for its transfers this long, or this many times as long as its scan took.
 const PATIENCE_MIN: Duration = Duration::from_secs(1);
 const PATIENCE_FACTOR: u32 = 10;
-/// A page of the feed that is older than this does not replace a request.
-const PAGE_AGE_MAX: Duration = Duration::from_millis(200);
 /// Stored as the folder's identity while the base describes files of two folders. It matches none.
 const MIXED: &str = "mixed";
 
@@ -123,10 +122,10 @@ async fn run_passes(
         state.write_unsynced(&[Edit::Folder(folder.clone())])?;
     }
     let mut run = Run { page, ..Run::new(engine, pair, state, transfers, habits, history)? };
-    let cursor = state.cursor()?;
     while Box::pin(run.pass(is_other)).await? {}
     run.outcome.transferring = run.transfers.steps().count();
     run.outcome.is_unfinished |= run.has_postponed;
+    let mut acknowledged = run.acknowledged.take();
     let Run { mut feed, mut history, mut outcome, mut unread, since, arrivals, .. } = run;
     outcome.problems.append(&mut unread);
     outcome.new_copies = engine.take_copies();
@@ -151,11 +150,7 @@ async fn run_passes(
     if outcome.problems.is_empty() {
         settle_conflicts(engine).await;
     }
-    if let Some(now) = state.cursor()?.filter(|now| Some(now) != cursor.as_ref())
-        && let Err(error) = pair.device.acknowledge(&engine.client, &now).await
-    {
-        tracing::debug!(%error, "cannot report this device's cursor");
-    }
+    pull::acknowledge(&engine.client, &pair.device, state.cursor()?, &mut acknowledged).await;
     let trash = Trash::new(&pair.host, &pair.trash, &pair.root, engine.world.wall());
     engine.world.blocking(move || trash.prune()).await;
     Ok(outcome)
@@ -203,6 +198,12 @@ struct Run<'a> {
     feed: Feed,
     page: Option<FetchedPage>,
     transfers: &'a mut RunningTransfers,
+    /// The plan of the previous slice, if its transfers may still be running.
+    queued: Option<Box<QueuedPlan>>,
+    /// The latest pass needs no further scan, if all its folders are settled.
+    is_conclusive: bool,
+    /// The cursor that need not be reported.
+    acknowledged: Option<String>,
     /// The latest pass left files to a later round.
     has_postponed: bool,
     history: History,
@@ -244,6 +245,9 @@ impl<'a> Run<'a> {
             state,
             page: None,
             transfers,
+            queued: None,
+            is_conclusive: false,
+            acknowledged: state.cursor()?,
             has_postponed: false,
             feed: Feed::new(share_id, pair.folder_id.clone())
                 .with_single_file(pair.file.clone())
@@ -273,6 +277,10 @@ impl<'a> Run<'a> {
             return Ok(true);
         }
         Box::pin(self.arrivals.hand_over(&mut self.history)).await?;
+        let is_conclusive = std::mem::take(&mut self.is_conclusive) && !self.outcome.merged;
+        if is_conclusive && state.changed_folders()?.is_empty() {
+            return Ok(false);
+        }
         self.has_postponed = false;
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);
@@ -280,36 +288,26 @@ impl<'a> Run<'a> {
         let is_traced =
             (pair.merge || self.outcome.merged) && !self.history.restrictions.is_empty();
         let entries = if is_traced { usize::MAX } else { pair.slice_entries };
-        let (mut round, mut comparison) =
-            round::first(engine, pair, state, window, self.habits, entries).await?;
+        let may_import = self.transfers.is_in_foreground() && pair.file.is_none();
+        let (round, comparison) =
+            round::first(engine, pair, state, window, self.habits, entries, may_import).await?;
         let scan_took = engine.world.now().since(began);
         self.transfers.limit_waiting(PATIENCE_MIN.max(scan_took * PATIENCE_FACTOR));
-        let mut is_idle = true;
         // Then the next round does not repeat the work of this pass.
         let is_incremental = round.folders.is_empty()
             && pair.memory.watcher.as_ref().is_some_and(|watcher| !watcher.is_full());
-        let progress = loop {
-            state.check_anchor()?;
-            let progress = Box::pin(self.slice(round, now, is_other_folder)).await;
-            is_idle &= matches!(progress, Ok(Progress::Idle));
-            if self.transfers.has_backlog() {
-                self.has_postponed = true;
-                comparison.postpone_new_folders()?;
-            }
-            if comparison.later.is_empty()
-                || !matches!(progress, Ok(Progress::Idle | Progress::Executed))
-            {
-                break progress;
-            }
-            (round, comparison) = round::next(engine, comparison, self.habits).await?;
-        };
+        let (progress, is_idle, comparison) =
+            Box::pin(self.slices(round, comparison, now, is_other_folder)).await?;
+        let has_skipped = comparison.has_skipped_folders || comparison.has_skipped_items;
+        self.is_conclusive = matches!(progress, Ok(Progress::Idle | Progress::Executed))
+            && !(is_idle || has_skipped || is_other_folder)
+            && self.needs_no_scan(&comparison)?;
         pair.memory.replace_index(Some(comparison.index));
         if !self.transfers.is_empty() {
             self.outcome.look_took = scan_took;
         } else if is_idle && !is_incremental {
             self.outcome.look_took = engine.world.now().since(began);
         }
-        let has_skipped = comparison.has_skipped_folders || comparison.has_skipped_items;
         Ok(match progress? {
             Progress::Idle | Progress::Executed if self.content_passes >= CONTENT_PASSES_MAX => {
                 self.outcome.is_unfinished |= has_skipped || !is_idle;
@@ -321,6 +319,52 @@ impl<'a> Run<'a> {
             Progress::Restart => true,
             Progress::Stop => false,
         })
+    }
+
+    /// Runs the slices of a pass. Returns how the last one ended, and whether all were idle.
+    async fn slices(
+        &mut self,
+        mut round: Round,
+        mut comparison: Comparison,
+        scanned: i64,
+        is_other_folder: bool,
+    ) -> Result<(Result<Progress, Failure>, bool, Comparison), Failure> {
+        let mut is_idle = true;
+        loop {
+            self.state.check_anchor()?;
+            let progress = Box::pin(self.slice(round, scanned, is_other_folder)).await;
+            is_idle &= matches!(progress, Ok(Progress::Idle));
+            if self.queued.is_none() && self.transfers.has_backlog() {
+                self.has_postponed = true;
+                comparison.postpone_new_folders()?;
+            }
+            if !comparison.has_more()
+                || !matches!(progress, Ok(Progress::Idle | Progress::Executed))
+            {
+                return Ok((self.end_slices(progress).await, is_idle, comparison));
+            }
+            match round::next(self.engine, comparison, self.habits).await {
+                Ok(next) => (round, comparison) = next,
+                Err(failure) => {
+                    drop(self.end_slices(Ok(Progress::Stop)).await);
+                    return Err(failure);
+                }
+            }
+        }
+    }
+
+    /// Returns whether another scan could only find what the user has changed since this one. A
+    /// single round leaves that to the next. With a watcher, scans are partial anyway.
+    fn needs_no_scan(&self, comparison: &Comparison) -> Result<bool, Failure> {
+        if !self.transfers.is_in_foreground() || self.pair.memory.watcher.is_some() {
+            return Ok(false);
+        }
+        // A scan also finds the ids of filtered folders, ends departures, and deletes old parts.
+        let filters = self.state.filters()?;
+        Ok(filters.select.iter().all(|folder| folder.id.is_some())
+            && filters.unchecked.iter().all(|folder| folder.id.is_some())
+            && !self.history.has_seen_any()
+            && comparison.index.notes().parts.is_empty())
     }
 
     /// Plans and executes one slice. `scanned` is when the pass began its scan, in milliseconds.
@@ -348,6 +392,9 @@ impl<'a> Run<'a> {
         self.history.observe(&engine.client, is_on_server(pair, state)?, &round, &options).await?;
         let mut arrangement = arrange(&round.trees, &options);
         if !arrangement.steps.is_empty() {
+            if self.drain().await? {
+                return Ok(Progress::Stop);
+            }
             if self.transfers.make_way(&arrangement.steps).await? {
                 return Ok(Progress::Restart);
             }
@@ -368,7 +415,7 @@ impl<'a> Run<'a> {
         let is_complete = plan.skipped.is_empty()
             && plan.held.is_empty()
             && options.stuck.is_empty()
-            && self.transfers.is_empty();
+            && (self.transfers.is_empty() || self.queued.is_some());
         round.complete_since = self.since.filter(|_| is_complete);
         skipped.append(&mut plan.skipped);
         self.report(&round, &plan, skipped);
@@ -380,7 +427,10 @@ impl<'a> Run<'a> {
     }
 
     fn leave_out_transfers(&mut self, round: &mut Round) {
-        let held = self.transfers.held_paths(round);
+        let mut held = self.transfers.held_paths(round);
+        if self.queued.is_some() {
+            held.retain(|path| round.folders.contains(api_sync_core::split(path).0));
+        }
         // For the deletion guard, these files are still there.
         for path in held.iter().filter(|path| round.trees.local.contains_key(*path)) {
             for folder in super::folders::chain(api_sync_core::split(path).0).chain([""]) {
@@ -400,8 +450,15 @@ impl<'a> Run<'a> {
         options: &Options,
     ) -> Result<Progress, Failure> {
         let (engine, pair, state, planned) = (self.engine, self.pair, self.state, plan.steps.len());
+        let overlaps =
+            round.is_sliced && self.transfers.is_in_foreground() && can_queue(&plan.steps);
+        if !overlaps && self.drain().await? {
+            return Ok(Progress::Stop);
+        }
         let mut replacements = Replacements::new(state.unsent()?, &round, &plan.steps);
-        self.transfers.steps().for_each(|step| replacements.pending(step));
+        if !overlaps {
+            self.transfers.steps().for_each(|step| replacements.pending(step));
+        }
         self.omit(&round, &mut plan, options)?;
         let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
         let (client, tried) = (&engine.client, &mut self.restores);
@@ -438,17 +495,28 @@ impl<'a> Run<'a> {
             self.transfers.limit_waiting(Duration::from_secs(86_400));
         }
         transfers::announce(engine, &plan.steps);
-        let executor =
-            Executor::new(engine, pair, state, &mut self.feed, self.transfers, round, replacements);
-        let done = executor.run(&plan.steps).await?;
-        let is_last = done.stopped || self.content_passes >= CONTENT_PASSES_MAX;
-        let progress = match (done.stopped, changes_filters) {
+        if overlaps && !changes_filters {
+            return Box::pin(self.queue(round, plan.steps, replacements)).await;
+        }
+        let done = self.executor(round, replacements).run(&plan.steps).await?;
+        Ok(match (self.record(&plan.steps, done), changes_filters) {
             (true, _) => Progress::Stop,
             (false, true) => Progress::Restart,
             (false, false) => Progress::Executed,
-        };
-        self.failures.take(engine, &plan.steps, done, is_last, &mut self.outcome);
-        Ok(progress)
+        })
+    }
+
+    fn executor(&mut self, round: Round, replacements: Replacements) -> Executor<'_> {
+        let (engine, pair, state) = (self.engine, self.pair, self.state);
+        Executor::new(engine, pair, state, &mut self.feed, self.transfers, round, replacements)
+    }
+
+    /// Records the result of a plan. Returns whether the round has to stop.
+    fn record(&mut self, steps: &[Step], done: Done) -> bool {
+        let is_stopped = done.stopped;
+        let is_last = is_stopped || self.content_passes >= CONTENT_PASSES_MAX;
+        self.failures.take(self.engine, steps, done, is_last, &mut self.outcome);
+        is_stopped
     }
 
     /// Picks up the saves of which an earlier pass saw only a part. Returns whether the trees are
@@ -479,53 +547,6 @@ impl<'a> Run<'a> {
         Ok(self.state.write(&self.history.take_edits())?)
     }
 
-    /// Brings the server's tree up to date. If the server was restored, the base is void.
-    async fn pull(&mut self) -> Result<(), Failure> {
-        let (client, now) = (&self.engine.client, self.engine.world.wall().millis());
-        let has_uploaded = self.transfers.begin_pull();
-        if let Some(page) = self.page.take() {
-            let is_recent = self.engine.world.now().since(page.received) <= PAGE_AGE_MAX;
-            self.feed.start_from(page, is_recent && !has_uploaded);
-        }
-        let mut pull = self.feed.begin(self.state).await?;
-        // A new device saves two round trips. If this fails, it registers when it has to.
-        let register = pull.cursor().is_none().then(|| self.pair.device.register(client));
-        let (pulled, _) = Box::pin(join(pull.run(client), OptionFuture::from(register))).await;
-        let is_restored = pulled? == Pulled::HistoryLost;
-        if is_restored && !self.transfers.is_empty() {
-            // Their results would describe the lost history.
-            drop(pull);
-            self.transfers.cancel(|_| true).await?;
-            return Box::pin(self.pull()).await;
-        }
-        let restrictions = &mut self.history.restrictions;
-        let mut edits = restrictions.refresh(client, &mut pull, is_restored, now).await?;
-        if is_restored {
-            for id in restrictions.lost() {
-                let Some(path) = pull.tree.path(id)?.filter(|it| !it.is_empty()) else { continue };
-                self.engine.warn(format!(
-                    "the restore undid a change to the restrictions of {path}. Set them again \
-                     with `scaidrive acl`"
-                ));
-            }
-            self.restored_over.extend(self.state.base()?);
-            if restrictions.is_unlisted() {
-                let mut moved = BTreeMap::new();
-                for (path, base) in self.restored_over.iter().filter(|it| !it.1.id().is_empty()) {
-                    if pull.tree.path(base.id())?.is_some_and(|now| now != *path) {
-                        moved.insert(base.id().to_owned(), base.is_folder());
-                    }
-                }
-                restrictions.look_up(client, moved).await?;
-            }
-            self.history.unlink(&self.restored_over);
-            edits.extend(self.history.take_edits());
-            edits.push(Edit::ForgetBase);
-            self.outcome.merged = true;
-        }
-        Ok(pull.commit(edits)?)
-    }
-
     fn options(&self, other_folder: bool) -> Result<Options, Failure> {
         let (pair, now) = (self.pair, time_in_name(self.engine.world.wall()));
         Ok(Options {
@@ -549,17 +570,9 @@ impl<'a> Run<'a> {
             self.outcome.problems.push(moving_too_fast());
             return Ok(Progress::Stop);
         }
-        let (feed, replacements) = (&mut self.feed, Replacements::default());
-        let executor = Executor::new(
-            self.engine,
-            self.pair,
-            self.state,
-            feed,
-            self.transfers,
-            round,
-            replacements,
-        );
-        for (at, error) in moves::run(executor, moves).await? {
+        let executor = self.executor(round, Replacements::default());
+        let failed = moves::run(executor, moves).await?;
+        for (at, error) in failed {
             self.move_failures.take(&moves.steps[at], &moves.owners[at], error, &mut self.outcome);
         }
         Ok(Progress::Restart)
@@ -568,7 +581,9 @@ impl<'a> Run<'a> {
     /// Removes the steps that are not to be tried in this pass, and stores what the guard holds.
     fn omit(&mut self, round: &Round, plan: &mut Plan, options: &Options) -> Result<(), Failure> {
         let (memory, outcome) = (&self.pair.memory, &mut self.outcome);
-        self.failures.recall_background(self.transfers, &plan.steps, outcome);
+        if self.queued.is_none() {
+            self.failures.recall_background(self.transfers, &plan.steps, outcome);
+        }
         self.failures.leave_out(memory, &mut plan.steps, outcome);
         // What vanished during an earlier pass may be only the start of a large deletion.
         let is_early = (round.is_first && self.arrivals.delays_deletions(&plan.steps))

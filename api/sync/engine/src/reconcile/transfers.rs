@@ -21,9 +21,6 @@ use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::jobs::{self, Batch, Job};
 use crate::transfer::upload::{Destination, Small, Source, fits_batch};
 
-/// After so many uploads, their rows of the change feed are fetched ahead of the next pull.
-const READ_AHEAD_EVERY: usize = 2_000;
-
 /// Adds the transfers of a plan to the run's progress.
 pub(super) fn announce(engine: &Engine, steps: &[Step]) {
     let files = steps.iter().filter(|step| is_transfer(step)).count();
@@ -61,9 +58,6 @@ impl Executor<'_> {
     ) -> Result<(), Failure> {
         let first_job = self.transfers.begin_plan(steps.len());
         let started = self.start(folders, steps).await;
-        if started.is_err() || self.done.stopped {
-            self.transfers.drop_waiting();
-        }
         started.and(self.finish(first_job).await)?;
         if self.engine.world.is_stopping() {
             return Err(Cause::Interrupted.into());
@@ -71,8 +65,17 @@ impl Executor<'_> {
         Ok(())
     }
 
+    /// Creates the folders and queues the transfers. After a failure, those that wait are dropped.
+    pub(super) async fn start(&mut self, folders: &[Step], steps: &[Step]) -> Result<(), Failure> {
+        let started = self.queue_all(folders, steps).await;
+        if started.is_err() || self.done.stopped {
+            self.transfers.drop_waiting();
+        }
+        started
+    }
+
     /// Creates the folders, and queues each transfer as early as it can start.
-    async fn start(&mut self, folders: &[Step], steps: &[Step]) -> Result<(), Failure> {
+    async fn queue_all(&mut self, folders: &[Step], steps: &[Step]) -> Result<(), Failure> {
         let (allow_writes, may_write) = watch::channel(false);
         let mut waiting = self.queue_download_batches(steps, &may_write);
         // Small files go first. Those of batches keep their order.
@@ -152,14 +155,7 @@ impl Executor<'_> {
     /// Records results until the jobs from `first_job` on end, or are left to the background.
     async fn finish(&mut self, first_job: u64) -> Result<(), Failure> {
         self.stage();
-        let mut fetched = 0;
-        while self.transfers.wait_for_plan(first_job).await? {
-            let uploads = self.transfers.completed.iter().filter(|it| it.2.is_none()).count();
-            if uploads >= fetched + READ_AHEAD_EVERY {
-                fetched = uploads;
-                self.feed.read_ahead(&self.engine.world, &self.engine.client, self.state.cursor()?);
-            }
-        }
+        while self.transfers.wait_for_plan(first_job).await? {}
         for (path, ..) in &self.transfers.completed {
             self.replacements.sent(path);
         }

@@ -5,14 +5,13 @@ use std::future::pending;
 use api_client::{CallError, Client};
 use api_types::v1::sync::ChangesQuery;
 use node_base::Duration;
-use node_base::limits::CHANGES_PAGE_MAX;
 use node_world::World;
 
 use crate::failure::is_outage;
 use crate::local::watcher::quiet::change_here;
 pub use crate::local::watcher::quiet::for_quiet;
 use crate::reconcile::pair::Pair;
-use crate::remote::read_ahead::FetchedPage;
+use crate::remote::feed::{FetchedPage, page_query};
 use crate::transfer::engine::Engine;
 
 /// How long the server is asked to wait for a change, in seconds: less than the minute after which
@@ -40,11 +39,6 @@ pub async fn for_change(
     }
 }
 
-fn query(pair: &Pair, cursor: &str) -> ChangesQuery {
-    let (cursor, share_id) = (Some(cursor.to_owned()), Some(pair.device.share_id.clone()));
-    ChangesQuery { cursor, share_id, limit: Some(CHANGES_PAGE_MAX), wait: None }
-}
-
 /// Fetches a round's first page while local programs finish writing. The round handles errors.
 pub(crate) async fn prefetch(
     world: &World,
@@ -52,8 +46,8 @@ pub(crate) async fn prefetch(
     pair: &Pair,
     from: String,
 ) -> Option<FetchedPage> {
-    let changes =
-        world.within(PREFETCH_MAX, client.changes(&query(pair, &from))).await.ok()?.ok()?;
+    let query = page_query(&pair.device.share_id, &from);
+    let changes = world.within(PREFETCH_MAX, client.changes(&query)).await.ok()?.ok()?;
     Some(FetchedPage { from, changes, received: world.now() })
 }
 
@@ -65,7 +59,8 @@ async fn change_there(
 ) -> Option<FetchedPage> {
     // Without one, the server has not been heard yet.
     let Some(from) = cursor else { return pending().await };
-    let mut query = ChangesQuery { wait: Some(POLL_SECONDS), ..query(pair, &from) };
+    let mut query =
+        ChangesQuery { wait: Some(POLL_SECONDS), ..page_query(&pair.device.share_id, &from) };
     loop {
         let asked = engine.world.now();
         match engine.client.changes(&query).await {

@@ -57,6 +57,11 @@ impl Confirmations {
         Ok(Self { batches, index, matched, confirmed, folders, key: state.new_intent_key() })
     }
 
+    /// Returns whether no request waits for its row.
+    pub(super) fn is_empty(&self) -> bool {
+        self.index.is_empty()
+    }
+
     pub(super) async fn observe(&mut self, client: &Client, row: &Change) -> Result<(), CallError> {
         let name = row.name.as_deref().unwrap_or_default();
         let mark = if name.contains(CONFLICT_MARK) { CONFLICT_MARK } else { "" };

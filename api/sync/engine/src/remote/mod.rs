@@ -5,5 +5,4 @@ pub(crate) mod confirmations;
 pub mod device;
 pub mod feed;
 pub mod items;
-pub mod read_ahead;
 pub(crate) mod restrictions;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_client::{CallError, Client};
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::AceType;
-use api_types::v1::restrictions::{ITEM_IDS_MAX, RestrictionsQuery};
+use api_types::v1::restrictions::{RestrictionScope, RestrictionsQuery};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use crate::failure::item_status;
@@ -88,13 +88,22 @@ impl Restrictions {
         let touched = feed.take_touched();
         // A mark is kept if its item cannot be read.
         let has = |id: &str| feed.tree.has(id).unwrap_or(false);
-        let is_all = !self.is_current || touched.is_all || touched.ids.len() > ITEM_IDS_MAX;
-        if is_all || !touched.ids.is_empty() {
-            let only = (!is_all && !self.marks.is_unlisted).then_some(&touched.ids);
-            let listed = list(client, feed.share_id(), only).await?;
+        let needs_all = !self.is_current || touched.needs_all();
+        if needs_all || !touched.ids.is_empty() {
+            let needs_all = needs_all || self.marks.is_unlisted;
+            let (is_all, listed) = match touched.listed {
+                Some(page) if page.scope == RestrictionScope::All || !needs_all => {
+                    let items = page.items.into_iter().map(|item| (item.id, item.fingerprint));
+                    (page.scope == RestrictionScope::All, Some(items.collect()))
+                }
+                _ => {
+                    let only = (!needs_all).then_some(&touched.ids);
+                    (needs_all, list(client, feed.share_id(), only).await?)
+                }
+            };
             self.marks.is_unlisted = listed.is_none();
             if let Some(listed) = listed {
-                let is_asked = |id: &str| only.is_none_or(|ids| ids.contains(id)) && has(id);
+                let is_asked = |id: &str| (is_all || touched.ids.contains(id)) && has(id);
                 self.update(listed, is_asked, is_restored.then_some(now));
             }
         }

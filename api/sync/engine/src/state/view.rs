@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use api_sync_core::Base;
-use redb::{ReadOnlyTable, ReadableDatabase};
+use redb::{ReadOnlyTable, ReadableDatabase, ReadableTableMetadata};
 
 use super::changes::{SUMMARIES, Summary};
 use super::nodes::{CHILDREN, StoredNodes};
@@ -62,6 +62,11 @@ impl View {
 
     pub fn base(&self, path: &str) -> Result<Option<Base>, StateError> {
         decode(&self.base, path)
+    }
+
+    /// Returns whether the base is empty, including the entries that were set aside.
+    pub(crate) fn has_no_base(&self) -> Result<bool, StateError> {
+        Ok(self.base.is_empty().map_err(failed)? && self.excluded.is_empty().map_err(failed)?)
     }
 
     /// Returns the base entries directly in a folder. Each subtree costs one seek.

@@ -1,6 +1,7 @@
 //! `scaidrive sync`: sets up a synced folder, and runs a single round for `--once`.
 
 use api_client::Client;
+use futures_util::future::join;
 
 use crate::cli::commands::{Desk, install, stay};
 use crate::cli::output::Output;
@@ -32,7 +33,19 @@ pub(crate) async fn sync(desk: &Desk, arguments: SyncArguments) -> Result<(), Fa
     if !arguments.once {
         return stay::stay(desk, &client, &arguments).await;
     }
-    let folder = open(desk, &client, &arguments).await?;
+    let (target, records) = Box::pin(find(desk, &client, &arguments)).await?;
+    let (id, place) = (item_id(&target).to_owned(), target.place.clone());
+    // The warning asks for no decision, so the first transfer need not wait for it.
+    let warning = warn_about_contents(desk.output, &client, (&id, &place));
+    let synced = async {
+        let folder = open_target(desk, &client, &arguments, target, &records).await?;
+        sync_once(desk, client.clone(), &folder).await
+    };
+    let (warned, synced) = join(Box::pin(warning), Box::pin(synced)).await;
+    synced.and(warned)
+}
+
+async fn sync_once(desk: &Desk, client: Client, folder: &SyncedFolder) -> Result<(), Failure> {
     let engine = desk.engine(client);
     let round = Box::pin(sync::once(&engine, &folder.pair, &folder.state));
     let outcome = folder.checking_access(&engine.client, round).await;
@@ -52,9 +65,23 @@ pub(super) async fn open(
     client: &Client,
     arguments: &SyncArguments,
 ) -> Result<SyncedFolder, Failure> {
-    let (world, output) = (&desk.world, desk.output);
+    let (target, records) = Box::pin(find(desk, client, arguments)).await?;
+    warn_about_contents(desk.output, client, (item_id(&target), &target.place)).await?;
+    Box::pin(open_target(desk, client, arguments, target, &records)).await
+}
+
+fn item_id(target: &Target) -> &str {
+    if target.folder_id.is_empty() { &target.share_id } else { &target.folder_id }
+}
+
+/// Returns the remote folder that the arguments name, and the records of the local one.
+async fn find(
+    desk: &Desk,
+    client: &Client,
+    arguments: &SyncArguments,
+) -> Result<(Target, Vec<Record>), Failure> {
     let path = check::resolve(host(), &arguments.folder).unwrap_or_default().1;
-    let records = world.blocking(move || {
+    let records = desk.world.blocking(move || {
         let is_meant = |it: &&Record| it.is_at(host(), &path) || it.root() == Some(&path);
         let is_meant = |it: &&Record| is_meant(it) || (it.was_at(&path) && !path.exists());
         Registry::lock(host())
@@ -62,11 +89,20 @@ pub(super) async fn open(
     });
     let records = records.await?;
     let target = Box::pin(target(desk, client, arguments, &records)).await?;
-    let known = records.iter().find(|it| it.syncs_with(&target.share_id, &target.folder_id));
     Selection::new(&arguments.exclude, &[])
         .map_err(|error| Failure::usage(format!("--exclude: {error}")))?;
-    let id = if target.folder_id.is_empty() { &target.share_id } else { &target.folder_id };
-    warn_about_contents(output, client, (id, &target.place)).await?;
+    Ok((target, records))
+}
+
+async fn open_target(
+    desk: &Desk,
+    client: &Client,
+    arguments: &SyncArguments,
+    target: Target,
+    records: &[Record],
+) -> Result<SyncedFolder, Failure> {
+    let (world, output) = (&desk.world, desk.output);
+    let known = records.iter().find(|it| it.syncs_with(&target.share_id, &target.folder_id));
     let has_new_owner =
         known.zip(target.owner.as_ref()).is_some_and(|(it, owner)| !it.owners.contains(owner));
     let mut folder = match check::root(host(), &arguments.folder) {
@@ -140,13 +176,18 @@ async fn target(
 }
 
 async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
-    let place = Place::read(client, typed).await?;
+    let (place, found) = join(Place::read(client, typed), Place::find_early(client, typed)).await;
+    let place = place?;
     if place.start_item().is_some() {
         let item = place.find_item(client).await?;
         let target = Box::pin(Target::fetch(client, &place.share.id, item.id())).await?;
         return Ok(Target { is_shared: target.is_shared || place.is_shared(), ..target });
     }
-    let folder_id = match place.find(client).await? {
+    let found = match found {
+        Some(found) => found,
+        None => place.find(client).await?,
+    };
+    let folder_id = match found {
         Found::Root => String::new(),
         found => match found.folder_id() {
             Some(id) => id.to_owned(),

@@ -24,6 +24,7 @@ use crate::outcome::{Expired, Noun, Refusal};
 use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::{ChangeKind, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds};
+use crate::table::item::ItemId;
 use crate::tables::{Reader, TableError};
 
 use cursor::Position;
@@ -132,6 +133,41 @@ pub fn changes(
         position,
         has_more: position < head.last,
     })
+}
+
+/// If all changes after a cursor are creations by the viewer, and there are at most `limit`,
+/// returns the created items and the cursor after them.
+///
+/// # Errors
+/// Refused like [`changes`] would.
+pub fn own_creations(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    share: ShareId,
+    cursor: &str,
+    limit: usize,
+) -> Result<Option<(Vec<ItemId>, String)>, Denied> {
+    require_visible(tables, viewer, share)?;
+    let (tenant, stream) = (viewer.tenant(), Stream::Share(share));
+    let head = head(tables, viewer, stream)?;
+    let from = start(tables, viewer, stream, Since::Cursor(cursor), &head)?;
+    let (count, mut items) = (head.last - from, Vec::new());
+    if count > limit as u64 {
+        return Ok(None);
+    }
+    let first = (tenant, share, from + 1);
+    table::scan_from::<Changes>(tables, &(tenant, share), &first, &mut |_, change| {
+        let is_own = change.kind == ChangeKind::Created && change.by == Some(viewer.user());
+        match change.target {
+            Target::Item(id) if is_own && !change.subtree => {
+                items.push(id);
+                ControlFlow::Continue(())
+            }
+            Target::Item(_) | Target::Share(_) => ControlFlow::Break(()),
+        }
+    })?;
+    let end = cursor_at(tables, viewer, stream, (head.incarnation, head.last))?;
+    Ok((items.len() as u64 == count).then_some((items, end)))
 }
 
 /// What a cursor of this stream says: its incarnation and position.

@@ -187,7 +187,8 @@ impl<'a> Arrivals<'a> {
         if items.is_empty() || plant::on(Bug::CopyAcrossFolders) {
             return Ok(Traces::new());
         }
-        let names_since = self.state.seen()?.filter(|_| round.is_first).map(|at| at - NAMESAKE_MS);
+        let by_name = round.is_first || round.is_import;
+        let names_since = self.state.seen()?.filter(|_| by_name).map(|at| at - NAMESAKE_MS);
         let search = Search { own: self.state.ledger().clone(), root, items, names_since };
         Ok(self.engine.world.blocking(move || search.run()).await?)
     }

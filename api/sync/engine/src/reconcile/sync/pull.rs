@@ -1,0 +1,85 @@
+//! The start of each pass, which follows the change feed, and the report of the cursor.
+
+use std::collections::BTreeMap;
+
+use api_client::Client;
+use futures_util::future::{OptionFuture, join3};
+use node_base::Duration;
+
+use super::Run;
+use crate::failure::Failure;
+use crate::remote::device::Device;
+use crate::remote::feed::Pulled;
+use crate::state::Edit;
+
+/// A page of the feed that is older than this does not replace a request.
+const PAGE_AGE_MAX: Duration = Duration::from_millis(200);
+
+/// Reports a cursor to the server, unless it is the `acknowledged` one.
+pub(super) async fn acknowledge(
+    client: &Client,
+    device: &Device,
+    cursor: Option<String>,
+    acknowledged: &mut Option<String>,
+) {
+    let Some(cursor) = cursor.filter(|it| Some(it) != acknowledged.as_ref()) else { return };
+    match Box::pin(device.acknowledge(client, &cursor)).await {
+        Ok(()) => *acknowledged = Some(cursor),
+        Err(error) => tracing::debug!(%error, "cannot report this device's cursor"),
+    }
+}
+
+impl Run<'_> {
+    /// Brings the server's tree up to date. If the server was restored, the base is void.
+    pub(super) async fn pull(&mut self) -> Result<(), Failure> {
+        let (client, now) = (&self.engine.client, self.engine.world.wall().millis());
+        let (has_uploaded, created) = self.transfers.begin_pull();
+        let may_be_last = self.is_conclusive && !has_uploaded && created.is_empty();
+        self.feed.skip_created(created);
+        if let Some(page) = self.page.take() {
+            let is_recent = self.engine.world.now().since(page.received) <= PAGE_AGE_MAX;
+            self.feed.start_from(page, is_recent && !has_uploaded);
+        }
+        let mut pull = self.feed.begin(self.state).await?;
+        // A new device saves two round trips. If this fails, it registers when it has to.
+        let register = pull.cursor().is_none().then(|| self.pair.device.register(client));
+        // The last pull of a download seldom moves the cursor, so its report need not wait.
+        let cursor = pull.cursor().filter(|_| may_be_last).map(str::to_owned);
+        let report = acknowledge(client, &self.pair.device, cursor, &mut self.acknowledged);
+        let (pulled, ..) =
+            Box::pin(join3(pull.run(client), OptionFuture::from(register), report)).await;
+        let is_restored = pulled? == Pulled::HistoryLost;
+        if is_restored && !self.transfers.is_empty() {
+            // Their results would describe the lost history.
+            drop(pull);
+            self.transfers.cancel(|_| true).await?;
+            return Box::pin(self.pull()).await;
+        }
+        let restrictions = &mut self.history.restrictions;
+        let mut edits = restrictions.refresh(client, &mut pull, is_restored, now).await?;
+        if is_restored {
+            for id in restrictions.lost() {
+                let Some(path) = pull.tree.path(id)?.filter(|it| !it.is_empty()) else { continue };
+                self.engine.warn(format!(
+                    "the restore undid a change to the restrictions of {path}. Set them again \
+                     with `scaidrive acl`"
+                ));
+            }
+            self.restored_over.extend(self.state.base()?);
+            if restrictions.is_unlisted() {
+                let mut moved = BTreeMap::new();
+                for (path, base) in self.restored_over.iter().filter(|it| !it.1.id().is_empty()) {
+                    if pull.tree.path(base.id())?.is_some_and(|now| now != *path) {
+                        moved.insert(base.id().to_owned(), base.is_folder());
+                    }
+                }
+                restrictions.look_up(client, moved).await?;
+            }
+            self.history.unlink(&self.restored_over);
+            edits.extend(self.history.take_edits());
+            edits.push(Edit::ForgetBase);
+            self.outcome.merged = true;
+        }
+        Ok(pull.commit(edits)?)
+    }
+}
