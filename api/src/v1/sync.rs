@@ -10,12 +10,13 @@ use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::query::{self};
 use api_ops::meta::{Refusal, command};
 use api_ops::{FollowFrom, OpError, Walking};
-use api_types::Time;
 use api_types::v1::folders::ROOT;
 use api_types::v1::sync::{
     AcknowledgeCursor, Changes, ChangesQuery, DownloadQuery, SnapshotEnd, SnapshotLine,
     SnapshotQuery, Status, StatusQuery,
 };
+use api_types::v1::sync::{SKIP_CREATED_MAX, created_digest};
+use api_types::{Hash, Time};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -123,7 +124,9 @@ async fn changes(
     let from = match asked.cursor {
         None => FollowFrom::Beginning,
         Some(cursor) if cursor == "latest" => FollowFrom::Now,
-        Some(cursor) => FollowFrom::Cursor(cursor),
+        Some(cursor) => FollowFrom::Cursor(
+            skip_created(&state, &call, stream, cursor, asked.skip_created).await?,
+        ),
     };
     let slot = (!wait.is_zero()).then(|| wait_limits.acquire(&call, WaitKind::Request));
     // A client that may not wait still gets the changes that are already there.
@@ -139,14 +142,41 @@ async fn changes(
         let lag = state.world.wall().since(oldest.at).as_secs_f64();
         state.metrics.cursor_lag_seconds.set(lag);
     }
+    let restrictions = match (stream, asked.restrictions) {
+        (Stream::Share(share), Some(scope)) if !page.has_more => {
+            super::restrictions::for_feed(&state, &call, share, scope, &page.changes).await
+        }
+        _ => None,
+    };
     let tenant = call.tenant();
     let changes = Changes {
         changes: page.changes.iter().map(|told| present::change(tenant, told)).collect(),
         cursor: page.cursor,
         has_more: page.has_more,
         share_id: asked.share_id,
+        restrictions,
     };
     Ok(Json(changes).into_response())
+}
+
+/// Returns the cursor after the caller's creations if they have this digest, or else `cursor`.
+async fn skip_created(
+    state: &ApiState,
+    call: &api_ops::Call,
+    stream: Stream,
+    cursor: String,
+    digest: Option<Hash>,
+) -> Result<String, ApiError> {
+    let (Stream::Share(share), Some(digest)) = (stream, digest) else { return Ok(cursor) };
+    let from = cursor.clone();
+    let end = state.ops.query(call, move |tables, viewer| {
+        let created = feed::own_creations(tables, viewer, share, &from, SKIP_CREATED_MAX)?;
+        Ok(created.and_then(|(items, end)| {
+            let ids = items.into_iter().map(present::item::item_id).collect();
+            (created_digest(ids) == digest).then_some(end)
+        }))
+    });
+    Ok(end.await.map_err(of_query)?.unwrap_or(cursor))
 }
 
 /// Get a snapshot of a share or folder

@@ -7,6 +7,7 @@ use super::conflicts::{Conflict, Strategy};
 use super::error::ItemError;
 use super::files::File;
 use super::folders::Folder;
+use super::restrictions::{FeedRestrictions, RestrictionScope};
 use super::{Item, ItemType, ResourceType};
 use crate::{Hash, Patch, Time};
 
@@ -126,6 +127,25 @@ pub struct ChangesQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 0, maximum = 60, default = 0)]
     pub wait: Option<u32>,
+    /// Adds restricted items to the last page of a share's feed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(inline)]
+    pub restrictions: Option<RestrictionScope>,
+    /// The SHA-256 of the ids of the items that the caller has created in the share, sorted and
+    /// concatenated. If their creations are the only changes after `cursor`, and there are at most
+    /// 50,000, the page starts after them. Otherwise this has no effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(value_type = Option<String>)]
+    pub skip_created: Option<Hash>,
+}
+
+/// The most items that [`ChangesQuery::skip_created`] can skip.
+pub const SKIP_CREATED_MAX: usize = 50_000;
+
+/// Returns the value of [`ChangesQuery::skip_created`] for the ids of some items.
+pub fn created_digest(mut ids: Vec<String>) -> Hash {
+    ids.sort_unstable();
+    Hash(node_base::sha256(ids.concat().as_bytes()))
 }
 
 /// The type of a change.
@@ -189,6 +209,9 @@ pub struct Changes {
     pub has_more: bool,
     /// Null for the feed of all the caller's shares.
     pub share_id: Option<String>,
+    /// The restricted items, if they were requested. If it is absent, use GET `/sync/restrictions`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restrictions: Option<FeedRestrictions>,
 }
 
 /// Selects the share, or the folder in it, for a snapshot.

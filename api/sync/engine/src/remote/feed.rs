@@ -17,21 +17,20 @@ use api_sync_core::RemoteFile;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, FolderQuery};
-use api_types::v1::restrictions::ITEM_IDS_MAX;
+use api_types::v1::restrictions::{FeedRestrictions, ITEM_IDS_MAX, RestrictionScope};
 use api_types::v1::sync::{
-    Change, ChangeType, ChangesQuery, MinimalSnapshotLine, SnapshotFolder, SnapshotItem,
-    SnapshotQuery,
+    Change, ChangeType, Changes, ChangesQuery, MinimalSnapshotLine, SKIP_CREATED_MAX,
+    SnapshotFolder, SnapshotItem, SnapshotQuery, created_digest,
 };
 use api_types::v1::{Item, ResourceType};
 use node_base::limits::DEPTH_MAX;
 use node_base::{Name, NamePolicy, sha256};
-use node_world::World;
+use node_world::Instant;
 
 pub use self::root::SingleFile;
 use crate::failure::{Cause, Failure};
 use crate::remote::authors::Authors;
 use crate::remote::confirmations::Confirmations;
-use crate::remote::read_ahead::{FetchedPage, ReadAhead};
 use crate::state::update::Update;
 use crate::state::{Edit, Node, State, StateError};
 
@@ -76,6 +75,34 @@ pub struct Touched {
     pub is_all: bool,
     /// Items that went out of sight after a move or a change of their permissions.
     pub hidden: BTreeSet<String>,
+    /// The restrictions that came with the last page, if they cover `ids`.
+    pub listed: Option<FeedRestrictions>,
+}
+
+impl Touched {
+    /// Returns whether the restrictions of all items have to be listed.
+    pub fn needs_all(&self) -> bool {
+        self.is_all || self.ids.len() > ITEM_IDS_MAX
+    }
+}
+
+/// A page that arrived between two rounds.
+pub struct FetchedPage {
+    /// The cursor that it continues.
+    pub(crate) from: String,
+    pub(crate) changes: Changes,
+    pub(crate) received: Instant,
+}
+
+/// Returns the request for the changes of a share after a cursor.
+pub(crate) fn page_query(share_id: &str, cursor: &str) -> ChangesQuery {
+    ChangesQuery {
+        cursor: Some(cursor.to_owned()),
+        share_id: Some(share_id.to_owned()),
+        limit: Some(PAGE),
+        restrictions: Some(RestrictionScope::Changed),
+        ..ChangesQuery::default()
+    }
 }
 
 /// The server's tree.
@@ -88,7 +115,10 @@ pub struct Feed {
     /// Folders that were asked for and are none of ours: outside of the root, or closed.
     elsewhere: BTreeSet<String>,
     touched: Touched,
-    ahead: ReadAhead,
+    /// The first page of the next pull.
+    fetched: Option<FetchedPage>,
+    /// The ids of the items that this client has created and stored since the last pull.
+    created: Vec<String>,
     authors: Option<Authors>,
     /// Not yet written down.
     edits: Vec<Edit>,
@@ -116,8 +146,8 @@ pub struct Pull<'a> {
 impl Feed {
     pub fn new(share_id: String, root: Option<String>) -> Self {
         let (elsewhere, touched, edits) = (BTreeSet::new(), Touched::default(), Vec::new());
-        let ahead = ReadAhead::default();
-        Self { share_id, root, file: None, elsewhere, touched, ahead, authors: None, edits }
+        let (file, fetched, created, authors) = (None, None, Vec::new(), None);
+        Self { share_id, root, file, elsewhere, touched, fetched, created, authors, edits }
     }
 
     /// Limits the tree to one file, if there is one.
@@ -137,16 +167,16 @@ impl Feed {
         std::mem::take(&mut self.edits)
     }
 
-    /// Starts to fetch one more page for the next pull, which begins at `cursor`.
-    pub fn read_ahead(&mut self, world: &World, client: &Client, cursor: Option<String>) {
-        let share_id = Some(self.share_id.clone());
-        let query = ChangesQuery { cursor, share_id, limit: Some(PAGE), wait: None };
-        self.ahead.extend(world, client.clone(), query);
+    /// Lets the next pull skip the rows of these new items, which must be in the stored tree. The
+    /// server does that only if they are all the rows that it has.
+    pub(crate) fn skip_created(&mut self, ids: Vec<String>) {
+        self.created = ids;
     }
 
     /// Gives the next pull its first page. Unless that `is_current`, the pull asks for more.
-    pub(crate) fn start_from(&mut self, page: FetchedPage, is_current: bool) {
-        self.ahead = ReadAhead::of(page, is_current);
+    pub(crate) fn start_from(&mut self, mut page: FetchedPage, is_current: bool) {
+        page.changes.has_more |= !is_current;
+        self.fetched = Some(page);
     }
 
     pub async fn begin<'a>(&'a mut self, state: &'a State) -> Result<Pull<'a>, StateError> {
@@ -315,15 +345,10 @@ impl Pull<'_> {
     }
 
     async fn follow(&mut self, client: &Client, from: String) -> Result<(), PullError> {
-        let share_id = Some(self.feed.share_id.clone());
-        let query = |cursor: &str, limit| {
-            let (cursor, share_id) = (Some(cursor.to_owned()), share_id.clone());
-            ChangesQuery { cursor, share_id, limit: Some(limit), wait: None }
-        };
         let mut cursor = from;
         self.walked = false;
         loop {
-            let page = self.feed.ahead.page(client, &query(&cursor, PAGE)).await?;
+            let page = self.page(client, &cursor).await?;
             (cursor, self.ancestors) = (page.cursor, None);
             for change in &page.changes {
                 self.touch(change)?;
@@ -335,7 +360,9 @@ impl Pull<'_> {
                     // The list has what the other rows tell, too. Only by the old cursor the server
                     // tells that its history was replaced meanwhile.
                     let listed = self.snapshot(client, self.feed.root.clone()).await?;
-                    client.changes(&query(&cursor, 1)).await?;
+                    let query = page_query(&self.feed.share_id, &cursor);
+                    let query = ChangesQuery { limit: Some(1), restrictions: None, ..query };
+                    client.changes(&query).await?;
                     cursor = listed;
                     break;
                 }
@@ -347,6 +374,29 @@ impl Pull<'_> {
                 return Ok(self.tree.resolve()?);
             }
         }
+    }
+
+    /// Returns the page after a cursor, and keeps the restrictions that come with it.
+    async fn page(&mut self, client: &Client, cursor: &str) -> Result<Changes, CallError> {
+        let Feed { share_id, touched, fetched, created, .. } = &mut *self.feed;
+        let (mut query, created) = (page_query(share_id, cursor), std::mem::take(created));
+        // A few rows cost less than a list of all restrictions. Open intents need their rows.
+        if (ITEM_IDS_MAX + 1..=SKIP_CREATED_MAX).contains(&created.len())
+            && self.confirmations.is_empty()
+        {
+            (query.skip_created, touched.is_all) = (Some(created_digest(created)), true);
+        }
+        if touched.needs_all() {
+            query.restrictions = Some(RestrictionScope::All);
+        }
+        let mut page = match fetched.take().filter(|page| page.from == cursor) {
+            Some(page) => page.changes,
+            None => client.changes(&query).await?,
+        };
+        let covers_all = |it: &FeedRestrictions| it.scope == RestrictionScope::All;
+        touched.listed =
+            page.restrictions.take().filter(|it| covers_all(it) || touched.ids.is_empty());
+        Ok(page)
     }
 
     fn touch(&mut self, change: &Change) -> Result<(), StateError> {

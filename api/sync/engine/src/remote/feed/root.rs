@@ -47,7 +47,7 @@ impl Pull<'_> {
     /// Returns the end of the feed, which stands in for the snapshot of a single file.
     pub(super) async fn latest_cursor(&mut self, client: &Client) -> Result<String, PullError> {
         let (cursor, share_id) = (Some("latest".to_owned()), Some(self.feed.share_id.clone()));
-        let query = ChangesQuery { cursor, share_id, limit: Some(1), wait: None };
+        let query = ChangesQuery { cursor, share_id, limit: Some(1), ..ChangesQuery::default() };
         Ok(client.changes(&query).await?.cursor)
     }
 
