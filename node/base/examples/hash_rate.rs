@@ -1,9 +1,4 @@
 //! Prints, as JSON, the seconds in which each SHA-256 back end hashes a file in chunks.
-#![allow(
-    clippy::disallowed_methods,
-    clippy::print_stdout,
-    reason = "a benchmark reads a real file and the real clock, and prints its result"
-)]
 
 use std::error::Error;
 use std::hint::black_box;
@@ -24,6 +19,11 @@ fn chunks(mut content: &[u8]) -> Vec<&[u8]> {
     chunks
 }
 
+#[expect(
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    reason = "a benchmark reads a real file and the real clock, and prints its result"
+)]
 fn main() -> Result<(), Box<dyn Error>> {
     let content = std::fs::read(std::env::args_os().nth(1).ok_or("usage: hash_rate FILE")?)?;
     let chunks = chunks(&content);
