@@ -29,6 +29,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("listing", "Pages of 100 entries and lookups by path, in a folder of 100,000 files."),
     ("many", "Polling a share of 1,000,000 files that has no changes, and starting its node."),
     ("wake", "The time until a change reaches its long poll, beside 4,000 idle polls."),
+    ("jobs", "Another user's slowest request while 100,000 files are copied, moved and purged."),
     ("link-downloads", "Downloading 1 GiB, and a ZIP of 20,000 files and 5 GB, through a link."),
     ("source-tree", "Syncing a source tree of 200 MB at 100 Mbit/s and a round trip of 50 ms."),
     ("save", "A small save until it is on another device, at 50 ms, also beside a 5 GB transfer."),

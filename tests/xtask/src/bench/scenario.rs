@@ -38,6 +38,7 @@ pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("listing", |binaries, scratch, sizes| listing(&mut Bench::start(binaries, scratch, sizes)?)),
     ("many", |binaries, scratch, sizes| many(&mut Bench::start(binaries, scratch, sizes)?)),
     ("wake", |binaries, scratch, _| super::wake::measure(binaries, &scratch.join("node"))),
+    ("jobs", super::jobs::rows),
     ("link-downloads", super::link_downloads::rows),
     ("source-tree", super::source_tree::rows),
     ("save", super::save::rows),
