@@ -248,6 +248,7 @@ impl Machine {
             Some(touched) => self.0.watches.wake(command, &touched.topics),
             None => self.0.watches.wake_all(command),
         }
+        self.set_flush_due(self.tables().is_flush_due());
     }
 
     /// Applies entries that follow those applied before; answers the outcomes of each.
@@ -278,7 +279,6 @@ impl Machine {
         };
         let (note, touched, outcomes) = self.on_tables(write).await?;
         self.arrived(note, Some(&touched));
-        self.set_flush_due(self.tables().is_flush_due());
         Ok(outcomes)
     }
 
