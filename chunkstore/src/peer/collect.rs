@@ -59,16 +59,13 @@ struct Reading {
 impl Inner {
     /// Returns all peers, in the order in which to ask them for a chunk's shards.
     ///
-    /// `shards` is the number that the chunk has, if that is known. Equally good peers follow the
-    /// order of `preferred`.
-    pub(super) fn peers_to_read(
-        &self,
-        key: &ChunkKey,
-        shards: Option<usize>,
-        preferred: &[NodeId],
-    ) -> Vec<NodeId> {
+    /// `stripe` is the number of shards, if the chunk is known to be striped. Equally good peers
+    /// then follow this node in the order of their ids: a download needs few peers, and the reads
+    /// of different nodes go to different ones. Otherwise the chunk may have copies on only the
+    /// first peers of its own rank.
+    pub(super) fn peers_to_read(&self, key: &ChunkKey, stripe: Option<usize>) -> Vec<NodeId> {
         let layout = self.layout();
-        let shards = shards.unwrap_or_else(|| layout.current().profile().shards());
+        let shards = stripe.unwrap_or_else(|| layout.current().profile().shards());
         let mut nodes = layout.nodes_of(key, shards);
         nodes.extend(
             self.others().into_iter().filter(|node| layout.drives_of(*node).next().is_none()),
@@ -79,8 +76,8 @@ impl Inner {
         let rank = |node: &NodeId| {
             let zone = layout.zone_of(*node) != Some(&*self.settings.zone);
             let is_home = homes.contains(node);
-            let preference = preferred.iter().position(|other| is_home && other == node);
-            (self.is_away(*node), !is_home, zone, preference.unwrap_or(usize::MAX))
+            let distance = node.0.wrapping_sub(self.settings.node.0);
+            (self.is_away(*node), !is_home, zone, (is_home && stripe.is_some()).then_some(distance))
         };
         // Sorting keeps the order of those that are alike.
         nodes.sort_by_cached_key(rank);
@@ -89,8 +86,7 @@ impl Inner {
 
     /// Puts a chunk together from what all nodes have of it.
     pub(crate) async fn collect(self: &Arc<Self>, key: ChunkKey, class: Class) -> Collected {
-        let (nodes, profile) =
-            (self.peers_to_read(&key, None, &[]), self.layout().current().profile());
+        let (nodes, profile) = (self.peers_to_read(&key, None), self.layout().current().profile());
         let reading = Reading {
             inner: Arc::clone(self),
             key,

@@ -28,7 +28,7 @@ const READER_BYTES_MAX: usize = GROUPS_AHEAD_MAX * SMALL_BYTES_MAX;
 /// and a large group that follows another one ahead. The last lets a single reader use every core.
 const BUDGET_BYTES: usize = 64 << 20;
 const BUDGET_LARGE_BYTES: usize = 32 << 20;
-const BUDGET_DEEP_BYTES: usize = 18 << 20;
+const BUDGET_DEEP_BYTES: usize = 16 << 20;
 
 /// One permit for each byte of [`BUDGET_BYTES`].
 struct Budget(Arc<Semaphore>);

@@ -30,8 +30,8 @@ const LOCAL_BYTES_MAX: u64 = 4 << 20;
 const SINGLE_NODE_BYTES_MAX: u64 = 16 << 20;
 /// Decoding and hashing this many plain bytes costs less than a change of threads.
 const INLINE_BYTES_MAX: usize = 32 << 10;
-/// Stripes are restored into shared buffers of up to this size. A buffer for each would be a third
-/// empty, and the pool would keep spares of every size.
+/// Local shards are read, and stripes restored, in shared buffers of up to this size. With a buffer
+/// for each chunk, or a size for each purpose, the pool would keep spares of every size.
 const BUFFER_BYTES_MAX: usize = 2 << 20;
 
 const _: () = assert!(CHUNKS_MAX <= KEYS_MAX, "a batch fits one message");
@@ -194,7 +194,8 @@ impl Inner {
     fn read_local_shards(&self, batch: Batch) -> LocalPass {
         let needed = usize::from(self.layout().current().profile().data);
         let wanted = batch.chunks.iter().flat_map(|(_, sources)| sources.iter().take(needed));
-        let prefetched = Prefetched::read(&self.drives, wanted.copied(), &self.buffers);
+        let prefetched =
+            Prefetched::read_within(&self.drives, wanted.copied(), &self.buffers, BUFFER_BYTES_MAX);
         let (mut pass, mut stripes) = (LocalPass::default(), Vec::new());
         pass.results.resize(batch.chunks.len(), None);
         for (position, (key, sources)) in batch.chunks.into_iter().enumerate() {
