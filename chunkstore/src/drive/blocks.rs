@@ -18,8 +18,10 @@ use super::{Drive, Held, ReadError};
 const BLOCK: usize = 4096;
 /// Shorter records are read through the page cache.
 const RECORD_MIN: u64 = 64 << 10;
-/// Neighbours are read together up to this length. With its alignment, the buffer is 4 MiB.
-const RUN_MAX: u64 = (4 << 20) - 3 * BLOCK as u64;
+/// The largest buffer for neighbours that are read together.
+const BUFFER_MAX: usize = 4 << 20;
+/// What a buffer needs beyond its records, to align the memory and both ends of the read.
+const ALIGNMENT: usize = 3 * BLOCK;
 
 /// Unverified shards that were read together with their neighbours. They share their buffer.
 #[derive(Default)]
@@ -33,6 +35,17 @@ impl Prefetched {
         shards: impl IntoIterator<Item = (usize, Held)>,
         buffers: &Buffers,
     ) -> Self {
+        Self::read_within(drives, shards, buffers, BUFFER_MAX)
+    }
+
+    /// Like [`Self::read`], with buffers of up to `buffer_max` bytes.
+    pub(crate) fn read_within(
+        drives: &[Arc<Drive>],
+        shards: impl IntoIterator<Item = (usize, Held)>,
+        buffers: &Buffers,
+        buffer_max: usize,
+    ) -> Self {
+        let run_max = buffer_max.saturating_sub(ALIGNMENT) as u64;
         let mut shards: Vec<(usize, Held)> = shards.into_iter().collect();
         if !shards.iter().any(|(_, held)| is_large(held)) {
             return Self::default();
@@ -43,7 +56,9 @@ impl Prefetched {
         let mut runs: Vec<(usize, Vec<Held>)> = Vec::new();
         for (at, held) in shards {
             match runs.last_mut() {
-                Some((drive, run)) if *drive == at && continues(run, &held) => run.push(held),
+                Some((drive, run)) if *drive == at && continues(run, &held, run_max) => {
+                    run.push(held)
+                }
                 _ => runs.push((at, vec![held])),
             }
         }
@@ -77,11 +92,11 @@ fn end_of(held: &Held) -> u64 {
 }
 
 /// Whether `next` starts within a block of the end of `run`, and fits the same read.
-fn continues(run: &[Held], next: &Held) -> bool {
+fn continues(run: &[Held], next: &Held, run_max: u64) -> bool {
     let (Some(first), Some(last)) = (run.first(), run.last()) else { return false };
     next.slot.pack == last.slot.pack
         && next.slot.at() <= end_of(last) + BLOCK as u64
-        && end_of(next) - first.slot.at() <= RUN_MAX
+        && end_of(next) - first.slot.at() <= run_max
 }
 
 impl Drive {

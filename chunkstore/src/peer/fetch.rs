@@ -93,17 +93,8 @@ fn plan(chunks: &mut [Fetch], hedges: usize) -> BTreeMap<NodeId, Planned> {
 impl Inner {
     /// Adds to each chunk the shards that peers return in time.
     pub(crate) async fn fetch_shards(self: &Arc<Self>, chunks: &mut [Fetch]) {
-        // The first stripe's hash chooses the peers, so that batches spread over all of them.
-        let mut preferred = Vec::new();
         for chunk in chunks.iter_mut() {
-            // A chunk of unknown shape may have copies on only the first peers of its own order.
-            let shards = chunk.shape.map(Shape::shards);
-            let order: &[NodeId] = if shards.is_some() { &preferred } else { &[] };
-            let peers = self.peers_to_read(&chunk.key, shards, order);
-            if shards.is_some() && preferred.is_empty() {
-                preferred.clone_from(&peers);
-            }
-            chunk.peers = peers.into();
+            chunk.peers = self.peers_to_read(&chunk.key, chunk.shape.map(Shape::shards)).into();
         }
         // After a timeout, the caller finds that shards are missing.
         tokio::select! {
