@@ -34,6 +34,9 @@ pub(super) fn rows(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<
     let token = user_token(binaries, &scratch.join("node"), "other@example.org")?;
     let mut other = OtherUser::new(Connection::open(node.url(), &token)?)?;
     let mut owner = Owner::fill(&node, (sizes.many_files / 10).max(BATCH_FILES))?;
+    // The first search reads the uploads into the catalog, which is not the work of a job.
+    other.connection = Connection::open(node.url(), &token)?;
+    other.send("search")?;
     process::wait_until_idle(&[node.pid()], IDLE_TIMEOUT)?;
     rounds::medians(scratch, |_| {
         // The node closes connections that stay idle.
