@@ -34,6 +34,8 @@ pub(crate) async fn run(engine: &Arc<Engine>) -> Result<Infallible, SearchError>
         let took = ops.world.now().since(started);
         engine.check_catalogs()?;
         if outcome == PassOutcome::Backlog {
+            // A query takes the catalog's lock several times, and should not meet a slice at each.
+            ops.world.sleep(took.min(PASS_PAUSE)).await;
             continue;
         }
         let pause = if engine.demand() == Demand::Load { PASS_PAUSE * 3 } else { PASS_PAUSE };
@@ -50,7 +52,7 @@ enum PassOutcome {
     Current,
     /// The changes of a burst wait for a later pass.
     Deferred,
-    /// A catalog has work left that needs no pause.
+    /// A catalog has work left that needs only a short pause.
     Backlog,
 }
 
