@@ -426,7 +426,7 @@ impl RaftNetwork<Types> for Way {
         let limit = option.hard_ttl() + self.network.delays.slack();
         let world = self.network.world.clone();
         let reply = world.within(limit, Box::pin(self.replicate(request, RPCOption::new(limit))));
-        reply.await.unwrap_or_else(|_| Err(CallError::Net(NetError::Elapsed).into()))
+        reply.await.map_err(|_| CallError::Net(NetError::Elapsed))?
     }
 
     async fn vote(

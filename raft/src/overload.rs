@@ -76,10 +76,12 @@ impl Group {
             self.world.sleep(step).await;
             let entry = self.machine.progress().borrow().entry;
             let has_applied = applied.replace(entry).is_some_and(|before| before != entry);
-            let is_working = has_applied || self.led_a_quorum_within(step);
+            // A node that is this slow cannot tell whether the cluster works.
+            let slack = self.delays.slack();
+            let is_working = has_applied || slack == SLACK_MAX || self.led_a_quorum_within(step);
             silence = if is_working { Duration::ZERO } else { silence + step };
             // An election takes longer too.
-            if silence >= patience + self.delays.slack() * 3 {
+            if silence >= patience + slack * 3 {
                 return;
             }
         }

@@ -54,6 +54,8 @@ fn pauses_of_the_whole_cluster_cause_no_election_and_no_failure() {
         let cluster = Cluster::found(sim.clone()).await;
         let (nodes, before) = ([1, 2, 3].map(NodeId), terms(&cluster));
         for round in 0..3 {
+            // New voters first have to notice their leader's heartbeats.
+            sim.sleep(Duration::from_secs(1)).await;
             let proposals = join_all((0..3).map(|at| cluster.propose(at, 52 + round, at as u64)));
             let pause = async {
                 sim.sleep(Duration::from_millis(1)).await;
@@ -62,7 +64,6 @@ fn pauses_of_the_whole_cluster_cause_no_election_and_no_failure() {
                 nodes.iter().for_each(|node| sim.resume(*node));
             };
             assert_eq!(tokio::join!(proposals, pause).0, [true; 3]);
-            sim.sleep(Duration::from_secs(1)).await;
         }
         assert_eq!(terms(&cluster), before);
     });
