@@ -572,8 +572,7 @@ async fn start(
     let opened = open_files(&world, node, &path, &settings, rules).await?;
     let Opened { folder, machine, closed, log } = opened;
     let (cluster, known_cluster) = watch::channel(folder.identity().and_then(|it| it.cluster));
-    let broken = watch::channel(None).0;
-    let (higher, votes) = mpsc::unbounded_channel();
+    let (broken, (higher, votes)) = (watch::channel(None).0, mpsc::unbounded_channel());
     let (follower_reads, addresses) = (FollowerReads::default(), Arc::default());
     let delays = Delays::new(&world, &settings);
     let network = Network {
@@ -625,8 +624,7 @@ async fn start(
         report_handler: std::sync::OnceLock::new(),
         gossip_handler: std::sync::OnceLock::new(),
     });
-    let weak = Arc::downgrade(&group);
-    serve(&group);
+    let weak = serve(&group);
     let tasks = vec![
         world.spawn(propose::run(weak.clone(), Gatherer::new(&world, proposed))),
         world.spawn(forward::run(weak.clone(), Gatherer::new(&world, forwarded))),
@@ -641,10 +639,12 @@ async fn start(
     Ok(Raft { group, tasks, closed })
 }
 
-fn serve(group: &Arc<Group>) {
-    let net = group.world.net();
-    net.serve(Class::Consensus, Arc::new(ConsensusHandler(Arc::downgrade(group))));
-    net.serve(Class::Control, Arc::new(ControlHandler(Arc::downgrade(group))));
+/// Starts handling the messages of other nodes, and returns the reference that tasks hold.
+fn serve(group: &Arc<Group>) -> std::sync::Weak<Group> {
+    let (net, weak) = (group.world.net(), Arc::downgrade(group));
+    net.serve(Class::Consensus, Arc::new(ConsensusHandler(weak.clone())));
+    net.serve(Class::Control, Arc::new(ControlHandler(weak.clone())));
+    weak
 }
 
 pub(crate) fn open_tables(

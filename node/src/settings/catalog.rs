@@ -188,7 +188,7 @@ pub(super) const ENTRIES: &[Entry] = &[
          heartbeat.",
     ),
     entry("raft.election_max_ms", "Upper bound of the random election timeout."),
-    entry("raft.patience_ms", "Time that a read or write waits for a leader before it fails."),
+    entry("raft.patience_ms", "Time that a request waits for a cluster that makes no progress."),
     entry("raft.probe_ms", "Interval at which the leader checks the other nodes."),
     entry(
         "raft.out_after_ms",
