@@ -61,10 +61,11 @@ async fn a_move_between_two_slices_is_not_uploaded_as_a_copy() {
     fill(&ann, "old", 2);
     ann.sync().await;
     let id = share.find("old/0.txt");
-    ["a", "z"].iter().for_each(|folder| fill(&ann, folder, 1));
+    // The slice of `z` is loaded when that of `a` has ended, while that of `b` runs.
+    ["a", "b", "z"].iter().for_each(|folder| fill(&ann, folder, 1));
     let (from, to) = (ann.path("old/0.txt"), ann.path("z/moved"));
     share.before_upload(|_| fs::rename(from, to).expect("moved"));
-    assert_eq!(ann.sync().await.files, 2);
+    assert_eq!(ann.sync().await.files, 3);
     assert_eq!(share.find("z/moved"), id);
     alike(&ann, &share);
 }
