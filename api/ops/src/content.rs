@@ -127,7 +127,8 @@ impl OpenContent {
                 kind,
                 length < numbered.version.size,
             );
-            let bytes = read(&ops, ReadFor::Caller(call), numbered.version.content, range);
+            let bytes =
+                read(&ops, ReadFor::Caller(call), numbered.version.content, range, Pace::AtOnce);
             Ok::<_, OpError>(bytes.inspect_ok(move |chunk| {
                 // The transfer goes on until the stream is dropped.
                 let _ = &transfer;
@@ -227,7 +228,8 @@ pub(crate) fn read_chunks(
     chunks: Vec<ChunkRef>,
 ) -> impl Stream<Item = Result<Bytes, OpError>> + use<> {
     let size = chunks.iter().map(|chunk| u64::from(chunk.size)).sum();
-    read(ops, ReadFor::Node(tenant), Content::Inline(chunks), 0..size).map_ok(|chunk| chunk.plain)
+    read(ops, ReadFor::Node(tenant), Content::Inline(chunks), 0..size, Pace::AtOnce)
+        .map_ok(|chunk| chunk.plain)
 }
 
 /// Whom bytes are read for.
@@ -244,6 +246,7 @@ fn read(
     reader: ReadFor,
     content: Content,
     range: Range<u64>,
+    pace: Pace,
 ) -> impl Stream<Item = Result<VerifiedChunk, OpError>> + use<> {
     let caller = match &reader {
         ReadFor::Caller(call) => Some((call.clone(), ops.admission())),
@@ -251,7 +254,7 @@ fn read(
     };
     let walk = Walk { ops: ops.clone(), reader, content, range, next: None };
     let pages = Box::pin(stream::try_unfold(walk, Walk::step).fuse());
-    let read_ahead = ReadAhead::new(ops.clone(), caller, pages);
+    let read_ahead = ReadAhead::new(ops.clone(), caller, pages, pace);
     stream::try_unfold(read_ahead, ReadAhead::step).map_ok(stream::iter).try_flatten()
 }
 
@@ -310,7 +313,7 @@ impl Ops {
         size: u64,
         pace: Pace,
     ) -> Result<Sha256, OpError> {
-        let mut bytes = std::pin::pin!(read(self, ReadFor::Node(tenant), content, 0..size));
+        let mut bytes = std::pin::pin!(read(self, ReadFor::Node(tenant), content, 0..size, pace));
         let mut whole = Sha256Hasher::new();
         let (mut gathered, mut gathered_bytes) = (Vec::new(), 0);
         loop {

@@ -12,7 +12,7 @@ use node_base::hash::LANES_MAX;
 use node_world::Task;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{Piece, ReadPieces};
+use super::{Pace, Piece, ReadPieces};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 
@@ -107,13 +107,14 @@ pub(super) struct ReadAhead<S> {
     /// The permit of the group that the reader is consuming.
     delivered: Option<OwnedSemaphorePermit>,
     is_first: bool,
+    pace: Pace,
 }
 
 impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
     /// `pages` must be fused.
-    pub(super) fn new(ops: Ops, caller: Option<(Box<Call>, u64)>, pages: S) -> Self {
+    pub(super) fn new(ops: Ops, caller: Option<(Box<Call>, u64)>, pages: S, pace: Pace) -> Self {
         let (pending, groups) = (Vec::new(), VecDeque::new());
-        Self { ops, caller, pages, pending, groups, delivered: None, is_first: true }
+        Self { ops, caller, pages, pending, groups, delivered: None, is_first: true, pace }
     }
 
     /// Returns the next group.
@@ -157,6 +158,8 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
         };
         let small = count_fitting(&sizes, SMALL_BYTES_MAX);
         let count = match (self.groups.is_empty(), self.is_first) {
+            // A reader that gives way would hold its large groups for as long as transfers last.
+            _ if self.pace == Pace::GivingWay => small,
             (true, true) => small,
             (true, false) => usage.count_next(&sizes).unwrap_or(small),
             (false, _) => usage.count_next(&sizes)?,
