@@ -35,7 +35,7 @@ pub(crate) struct Fetch {
     /// The peers that have not been asked yet, best first.
     peers: VecDeque<NodeId>,
     requests_in_flight: usize,
-    /// A peer returned no shard, so the chunk may need repair.
+    /// No more peers are asked: one returned no shard, or an earlier fetch has asked them.
     is_abandoned: bool,
     pub(crate) shards: Vec<Shard>,
 }
@@ -44,6 +44,14 @@ impl Fetch {
     pub(crate) fn new(key: ChunkKey, indexes: Vec<u8>, shape: Option<Shape>) -> Self {
         let (peers, shards) = (VecDeque::new(), Vec::new());
         Self { key, indexes, shape, peers, requests_in_flight: 0, is_abandoned: false, shards }
+    }
+
+    /// Takes the result of a finished fetch, unless that assumed another number of shards.
+    pub(crate) fn reuse(&mut self, earlier: Self) {
+        if self.shape.is_none_or(|shape| earlier.shape.map(Shape::needed) == Some(shape.needed())) {
+            self.shards = earlier.shards;
+            self.is_abandoned = true;
+        }
     }
 
     /// The number of shards still to fetch. Most chunks of unknown shape are small full copies.
@@ -93,7 +101,7 @@ fn plan(chunks: &mut [Fetch], hedges: usize) -> BTreeMap<NodeId, Planned> {
 impl Inner {
     /// Adds to each chunk the shards that peers return in time.
     pub(crate) async fn fetch_shards(self: &Arc<Self>, chunks: &mut [Fetch]) {
-        for chunk in chunks.iter_mut() {
+        for chunk in chunks.iter_mut().filter(|chunk| chunk.missing() > 0) {
             chunk.peers = self.peers_to_read(&chunk.key, chunk.shape.map(Shape::shards)).into();
         }
         // After a timeout, the caller finds that shards are missing.

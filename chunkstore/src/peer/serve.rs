@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use super::wire::{self, Found, Kept, Reply, Request, SHARDS_MAX, Shard, Wanted};
 use crate::drive::index::Note;
 use crate::drive::{AppendError, Held, Prefetched, Ticket, shard_record};
-use crate::store::read::read_checked;
+use crate::store::read::{BUFFER_BYTES_MAX, read_checked};
 use crate::store::{Inner, Store, fresh, stats};
 
 /// Bytes of shards that others' requests of one class have in memory.
@@ -241,7 +241,8 @@ impl Inner {
     fn read_many(&self, wanted: &[Wanted]) -> (Vec<Bytes>, Vec<ChunkKey>) {
         let (selected, _) = self.select_shards(wanted);
         let places = selected.iter().map(|(_, at, held)| (*at, *held));
-        let prefetched = Prefetched::read(&self.drives, places, &self.buffers);
+        let prefetched =
+            Prefetched::read_within(&self.drives, places, &self.buffers, BUFFER_BYTES_MAX);
         let (mut shards, mut damaged) = (Vec::with_capacity(selected.len()), Vec::new());
         for (key, at, held) in selected {
             match self.read_unverified(at, &held, &prefetched) {

@@ -28,7 +28,7 @@ const READER_BYTES_MAX: usize = GROUPS_AHEAD_MAX * SMALL_BYTES_MAX;
 /// and a large group that follows another one ahead. The last lets a single reader use every core.
 const BUDGET_BYTES: usize = 64 << 20;
 const BUDGET_LARGE_BYTES: usize = 32 << 20;
-const BUDGET_DEEP_BYTES: usize = 16 << 20;
+const BUDGET_DEEP_BYTES: usize = 18 << 20;
 
 /// One permit for each byte of [`BUDGET_BYTES`].
 struct Budget(Arc<Semaphore>);
@@ -129,11 +129,17 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
         }
         // The first group shares the drives and the network with only one other.
         let ahead_max = if self.is_first { 1 } else { GROUPS_AHEAD_MAX };
+        let running = self.groups.len();
         while self.groups.len() <= ahead_max {
             let Some(group) = self.start_group().await else { break };
             self.groups.push_back(group);
         }
         self.is_first = false;
+        if (1..self.groups.len()).contains(&running) {
+            // The new groups must reach the drives and the peers before this thread is busy sending
+            // a finished one. Yielding here would not ensure that: the caller may poll again.
+            let _ = self.ops.world.spawn(tokio::task::yield_now()).await;
+        }
         let Some(mut group) = self.groups.pop_front().transpose()? else { return Ok(None) };
         let pieces = (&mut group.task).await.map_err(|_| OpError::unavailable())?;
         self.delivered = group.permit.take();

@@ -4,19 +4,22 @@
 //! and hashes. A chunk that does not come out intact is read again on its own, which finds out
 //! what is damaged and starts its repair.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use chunkstore_core::pack::unpack;
 use chunkstore_core::shard::{ChunkKey, ShardHeader};
-use chunkstore_core::stripe::{self, Form};
-use futures_util::future::join_all;
+use chunkstore_core::stripe::{self, Form, Shape};
+use futures_util::future::{Either, join_all, select};
 use node_base::buffer::Buffers;
-use node_base::limits::CHUNK_MAX;
+use node_base::limits::{CHUNK_MAX, STRIPE_MIN};
 use node_base::plant::{self, Bug};
-use node_base::sha256_each;
+use node_base::{Profile, sha256_each};
 
-use super::{REMOTE_GUESS, Reading, VerifiedChunk, belongs, on_drives};
+use super::{BUFFER_BYTES_MAX, REMOTE_GUESS, Reading, VerifiedChunk, belongs, on_drives};
+use crate::drive::record::SHARD_PREFIX;
 use crate::drive::{Held, Prefetched};
 use crate::peer::{Fetch, KEYS_MAX, Shard};
 use crate::store::error::GetError;
@@ -30,9 +33,8 @@ const LOCAL_BYTES_MAX: u64 = 4 << 20;
 const SINGLE_NODE_BYTES_MAX: u64 = 16 << 20;
 /// Decoding and hashing this many plain bytes costs less than a change of threads.
 const INLINE_BYTES_MAX: usize = 32 << 10;
-/// Local shards are read, and stripes restored, in shared buffers of up to this size. With a buffer
-/// for each chunk, or a size for each purpose, the pool would keep spares of every size.
-const BUFFER_BYTES_MAX: usize = 2 << 20;
+/// With this many bytes of large local shards, peers are asked while the local drives are read.
+const PREDICTED_BYTES_MIN: u64 = 512 << 10;
 
 const _: () = assert!(CHUNKS_MAX <= KEYS_MAX, "a batch fits one message");
 
@@ -41,6 +43,30 @@ struct Batch {
     /// Each chunk with its shards on this node.
     chunks: Vec<(ChunkKey, Vec<(usize, Held)>)>,
     local_bytes: u64,
+}
+
+impl Batch {
+    /// Returns the positions of the chunks that will probably need remote shards, and a fetch for
+    /// each. The index does not tell a short shard of a stripe from a full copy, so this covers
+    /// only batches that consist mostly of long shards.
+    fn predict_fetches(&self, profile: Profile) -> (Vec<usize>, Vec<Fetch>) {
+        let shard_len = |held: &Held| held.slot.record_len().saturating_sub(SHARD_PREFIX as u64);
+        let shards = self.chunks.iter().flat_map(|(_, sources)| sources);
+        let lengths = shards.map(|(_, held)| shard_len(held));
+        let long_bytes: u64 = lengths.filter(|len| *len >= STRIPE_MIN as u64).sum();
+        if long_bytes < PREDICTED_BYTES_MIN.max(self.local_bytes / 2) {
+            return (Vec::new(), Vec::new());
+        }
+        let predict = |(position, (key, sources)): (usize, &(ChunkKey, Vec<(usize, Held)>))| {
+            let indexes: BTreeSet<u8> = sources.iter().map(|(_, it)| it.print.index()).collect();
+            let shape = sources.first().map(|(_, held)| {
+                Shape::new(profile, shard_len(held) as usize * usize::from(profile.data))
+            });
+            let is_partial = shape.is_none_or(|shape| indexes.len() < shape.needed());
+            is_partial.then(|| (position, Fetch::new(*key, indexes.into_iter().collect(), shape)))
+        };
+        self.chunks.iter().enumerate().filter_map(predict).unzip()
+    }
 }
 
 /// The unverified shards of one chunk. They have one shape and distinct indexes.
@@ -165,8 +191,7 @@ impl Inner {
         let pass = if remote == batch.chunks.len() {
             self.read_local_shards(batch)
         } else {
-            let inner = Arc::clone(self);
-            self.world.blocking(move || inner.read_local_shards(batch)).await
+            self.read_while_fetching(batch).await
         };
         let LocalPass { mut results, mut partials, mut fetches, damaged } = pass;
         // The next read would prefer other shards, and so not meet this damage.
@@ -188,6 +213,34 @@ impl Inner {
             results
         };
         if plain_bytes <= INLINE_BYTES_MAX { verify() } else { self.world.blocking(verify).await }
+    }
+
+    /// Reads the local drives, and meanwhile fetches the shards that are predicted to be missing.
+    async fn read_while_fetching(self: &Arc<Self>, batch: Batch) -> LocalPass {
+        let profile = self.layout().current().profile();
+        let (positions, mut fetches) =
+            if self.is_shared() { batch.predict_fetches(profile) } else { Default::default() };
+        let inner = Arc::clone(self);
+        let local = pin!(self.world.blocking(move || inner.read_local_shards(batch)));
+        if fetches.is_empty() {
+            return local.await;
+        }
+        let mut pass = match select(local, Box::pin(self.fetch_shards(&mut fetches))).await {
+            // Chunks of an earlier profile may be full copies, which need not wait for a peer.
+            Either::Left((pass, _)) if pass.partials.is_empty() => return pass,
+            Either::Left((pass, remote)) => {
+                remote.await;
+                pass
+            }
+            Either::Right(((), local)) => local.await,
+        };
+        let mut fetched: BTreeMap<usize, Fetch> = positions.into_iter().zip(fetches).collect();
+        for (set, fetch) in pass.partials.iter().zip(&mut pass.fetches) {
+            if let Some(earlier) = fetched.remove(&set.position) {
+                fetch.reuse(earlier);
+            }
+        }
+        pass
     }
 
     /// Blocks if this node has a shard of the batch.
@@ -252,19 +305,17 @@ fn verify_all(sets: Vec<ShardSet>, store: &Inner, results: &mut [Option<Verified
             stripes.push(set);
         }
     }
-    let mut rest = &stripes[..];
-    while !rest.is_empty() {
+    while !stripes.is_empty() {
         let mut len = 0;
         let fits = |set: &&ShardSet| {
             len += set.data_len();
             len <= BUFFER_BYTES_MAX
         };
-        let (now, later) = rest.split_at(rest.iter().take_while(fits).count().max(1));
-        decoded.extend(restore_together(now, &store.buffers));
-        rest = later;
+        let count = stripes.iter().take_while(fits).count().max(1);
+        decoded.extend(restore_together(&stripes[..count], &store.buffers));
+        // The next stripes can be restored into the buffers that held these shards.
+        stripes.drain(..count);
     }
-    // Other batches can use the shards' buffers while this one is hashed.
-    drop(stripes);
     let hashes = sha256_each(decoded.iter().map(|it| &it.chunk.plain[..]));
     for (Decoded { position, key, chunk }, hash) in decoded.into_iter().zip(hashes) {
         results[position] = (hash == key.hash || plant::on(Bug::UncheckedShard)).then_some(chunk);

@@ -30,6 +30,9 @@ use crate::peer::Collected;
 
 /// What a chunk that lies on other nodes alone is taken for, in bytes.
 const REMOTE_GUESS: u64 = 1 << 20;
+/// Local shards are read, and stripes restored, in shared buffers of up to this size. With a buffer
+/// for each chunk, or a size for each purpose, the pool would keep spares of every size.
+pub(crate) const BUFFER_BYTES_MAX: usize = 2 << 20;
 
 /// A chunk that has passed verification.
 #[derive(Debug, Clone)]

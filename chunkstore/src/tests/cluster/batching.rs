@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use node_base::{Duration, FIRST_LEVEL, Generation, LEVELS, NodeId};
-use simulator_world::{Options, Sim, Simulation};
+use simulator_world::{DiskFaults, Options, Sim, Simulation};
 
 use super::{Cluster, noise};
 use crate::{ChunkKey, GetError};
@@ -99,6 +99,38 @@ fn sixteen_stripes_take_as_many_messages_as_one() {
             assert!(chunks == contents && count_buffers(&chunks) <= 3, "node {node}");
             assert_eq!(count_messages(&sim) - start, 2 * for_one, "node {node}");
         }
+    });
+}
+
+#[test]
+fn a_peer_is_asked_while_the_local_drive_is_read() {
+    Simulation::new(4, Options { trace_kept: 100_000, ..Options::default() }).run(async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        let (keys, contents) = put_stripes(&cluster).await;
+        let slow = DiskFaults { slow: Duration::from_secs(60), ..DiskFaults::default() };
+        sim.set_disk_faults(NodeId(1), slow);
+        let start = count_messages(&sim);
+        let count_early = async {
+            sim.sleep(Duration::from_millis(100)).await;
+            count_messages(&sim)
+        };
+        let (chunks, early) = join(get_all(&cluster, 1, &keys), count_early).await;
+        assert!(chunks == contents && early > start);
+        assert_eq!(count_messages(&sim), early, "the peer is not asked again");
+    });
+}
+
+#[test]
+fn full_copies_from_before_the_cluster_grew_are_read_without_the_peers() {
+    Simulation::new(5, Options::default()).run(async |sim| {
+        let mut cluster = Cluster::start(&sim, 1, 1).await;
+        let (keys, contents) = put_stripes(&cluster).await;
+        for node in [2, 3] {
+            cluster.open(NodeId(node)).await;
+        }
+        cluster.agree(|_| {});
+        [2, 3].into_iter().for_each(|node| cluster.stop(NodeId(node)));
+        assert!(get_all(&cluster, 1, &keys).await == contents);
     });
 }
 
