@@ -18,6 +18,7 @@ mod disk;
 mod fetch;
 #[cfg(unix)]
 mod grpc;
+mod huge_pages;
 mod listen;
 #[cfg(unix)]
 mod net;

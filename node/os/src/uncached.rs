@@ -16,6 +16,7 @@ use std::sync::{LazyLock, OnceLock};
 
 use node_base::buffer::Buffers;
 
+use crate::huge_pages::{self, HUGE_PAGE};
 #[cfg(windows)]
 use crate::positional::FileExt;
 
@@ -206,21 +207,39 @@ pub const PAGE: u64 = 4096;
 #[derive(Debug, Default)]
 pub struct Stretch {
     memory: Vec<u8>,
+    /// Where the first block starts in `memory`.
+    block: usize,
     start: usize,
     offset: u64,
 }
 
 impl Stretch {
+    /// Returns one with room for `len` bytes in huge pages, if the system has some. They are slow
+    /// to get and fast to write from, so they suit memory that is reused often. Blocks.
+    pub fn in_huge_pages(len: usize) -> Self {
+        let mut stretch = Self::aligned(len, HUGE_PAGE);
+        let room = &mut stretch.memory.spare_capacity_mut()[stretch.block..];
+        huge_pages::populate(&mut room[..len - len % HUGE_PAGE]);
+        stretch
+    }
+
+    fn aligned(len: usize, alignment: usize) -> Self {
+        let memory = Vec::<u8>::with_capacity(Self::room_for(len) + alignment);
+        let block = memory.as_ptr().addr().wrapping_neg() % alignment;
+        Self { memory, block, start: 0, offset: 0 }
+    }
+
+    /// With few sizes, the memory rarely moves. The pages complete the first and the last block.
+    fn room_for(len: usize) -> usize {
+        len.next_power_of_two() + 2 * PAGE as usize
+    }
+
     /// Begins anew, with at most `len` bytes that belong at `offset`.
     pub fn begin(&mut self, offset: u64, len: usize) {
-        self.memory.clear();
-        // With few sizes, the memory rarely moves. The pages are for the alignment, and for
-        // completing the first and the last block.
-        self.memory.reserve_exact(len.next_power_of_two() + 3 * PAGE as usize);
-        let block = self.memory.as_ptr().align_offset(PAGE as usize);
-        // No block begins where it cannot be said: then the bytes are copied.
-        let block = if block < PAGE as usize { block } else { 0 };
-        (self.start, self.offset) = (block + (offset % PAGE) as usize, offset);
+        if self.memory.capacity() - self.block < Self::room_for(len) {
+            *self = Self::aligned(len, PAGE as usize);
+        }
+        (self.start, self.offset) = (self.block + (offset % PAGE) as usize, offset);
         self.memory.resize(self.start, 0);
     }
 

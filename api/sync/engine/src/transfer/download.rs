@@ -33,6 +33,8 @@ const RANGE_MAX: u64 = 4 << 20;
 const HASHED_AT_ONCE: u64 = 2 * LANES_MAX as u64 * limits::CDC_AVG as u64;
 /// From this many missing bytes, ranges are as long as [`HASHED_AT_ONCE`].
 const LONG_DOWNLOAD_MIN: u64 = 128 << 20;
+/// From this many missing bytes, faster writes repay the time that it takes to get huge pages.
+const HUGE_PAGES_MIN: u64 = 512 << 20;
 /// Requests under way for one file.
 const IN_FLIGHT: usize = 6;
 /// How often a range is asked for again when its connection breaks without a new chunk.
@@ -225,8 +227,8 @@ async fn fetch_large(
     let queue = Arc::new(Mutex::new(ranges.into_iter()));
     let start = |_| {
         let (engine, wanted) = (engine.clone(), Arc::clone(wanted));
-        let fetch = fetch_ranges(engine.clone(), wanted, Arc::clone(&writer), Arc::clone(&queue));
-        engine.world.spawn(fetch)
+        let (writer, queue) = (Arc::clone(&writer), Arc::clone(&queue));
+        engine.world.spawn(fetch_ranges(engine.clone(), wanted, writer, queue, absent))
     };
     let under_way: Vec<_> = (0..workers).map(start).collect();
     let mut outcome = Ok(());
@@ -436,8 +438,14 @@ async fn fetch_ranges(
     wanted: Arc<Wanted>,
     writer: Arc<RangeWriter>,
     queue: Queue,
+    missing_bytes: u64,
 ) -> Result<(), TransferError> {
-    let mut bytes = Stretch::default();
+    let is_fast = engine.client.download_request_max() >= HASHED_AT_ONCE;
+    let mut bytes = if is_fast && missing_bytes >= HUGE_PAGES_MIN {
+        engine.world.blocking(|| Stretch::in_huge_pages(HASHED_AT_ONCE as usize)).await
+    } else {
+        Stretch::default()
+    };
     loop {
         let next = queue.lock().unwrap_or_else(PoisonError::into_inner).next();
         let Some(range) = next else { return Ok(()) };
