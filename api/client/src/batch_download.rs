@@ -1,7 +1,7 @@
 //! Downloads many small files in one request.
 
 use api_types::v1::download::{BatchDownload, BatchDownloadEntry};
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, Bytes};
 use node_base::limits::CDC_MAX;
 
 use crate::Client;
@@ -67,7 +67,7 @@ impl BatchFiles {
     pub async fn next(&mut self) -> Result<Option<(BatchDownloadEntry, Bytes)>, CallError> {
         if self.remaining == 0 {
             // Reading to the end also keeps the connection usable.
-            if self.parser.buffer.is_empty() && self.body.next().await?.is_none() {
+            if self.parser.input.is_empty() && self.body.next().await?.is_none() {
                 return Ok(None);
             }
             return Err(CallError::Malformed("it has more files than were requested"));
@@ -78,48 +78,58 @@ impl BatchFiles {
                 return Ok(Some(file));
             }
             let truncated = || CallError::Truncated { call: CALL.to_owned() };
-            let part = self.body.next().await?.ok_or_else(truncated)?;
-            self.parser.buffer.extend_from_slice(&part);
+            self.parser.input = self.body.next().await?.ok_or_else(truncated)?;
         }
     }
 }
 
 #[derive(Default)]
 struct Parser {
-    buffer: BytesMut,
-    /// The entry whose content has not fully arrived.
-    entry: Option<BatchDownloadEntry>,
+    /// What is left of the latest part of the body.
+    input: Bytes,
+    /// The start of an entry's line.
+    line: Vec<u8>,
+    /// The entry whose content has not fully arrived, and the start of that content.
+    file: Option<(BatchDownloadEntry, Vec<u8>)>,
 }
 
 impl Parser {
-    /// Removes the next file from the buffer, if it is complete.
+    /// Returns the next file, or `None` once all input is consumed.
     fn pop(&mut self) -> Result<Option<(BatchDownloadEntry, Bytes)>, CallError> {
-        if self.entry.is_none() {
-            self.entry = self.pop_entry()?;
+        if self.file.is_none() {
+            self.file = self.pop_entry()?.map(|entry| {
+                let content = Vec::with_capacity(entry.size as usize);
+                (entry, content)
+            });
         }
-        let available = self.buffer.len() as u64;
-        let Some(entry) = self.entry.take_if(|entry| entry.size <= available) else {
-            return Ok(None);
-        };
-        // A copy, so that a small file does not keep the buffer's memory alive.
-        let content = Bytes::copy_from_slice(&self.buffer[..entry.size as usize]);
-        self.buffer.advance(content.len());
-        Ok(Some((entry, content)))
+        let Some((entry, content)) = &mut self.file else { return Ok(None) };
+        let missing = entry.size as usize - content.len();
+        let count = missing.min(self.input.len());
+        // A copy, so that a small file does not keep the part's memory alive.
+        content.extend_from_slice(&self.input[..count]);
+        self.input.advance(count);
+        let file = self.file.take_if(|_| count == missing);
+        Ok(file.map(|(entry, content)| (entry, Bytes::from(content))))
     }
 
     fn pop_entry(&mut self) -> Result<Option<BatchDownloadEntry>, CallError> {
-        let Some(end) = self.buffer.iter().take(LINE_MAX).position(|byte| *byte == b'\n') else {
-            if self.buffer.len() >= LINE_MAX {
+        let room = LINE_MAX - self.line.len();
+        let Some(end) = self.input.iter().take(room).position(|byte| *byte == b'\n') else {
+            if self.input.len() >= room {
                 return Err(CallError::Malformed("an entry of the batch is too long"));
             }
+            self.line.extend_from_slice(&std::mem::take(&mut self.input));
             return Ok(None);
         };
-        let entry: BatchDownloadEntry = serde_json::from_slice(&self.buffer[..end])
-            .map_err(|source| CallError::Unreadable { call: CALL.to_owned(), source })?;
+        self.line.extend_from_slice(&self.input[..end]);
+        self.input.advance(end + 1);
+        let entry = serde_json::from_slice::<BatchDownloadEntry>(&self.line);
+        self.line.clear();
+        let entry =
+            entry.map_err(|source| CallError::Unreadable { call: CALL.to_owned(), source })?;
         if entry.size > BATCH_DOWNLOAD_FILE_MAX {
             return Err(CallError::Malformed("a file of the batch is too large"));
         }
-        self.buffer.advance(end + 1);
         Ok(Some(entry))
     }
 }
@@ -130,12 +140,12 @@ mod tests {
     use proptest::prelude::{ProptestConfig, any, prop_assert_eq, proptest};
     use proptest::test_runner::RngSeed;
 
-    use super::{LINE_MAX, Parser};
+    use super::{Bytes, LINE_MAX, Parser};
 
     fn parse(body: &[u8], step: usize) -> Option<Vec<Vec<u8>>> {
         let (mut parser, mut files) = (Parser::default(), Vec::new());
         for part in body.chunks(step) {
-            parser.buffer.extend_from_slice(part);
+            parser.input = Bytes::copy_from_slice(part);
             while let Some((_, content)) = parser.pop().ok()? {
                 files.push(content.to_vec());
             }

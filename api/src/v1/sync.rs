@@ -6,6 +6,7 @@ use api_http::extract::{Query, bounds, device, id, invalid_query};
 use api_http::limits::Cost;
 use api_http::serve::{WaitKind, WaitLimits};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::outcome::ItemView;
 use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::query::{self};
 use api_ops::meta::{Refusal, command};
@@ -22,9 +23,11 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use futures_util::future::join;
 use futures_util::stream;
 use http::{HeaderMap, Method, header};
 use node_base::{DeviceId, Duration, ShareId, TenantId, limits};
+use node_world::World;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -209,26 +212,46 @@ async fn snapshot(
     let folder = folder.map(|folder| id("query", "folder_id", folder)).transpose()?;
     let walking = state.ops.files(&call).snapshot(share, folder).await?;
     let (tenant, is_minimal) = (call.tenant(), prefers_minimal(&headers));
-    let page = move |walking| page_of_lines(tenant, is_minimal, walking);
-    let lines = stream::try_unfold(Some(walking), page);
+    let world = state.world.clone();
+    let pages = SnapshotPages { world, tenant, is_minimal, walking, ahead: None };
+    let lines = stream::try_unfold(Some(pages), |pages| Box::pin(page_of_lines(pages)));
     let ndjson = [(header::CONTENT_TYPE, "application/x-ndjson")];
     Ok((ndjson, Body::from_stream(lines)).into_response())
 }
 
-/// The next lines of a snapshot: a page of items, or the end.
-async fn page_of_lines(
+/// A snapshot that is being sent.
+struct SnapshotPages {
+    world: World,
     tenant: TenantId,
     is_minimal: bool,
-    walking: Option<Walking>,
-) -> Result<Option<(Bytes, Option<Walking>)>, OpError> {
-    let Some(mut walking) = walking else { return Ok(None) };
-    let views = walking.next().await?;
-    let mut lines = Vec::new();
+    walking: Walking,
+    /// The page that was read while the previous one was encoded.
+    ahead: Option<Vec<ItemView>>,
+}
+
+/// The next lines of a snapshot: a page of items, or the end.
+async fn page_of_lines(
+    pages: Option<SnapshotPages>,
+) -> Result<Option<(Bytes, Option<SnapshotPages>)>, OpError> {
+    let Some(mut pages) = pages else { return Ok(None) };
+    let views = match pages.ahead.take() {
+        Some(views) => views,
+        None => pages.walking.next().await?,
+    };
     if views.is_empty() {
-        let cursor = walking.cursor().to_owned();
-        write_line(&mut lines, &SnapshotLine::End(SnapshotEnd { cursor }));
-        return Ok(Some((lines.into(), None)));
+        let (mut line, cursor) = (Vec::new(), pages.walking.cursor().to_owned());
+        write_line(&mut line, &SnapshotLine::End(SnapshotEnd { cursor }));
+        return Ok(Some((line.into(), None)));
     }
+    let (tenant, is_minimal) = (pages.tenant, pages.is_minimal);
+    let lines = pages.world.blocking(move || item_lines(tenant, is_minimal, &views));
+    let (lines, ahead) = join(lines, pages.walking.next()).await;
+    pages.ahead = Some(ahead?);
+    Ok(Some((lines, Some(pages))))
+}
+
+fn item_lines(tenant: TenantId, is_minimal: bool, views: &[ItemView]) -> Bytes {
+    let mut lines = Vec::new();
     if is_minimal {
         for item in views.iter().filter_map(present::item::snapshot_item) {
             write_line(&mut lines, &item);
@@ -238,7 +261,7 @@ async fn page_of_lines(
             write_line(&mut lines, &item);
         }
     }
-    Ok(Some((lines.into(), Some(walking))))
+    lines.into()
 }
 
 fn write_line(lines: &mut Vec<u8>, line: &impl serde::Serialize) {

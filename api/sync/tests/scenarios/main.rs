@@ -7,6 +7,8 @@ mod decisions;
 mod deletions;
 mod feed;
 mod filters;
+#[cfg(unix)]
+mod first_snapshot;
 mod identity;
 mod node;
 mod overlap;

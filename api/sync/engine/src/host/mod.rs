@@ -71,7 +71,7 @@ pub(crate) struct Process {
     pub(crate) compressors: Arc<Semaphore>,
     /// The same for the batches that are read at once.
     pub(crate) readers: Semaphore,
-    /// Limits the open files. One batch is written while another waits for its sync.
+    /// Limits the open files. Two batches are written while a third waits for its sync.
     pub(crate) writers: Arc<Semaphore>,
     /// How many folders have been opened for continuous sync.
     pub(crate) opened: AtomicU32,
@@ -85,7 +85,7 @@ impl Host {
             config,
             compressors: Arc::new(Semaphore::new(4)),
             readers: Semaphore::new(4),
-            writers: Arc::new(Semaphore::new(2)),
+            writers: Arc::new(Semaphore::new(3)),
             opened: AtomicU32::new(0),
             missed: Mutex::default(),
         };

@@ -126,10 +126,15 @@ impl ActiveFilters {
                 return Err(Cause::UnknownSelection(folder.given.clone()).into());
             }
         }
-        if self.current != self.stored {
-            state.write(&[Edit::Filters(self.current.clone())])?;
+        if self.current == self.stored {
+            return Ok(());
         }
-        Ok(())
+        let edits = [Edit::Filters(self.current.clone())];
+        // The first intents make the first filters durable, together with the first snapshot.
+        if self.stored == Filters::default() && state.view()?.has_no_base()? {
+            return Ok(state.write_unsynced(&edits)?);
+        }
+        Ok(state.write(&edits)?)
     }
 }
 

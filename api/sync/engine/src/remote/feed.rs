@@ -267,11 +267,14 @@ impl Pull<'_> {
         self.cursor.as_deref()
     }
 
-    /// Stores the tree and its cursor together with `edits`.
+    /// Stores the tree and its cursor together with `edits`. The first snapshot becomes durable
+    /// with the first intents, while the first downloads are already on their way.
     pub fn commit(self, mut edits: Vec<Edit>) -> Result<(), StateError> {
+        let is_first =
+            self.stored_cursor.is_none() && !self.has_changed_share && self.tree.has_no_base()?;
         edits.extend((self.cursor != self.stored_cursor).then_some(Edit::Cursor(self.cursor)));
         edits.splice(..0, self.confirmations.into_edits());
-        self.tree.commit(&edits)
+        if is_first { self.tree.commit_unsynced(&edits) } else { self.tree.commit(&edits) }
     }
 
     /// Brings the tree up to date.

@@ -49,6 +49,11 @@ impl Update<'_> {
         Ok(OpenNodes::open(&self.write)?.ids(&format!("{folder_id}/{name}"))?.pop())
     }
 
+    /// Returns whether nothing has been synced yet.
+    pub(crate) fn has_no_base(&self) -> Result<bool, StateError> {
+        self.state.view()?.has_no_base()
+    }
+
     pub fn has_children(&self, folder_id: &str) -> Result<bool, StateError> {
         Ok(!OpenNodes::open(&self.write)?.ids(folder_id)?.is_empty())
     }
