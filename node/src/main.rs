@@ -20,6 +20,7 @@ mod clock;
 mod cluster;
 mod directory;
 mod encryption;
+mod executable;
 mod guest;
 mod host;
 mod https;

@@ -120,6 +120,7 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     let serving = Serving::start(&real.world, sockets, private, (&node, app), &http)?;
     say_ready(&ready, json);
     drop(real.world.spawn(crate::memory::release_when_idle(real.world.clone())));
+    drop(real.world.spawn(crate::executable::unmap_after_start(real.world.clone())));
     // A task of its own: this thread would be woken at each step of the agreement.
     let dead = real.world.spawn(node.dead());
     let died = tokio::select! {
