@@ -22,7 +22,8 @@ pub(crate) async fn release_when_idle(world: World) {
     loop {
         let is_idle = remaining == 0 && !buffer::is_any_kept();
         world.sleep(if is_idle { IDLE_INTERVAL } else { INTERVAL }).await;
-        if buffer::release_unused() > 0 {
+        let is_released = [buffer::release_unused() > 0, node_os::uncached::release_unused()];
+        if is_released.contains(&true) {
             remaining = COLLECTIONS;
         }
         if remaining > 0 {

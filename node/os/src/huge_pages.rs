@@ -8,7 +8,7 @@ use std::mem::MaybeUninit;
 /// The size of a huge page where small pages have 4 KiB.
 pub(crate) const HUGE_PAGE: usize = 2 << 20;
 
-/// Backs untouched memory with huge pages, if the system has some. Blocks.
+/// Backs memory that is aligned to [`HUGE_PAGE`] with huge pages, if the system has some. Blocks.
 #[cfg(target_os = "linux")]
 pub(crate) fn populate(memory: &mut [MaybeUninit<u8>]) {
     use std::sync::{Mutex, PoisonError};
@@ -20,10 +20,12 @@ pub(crate) fn populate(memory: &mut [MaybeUninit<u8>]) {
 
     let _guard = SETTING.lock().unwrap_or_else(PoisonError::into_inner);
     let Ok(was_disabled) = transparent_huge_pages_are_disabled() else { return };
-    if advise(memory) && disable_transparent_huge_pages(false).is_ok() {
+    if advise(memory, Advice::HugePage) && disable_transparent_huge_pages(false).is_ok() {
         for byte in memory.iter_mut().step_by(HUGE_PAGE) {
             byte.write(0);
         }
+        // Memory that was used before already has small pages. Linux 6.1 can replace them.
+        advise(memory, Advice::Collapse);
         // Existing huge pages stay. The same call has just succeeded.
         let _ = disable_transparent_huge_pages(was_disabled);
     }
@@ -32,21 +34,26 @@ pub(crate) fn populate(memory: &mut [MaybeUninit<u8>]) {
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn populate(_: &mut [MaybeUninit<u8>]) {}
 
-/// Returns whether the kernel accepts the request for huge pages.
+/// The values are from `sys/mman.h`.
+#[cfg(target_os = "linux")]
+#[derive(Clone, Copy)]
+enum Advice {
+    HugePage = 14,
+    Collapse = 25,
+}
+
+/// Returns whether the kernel accepts the advice.
 #[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "the standard library has no wrapper for this call")]
-fn advise(memory: &mut [MaybeUninit<u8>]) -> bool {
+fn advise(memory: &mut [MaybeUninit<u8>], advice: Advice) -> bool {
     use std::ffi::{c_int, c_void};
-
-    /// From `sys/mman.h`.
-    const MADV_HUGEPAGE: c_int = 14;
 
     unsafe extern "C" {
         fn madvise(address: *mut c_void, len: usize, advice: c_int) -> c_int;
     }
 
-    // SAFETY: the range is borrowed, and this advice changes neither its content nor its access.
-    unsafe { madvise(memory.as_mut_ptr().cast(), memory.len(), MADV_HUGEPAGE) == 0 }
+    // SAFETY: the range is borrowed, and neither advice changes its content or its protection.
+    unsafe { madvise(memory.as_mut_ptr().cast(), memory.len(), advice as c_int) == 0 }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use std::ops::Range;
 #[cfg(unix)]
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{LazyLock, Mutex, OnceLock};
 
 use node_base::buffer::Buffers;
 
@@ -34,6 +34,12 @@ const DIRECT_WRITE_MIN: usize = 1 << 20;
 const DIRECT_WRITE_MAX: usize = 5 << 20;
 /// The memory for direct writes.
 static ALIGNED: LazyLock<Buffers> = LazyLock::new(|| Buffers::keeping(3 * DIRECT_WRITE_MAX));
+/// Writes from this size on fill most of the [`HugeBuffer`].
+const HUGE_WRITE_MIN: usize = 3 << 20;
+/// So many of them without a pause show a transfer that repays the time to get huge pages.
+const HUGE_WRITES_MIN: u32 = 8;
+/// Only one writer at a time uses it. The others use [`ALIGNED`].
+static HUGE: Mutex<HugeBuffer> = Mutex::new(HugeBuffer::NONE);
 
 /// Pieces of one write; Linux takes a few more.
 const PIECES_MAX: usize = 1_000;
@@ -139,6 +145,41 @@ impl Support {
     }
 }
 
+/// Memory in huge pages for the direct writes of a fast transfer.
+struct HugeBuffer {
+    stretch: Option<Stretch>,
+    /// The long writes since the last pause.
+    long_writes: u32,
+    /// Whether there was one since the last [`release_unused`].
+    is_used: bool,
+}
+
+impl HugeBuffer {
+    const NONE: Self = Self { stretch: None, long_writes: 0, is_used: false };
+
+    /// Counts a write of `len` bytes, and returns the memory if a fast transfer is under way.
+    fn for_write(&mut self, len: usize) -> Option<&mut Stretch> {
+        if len >= HUGE_WRITE_MIN {
+            self.long_writes = self.long_writes.saturating_add(1);
+            self.is_used = true;
+        }
+        let is_fast = self.long_writes >= HUGE_WRITES_MIN;
+        is_fast
+            .then(|| self.stretch.get_or_insert_with(|| Stretch::in_huge_pages(DIRECT_WRITE_MAX)))
+    }
+
+    fn release_if_unused(&mut self) -> bool {
+        let is_used = std::mem::take(&mut self.is_used);
+        !is_used && std::mem::replace(self, Self::NONE).stretch.is_some()
+    }
+}
+
+/// Frees the huge pages for direct writes, unless a long write came since the previous call.
+/// Returns whether it freed any.
+pub fn release_unused() -> bool {
+    HUGE.try_lock().is_ok_and(|mut buffer| buffer.release_if_unused())
+}
+
 /// Writes a range of `pieces` that covers whole pages of the file. Returns the end of what was
 /// written, which is early if the file system refuses the alignment.
 fn write_direct_at(
@@ -147,19 +188,41 @@ fn write_direct_at(
     range: Range<usize>,
     offset: u64,
 ) -> io::Result<usize> {
+    if let Ok(mut huge) = HUGE.try_lock()
+        && let Some(stretch) = huge.for_write(range.len())
+    {
+        return write_in_steps(range, DIRECT_WRITE_MAX, |step| {
+            stretch.begin(offset + step.start as u64, step.len());
+            for piece in within(pieces, step) {
+                stretch.push(piece);
+            }
+            direct.write_all_at(stretch.bytes(), stretch.offset())
+        });
+    }
     let page = PAGE as usize;
     // The longest buffers all have one size, so that they can be reused.
     let step = if range.len() > DIRECT_WRITE_MAX / 2 { DIRECT_WRITE_MAX } else { range.len() };
     let mut memory = ALIGNED.take(step + page);
     let start = memory.as_ref().as_ptr().addr().wrapping_neg() % page;
     let blocks = &mut memory.as_mut()[start..];
-    for from in range.clone().step_by(step) {
-        let mut len = 0;
-        for piece in within(pieces, from..range.end.min(from + step)) {
+    write_in_steps(range, step, |step| {
+        let (at, mut len) = (offset + step.start as u64, 0);
+        for piece in within(pieces, step) {
             blocks[len..len + piece.len()].copy_from_slice(piece);
             len += piece.len();
         }
-        match direct.write_all_at(&blocks[..len], offset + from as u64) {
+        direct.write_all_at(&blocks[..len], at)
+    })
+}
+
+/// Calls `write` for each step of `range`. See [`write_direct_at`] for the result.
+fn write_in_steps(
+    range: Range<usize>,
+    step: usize,
+    mut write: impl FnMut(Range<usize>) -> io::Result<()>,
+) -> io::Result<usize> {
+    for from in range.clone().step_by(step) {
+        match write(from..range.end.min(from + step)) {
             Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Ok(from),
             written => written?,
         }
@@ -387,7 +450,19 @@ mod flagged {
 mod tests {
     use std::fs::File;
 
+    use super::{HUGE_WRITE_MIN, HUGE_WRITES_MIN, HugeBuffer};
     use super::{PAGE, Stretch, Support, read_at, write_at};
+
+    #[test]
+    fn only_a_series_of_long_writes_gets_huge_pages_and_a_pause_frees_them() {
+        let mut buffer = HugeBuffer::NONE;
+        for _ in 0..2 {
+            assert!((0..99).all(|_| buffer.for_write(HUGE_WRITE_MIN - 1).is_none()));
+            assert!((1..HUGE_WRITES_MIN).all(|_| buffer.for_write(HUGE_WRITE_MIN).is_none()));
+            assert!(buffer.for_write(HUGE_WRITE_MIN).is_some());
+            assert_eq!([(); 3].map(|()| buffer.release_if_unused()), [false, true, false]);
+        }
+    }
 
     #[test]
     fn a_refusal_affects_only_its_file_which_falls_back_to_plain_calls() {
@@ -421,9 +496,11 @@ mod tests {
     #[test]
     fn long_appends_keep_the_unsynced_bytes_in_the_pages_at_their_ends() {
         let (support, file) = (Support::default(), tempfile::tempfile().expect("a file"));
-        let bytes = (0..251).collect::<Vec<u8>>().repeat(45_000);
+        let bytes = (0..251).collect::<Vec<u8>>().repeat(175_000);
         let mut end = 0;
-        for len in [1_100_001, 7, 2_000_003, 100_000, 6_000_005, 1_200_000] {
+        let mixed = [1_100_001, 7, 2_000_003, 100_000, 6_000_005, 1_200_000];
+        // After the series, the writes go through huge pages.
+        for len in [&mixed[..], &[3_200_001; HUGE_WRITES_MIN as usize - 1], &mixed].concat() {
             let pieces: Vec<&[u8]> = bytes[end..end + len].chunks(300_007).collect();
             support.write_at(&file, &pieces, end as u64).expect("written");
             end += len;
