@@ -259,6 +259,8 @@ impl Machine {
         if let Some(outcomes) = self.commit_prepared(&entries).await? {
             return Ok(vec![outcomes]);
         }
+        // A follower's acknowledgement is sent first: the thread that applies could take its core.
+        tokio::task::yield_now().await;
         let (rules, before) = (self.0.rules, lock(&self.0.note).clone());
         let write = move |tables: &dyn Engine| -> Result<_, TableError> {
             let (mut note, mut outcomes) = (before.clone(), Vec::new());

@@ -221,6 +221,17 @@ impl Way {
         true
     }
 
+    /// Pauses if the quorum did not need this peer's acknowledgement of `sent`.
+    async fn pace(&mut self, sent: Option<LogId>, is_first: bool, timeout: Duration) {
+        if !is_first && sent > self.network.log.committed() {
+            // Replies often arrive together, before the core has counted the first.
+            tokio::task::yield_now().await;
+        }
+        if sent <= self.network.log.committed() {
+            self.pacer.pause(&self.network.world, timeout).await;
+        }
+    }
+
     /// Answers the vote that another node has, once the core knows of it where it deposes this
     /// node. What is said to a leadership that is over deposes nobody.
     async fn outvoted(&self, mine: Vote, theirs: Vote) -> Result<Vote, CallError> {
@@ -387,10 +398,11 @@ impl Way {
         };
         match reply {
             ConsensusReply::Appended => {
+                let is_first = !acknowledged.any_has(leadership, sent);
                 acknowledged.note(node, leadership, sent);
                 self.notices.record_ack(&request, sent, self.network.world.now());
-                if !request.entries.is_empty() && sent <= self.network.log.committed() {
-                    self.pacer.pause(&self.network.world, option.hard_ttl()).await;
+                if !request.entries.is_empty() {
+                    self.pace(sent, is_first, option.hard_ttl()).await;
                 }
                 Ok(match wanted {
                     Some(_) if sent != wanted => AppendEntriesResponse::PartialSuccess(sent),

@@ -34,6 +34,12 @@ impl Acknowledged {
         }
     }
 
+    /// Whether any node has acknowledged that entry to this leadership.
+    pub(crate) fn any_has(&self, leadership: Vote, entry: Option<LogId>) -> bool {
+        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        entry.is_some() && known.values().any(|(vote, upto)| *vote == leadership && *upto >= entry)
+    }
+
     /// Whether it has acknowledged that entry to this leadership.
     pub(crate) fn has(&self, node: NodeId, leadership: Vote, entry: Option<LogId>) -> bool {
         let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -79,5 +85,7 @@ mod tests {
         known.note(node, first, entry(1, 9));
         assert!(has(second, entry(1, 4)) && !has(second, entry(1, 5)) && !has(first, entry(1, 4)));
         assert!(!known.has(NodeId(3), second, entry(1, 4)));
+        assert!(known.any_has(second, entry(1, 4)) && !known.any_has(second, entry(1, 5)));
+        assert!(!known.any_has(first, entry(1, 4)) && !known.any_has(second, None));
     }
 }

@@ -5,16 +5,22 @@
 //! directly follows the state that they were computed from. Otherwise it is applied as usual.
 
 use bytes::Bytes;
+use node_base::Duration;
 use node_world::Task;
 use openraft::EntryPayload;
 use raft_meta::TableError;
 use raft_meta::query::level;
 
-use super::{Machine, apply_batch, lock};
+use super::{Durable, Machine, apply_batch, lock};
 use crate::noted::{Noted, Touched};
 use crate::snapshot::Note;
 use crate::tables::buffered::PreparedWrites;
 use crate::types::{Entry, LogId};
+
+/// A batch up to this size runs in less time than a follower needs to sync it.
+const SHORT_BYTES_MAX: usize = 512;
+/// The longest that such a batch waits for the leader's own sync.
+const SYNC_WAIT_MAX: Duration = Duration::from_millis(1);
 
 /// The work on the batch that this node proposed last.
 pub(super) struct Preparation {
@@ -34,11 +40,26 @@ struct PreparedBatch {
 
 impl Machine {
     /// Starts to run a batch that this node is about to propose as the leader.
+    ///
+    /// A short batch runs after the leader's sync, while the followers wait for their drives.
+    /// Before that, it would compete for a core with sending and writing the entry.
     pub(crate) fn prepare(&self, batch: Bytes) {
-        let after = lock(&self.0.note).applied;
+        let (after, has_followers) = {
+            let note = lock(&self.0.note);
+            (note.applied, note.members.voter_ids().nth(1).is_some())
+        };
+        let waits = has_followers && batch.len() <= SHORT_BYTES_MAX;
+        let log = self.0.log.get().filter(|_| waits).cloned();
         let (machine, world, commands) = (self.clone(), self.0.world.clone(), batch.clone());
         let run = move || machine.run_ahead(&commands, after);
-        let task = self.0.world.spawn(async move { world.blocking(run).await });
+        let task = self.0.world.spawn(async move {
+            if let Some(log) = log {
+                let synced = Durable::reach(&log, after.map(|id| id.index + 1));
+                // `apply` reports a failure of the log.
+                let _ = world.within(SYNC_WAIT_MAX, synced).await;
+            }
+            world.blocking(run).await
+        });
         *lock(&self.0.preparation) = Some(Preparation { batch, after, task });
     }
 
@@ -89,12 +110,14 @@ impl Machine {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU64, Ordering};
 
-    use node_base::{Duration, LEVELS};
-    use openraft::CommittedLeaderId;
+    use node_base::LEVELS;
+    use openraft::{CommittedLeaderId, Membership};
     use raft_meta::Writer;
+    use tokio::sync::watch;
 
     use super::*;
     use crate::machine::Rules;
@@ -141,6 +164,40 @@ mod tests {
         let (note, _) = machine.moment().await.unwrap();
         assert_eq!((note.commands, note.applied.map(|id| id.index)), (count, Some(count)));
         RUNS.swap(0, Ordering::Relaxed)
+    }
+
+    #[test]
+    fn only_a_short_batch_with_followers_waits_for_the_sync() {
+        simulator_world::run(1, async |world| {
+            let long = "a".repeat(SHORT_BYTES_MAX);
+            for (voters, text, synced, waits) in [
+                (3, "a", 1, true),
+                (3, "a", 2, false),
+                (1, "a", 1, false),
+                (3, &long[..], 1, false),
+            ] {
+                let tables = Arc::new(Buffered::over(Arc::new(Memory::default())).unwrap());
+                let rules =
+                    Rules { check: |_| true, apply: |_, _, _| Ok(Vec::new()), levels: LEVELS };
+                let (machine, _closed) = Machine::new(&world, tables, rules).unwrap();
+                let nodes: BTreeMap<u64, String> =
+                    (1..=voters).map(|id| (id, String::new())).collect();
+                let ids: BTreeSet<u64> = nodes.keys().copied().collect();
+                let payload = EntryPayload::Membership(Membership::new(vec![ids], nodes));
+                let log_id = LogId::new(CommittedLeaderId::new(1, 1), 1);
+                machine.apply_all(vec![Entry { log_id, payload }]).await.unwrap();
+                let (log, durable) = watch::channel(Durable { entry: Some(synced), failure: None });
+                machine.follow(durable);
+                machine.prepare(batch(text));
+                // The task gets as far as it can while no time passes.
+                for _ in 0..20 {
+                    tokio::task::yield_now().await;
+                }
+                assert_eq!(log.receiver_count() > 1, waits, "{voters} voters, synced to {synced}");
+                let Preparation { task, .. } = lock(&machine.0.preparation).take().unwrap();
+                assert!(task.await.unwrap().is_some(), "it runs even if the sync never ends");
+            }
+        });
     }
 
     #[test]

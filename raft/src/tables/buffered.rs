@@ -17,7 +17,7 @@ use raft_meta::tables::Visitor;
 use raft_meta::{Reader, RowCache, TableError, Transaction, Writer, scan_over};
 
 use super::base::Base;
-use super::memtable::{Memtable, Write};
+use super::memtable::{Memtable, PREFETCH_MAX, Write};
 use super::{Engine, Replacement, Row, Snapshot, Work};
 
 /// Above this many bytes of changes, a flush starts early and runs beside further writes.
@@ -77,10 +77,27 @@ pub(crate) struct PreparedWrites {
     /// The number of the transaction that they follow.
     after: u64,
     cache: RowCache,
+    list: WriteList,
+}
+
+/// Writes in the order in which they are to be inserted.
+struct WriteList {
     /// Each key, followed by its value.
     bytes: Vec<u8>,
     /// The length of each key, and of its value unless the row is deleted.
     lengths: Vec<(usize, Option<usize>)>,
+}
+
+impl WriteList {
+    fn new() -> Self {
+        Self { bytes: Vec::with_capacity(4 << 10), lengths: Vec::with_capacity(PREFETCH_MAX) }
+    }
+
+    fn push(&mut self, key: &[u8], value: Option<&[u8]>) {
+        self.bytes.extend_from_slice(key);
+        self.bytes.extend_from_slice(value.unwrap_or_default());
+        self.lengths.push((key.len(), value.map(<[u8]>::len)));
+    }
 }
 
 #[derive(Default)]
@@ -105,13 +122,9 @@ impl Buffered {
         let cache = writing.take().unwrap_or_else(|| RowCache::new(CACHED_ROWS));
         let mut transaction = Transaction::new(&before, cache);
         let output = work(&before, &mut transaction)?;
-        let (mut bytes, mut lengths) = (Vec::with_capacity(4 << 10), Vec::with_capacity(32));
-        let cache = transaction.finish(|key, value| {
-            bytes.extend_from_slice(key);
-            bytes.extend_from_slice(value.unwrap_or_default());
-            lengths.push((key.len(), value.map(<[u8]>::len)));
-        });
-        Some((PreparedWrites { after: before.at, cache, bytes, lengths }, output))
+        let mut list = WriteList::new();
+        let cache = transaction.finish(|key, value| list.push(key, value));
+        Some((PreparedWrites { after: before.at, cache, list }, output))
     }
 
     /// Commits prepared writes. Fails if another transaction has ended since they were prepared.
@@ -136,7 +149,7 @@ impl Buffered {
         let (Ok(mut writing), Ok(mut now)) = (self.writing.try_lock(), self.now.try_lock()) else {
             return Some(writes);
         };
-        if writes.bytes.len() > SMALL_BYTES
+        if writes.list.bytes.len() > SMALL_BYTES
             || now.bytes > BYTES_MAX
             || now.moment.at != writes.after
         {
@@ -213,7 +226,14 @@ impl Now {
         (self.moment.at, self.moment.note) = (self.moment.at + 1, Some(note));
         let layer = self.open_layer();
         let mut rows = layer.0.write().unwrap_or_else(PoisonError::into_inner);
-        let cache = transaction.finish(|key, value| self.insert(&mut rows, (key, value)));
+        let mut list = WriteList::new();
+        let cache = transaction.finish(|key, value| {
+            list.push(key, value);
+            if list.lengths.len() == PREFETCH_MAX {
+                self.insert_all(&mut rows, &mut list);
+            }
+        });
+        self.insert_all(&mut rows, &mut list);
         (cache, self.bytes > BYTES_MAX)
     }
 
@@ -221,22 +241,36 @@ impl Now {
     fn take_prepared(
         &mut self,
         rows: &mut Memtable,
-        writes: PreparedWrites,
+        mut writes: PreparedWrites,
         note: Vec<u8>,
     ) -> RowCache {
         (self.moment.at, self.moment.note) = (self.moment.at + 1, Some(note));
-        let mut rest = writes.bytes.as_slice();
-        for (key_len, value_len) in writes.lengths {
-            let (row, later) = rest.split_at(key_len + value_len.unwrap_or(0));
-            let (key, value) = row.split_at(key_len);
-            self.insert(rows, (key, value_len.and(Some(value))));
-            rest = later;
-        }
+        self.insert_all(rows, &mut writes.list);
         writes.cache
     }
 
     fn open_layer(&self) -> Arc<Layer> {
         Arc::clone(self.moment.layers.last().expect("one layer is always open"))
+    }
+
+    /// Inserts the writes, and leaves the list empty.
+    fn insert_all(&mut self, rows: &mut Memtable, list: &mut WriteList) {
+        let mut rest = list.bytes.as_slice();
+        for lengths in list.lengths.chunks(PREFETCH_MAX) {
+            let mut group = [Write::default(); PREFETCH_MAX];
+            let group = &mut group[..lengths.len()];
+            for (write, &(key_len, value_len)) in group.iter_mut().zip(lengths) {
+                let (row, later) = rest.split_at(key_len + value_len.unwrap_or(0));
+                let (key, value) = row.split_at(key_len);
+                (*write, rest) = ((key, value_len.and(Some(value))), later);
+            }
+            rows.prefetch(group);
+            for write in group {
+                self.insert(rows, *write);
+            }
+        }
+        list.bytes.clear();
+        list.lengths.clear();
     }
 
     fn insert(&mut self, rows: &mut Memtable, (key, value): Write<'_>) {

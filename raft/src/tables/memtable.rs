@@ -12,6 +12,8 @@ use std::sync::{Mutex, PoisonError};
 
 const BLOCK_BYTES: usize = 32 << 10;
 const BUCKETS_MIN: usize = 16;
+/// The most writes whose buckets are loaded together.
+pub(super) const PREFETCH_MAX: usize = 32;
 
 /// A key, and its value or `None` for a deletion.
 pub(super) type Write<'a> = (&'a [u8], Option<&'a [u8]>);
@@ -161,6 +163,17 @@ impl Memtable {
             at = (at & mask) + 1;
         }
         Err(hash)
+    }
+
+    /// Loads the buckets of the next writes into the processor's cache. These loads overlap,
+    /// whereas each insertion would wait for its own cache miss.
+    pub(super) fn prefetch(&self, writes: &[Write<'_>]) {
+        let (mask, mut positions) = (self.buckets.len().saturating_sub(1), [0; PREFETCH_MAX]);
+        for (at, (key, _)) in positions.iter_mut().zip(writes) {
+            *at = self.hasher.hash(key) as usize & mask;
+        }
+        let buckets = positions.iter().filter_map(|at| self.buckets.get(*at));
+        std::hint::black_box(buckets.fold(0, |all, bucket| all ^ bucket.hash));
     }
 
     fn index(&mut self, bucket: Bucket) {
