@@ -4,19 +4,20 @@
 //! list has up to 256 entries per MiB, which can halve the speed of a virtual drive.
 
 use std::mem::MaybeUninit;
+#[cfg(target_os = "linux")]
+use std::sync::{Mutex, PoisonError};
 
 /// The size of a huge page where small pages have 4 KiB.
 pub(crate) const HUGE_PAGE: usize = 2 << 20;
 
+/// Guards the setting that disables huge pages, which belongs to the whole process.
+#[cfg(target_os = "linux")]
+static SETTING: Mutex<()> = Mutex::new(());
+
 /// Backs memory that is aligned to [`HUGE_PAGE`] with huge pages, if the system has some. Blocks.
 #[cfg(target_os = "linux")]
 pub(crate) fn populate(memory: &mut [MaybeUninit<u8>]) {
-    use std::sync::{Mutex, PoisonError};
-
     use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
-
-    /// The setting belongs to the whole process.
-    static SETTING: Mutex<()> = Mutex::new(());
 
     let _guard = SETTING.lock().unwrap_or_else(PoisonError::into_inner);
     let Ok(was_disabled) = transparent_huge_pages_are_disabled() else { return };
@@ -61,25 +62,17 @@ fn advise(memory: &mut [MaybeUninit<u8>], advice: Advice) -> bool {
 mod tests {
     use rustix::thread::{disable_transparent_huge_pages, transparent_huge_pages_are_disabled};
 
-    use super::HUGE_PAGE;
-    use crate::uncached::{PAGE, Stretch};
+    use super::{HUGE_PAGE, SETTING, populate};
 
     #[test]
-    fn a_stretch_stays_in_its_huge_pages_and_the_heap_gets_none_afterwards() {
+    fn huge_pages_stay_disabled_for_the_heap() {
+        let guard = SETTING.lock().expect("a lock");
         disable_transparent_huge_pages(true).expect("a setting");
-        let mut stretch = Stretch::in_huge_pages(2 * HUGE_PAGE);
+        drop(guard);
+        let mut memory = Vec::<u8>::with_capacity(2 * HUGE_PAGE);
+        let start = memory.as_ptr().align_offset(HUGE_PAGE);
+        populate(&mut memory.spare_capacity_mut()[start..][..HUGE_PAGE]);
+        let _guard = SETTING.lock().expect("a lock");
         assert!(transparent_huge_pages_are_disabled().expect("a setting"));
-        let content = (0..251).collect::<Vec<u8>>().repeat(20_000);
-        for (offset, len) in [(0, 2 * HUGE_PAGE), (PAGE - 1, 2 * HUGE_PAGE), (PAGE + 7, 100)] {
-            stretch.begin(offset, len);
-            stretch.push(&content[..len]);
-            assert!(stretch.bytes() == &content[..len]);
-            assert_eq!((stretch.bytes().as_ptr().addr() % HUGE_PAGE) as u64, offset % PAGE);
-        }
-        // A longer range moves to other memory.
-        stretch.begin(5, content.len());
-        stretch.push(&content);
-        assert!(stretch.bytes() == content);
-        assert_eq!(stretch.bytes().as_ptr().addr() as u64 % PAGE, 5);
     }
 }

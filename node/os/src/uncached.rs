@@ -450,7 +450,7 @@ mod flagged {
 mod tests {
     use std::fs::File;
 
-    use super::{HUGE_WRITE_MIN, HUGE_WRITES_MIN, HugeBuffer};
+    use super::{HUGE_PAGE, HUGE_WRITE_MIN, HUGE_WRITES_MIN, HugeBuffer};
     use super::{PAGE, Stretch, Support, read_at, write_at};
 
     #[test]
@@ -510,6 +510,22 @@ mod tests {
         let mut read = vec![0; file.metadata().expect("a length").len() as usize];
         read_at(&file, &mut read, 0).expect("read");
         assert!(read == bytes[..end]);
+    }
+
+    #[test]
+    fn a_stretch_stays_in_its_huge_pages_until_a_range_is_too_long() {
+        let mut stretch = Stretch::in_huge_pages(2 * HUGE_PAGE);
+        let content = (0..251).collect::<Vec<u8>>().repeat(40_000);
+        for (offset, len) in [(0, 2 * HUGE_PAGE), (PAGE - 1, 2 * HUGE_PAGE), (PAGE + 7, 100)] {
+            stretch.begin(offset, len);
+            stretch.push(&content[..len]);
+            assert!(stretch.bytes() == &content[..len]);
+            assert_eq!((stretch.bytes().as_ptr().addr() % HUGE_PAGE) as u64, offset % PAGE);
+        }
+        stretch.begin(5, content.len());
+        stretch.push(&content);
+        assert!(stretch.bytes() == content);
+        assert_eq!(stretch.bytes().as_ptr().addr() as u64 % PAGE, 5);
     }
 
     /// Neighbours share blocks, and memory is used again at another alignment.
