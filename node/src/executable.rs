@@ -9,28 +9,16 @@ use std::io;
 use std::ops::Range;
 use std::path::Path;
 
-use node_base::Duration;
-use node_world::World;
-
 use crate::input::read_text;
 
-/// The start continues after the node is ready, with an election and the opening of indexes.
-const START_DURATION: Duration = Duration::from_secs(3);
 /// From `sys/mman.h`.
 const MADV_DONTNEED: c_int = 4;
 
 /// Lies among the executable's read-only data.
 static DATA_MARKER: u8 = 1;
 
-/// Does it once, because the pages that are in use cost a fault each to map again.
-pub(crate) async fn unmap_after_start(world: World) {
-    world.sleep(START_DURATION).await;
-    if let Err(error) = world.blocking(unmap).await {
-        tracing::debug!(%error, "cannot unmap the unused pages of the executable");
-    }
-}
-
-fn unmap() -> io::Result<()> {
+/// Each page that is still in use costs a fault afterwards, so a node calls this only once.
+pub(crate) fn unmap() -> io::Result<()> {
     let smaps = read_text(Path::new("/proc/self/smaps")).map_err(io::Error::other)?;
     let code_marker: fn() -> io::Result<()> = unmap;
     for address in [(&raw const DATA_MARKER).addr(), (code_marker as *const ()).addr()] {

@@ -120,11 +120,11 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     let serving = Serving::start(&real.world, sockets, private, (&node, app), &http)?;
     say_ready(&ready, json);
     drop(real.world.spawn(crate::memory::release_when_idle(real.world.clone())));
-    drop(real.world.spawn(crate::executable::unmap_after_start(real.world.clone())));
     // A task of its own: this thread would be woken at each step of the agreement.
     let dead = real.world.spawn(node.dead());
     let died = tokio::select! {
         () = told.wait() => None,
+        never = crate::memory::release_after_start(&real.world) => match never {},
         dead = dead => Some(dead.map_or_else(|ended| ended.to_string(), |dead| dead.to_string())),
     };
     if let Some(why) = died {
