@@ -1,6 +1,8 @@
-//! Returns the memory of finished transfers to the operating system.
+//! Returns the memory of the start and of finished transfers to the operating system.
 //!
 //! The allocator releases pages only while it is busy, so an idle node would stay at its peak.
+
+use std::convert::Infallible;
 
 use futures_util::future::join_all;
 use node_base::{Duration, buffer};
@@ -14,6 +16,18 @@ const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 const COLLECTIONS: u32 = 3;
 /// A job holds its thread for this long, so that the next job runs on another.
 const THREAD_HOLD: Duration = Duration::from_millis(10);
+/// The start continues after the node is ready, with an election and the opening of indexes.
+const START_DURATION: Duration = Duration::from_secs(3);
+
+/// Poll it on the main thread, which owns the pages of the start and is idle afterwards.
+pub(crate) async fn release_after_start(world: &World) -> Infallible {
+    world.sleep(START_DURATION).await;
+    if let Err(error) = world.blocking(crate::executable::unmap).await {
+        tracing::debug!(%error, "cannot unmap the unused pages of the executable");
+    }
+    collect();
+    std::future::pending().await
+}
 
 /// Runs until the process ends.
 pub(crate) async fn release_when_idle(world: World) {
