@@ -11,12 +11,12 @@ mod guest;
 mod limits;
 pub mod link;
 
-use api_ops::OpError;
 use api_ops::meta::Refusal;
 use api_ops::meta::outcome::{Expired, Filled, Noun, QuotaLevel};
 use api_ops::meta::table::compliance::ComplianceRefusal;
 use api_ops::meta::table::conflict::Conflict;
 use api_ops::meta::table::deletion::DeletionRefusal;
+use api_ops::{OpError, Shortfall};
 use api_types::v1::error::{
     ASK_QUOTA_OWNER, Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, KEY_UNAVAILABLE, LOCKED,
     Level, Loc,
@@ -246,6 +246,7 @@ impl From<OpError> for ApiError {
     fn from(error: OpError) -> Self {
         match error {
             OpError::Refused(refusal) => refusal.into(),
+            OpError::DoesNotFit(shortfall) => does_not_fit(shortfall),
             OpError::Unavailable { retry_after } => {
                 let sentence = "The cluster has no leader or quorum. Retry shortly.";
                 Self::unavailable(sentence, retry_after.as_secs().max(1))
@@ -320,9 +321,7 @@ impl From<Refusal> for ApiError {
                 Self::invalid("body", &way, reason.to_string())
             }
             Refusal::QuotaExceeded { level: at, filled } => {
-                let mut error = Self::new(ErrorCode::QuotaExceeded, quota_exceeded(at, filled));
-                error.more.level = Some(level(at));
-                error
+                quota_error(at, filled, None, filled.is_none_or(|it| it.used_bytes > 0))
             }
             Refusal::BudgetExceeded { level, kind, resets_at } => {
                 limits::budget_exceeded(level, kind, resets_at)
@@ -575,34 +574,50 @@ fn compliance(refusal: ComplianceRefusal) -> ApiError {
     }
 }
 
-fn quota_exceeded(level: QuotaLevel, filled: Option<Filled>) -> String {
-    let of_another = |quota: &str| format!("This exceeds {quota}. {ASK_QUOTA_OWNER}");
-    let quota = match level {
-        QuotaLevel::Sponsor => return of_another("the quota of your sponsor, who invited you"),
+fn does_not_fit(shortfall: Shortfall) -> ApiError {
+    let bound = if shortfall.is_partial { "at least " } else { "" };
+    let needed = format!("{bound}{} is needed", size(shortfall.needed_bytes));
+    quota_error(shortfall.level, shortfall.filled, Some(needed), shortfall.trash_helps)
+}
+
+fn quota_error(
+    at: QuotaLevel,
+    filled: Option<Filled>,
+    needed: Option<String>,
+    trash_helps: bool,
+) -> ApiError {
+    let (quota, is_anothers) = match at {
+        QuotaLevel::Sponsor => ("the quota of your sponsor, who invited you", true),
         QuotaLevel::User if filled.is_none() => {
-            return of_another("the quota that applies to the file's owner");
+            ("the quota that applies to the file's owner", true)
         }
         QuotaLevel::Share if filled.is_none() => {
-            return of_another("the share's quota, which its owner manages");
+            ("the share's quota, which its owner manages", true)
         }
-        QuotaLevel::Share => "the share's quota",
-        QuotaLevel::User => "your quota",
-        QuotaLevel::Group => "the group's quota",
-        QuotaLevel::Tenant => "the tenant's quota",
-        QuotaLevel::Partner => "the partner's quota",
+        QuotaLevel::Share => ("the share's quota", false),
+        QuotaLevel::User => ("your quota", false),
+        QuotaLevel::Group => ("the group's quota", false),
+        QuotaLevel::Tenant => ("the tenant's quota", false),
+        QuotaLevel::Partner => ("the partner's quota", false),
     };
     let free = filled.map(|Filled { used_bytes, limit_bytes }| {
-        format!(
-            ": {} of {} is free",
-            size(limit_bytes.saturating_sub(used_bytes)),
-            size(limit_bytes)
-        )
+        format!("{} of {} is free", size(limit_bytes.saturating_sub(used_bytes)), size(limit_bytes))
     });
-    format!(
-        "This exceeds {quota}{}. The trash and old versions count too: empty the trash, or ask an \
-         administrator for more space.",
-        free.unwrap_or_default()
-    )
+    let figures = needed.into_iter().chain(free).collect::<Vec<_>>().join(", and ");
+    let detail = if figures.is_empty() { quota.to_owned() } else { format!("{quota}: {figures}") };
+    let sentence = if is_anothers {
+        format!("This exceeds {detail}. {ASK_QUOTA_OWNER}")
+    } else if trash_helps {
+        format!(
+            "This exceeds {detail}. The trash and old versions count too: empty the trash, or ask \
+             an administrator for more space."
+        )
+    } else {
+        format!("This exceeds {detail}. Ask an administrator for more space.")
+    };
+    let mut error = ApiError::new(ErrorCode::QuotaExceeded, sentence);
+    error.more.level = Some(level(at));
+    error
 }
 
 /// Formats a number of bytes in binary units.

@@ -2,7 +2,7 @@
 
 use node_base::{Duration, Timestamp};
 use raft_meta::Refusal;
-use raft_meta::outcome::Invalid;
+use raft_meta::outcome::{Filled, Invalid, QuotaLevel};
 
 /// Why an operation failed. It had no effect, except where a variant says otherwise.
 #[derive(Debug, thiserror::Error)]
@@ -10,6 +10,9 @@ pub enum OpError {
     /// A permission, precondition or rule forbids it.
     #[error(transparent)]
     Refused(#[from] Refusal),
+    /// A copy or move would exceed a quota, and was not started.
+    #[error("the {} bytes exceed a quota", .0.needed_bytes)]
+    DoesNotFit(Shortfall),
     /// There is no leader or quorum, or the node is stopping.
     #[error("the cluster has no leader or quorum")]
     Unavailable { retry_after: Duration },
@@ -100,6 +103,19 @@ impl From<chunkstore::PutError> for OpError {
             error => Self::Unstored(Box::new(error)),
         }
     }
+}
+
+/// The quota that a copy or move would exceed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Shortfall {
+    pub level: QuotaLevel,
+    /// `None` if the actor may not see the quota's figures.
+    pub filled: Option<Filled>,
+    pub needed_bytes: u64,
+    /// Not every item was counted, so more may be needed.
+    pub is_partial: bool,
+    /// Whether emptying the trash can make enough room.
+    pub trash_helps: bool,
 }
 
 /// The state of the limit that refused a request, or else of the one with the fewest units left.

@@ -70,7 +70,7 @@ pub use clock::ClockOps;
 pub use cluster::{ClusterOps, ClusterStatus, ClusterSummary, NodeStatus};
 pub use content::{OpenContent, Which};
 pub use derived::{Derived, NewPart, ResultState};
-pub use error::OpError;
+pub use error::{OpError, Shortfall};
 pub use follow::{FeedOps, From as FollowFrom, WaitStats, Walking};
 pub use lease::Lease;
 pub use lookup::LookupOps;

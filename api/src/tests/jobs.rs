@@ -107,22 +107,82 @@ fn an_asynchronous_request_returns_a_job_that_locks_the_folder_until_it_ends() {
     });
 }
 
+async fn set_quota(desk: &Desk, share: &str, bytes: u64) {
+    let (root, path) = (desk.fixture.token(desk.fixture.root).await, format!("/shares/{share}"));
+    let limit = Some(json!({"quota_bytes": bytes}));
+    desk.fixture.call("PATCH", &root, &path, limit).await.expect(200);
+}
+
 #[test]
 fn a_failed_job_gives_the_waiting_request_its_refusal() {
     run(|fixture| async move {
-        let _runner = runner(&fixture, Vec::new());
+        drop(runner(&fixture, Vec::new()));
         let desk = Desk::new(fixture).await;
         let (top, other) = (folder(&desk).await, desk.share("other").await);
-        let (root, share) =
-            (desk.fixture.token(desk.fixture.root).await, format!("/shares/{other}"));
         let (path, body) = (format!("/folders/{top}/copy"), json!({"target_share_id": other}));
-        for (quota, status) in [(4, 507), (5, 201)] {
-            let limit = Some(json!({"quota_bytes": quota}));
-            desk.fixture.call("PATCH", &root, &share, limit).await.expect(200);
-            post_with(&desk, &path, ("idempotency-key", "same"), &body).await.expect(status);
-        }
+        let key = ("idempotency-key", "same");
+        let shrink = async {
+            while desk.get("/jobs").await.expect(200).json()["total"] == 0 {
+                desk.fixture.world.sleep(Duration::from_millis(10)).await;
+            }
+            set_quota(&desk, &other, 4).await;
+            runner(&desk.fixture, Vec::new())
+        };
+        let waiting = Box::pin(post_with(&desk, &path, key, &body));
+        let (reply, _runner) = futures_util::future::join(waiting, Box::pin(shrink)).await;
+        reply.expect(507);
+        set_quota(&desk, &other, 5).await;
+        post_with(&desk, &path, key, &body).await.expect(201);
         let failed = desk.get("/jobs?status=failed").await.expect(200).json();
         assert_eq!(failed["jobs"][0]["error"]["code"], "QUOTA_EXCEEDED");
+    });
+}
+
+#[test]
+fn a_transfer_that_cannot_fit_starts_no_job_and_states_its_size() {
+    run(|fixture| async move {
+        let _runner = runner(&fixture, Vec::new());
+        let desk = Desk::new(fixture).await;
+        let top = folder(&desk).await;
+        // A move takes this deleted file along, and a copy does not.
+        let file = format!("/files/{}", text(&desk.file("old", b"old").await["id"]));
+        desk.post(&format!("{file}/move"), json!({"target_folder_id": top})).await.expect(200);
+        desk.fixture.call("DELETE", &desk.token, &file, None).await;
+        for (action, needed, status, jobs) in [("copy", 5, 201, 0), ("move", 8, 200, 1)] {
+            let other = desk.share(action).await;
+            let (path, body) =
+                (format!("/folders/{top}/{action}"), json!({"target_share_id": other}));
+            let key = ("idempotency-key", action);
+            set_quota(&desk, &other, 4).await;
+            for header in [ASYNC, key] {
+                let error = post_with(&desk, &path, header, &body).await.expect(507).json();
+                let expected =
+                    format!("{needed} B is needed, and 4 B of 4 B is free. Ask an admin");
+                assert!(error.to_string().contains(&expected), "{error}");
+            }
+            assert_eq!(desk.get("/jobs").await.expect(200).json()["total"], jobs);
+            // It fits exactly, and the replay succeeds although the share is full by then.
+            set_quota(&desk, &other, needed).await;
+            let first = post_with(&desk, &path, key, &body).await.expect(status).json();
+            assert_eq!(post_with(&desk, &path, key, &body).await.expect(status).json(), first);
+        }
+    });
+}
+
+#[test]
+fn a_refused_copy_suggests_the_trash_only_if_that_makes_room() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let top = folder(&desk).await;
+        let file = format!("/files/{}", text(&desk.file("old", b"old").await["id"]));
+        desk.fixture.call("DELETE", &desk.token, &file, None).await;
+        let body = json!({"target_share_id": desk.share, "name": "copy"});
+        for (quota, helps) in [(9, false), (10, true)] {
+            set_quota(&desk, &desk.share, quota).await;
+            let reply = desk.post(&format!("/folders/{top}/copy"), body.clone()).await;
+            let error = reply.expect(507).json().to_string();
+            assert_eq!(error.contains("empty the trash"), helps, "{error}");
+        }
     });
 }
 

@@ -228,7 +228,7 @@ impl Transfer<'_> {
     async fn replace(&self, files: Files<'_>, replaced: ItemId) -> Result<ItemView, OpError> {
         files.delete(replaced).await?;
         let result = Box::pin(self.run()).await;
-        if matches!(result, Err(OpError::Refused(_))) {
+        if matches!(result, Err(OpError::Refused(_) | OpError::DoesNotFit(_))) {
             // If this fails too, the item stays in the trash.
             let _ = files.restore(replaced).await;
         }

@@ -20,6 +20,7 @@ mod session;
 mod shared_items;
 mod sync;
 mod transfer;
+mod transfer_space;
 mod trash;
 mod version;
 mod write;

@@ -61,11 +61,17 @@ impl Files<'_> {
         completion: Completion,
     ) -> Result<Execution<ItemView>, OpError> {
         let Self { ops, call } = *self;
-        let output = match self.resolve_destination(&to).await {
+        let checked = match self.resolve_destination(&to).await {
             Ok(parent) => {
-                ops.jobs().propose_subtree(call, operation(parent, to.name), completion).await
+                let operation = operation(parent, to.name);
+                let space = Box::pin(self.check_transfer_space(&operation)).await;
+                space.map(|()| operation)
             }
-            // A retry gets its first result, even if the destination has been deleted since.
+            Err(error) => Err(error),
+        };
+        let output = match checked {
+            Ok(operation) => ops.jobs().propose_subtree(call, operation, completion).await,
+            // A retry gets its first result, even if the destination is gone or full by now.
             Err(error) => ops.answered_before(call, error).await,
         };
         Ok(match ops.jobs().complete_subtree(output?, completion).await? {

@@ -24,9 +24,14 @@ pub const QUOTA_HINT: &str = "the trash and old versions count too (see scaidriv
     free space with scaidrive trash SHARE --purge PATH, or ask an administrator for a larger quota";
 const OTHERS_QUOTA_HINT: &str = "emptying your own trash does not help; the quota's owner or an \
     administrator has to make room, and then you can try again";
+/// For a quota in which the server found that emptying the trash does not make enough room.
+const SMALL_QUOTA_HINT: &str = "see scaidrive quota";
 
 /// Returns the hint for the message of an exceeded quota.
 pub(crate) fn quota_hint(message: &str) -> &'static str {
+    if message.contains("Ask an administrator for more space") {
+        return SMALL_QUOTA_HINT;
+    }
     let is_of_another = message.contains(api_types::v1::error::ASK_QUOTA_OWNER);
     if is_of_another { OTHERS_QUOTA_HINT } else { QUOTA_HINT }
 }
@@ -100,7 +105,9 @@ impl Failure {
             (FailureKind::UntrustedCertificate, _) => {
                 Some("ask your administrator for the CA certificate file, and sign in with it")
             }
-            (_, Exit::Quota) if self.hint.as_deref() != Some(OTHERS_QUOTA_HINT) => {
+            (_, Exit::Quota)
+                if !matches!(self.hint.as_deref(), Some(OTHERS_QUOTA_HINT | SMALL_QUOTA_HINT)) =>
+            {
                 Some("empty the trash, or ask an administrator for a larger quota")
             }
             _ => self.hint.as_deref().filter(|hint| !terms.iter().any(|term| hint.contains(term))),
@@ -341,6 +348,13 @@ mod tests {
     use api_types::v1::error::ASK_QUOTA_OWNER;
 
     use super::{Exit, Failure, quota_hint};
+
+    #[test]
+    fn no_hint_names_the_trash_where_it_cannot_help() {
+        let message = "This exceeds your quota. Ask an administrator for more space.";
+        assert!(!quota_hint(message).contains("trash"));
+        assert_eq!(Failure::new(Exit::Quota, message).hint(quota_hint(message)).plain_hint(), None);
+    }
 
     #[test]
     fn only_the_owner_of_a_quota_is_sent_to_the_trash() {
