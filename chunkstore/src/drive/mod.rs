@@ -98,6 +98,9 @@ pub(crate) enum ReadError {
     Io(#[source] io::Error),
     #[error("the stored shard is corrupt")]
     Rotten,
+    /// It was purged, or moved to another drive, after the caller found it. This is not damage.
+    #[error("the shard is no longer on the drive")]
+    Removed,
 }
 
 fn held<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -260,7 +263,7 @@ impl Drive {
     fn read_header(&self, print: Print) -> Result<(Arc<dyn File>, Slot, ShardHeader), ReadError> {
         let mut last = None;
         loop {
-            let slot = held(&self.index).get(print).ok_or(ReadError::Rotten)?;
+            let slot = held(&self.index).get(print).ok_or(ReadError::Removed)?;
             if last == Some(slot) {
                 return Err(ReadError::Rotten);
             }

@@ -8,14 +8,14 @@ use std::sync::atomic::Ordering;
 
 use chunkstore_core::shard::ChunkKey;
 use chunkstore_core::stripe::Shape;
-use futures_util::StreamExt;
+use futures_util::{FutureExt, StreamExt};
 use node_base::{DriveId, Duration, backoff};
 use node_world::Instant;
 
 use super::list::last_of;
-use super::mend::Mended;
+use super::mend::{MendError, Mended};
 use super::read::read_checked;
-use super::stats::{self, LACKING};
+use super::stats::{self, Counts, LACKING};
 use super::{Inner, Store};
 use crate::drive::index::Index;
 use crate::drive::{Drive, Held, ReadError};
@@ -228,19 +228,18 @@ impl Store {
             }
         }
         let counts = &self.0.counts;
-        counts.shards_to_repair.store(survey.missing, Ordering::Relaxed);
         counts.misplaced_shards.store(survey.astray, Ordering::Relaxed);
-        counts.set_lacking(survey.lacking);
+        survey.missing.publish(counts);
         self.0.mend_surveyed(&mut survey, begun, &mut report).await;
+        survey.missing.publish(counts);
         report.postponed_chunks += survey.unknown;
         if report.mended_chunks > 0 || report.postponed_chunks > 0 {
             // Once more, to see that it is well.
             self.0.want_survey();
         } else if self.0.layout().epoch() == epoch {
             // What was amiss, others have mended meanwhile; or it is lost, and counted as that.
-            counts.shards_to_repair.store(0, Ordering::Relaxed);
+            Missing::default().publish(counts);
             counts.misplaced_shards.store(0, Ordering::Relaxed);
-            counts.set_lacking([0; LACKING]);
             counts.settled.store(epoch.0.saturating_add(1), Ordering::Relaxed);
             self.0.doubts.settle(doubts);
         }
@@ -248,16 +247,45 @@ impl Store {
     }
 }
 
+/// The shards that this node must rebuild.
+#[derive(Default)]
+struct Missing {
+    shards: u64,
+    /// Chunks that lack one shard, two, three, and more.
+    chunks: [u64; LACKING],
+}
+
+impl Missing {
+    fn add_chunk(&mut self, shards: usize) {
+        if shards > 0 {
+            self.shards += shards as u64;
+            self.chunks[shards.min(LACKING) - 1] += 1;
+        }
+    }
+
+    /// Reverts [`Self::add_chunk`].
+    fn remove_chunk(&mut self, shards: usize) {
+        if shards > 0 {
+            self.shards -= shards as u64;
+            self.chunks[shards.min(LACKING) - 1] -= 1;
+        }
+    }
+
+    fn publish(&self, counts: &Counts) {
+        counts.shards_to_repair.store(self.shards, Ordering::Relaxed);
+        counts.set_lacking(self.chunks);
+    }
+}
+
 /// What a survey found.
 #[derive(Default)]
 pub(super) struct Survey {
-    /// Chunks for this node to mend: how much more they bear to lose.
-    amiss: BTreeMap<ChunkKey, usize>,
-    /// Shards to be made anew, and those to be brought home.
-    missing: u64,
+    /// Chunks for this node to mend: how many more shards each can lose, and how many of its
+    /// shards count in `missing`.
+    amiss: BTreeMap<ChunkKey, (usize, usize)>,
+    missing: Missing,
+    /// Shards to be brought home.
     astray: u64,
-    /// Chunks that lack one shard, two, three, and more.
-    lacking: [u64; LACKING],
     /// Chunks of which a node that did not answer may have shards.
     unknown: u64,
     /// Bytes that were read of shards, and shards whose heads could not be.
@@ -307,13 +335,16 @@ impl Inner {
             let own = |from: Option<DriveId>| from.is_some_and(|from| self.drive(from).is_some());
             let astray = amiss.plan.writes.iter().filter(|write| own(write.from)).count();
             survey.astray += astray as u64;
-            let missing = if amiss.is_responsible { amiss.plan.missing() } else { 0 };
-            survey.missing += missing as u64;
-            if missing > 0 {
-                survey.lacking[missing.min(LACKING) - 1] += 1;
-            }
             if self.is_to_act(&looked, &amiss) {
-                survey.amiss.insert(looked.key, looked.margin());
+                // The rest of a write that is running, or was abandoned, is not for repair to make.
+                let is_partial_write = !looked.is_enough()
+                    && (self.may_be_unfinished(&looked.key) || self.is_uncommitted(&looked.key));
+                let is_counted = amiss.is_responsible && !is_partial_write;
+                let missing = if is_counted { amiss.plan.missing() } else { 0 };
+                survey.missing.add_chunk(missing);
+                // A chunk comes up again for each further shard that this node has of it.
+                let earlier = survey.amiss.insert(looked.key, (looked.margin(), missing));
+                survey.missing.remove_chunk(earlier.map_or(0, |(_, missing)| missing));
             } else {
                 self.forget_lost(&looked.key);
             }
@@ -359,14 +390,18 @@ impl Inner {
         let begun = self.world.now();
         let amiss = std::mem::take(&mut survey.amiss);
         let mut left = amiss.len() as u64;
-        let mut order: Vec<(usize, ChunkKey)> =
-            amiss.into_iter().map(|(key, margin)| (margin, key)).collect();
+        let mut order: Vec<(usize, ChunkKey, usize)> =
+            amiss.into_iter().map(|(key, (margin, missing))| (margin, key, missing)).collect();
         order.sort_unstable();
         let next = order.into_iter().take_while(|_| goes_on(self.world.now().since(begun)));
-        let mends = next.map(|(_, key)| self.mend_and_tell(key));
+        let mends =
+            next.map(|(_, key, missing)| self.mend_and_tell(key).map(move |it| (it, missing)));
         let mut mends = futures_util::stream::iter(mends).buffer_unordered(MENDED_TOGETHER);
         let (mut done, mut obstacle) = (CareReport::default(), None);
-        while let Some(mended) = mends.next().await {
+        while let Some((mended, missing)) = mends.next().await {
+            if matches!(mended, Ok(_) | Err(MendError::Unfinished)) {
+                survey.missing.remove_chunk(missing);
+            }
             match mended {
                 Ok(Mended::Written(_)) => done.mended_chunks += 1,
                 Ok(Mended::Lost) => done.lost_chunks += 1,
@@ -403,6 +438,7 @@ impl Inner {
             // A sector may fail once; twice, and its siblings have to look for whose it was.
             let header = match read().or_else(|_| read()) {
                 Ok(header) => header,
+                Err(ReadError::Removed) => continue,
                 Err(error) => {
                     tracing::warn!(drive = %drive.id, %error, "cannot read a shard header");
                     self.note_nameless(drive, held);
@@ -425,7 +461,7 @@ impl Inner {
 /// Reads all of a shard, which marks it where it is rotten; whether its bytes could be read.
 fn is_read_through(drive: &Drive, held: &Held) -> bool {
     let result = read_checked(drive, held);
-    if let Err(error) = &result {
+    if let Err(error @ (ReadError::Rotten | ReadError::Io(_))) = &result {
         tracing::debug!(drive = %drive.id, %error, "a rotten shard was found");
     }
     !matches!(result, Err(ReadError::Io(_)))

@@ -171,12 +171,15 @@ impl Inner {
         for held in held {
             match drive.read(held.print, |_| None) {
                 Ok(header) if deep => {
-                    page.rotten += u64::from(super::read::read_checked(drive, &held).is_err());
+                    match super::read::read_checked(drive, &held) {
+                        Err(ReadError::Removed) => continue,
+                        read => page.rotten += u64::from(read.is_err()),
+                    }
                     if self.is_first(at, &held, &header.key) {
                         keys.insert((header.key, header.is_encrypted));
                     }
                 }
-                Ok(_) => {}
+                Ok(_) | Err(ReadError::Removed) => {}
                 Err(ReadError::Rotten | ReadError::Io(_)) => {
                     drive.mark_rotten(held.print, held.slot);
                     page.rotten += 1;

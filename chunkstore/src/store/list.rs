@@ -93,6 +93,7 @@ impl Inner {
                         is_encrypted: header.is_encrypted,
                     }),
                     Err(ReadError::Rotten) => self.note_nameless(drive, &held),
+                    Err(ReadError::Removed) => {}
                     // It is known, and the others are to be listed all the same.
                     Err(ReadError::Io(_)) if held.is_rotten => {}
                     Err(ReadError::Io(error)) => {

@@ -13,7 +13,7 @@ use node_base::NodeId;
 use node_world::Class;
 
 use super::{Inner, Store, held};
-use crate::drive::{Drive, Held};
+use crate::drive::{Drive, Held, ReadError};
 use crate::peer::{Found, KEYS_MAX, Key, Reply, Request};
 
 /// Lost chunks kept in mind; more are not counted.
@@ -160,7 +160,7 @@ impl Inner {
     /// A shard could not be read. Where it is its bytes it is marked by now; where it is its head,
     /// siblings on other nodes may have to look for whose it was.
     pub(crate) fn note_unread(&self, drive: &Drive, shard: &Held) {
-        if drive.read(shard.print, |_| None).is_err() {
+        if let Err(ReadError::Rotten | ReadError::Io(_)) = drive.read(shard.print, |_| None) {
             self.note_nameless(drive, shard);
         }
     }

@@ -258,7 +258,8 @@ impl Inner {
         let inner = Arc::clone(self);
         let read = move || {
             let read = |(at, held): &(usize, Held)| inner.drives[*at].read(held.print, |_| None);
-            inner.sources(&key).iter().map(read).collect()
+            let is_here = |header: &Result<_, _>| !matches!(header, Err(ReadError::Removed));
+            inner.sources(&key).iter().map(read).filter(is_here).collect()
         };
         let headers: Vec<Result<ShardHeader, ReadError>> = self.world.blocking(read).await;
         if headers.is_empty() {
@@ -309,8 +310,10 @@ impl Inner {
             let mut shards = Vec::with_capacity(moves.len());
             for (index, from, to) in moves {
                 let Some((on, at)) = inner.shard_at(&key, index, from) else { continue };
-                let read = read_checked(&inner.drives[on], &at);
-                let (header, body) = read.map_err(|_| MendError::Unread)?;
+                let (header, body) = match read_checked(&inner.drives[on], &at) {
+                    Err(ReadError::Removed) => continue,
+                    read => read.map_err(|_| MendError::Unread)?,
+                };
                 shards.push(((header, Bytes::from(body)), to));
             }
             Ok(shards)

@@ -224,6 +224,7 @@ impl Inner {
             for print in drive.trashed_within(times, limit) {
                 match drive.read(print, |_| None) {
                     Ok(header) => drop(keys.insert(header.key)),
+                    Err(ReadError::Removed) => {}
                     // Another time it may be read, unless the scrub has tried too.
                     Err(ReadError::Io(_)) if !drive.with_index(|index| index.is_rotten(print)) => {}
                     // Nobody will ever name it: it can go right away.

@@ -10,6 +10,7 @@ use node_base::DriveId;
 
 use super::read::read_checked;
 use super::{Inner, Store};
+use crate::drive::ReadError;
 
 /// What is left of a chunk on this node's drives.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -41,9 +42,13 @@ impl Inner {
         for (at, held) in self.sources(key) {
             let drive = &self.drives[at];
             let place = (held.print.index(), drive.id);
-            let Ok((header, body)) = read_checked(drive, &held) else {
-                verdict.rotten.push(place);
-                continue;
+            let (header, body) = match read_checked(drive, &held) {
+                Ok(shard) => shard,
+                Err(ReadError::Removed) => continue,
+                Err(_) => {
+                    verdict.rotten.push(place);
+                    continue;
+                }
             };
             let (_, assembly) =
                 reading.get_or_insert_with(|| (header, Assembly::new(header.shape)));

@@ -453,7 +453,7 @@ fn nobody_says_that_all_is_whole_until_the_node_that_was_away_has_its_shards() {
 }
 
 /// Has a node lose its shards of a chunk without noticing.
-async fn lose_shards(cluster: &Cluster, node: u64, key: ChunkKey) {
+pub(super) async fn lose_shards(cluster: &Cluster, node: u64, key: ChunkKey) {
     let store = cluster.store(node);
     let lose = |_| async move {
         let drive = &store.0.drives[0];

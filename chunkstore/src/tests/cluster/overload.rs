@@ -4,9 +4,10 @@ use futures_util::future::join_all;
 use node_base::{Duration, NodeId};
 use simulator_world::{DiskFaults, NetFaults};
 
+use super::mending::lose_shards;
 use super::{Cluster, noise};
-use crate::PutError;
 use crate::tests::simulate;
+use crate::{PutError, Store};
 
 /// Each is longer than the limit of a call on an idle cluster.
 const DELAYS: [Duration; 2] = [Duration::from_secs(4), Duration::from_secs(8)];
@@ -79,4 +80,81 @@ fn a_hanging_drive_is_passed_over_and_missing_nodes_refuse_the_write() {
         let refused = cluster.try_put(1, 2, 300_000).await;
         assert!(matches!(refused, Err(PutError::NotDurable { durable: 1 })), "{refused:?}");
     });
+}
+
+/// Returns the shards to rebuild and the chunks that lack some, summed over all nodes.
+fn repair_counts(cluster: &Cluster) -> (u64, u64) {
+    let stats = cluster.nodes.values().map(|(_, store)| store.stats());
+    stats.fold((0, 0), |(shards, chunks), stats| {
+        (shards + stats.shards_to_repair, chunks + stats.lacking_chunks.iter().sum::<u64>())
+    })
+}
+
+#[test]
+fn a_partial_write_does_not_count_as_shards_to_rebuild() {
+    simulate(5, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        let key = cluster.put(1, 1, 300_000).await;
+        cluster.settle().await;
+        // As if only one shard had arrived.
+        for node in [1, 2] {
+            lose_shards(&cluster, node, key).await;
+        }
+        assert_eq!(cluster.survey(3).await.postponed_chunks, 1, "the rest may still come");
+        assert_eq!(repair_counts(&cluster), (0, 0));
+
+        sim.sleep(Duration::from_secs(60)).await;
+        cluster.on(3, |store| async move { store.look_after_fresh().await }).await;
+        cluster.store(3).note_uncommitted(&[key]);
+        // Another chunk keeps the survey from settling.
+        cluster.put(1, 2, 300_000).await;
+        sim.pause(NodeId(2));
+        assert!(cluster.survey(3).await.postponed_chunks > 0);
+        assert_eq!(repair_counts(&cluster), (0, 0));
+        sim.resume(NodeId(2));
+    });
+}
+
+#[test]
+fn a_shard_stops_counting_with_the_survey_that_rebuilds_it() {
+    simulate(6, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        let key = cluster.put(1, 1, 300_000).await;
+        cluster.settle().await;
+        lose_shards(&cluster, 2, key).await;
+        let limit = |capacity| {
+            sim.set_disk_faults(NodeId(2), DiskFaults { capacity, ..DiskFaults::default() });
+        };
+        let survey = async || cluster.survey(1).await.and(cluster.survey(3).await);
+        limit(Some(0));
+        assert_eq!((survey().await.mended_chunks, repair_counts(&cluster)), (0, (1, 1)));
+        limit(None);
+        sim.sleep(Duration::from_secs(60)).await;
+        assert_eq!((survey().await.mended_chunks, repair_counts(&cluster)), (1, (0, 0)));
+    });
+}
+
+#[test]
+fn a_shard_that_is_removed_during_a_scrub_is_not_damage() {
+    let mut overlaps = 0;
+    for seed in 0..40 {
+        overlaps += simulate(seed, async |sim| {
+            let cluster = Cluster::start(&sim, 3, 1).await;
+            let key = cluster.put(1, 1, 3_000).await;
+            sim.sleep(Duration::from_secs(1)).await;
+            let node = (1..=3).find(|node| !cluster.store(*node).0.sources(&key).is_empty());
+            let scrub_and_purge = |store: Store| async move {
+                let (_, shard) = store.0.sources(&key)[0];
+                let (report, purged) = tokio::join!(store.scrub_all(), store.purge(vec![key]));
+                purged.expect("noted");
+                let read = store.0.drives[0].read(shard.print, |_| None);
+                assert!(matches!(read, Err(crate::drive::ReadError::Removed)), "{read:?}");
+                report
+            };
+            let report = cluster.on(node.expect("a holder"), scrub_and_purge).await;
+            assert_eq!((report.unread_shards, report.lost_chunks), (0, 0), "seed {seed}");
+            u64::from(report.read_bytes == 0)
+        });
+    }
+    assert!(overlaps > 0, "the purge never came before the read");
 }
