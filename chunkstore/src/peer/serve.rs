@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 
 use super::wire::{self, Found, Kept, Reply, Request, SHARDS_MAX, Shard, Wanted};
 use crate::drive::index::Note;
-use crate::drive::{AppendError, Held, Prefetched, Ticket, shard_record};
+use crate::drive::{AppendError, Held, Prefetched, ReadError, Ticket, shard_record};
 use crate::store::read::{BUFFER_BYTES_MAX, read_checked};
 use crate::store::{Inner, Store, fresh, stats};
 
@@ -278,6 +278,7 @@ impl Inner {
             };
             match result {
                 Ok(shard) => shards.push(shard),
+                Err(ReadError::Removed) => {}
                 Err(_) => {
                     self.note_unread(drive, &held);
                     is_damaged = true;

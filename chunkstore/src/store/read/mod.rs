@@ -259,7 +259,7 @@ impl Inner {
                 result.map(|header| reading.keep(&header))
             };
             match result {
-                Ok(()) => {}
+                Ok(()) | Err(ReadError::Removed) => {}
                 Err(error) => {
                     self.note_unread(drive, held);
                     reading.is_damaged = true;
