@@ -10,6 +10,7 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Response};
 use node_base::Duration;
 
+use crate::failover::FIRST_RESPONSE_WAIT;
 use crate::silence::SILENCE_MAX;
 use crate::{Client, Credentials, Machine, Patience, Settings};
 
@@ -95,7 +96,7 @@ impl FakeMachine {
 
 impl Machine for FakeMachine {
     fn pause(&self, span: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        if span >= SILENCE_MAX {
+        if span >= SILENCE_MAX || span == FIRST_RESPONSE_WAIT {
             return Box::pin(std::future::pending());
         }
         self.pauses.lock().expect("not poisoned").push(span);

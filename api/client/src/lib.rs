@@ -22,6 +22,7 @@ mod connectors;
 mod credentials;
 mod devices;
 mod error;
+mod failover;
 mod history;
 mod items;
 mod jobs;
@@ -161,6 +162,8 @@ struct Inner {
     addresses: Vec<Url>,
     /// The address that answered last.
     current: AtomicUsize,
+    /// For each address, whether it has responded or was left for its silence.
+    is_tried: Vec<AtomicBool>,
     credentials: RwLock<Credentials>,
     /// Held by the one that renews the token; the idempotency key, until that is answered.
     renewing: tokio::sync::Mutex<Option<String>>,
@@ -233,6 +236,7 @@ impl Client {
             network,
             accepts_zstd: addresses.iter().map(|_| AtomicBool::new(false)).collect(),
             accepts_zstd_chunks: AtomicBool::new(false),
+            is_tried: addresses.iter().map(|_| AtomicBool::new(false)).collect(),
             addresses,
             current: AtomicUsize::new(0),
             credentials: RwLock::new(settings.credentials),

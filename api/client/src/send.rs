@@ -152,7 +152,17 @@ impl Client {
                 false => None,
             };
             let call = compressed.as_ref().unwrap_or(&sending.call);
-            let error = match self.attempt(address, call, token.as_deref(), &slot).await {
+            let attempt = Box::pin(self.attempt(address, call, token.as_deref(), &slot));
+            let result = match self.is_untried(sending.asked) {
+                true => Box::pin(self.first_attempt(sending.asked, call, attempt)).await,
+                false => Some(attempt.await),
+            };
+            let Some(result) = result else {
+                // No write was sent, so a later 404 is not the result of this attempt.
+                sending.attempts -= 1;
+                continue;
+            };
+            let error = match result {
                 Ok(answer) => {
                     self.note_accepted_encodings(sending.asked, &sending.call, &answer);
                     return Ok(answer);

@@ -12,5 +12,6 @@ mod concurrency;
 mod guard;
 mod identity;
 mod interruptions;
+mod put_get;
 mod sharing;
 mod team;

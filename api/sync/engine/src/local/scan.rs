@@ -222,7 +222,9 @@ impl Scan {
         if self.tree.contains_key(&path) || self.blocked.contains(&path) {
             // Which of them was in step cannot be told: neither is.
             self.block(&path);
-            let reason = "another local name differs from it only in its Unicode form".to_owned();
+            let other = path_of(parent, self.spellings.get(&path).unwrap_or(&name));
+            let reason =
+                format!("another local name differs from it only in its Unicode form: '{other}'");
             let path = path_of(parent, &on_disk);
             self.left_alone.push(LeftAlone { path, reason, cause: SkipCause::NameClash });
             return;

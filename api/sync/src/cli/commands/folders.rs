@@ -1,6 +1,6 @@
 //! The folders of a tree that is put: found on the server in one look, or made many at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use api_client::{CallError, Client};
 use api_sync_core::Local;
@@ -65,7 +65,6 @@ pub(super) async fn place_folders(
     let mut folders = BTreeMap::from([(String::new(), root)]);
     // In order, so that parents come first and can be searched for.
     let mut missing: Vec<&str> = Vec::new();
-    let mut wanted: BTreeSet<(&str, Option<NameKey>)> = BTreeSet::new();
     for (path, local) in tree {
         let (above, name) = split(path);
         let is_placed = folders.contains_key(above) || missing.binary_search(&above).is_ok();
@@ -79,13 +78,7 @@ pub(super) async fn place_folders(
                 let text = format!("{}/{path} is a file, not a folder", place.shown());
                 problems.insert(path.clone(), Failure::new(Exit::Conflict, text));
             }
-            None => {
-                if wanted.insert((above, key)) {
-                    missing.push(path);
-                } else {
-                    problems.insert(path.clone(), name_taken().about(path));
-                }
-            }
+            None => missing.push(path),
         }
     }
     for batch in missing.chunks(BATCH_ITEMS_MAX) {

@@ -1,18 +1,19 @@
 //! One-off downloads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use api_sync_core::folded;
 use api_types::v1::Item;
 use api_types::v1::files::File;
 use api_types::v1::sync::{SnapshotLine, SnapshotQuery};
 use futures_util::{StreamExt, stream};
 use node_base::{Name, NamePolicy};
 
-use crate::cli::commands::{Desk, finish, gather};
+use crate::cli::commands::{Desk, clashes, finish, gather, partial};
 use crate::cli::place::{Found, Place};
 use crate::failure::{Exit, Failure};
-use crate::local::disk::Kind;
+use crate::local::disk::{Habits, Kind};
 use crate::local::scan;
 use crate::native::host;
 use crate::state::Chunk;
@@ -42,7 +43,9 @@ pub(crate) async fn get(
                 None => current(&file, target),
             };
             engine.progress.inc_length(wanted.size);
+            let finished = [wanted.target.clone()];
             fetch(&engine, wanted).await?;
+            engine.world.blocking(move || partial::remove_leftovers(&finished)).await;
         }
         found @ (Found::Root | Found::Item(Item::Folder(_))) => {
             if !recursive {
@@ -102,8 +105,6 @@ fn file_target(target: Option<PathBuf>, file: &File) -> Result<PathBuf, Failure>
 }
 
 fn current(file: &File, target: PathBuf) -> Wanted {
-    let name = target.file_name().map(|name| name.to_string_lossy().into_owned());
-    let part = scan::part_name(&name.unwrap_or_default(), &file.version_id);
     Wanted {
         path: file.path.clone(),
         id: file.id.clone(),
@@ -113,7 +114,7 @@ fn current(file: &File, target: PathBuf) -> Wanted {
         checksum: file.checksum_sha256.map(|hash| hash.0),
         modified: file.client_modified_at.map(|time| time.0),
         executable: file.executable,
-        part: target.with_file_name(part),
+        part: partial::path(&target, &file.version_id),
         target,
         over: None,
         sources: Vec::new(),
@@ -133,7 +134,7 @@ async fn old(
             .hint("list its versions: scaidrive versions SHARE:/PATH"));
     };
     Ok(Wanted {
-        part: target.with_file_name(scan::part_name(&file.name, &version.id)),
+        part: partial::path(&target, &version.id),
         version: Some(number),
         version_id: Some(version.id),
         size: version.size,
@@ -209,12 +210,19 @@ async fn fetch_folder(
     make(target)?;
     let query = SnapshotQuery { share_id: place.share.id.clone(), folder_id: folder_id.clone() };
     let mut lines = engine.client.snapshot(&query).await?;
+    let mut items = Vec::new();
+    while let Some(line) = lines.next().await? {
+        if let SnapshotLine::Item(item) = line {
+            items.push(item);
+        }
+    }
+    let refused = refuse_clashes(engine, &items, target, problems);
     let mut folders: BTreeMap<Option<String>, PathBuf> =
         BTreeMap::from([(folder_id.clone(), target.to_owned())]);
     let mut wanted = Vec::new();
-    while let Some(line) = lines.next().await? {
-        match line {
-            SnapshotLine::Item(Item::Folder(folder)) if Some(&folder.id) != folder_id.as_ref() => {
+    for item in items.into_iter().filter(|item| !refused.contains(item.id())) {
+        match item {
+            Item::Folder(folder) if Some(&folder.id) != folder_id.as_ref() => {
                 let Some(above) = folders.get(&folder.parent_id) else { continue };
                 let made = checked(&folder.name).and_then(|name| {
                     let path = above.join(name);
@@ -227,29 +235,64 @@ async fn fetch_folder(
                     Err(failure) => problems.push(failure.about(&folder.path)),
                 }
             }
-            SnapshotLine::Item(Item::File(file)) => {
+            Item::File(file) => {
                 let Some(above) = folders.get(&file.folder_id) else { continue };
                 match checked(&file.name) {
                     Ok(name) => wanted.push(current(&file, above.join(name))),
                     Err(failure) => problems.push(failure.about(&file.path)),
                 }
             }
-            SnapshotLine::Item(Item::Folder(_)) | SnapshotLine::End(_) => {}
+            Item::Folder(_) => {}
         }
     }
     engine.progress.inc_length(wanted.iter().map(|wanted| wanted.size).sum());
-    let wanted = fetch_batches(engine, wanted).await?;
+    let mut finished = Vec::new();
+    let wanted = fetch_batches(engine, wanted, &mut finished).await?;
     let fetched = wanted.into_iter().map(|wanted| async move {
-        let path = wanted.path.clone();
-        let fetched = fetch(engine, wanted).await;
-        fetched.err().map(|error| (path, error)).into_iter().collect()
+        let (path, target) = (wanted.path.clone(), wanted.target.clone());
+        fetch(engine, wanted).await.map(|()| target).map_err(|error| (path, error))
     });
-    gather(Box::pin(stream::iter(fetched).buffer_unordered(IN_FLIGHT)), problems).await;
+    let failed = stream::iter(fetched).buffer_unordered(IN_FLIGHT).map(|result| {
+        result.map(|target| finished.push(target)).err().into_iter().collect::<Vec<_>>()
+    });
+    gather(Box::pin(failed), problems).await;
+    engine.world.blocking(move || partial::remove_leftovers(&finished)).await;
     Ok(())
 }
 
+/// Reports the items whose names the disk at `target` treats as the same. Returns their ids.
+fn refuse_clashes(
+    engine: &Engine,
+    items: &[Item],
+    target: &Path,
+    problems: &mut Vec<Failure>,
+) -> BTreeSet<String> {
+    let groups = clashes::groups(items.iter().map(|item| {
+        let (parent, path) = match item {
+            Item::File(file) => (&file.folder_id, &file.path),
+            Item::Folder(folder) => (&folder.parent_id, &folder.path),
+        };
+        ((parent, folded(item.name())), (item.id().to_owned(), path.clone()))
+    }));
+    let mut refused = BTreeSet::new();
+    let trial = target.join(scan::part_name("", &engine.world.random().to_string()));
+    if groups.is_empty() || Habits::of(host(), &trial).is_ok_and(|habits| !habits.folds_case) {
+        return refused;
+    }
+    for group in groups {
+        let (ids, paths): (Vec<String>, Vec<String>) = group.into_iter().unzip();
+        problems.extend(clashes::failures(&paths, "on this disk"));
+        refused.extend(ids);
+    }
+    refused
+}
+
 /// Downloads the small files that do not exist locally, in batches. Returns all other files.
-async fn fetch_batches(engine: &Engine, files: Vec<Wanted>) -> Result<Vec<Wanted>, TransferError> {
+async fn fetch_batches(
+    engine: &Engine,
+    files: Vec<Wanted>,
+    finished: &mut Vec<PathBuf>,
+) -> Result<Vec<Wanted>, TransferError> {
     let (small, mut others): (Vec<Wanted>, Vec<Wanted>) = files.into_iter().partition(|wanted| {
         wanted.size <= batch_download::FILE_MAX && matches!(host().look(&wanted.target), Ok(None))
     });
@@ -260,6 +303,8 @@ async fn fetch_batches(engine: &Engine, files: Vec<Wanted>) -> Result<Vec<Wanted
         for (wanted, fetched) in results? {
             if fetched.is_none() {
                 others.push(wanted);
+            } else {
+                finished.push(wanted.target);
             }
         }
     }

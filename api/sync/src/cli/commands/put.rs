@@ -1,6 +1,6 @@
 //! One-off uploads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -10,12 +10,12 @@ use api_types::v1::{Item, files};
 use futures_util::{StreamExt, stream};
 
 use crate::cli::commands::folders::{Listed, all_below, place_folders, split};
-use crate::cli::commands::{Desk, change, finish, gather};
+use crate::cli::commands::{Desk, change, clashes, finish, gather};
 use crate::cli::place::{self, Found, Place};
 use crate::failure::{Exit, Failure};
 use crate::local::disk::{self, Kind};
 use crate::local::filter::Selection;
-use crate::local::scan::{self, LeftAlone};
+use crate::local::scan::{self, LeftAlone, Scan};
 use crate::native::host;
 use crate::state::{Chunk, Edit, State};
 use crate::transfer::cutting::SMALL_MAX;
@@ -30,6 +30,8 @@ const IN_FLIGHT: usize = 12;
 /// mostly waits for round trips; a large one has several requests in flight by itself.
 const MEDIUM_IN_FLIGHT: usize = 16;
 const LARGE_IN_FLIGHT: usize = 2;
+
+const IN_SHARE: &str = "in the share";
 
 /// A file and where it goes.
 struct Work {
@@ -70,9 +72,13 @@ pub(crate) async fn put(
     let several = files.len() > 1;
     let mut target = Target { place: target, found, several, items: None, created: None };
     let mut plan = Plan::default();
-    for file in files {
+    let refused = refuse_clashing_arguments(&target.place, files, recursive, &mut plan.problems);
+    for file in files.iter().filter(|file| !refused.contains(file.as_path())) {
         let planned = plan_one(&engine, &mut target, file, recursive, &mut plan).await;
         plan.problems.extend(planned.err());
+    }
+    if several {
+        refuse_clashing_files(&target.place, &mut plan);
     }
     let Plan { work, left_alone, lacking, mut problems } = plan;
     desk.output.some_of(left_alone.iter().map(LeftAlone::to_string));
@@ -145,13 +151,72 @@ fn open_transfers() -> Option<Arc<State>> {
     }
 }
 
-async fn plan_one(
-    engine: &Engine,
-    target: &mut Target,
-    file: &Path,
+/// Reports and returns the arguments whose names differ, but not for the share. Folders with
+/// identical names are merged.
+fn refuse_clashing_arguments<'a>(
+    place: &Place,
+    files: &'a [PathBuf],
     recursive: bool,
-    plan: &mut Plan,
-) -> Result<(), Failure> {
+    problems: &mut Vec<Failure>,
+) -> BTreeSet<&'a Path> {
+    let keyed = files.iter().filter_map(|file| {
+        let (_, kind, name) = inspect(file).ok()?;
+        let is_folder = match kind? {
+            Kind::File { .. } => false,
+            Kind::Folder { .. } if recursive => true,
+            Kind::Folder { .. } | Kind::Other => return None,
+        };
+        Some((place.key(&name)?, (file.as_path(), (name, is_folder))))
+    });
+    let mut refused = BTreeSet::new();
+    for group in clashes::groups(keyed) {
+        if group.iter().any(|(_, spelling)| *spelling != group[0].1) {
+            let paths: Vec<_> = group.iter().map(|(file, _)| file.display().to_string()).collect();
+            problems.extend(clashes::failures(&paths, IN_SHARE));
+            refused.extend(group.iter().map(|(file, _)| *file));
+        }
+    }
+    refused
+}
+
+/// Removes the files of different arguments that have one destination. A file that was named
+/// twice is sent once.
+fn refuse_clashing_files(place: &Place, plan: &mut Plan) {
+    let mut seen = BTreeSet::new();
+    plan.work.retain(|work| seen.insert(key("", work)));
+    let keyed = plan.work.iter().enumerate();
+    let keyed =
+        keyed.filter_map(|(index, work)| Some(((&work.folder, place.key(&work.name)?), index)));
+    let mut refused = BTreeSet::new();
+    for group in clashes::groups(keyed) {
+        let shown = |&index: &usize| plan.work[index].source.disk.display().to_string();
+        let paths: Vec<String> = group.iter().map(shown).collect();
+        plan.problems.extend(clashes::failures(&paths, IN_SHARE));
+        refused.extend(group);
+    }
+    let work = std::mem::take(&mut plan.work).into_iter().enumerate();
+    plan.work = work.filter(|(index, _)| !refused.contains(index)).map(|(_, work)| work).collect();
+}
+
+/// Removes siblings that have one name in the share. The contents of such folders are then left
+/// out for lack of a parent.
+fn refuse_clashing_siblings(place: &Place, disk_root: &Path, scan: &mut Scan) {
+    let groups = clashes::groups(scan.tree.keys().filter_map(|path| {
+        let (above, name) = split(path);
+        Some(((above, place.key(name)?), path))
+    }));
+    let mut refused = BTreeSet::new();
+    for group in groups {
+        let shown = |path: &&String| disk_root.join(scan.on_disk(path)).display().to_string();
+        let paths: Vec<String> = group.iter().map(shown).collect();
+        scan.problems.extend(clashes::failures(&paths, IN_SHARE));
+        refused.extend(group.into_iter().cloned());
+    }
+    scan.tree.retain(|path, _| !refused.contains(path));
+}
+
+/// Returns an argument's resolved path, its kind and its name.
+fn inspect(file: &Path) -> Result<(PathBuf, Option<Kind>, String), Failure> {
     let whole = host().absolute(file).map_err(|error| not_here(file, &error))?;
     let kind = host().look(&whole).map_err(|error| not_here(file, &error))?;
     // Of a link, its own.
@@ -159,6 +224,19 @@ async fn plan_one(
         file.file_name().or_else(|| whole.file_name()).and_then(|name| name.to_str()).ok_or_else(
             || Failure::usage(format!("the name of {} is not valid UTF-8", file.display())),
         )?;
+    let name = name.to_owned();
+    Ok((whole, kind, name))
+}
+
+async fn plan_one(
+    engine: &Engine,
+    target: &mut Target,
+    file: &Path,
+    recursive: bool,
+    plan: &mut Plan,
+) -> Result<(), Failure> {
+    let (whole, kind, name) = inspect(file)?;
+    let name = name.as_str();
     match kind {
         Some(Kind::File { seen, executable }) => {
             let (path, disk, stamp) = (file.display().to_string(), whole.clone(), seen.stamp);
@@ -258,6 +336,7 @@ async fn plan_folder(
     let selection = Selection::default().without(host().own_folders()?);
     let scanned = engine.world.blocking(move || scan::scan(host(), &at, policy, &selection)).await;
     let mut scan = scanned.map_err(|error| Failure::file("scanning", disk_root, &error))?;
+    refuse_clashing_siblings(place, disk_root, &mut scan);
     plan.problems.append(&mut scan.problems);
     // Who asks for all of a folder may delete it here afterwards.
     let (lacking, left_alone): (Vec<_>, Vec<_>) =
