@@ -15,6 +15,9 @@ use super::row::Figure;
 /// A body up to this many bytes is sent in one piece with its head.
 const SMALL: u64 = 64 << 10;
 
+/// As long as the product's own client waits for a response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(90);
+
 /// Large enough that reading a download costs few system calls.
 const READ_BUFFER: usize = 64 << 10;
 
@@ -32,7 +35,7 @@ impl Connection {
         let connect = || {
             let stream = TcpStream::connect(&host)?;
             stream.set_nodelay(true)?;
-            stream.set_read_timeout(Some(Duration::from_secs(30)))?;
+            stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
             Ok(stream)
         };
         let stream = connect().map_err(Failure::io(format!("connecting to {url}")))?;
