@@ -38,10 +38,12 @@ const PREDICTED_BYTES_MIN: u64 = 512 << 10;
 
 const _: () = assert!(CHUNKS_MAX <= KEYS_MAX, "a batch fits one message");
 
+/// A chunk with its shards on this node.
+type ChunkSources = (ChunkKey, Vec<(usize, Held)>);
+
 #[derive(Default)]
 struct Batch {
-    /// Each chunk with its shards on this node.
-    chunks: Vec<(ChunkKey, Vec<(usize, Held)>)>,
+    chunks: Vec<ChunkSources>,
     local_bytes: u64,
 }
 
@@ -57,7 +59,7 @@ impl Batch {
         if long_bytes < PREDICTED_BYTES_MIN.max(self.local_bytes / 2) {
             return (Vec::new(), Vec::new());
         }
-        let predict = |(position, (key, sources)): (usize, &(ChunkKey, Vec<(usize, Held)>))| {
+        let predict = |(position, (key, sources)): (usize, &ChunkSources)| {
             let indexes: BTreeSet<u8> = sources.iter().map(|(_, it)| it.print.index()).collect();
             let shape = sources.first().map(|(_, held)| {
                 Shape::new(profile, shard_len(held) as usize * usize::from(profile.data))
