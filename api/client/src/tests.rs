@@ -238,15 +238,16 @@ async fn a_token_from_another_process_that_has_expired_too_is_renewed() {
 
 #[tokio::test]
 async fn a_renewal_whose_answer_was_lost_is_asked_for_again_under_the_same_key() {
-    let lost = vec![refusal(401, "AUTH_TOKEN_INVALID"), answer(504, "")];
+    let lost = vec![answer(200, HEALTHY), refusal(401, "AUTH_TOKEN_INVALID"), answer(504, "")];
     let tokens = r#"{"access_token":"t2","token_type":"Bearer","refresh_token":"r2"}"#;
-    let told = vec![answer(200, tokens), answer(200, FOLDER)];
+    let told = vec![answer(200, HEALTHY), answer(200, tokens), answer(200, FOLDER)];
     let (first, second) = (Fake::answering(lost).await, Fake::answering(told).await);
     let credentials = Credentials { refresh_token: Some("r1".to_owned()), ..token("t1") };
     let addresses = [first.address.as_str(), second.address.as_str()];
     let client = client(&addresses, credentials, &FakeMachine::default());
     client.create_folder(&folder()).await.expect("with the new token");
-    let (lost, told) = (&first.asked()[1], &second.asked()[0]);
+    // A health check precedes the first write to each address.
+    let (lost, told) = (&first.asked()[2], &second.asked()[1]);
     assert_eq!((&lost.line, &lost.body), (&told.line, &told.body));
     assert_eq!(lost.header("idempotency-key"), format!("{:032x}", 7));
     assert_eq!(told.header("idempotency-key"), lost.header("idempotency-key"));

@@ -6,8 +6,8 @@ use tests::{Client, Start};
 
 fn write(client: &Client, path: &str, content: &str) {
     let path = client.path(path);
-    fs::create_dir_all(path.parent().unwrap()).unwrap();
-    fs::write(path, content).unwrap();
+    fs::create_dir_all(path.parent().expect("a parent")).expect("a writable folder");
+    fs::write(path, content).expect("a writable file");
 }
 
 /// Runs a `put` twice. Each run must fail, and name the paths.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use api_sync_core::{Local, LocalFile, rename, split};
+use api_sync_core::{Local, LocalFile, NotHere, rename, split};
 use node_base::{Name, NamePolicy};
 
 use crate::failure::{Failure, SkipCause};
@@ -223,8 +223,7 @@ impl Scan {
             // Which of them was in step cannot be told: neither is.
             self.block(&path);
             let other = path_of(parent, self.spellings.get(&path).unwrap_or(&name));
-            let reason =
-                format!("another local name differs from it only in its Unicode form: '{other}'");
+            let reason = NotHere::Clash(other).to_string();
             let path = path_of(parent, &on_disk);
             self.left_alone.push(LeftAlone { path, reason, cause: SkipCause::NameClash });
             return;
