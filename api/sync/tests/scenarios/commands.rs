@@ -99,10 +99,10 @@ async fn what_is_below_a_folder_that_cannot_be_made_is_left_out_and_all_else_is_
         fs::create_dir_all(tree.join(path)).expect("made");
     }
     let words = ["put", "-r", tree.to_str().expect("UTF-8"), "SHARE:/"];
-    let ran = run(&share, &words, Some(Exit::Usage));
-    assert!((ran.output.clone() + &ran.errors).contains("2 items were not transferred"), "{ran:?}");
+    let ran = run(&share, &words, Some(Exit::Conflict));
+    assert!((ran.output.clone() + &ran.errors).contains("3 items were not transferred"), "{ran:?}");
     let (folders, _) = look(&share);
-    assert_eq!(folders.iter().collect::<Vec<_>>(), ["tree", "tree/A", "tree/A/x", "tree/b"]);
+    assert_eq!(folders.iter().collect::<Vec<_>>(), ["tree", "tree/b"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -14,6 +14,15 @@ test('a quota error says whose quota is full', () => {
   expect(shown).toEqual([quota, quotaOfOwner, quotaOfSponsor]);
 });
 
+test('a copy that cannot fit shows its size, and no advice about the trash', () => {
+  const detail =
+    "This exceeds the share's quota: 83.0 KiB is needed, and 19.5 KiB of 19.5 KiB is free. " +
+    'Ask an administrator for more space.';
+  expect(describeError('QUOTA_EXCEEDED', detail)).toBe(
+    'There is not enough storage. Ask an administrator for more. Space needed: 83.0 KiB.',
+  );
+});
+
 test('a taken name gets no advice for API clients', () => {
   const detail = 'This name already exists here. Replace it with PUT /api/v1/files/{id}/content.';
   expect(describeError('NAME_CONFLICT', detail)).toBe(

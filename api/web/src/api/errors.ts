@@ -13,9 +13,15 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   NOT_FOUND: errors.notFound,
   TRASHED: errors.trashed,
   LOCKED: errors.locked,
-  QUOTA_EXCEEDED: errors.quota,
   UNAVAILABLE: errors.unavailable,
 };
+
+/** An error says only in its text whose quota it is, and whether emptying the trash can help. */
+function quotaAdvice(text: string): string {
+  if (text.includes('Ask them to free space'))
+    return text.includes('your sponsor') ? errors.quotaOfSponsor : errors.quotaOfOwner;
+  return text.includes('Ask an administrator for more space') ? errors.quotaTooSmall : errors.quota;
+}
 
 /** Returns the message for an error code and the server's description of it. */
 export function describeError(code: ErrorCode, detail: ErrorBody['detail']): string {
@@ -23,10 +29,12 @@ export function describeError(code: ErrorCode, detail: ErrorBody['detail']): str
   // An item of a batch names its invalid field first, as in "name: a name cannot…".
   const sentence = text.replace(/^\w+: /, '').replace(/^./, (first) => first.toUpperCase());
   const english = /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
-  // The errors of a batch's items say only in their text whose quota it is.
-  if (code === 'QUOTA_EXCEEDED' && text.includes('Ask them to free space'))
-    return text.includes('your sponsor') ? errors.quotaOfSponsor : errors.quotaOfOwner;
-  // They also have no code of their own for a lock.
+  if (code === 'QUOTA_EXCEEDED') {
+    const [, bound, size] = /(at least )?([\d.]+ \w+) is needed/.exec(text) ?? [];
+    if (size === undefined) return quotaAdvice(text);
+    return `${quotaAdvice(text)} ${errors.spaceNeeded(bound === undefined ? size : `≥ ${size}`)}`;
+  }
+  // The errors of a batch's items have no code of their own for a lock.
   if (code === 'ALREADY_RUNNING' && text.includes('is locked by')) return errors.locked;
   return MESSAGES[code] ?? (locale === 'en' ? english : translateError(code, detail, english));
 }

@@ -26,6 +26,8 @@ export const commonText = {
     notFound: 'It no longer exists, or you do not have access to it.',
     trashed: 'It is in the trash. Restore it first.',
     locked: 'It is locked, or contains something locked. A padlock in the list shows by whom.',
+    quotaTooSmall: 'There is not enough storage. Ask an administrator for more.',
+    spaceNeeded: (size: string) => `Space needed: ${size}.`,
     quotaOfOwner:
       'The owner’s quota is full. Ask them to free space, or an administrator for more.',
     quotaOfSponsor: 'The quota of the person who invited you is full. Ask them to free space.',

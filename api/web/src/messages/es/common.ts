@@ -29,6 +29,8 @@ export const commonText = {
     locked:
       'El elemento o parte de su contenido está bloqueado. Un candado en la lista indica por ' +
       'quién.',
+    quotaTooSmall: 'No hay espacio suficiente. Pide más a un administrador.',
+    spaceNeeded: (size: string) => `Espacio necesario: ${size}.`,
     quotaOfOwner:
       'La cuota del propietario está llena. Pídele espacio, o pídelo a un administrador.',
     quotaOfSponsor: 'La cuota de quien te invitó está llena. Pídele que libere espacio.',
