@@ -1,4 +1,10 @@
-import { QueryClient, queryOptions, useQuery, useSuspenseQuery } from '@tanstack/react-query';
+import {
+  QueryClient,
+  type QueryKey,
+  queryOptions,
+  useQuery,
+  useSuspenseQuery,
+} from '@tanstack/react-query';
 
 import { api, fetchAll, type Schemas, unwrap } from './client';
 import { ApiError } from './errors';
@@ -14,6 +20,16 @@ export const queryClient = new QueryClient({
     mutations: { networkMode: 'always' },
   },
 });
+
+/** Refetches the queries under a key. A first load cannot be restarted, so it is repeated. */
+export async function invalidate(queryKey: QueryKey): Promise<void> {
+  const isLoading = queryClient.isFetching({
+    queryKey,
+    predicate: ({ state }) => state.data === undefined,
+  });
+  await queryClient.invalidateQueries({ queryKey });
+  if (isLoading) await queryClient.invalidateQueries({ queryKey });
+}
 
 export const meQuery = queryOptions({
   queryKey: ['me'],

@@ -3,7 +3,7 @@ import { useEffect } from 'react';
 
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { ApiError } from '../api/errors';
-import { queryClient } from '../api/queries';
+import { invalidate } from '../api/queries';
 
 export type Comment = Schemas['Comment'];
 
@@ -38,7 +38,7 @@ export function commentsQuery(file: string) {
 }
 
 export function refreshComments(file: string): Promise<void> {
-  return queryClient.invalidateQueries({ queryKey: ['comments', file] });
+  return invalidate(['comments', file]);
 }
 
 /** Refetches the comments when they no longer have this revision, or access to them has ended. */

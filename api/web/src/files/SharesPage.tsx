@@ -14,7 +14,7 @@ import { Suspense, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
-import { queryClient, useMe } from '../api/queries';
+import { invalidate, useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
 import { Checkbox, formText, TextField } from '../components/Field';
@@ -40,7 +40,7 @@ type Share = Pick<Schemas['MyShare'], 'id' | 'name' | 'owner_id' | 'used_bytes' 
   role?: Schemas['RoleName'];
 };
 
-const refreshShares = () => queryClient.invalidateQueries({ queryKey: ['shares'] });
+const refreshShares = () => invalidate(['shares']);
 
 async function restoreShare(id: string): Promise<void> {
   await api

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { createContext, useContext } from 'react';
 
 import { api, fetchAll, type Schemas } from '../api/client';
-import { queryClient } from '../api/queries';
+import { invalidate } from '../api/queries';
 import type { Item, Place } from './items';
 
 export type Lock = Schemas['Lock'];
@@ -45,7 +45,7 @@ async function change(request: Promise<unknown>): Promise<void> {
   try {
     await request;
   } finally {
-    await queryClient.invalidateQueries({ queryKey: ['locks'] });
+    await invalidate(['locks']);
   }
 }
 

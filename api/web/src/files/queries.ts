@@ -2,7 +2,7 @@
 import { queryOptions, useQuery } from '@tanstack/react-query';
 
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
-import { mySharesQuery, queryClient } from '../api/queries';
+import { invalidate, mySharesQuery, queryClient } from '../api/queries';
 import { shellText } from '../messages';
 import { type Item, type Order, type Place, ROOT } from './items';
 
@@ -14,8 +14,8 @@ export interface ItemPage {
 export const LISTS = ['files', 'list'] as const;
 
 export async function refreshFiles(): Promise<void> {
-  void queryClient.invalidateQueries({ queryKey: ['quota'] });
-  await queryClient.invalidateQueries({ queryKey: ['files'] });
+  void invalidate(['quota']);
+  await invalidate(['files']);
 }
 
 type ListOrder = Partial<Order> & { natural?: boolean };

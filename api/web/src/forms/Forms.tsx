@@ -5,7 +5,7 @@ import { Ellipsis } from 'lucide-react';
 import { type ComponentProps, type ReactNode, useId, useRef, useState } from 'react';
 
 import { ApiError, errorMessage, UserError } from '../api/errors';
-import { queryClient } from '../api/queries';
+import { invalidate } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
 import { Menu, type MenuEntry } from '../components/Menu';
@@ -14,7 +14,7 @@ import { commonText, formsText } from '../messages';
 
 /** Refetches the queries whose keys start with one of `keys`. */
 export async function refresh(keys: string[]): Promise<void> {
-  await Promise.all(keys.map((key) => queryClient.invalidateQueries({ queryKey: [key] })));
+  await Promise.all(keys.map((key) => invalidate([key])));
 }
 
 /** Runs a change that has no form: refreshes `keys` afterwards, and shows a failure as a toast. */

@@ -2,7 +2,7 @@ import { queryOptions, useQuery } from '@tanstack/react-query';
 import { Bell, BellOff } from 'lucide-react';
 
 import { api, unwrap } from '../api/client';
-import { queryClient } from '../api/queries';
+import { invalidate } from '../api/queries';
 import type { MenuEntry } from '../components/Menu';
 import { toast, toastError } from '../components/Toast';
 import { bellText as text } from '../messages';
@@ -26,7 +26,7 @@ export async function setFollowed({ id, name }: Resource, isFollowed: boolean): 
   } catch (error) {
     toastError(error);
   }
-  await queryClient.invalidateQueries({ queryKey: followsQuery.queryKey });
+  await invalidate(followsQuery.queryKey);
 }
 
 /** Returns the menu entry that follows or unfollows a file, folder or share. */

@@ -6,7 +6,7 @@ import { useEffect, useState } from 'react';
 import { AccessQuestion } from '../access/confirm';
 import { ItemAccess } from '../access/ItemAccess';
 import type { Schemas } from '../api/client';
-import { queryClient } from '../api/queries';
+import { invalidate } from '../api/queries';
 import { Dialog } from '../components/Dialog';
 import { Loaded } from '../components/States';
 import { Tabs } from '../components/Tabs';
@@ -60,7 +60,7 @@ function Content(props: ShareDialogProps & { mine: Schemas['Effective'] }) {
 export default function ShareDialog(props: ShareDialogProps) {
   const mine = useQuery(effectiveQuery(props.target));
   // Links are not in the change feed.
-  useEffect(() => () => void queryClient.invalidateQueries({ queryKey: MARKS_KEY }), []);
+  useEffect(() => () => void invalidate(MARKS_KEY), []);
   return (
     <Dialog title={sharingText.title(props.target.name)} size="wide" onClose={props.onClose}>
       <div className="share-dialog">

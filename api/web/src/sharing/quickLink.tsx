@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 
 import { BASE } from '../api/base';
 import { api, type Schemas, unwrap } from '../api/client';
-import { queryClient } from '../api/queries';
+import { invalidate, queryClient } from '../api/queries';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { toast } from '../components/Toast';
@@ -114,7 +114,7 @@ async function provide(request: Request, types: [LinkType, ...LinkType[]], title
   const policy = await queryClient.fetchQuery(linkPolicyQuery);
   const onCreated = (link: Link) => {
     void refresh(['links']);
-    void queryClient.invalidateQueries({ queryKey: MARKS_KEY });
+    void invalidate(MARKS_KEY);
     void deliver(request, addressOf(link), title);
   };
   if (policy.password_required) {

@@ -1,7 +1,7 @@
 // Keeps what is on screen current, and the sign-in alive.
 import { BASE } from '../api/base';
 import { renewSession, type Schemas, sessionExpired } from '../api/client';
-import { queryClient } from '../api/queries';
+import { invalidate } from '../api/queries';
 import { fetchSession } from '../api/session';
 import { createStore } from '../store';
 
@@ -23,7 +23,7 @@ async function refresh(keys: string[]): Promise<void> {
   while (stale.size > 0) {
     const due = [...stale];
     stale.clear();
-    await Promise.all(due.map((key) => queryClient.invalidateQueries({ queryKey: [key] })));
+    await Promise.all(due.map((key) => invalidate([key])));
     await new Promise((resume) => setTimeout(resume, REFRESH_EVERY_MS));
   }
   isRefreshing = false;
