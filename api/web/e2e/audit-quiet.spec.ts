@@ -17,6 +17,8 @@ function watchRequests(page: Page): () => Promise<void> {
   });
   page.on('requestfinished', (request) => pending.delete(request));
   page.on('requestfailed', (request) => pending.delete(request));
+  // Requests that a navigation cuts off may never be reported as ended.
+  page.on('framenavigated', (frame) => frame === page.mainFrame() && pending.clear());
   return async () => {
     await page.locator('main h1').first().waitFor();
     await expect(page.locator('.state-loading')).toHaveCount(0);
@@ -27,7 +29,6 @@ function watchRequests(page: Page): () => Promise<void> {
       return hasEnded;
     };
     await expect.poll(isQuiet, { intervals: [50] }).toBe(true);
-    pending.clear();
   };
 }
 

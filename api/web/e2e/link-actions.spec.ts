@@ -37,6 +37,8 @@ test('a contributor copies links, to their own file and to another', async ({
   await page.evaluate(() => navigator.clipboard.writeText(''));
   await button(page, 'Copy link').click();
   await expect.poll(() => copied(page)).toBe(url);
+  // A toast stays while the pointer is on it.
+  await button(page, 'Change access').hover();
   expect(await linksOf(user)).toHaveLength(1);
   await checkScreen(page, 'link-copied');
   await button(page, 'Change access').click();

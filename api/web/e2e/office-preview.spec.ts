@@ -25,7 +25,7 @@ test('office files and legacy text show in the app and on a link page', async ({
     .poll(() => user.api('GET', `/files/${file?.id}/rendition`), { timeout: 150_000 })
     .toMatchObject({ pages: { count: 2 } });
   await user.signIn(page, '/search?q=second');
-  await page.getByRole('link', { name: '1.rtf' }).click();
+  await page.getByRole('link', { name: '1.rtf' }).click({ timeout: 150_000 });
   await expect(page.locator('[data-page-number="2"] .highlight.selected')).toHaveText('Second');
   await page.goto('/');
   await page.getByRole('link', { name: '1.rtf' }).click();

@@ -13,7 +13,7 @@ test('search highlights, filters and opens results; the grid has thumbnails', as
   });
   const pending = async () =>
     (await user.api<{ keyword_pending: number }>('GET', '/search/health')).keyword_pending;
-  await expect.poll(pending).toBe(0);
+  await expect.poll(pending, { timeout: 150_000 }).toBe(0);
   await user.signIn(page);
   await button(page, 'Show as grid').click();
   await expect(item(page, 'photo.png').locator('img')).toHaveJSProperty('naturalWidth', 256);

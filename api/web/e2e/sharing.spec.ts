@@ -40,6 +40,7 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   await expect(sharing).toContainText('Access ends Mar 4, 2099');
   await choose(sharing, member.name, 'Remove');
   await review(page, 'Remove');
+  await button(page, 'Undo').hover();
   await expect.poll(memberships).toBeUndefined();
   await button(page, 'Undo').click();
   await expect(sharing).toContainText('Access ends Mar 4, 2099');

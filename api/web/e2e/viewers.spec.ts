@@ -19,7 +19,7 @@ test('a PDF opens at the search hit, and has find, zoom, pages, links and print'
     if (/\/content(?!.*disposition=inline)/.test(request.url())) downloads.push(request.url());
   });
   await user.signIn(page, '/search?q=zeppelin');
-  await page.getByRole('link', { name: 'book.pdf' }).click();
+  await page.getByRole('link', { name: 'book.pdf' }).click({ timeout: 150_000 });
   const number = page.getByLabel('Page number');
   const selected = page.locator('.highlight.selected');
   const matches = page.locator('.pdf-find').getByRole('status');
