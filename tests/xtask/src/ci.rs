@@ -209,20 +209,21 @@ fn test(project: &Project, python: &Path) -> Result<StepTimes<'static>, Failure>
     let background =
         BACKGROUND.iter().map(|step| with_niceness(BACKGROUND_NICENESS, step.command(project)));
     let web = [WEB_TESTS.command(project), suite(BROWSER_TESTS)];
-    // The background steps are quiet, so that the log ends with the failure of a test.
+    // Only the Rust tests print as they run, so that the log ends with the details of any failure.
+    let quietly = |steps: Vec<_>| run_steps(steps, project::run_quietly);
     let (background, (web, rust)) = in_parallel(
-        || run_steps(background, project::run_quietly),
-        || in_parallel(|| run_steps(web, project::run), || run_steps([rust], project::run)),
+        || quietly(background.collect()),
+        || in_parallel(|| quietly(web.into()), || run_steps([rust], project::run)),
     );
     if !unmet.is_empty() {
         print_skipped_tests(project, &unmet)?;
     }
-    if let Err(failure) = &background
-        && (web.is_err() || rust.is_err())
-    {
+    // The caller prints the failure that is returned.
+    let results = [rust, web, background];
+    for failure in results.iter().filter_map(|result| result.as_ref().err()).skip(1) {
         eprintln!("xtask: {failure}");
     }
-    Ok([rust?, web?, background?].concat())
+    Ok(results.into_iter().collect::<Result<Vec<_>, _>>()?.concat())
 }
 
 /// Also returns when the build ended.
