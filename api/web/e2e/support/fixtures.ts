@@ -41,8 +41,12 @@ export const test = base.extend<Fixtures, { node: ServerNode }>({
   consoleErrors: [
     async ({ context }, use) => {
       const errors: string[] = [];
-      // A file shows its icon while it has no thumbnail.
-      const allowed = [/status of (404|503).*\/thumbnail\?/];
+      const allowed = [
+        // A file shows its icon while it has no thumbnail.
+        /status of (404|503).*\/thumbnail\?/,
+        // A quick save overtakes the preview of its own change, which then no longer applies.
+        /status of (404|409).*\/permissions\/preview$/,
+      ];
       const watch = (watched: BrowserContext) => {
         watched.on('weberror', (error) => errors.push(String(error.error().stack)));
         watched.on('console', (message) => {
