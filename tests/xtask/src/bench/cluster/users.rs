@@ -47,7 +47,8 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
     let mut users: Vec<User> = created.into_iter().flatten().collect();
     println!("{} users are created after {:.1?}", users.len(), start.elapsed());
     for node in &cluster.nodes {
-        files::wait_until_indexed(&node.url, &users[0].token, users.len() as u64)?;
+        // A user's counts are capped at what the user can see, but are pending for any file.
+        files::wait_until_indexed(&node.url, &users[0].token, TEAM_SIZE)?;
     }
     println!("their files are indexed after {:.1?}", start.elapsed());
     // Only now, so that the creation of other teams is not in anyone's feed.
