@@ -21,5 +21,7 @@ pub(crate) fn call(parts: &Parts, grant: &EditorGrant, client: &str) -> Call {
         user_agent: agent.map(|agent| agent.chars().take(256).collect()),
         password_epoch: grant.password_epoch,
         token: grant.token,
+        limit: None,
+        delegation: None,
     })
 }

@@ -84,9 +84,10 @@ pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 /// The agreed rows, commands and questions, for those who may not name the agreement itself.
 pub mod meta {
     pub use raft_meta::{
-        Actor, Answer, Caller, Command, CommandOutput, LinkVisitor, Reader, Refusal, Remember,
-        Scope, Scopes, SystemService, TableError, TypedCommand, UserCaller, access, chain, command,
-        media_type, outcome, query, secret, table,
+        Actor, Answer, Caller, Command, CommandOutput, Delegation, LinkVisitor, Reader, Refusal,
+        Remember, Scope, Scopes, SystemService, TOKEN_LIMITS_LEVEL, TableError, TokenLimit,
+        TypedCommand, UserCaller, access, chain, command, media_type, outcome, query, secret,
+        table,
     };
 }
 pub use raft::{Consistency, Moment};

@@ -26,6 +26,8 @@ pub(super) fn call(desk: &Desk, user: UserId) -> Call {
         user_agent: None,
         password_epoch: None,
         token: None,
+        limit: None,
+        delegation: None,
     })
 }
 

@@ -285,6 +285,8 @@ async fn late(desk: &Desk, key: &str) -> Outcome {
             user_agent: None,
             password_epoch: None,
             token: None,
+            limit: None,
+            delegation: None,
         }),
         remember: Some(Remember::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,

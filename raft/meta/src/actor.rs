@@ -3,7 +3,7 @@
 use node_base::{ConnectorId, LinkId, PermissionSet, TenantId, UserId};
 use serde::{Deserialize, Serialize};
 
-use crate::caller::{Scopes, UserCaller};
+use crate::caller::{Scopes, TokenLimit, UserCaller};
 use crate::table::acl::Target;
 
 /// The subject of permission checks and audit events, for every protocol.
@@ -82,13 +82,25 @@ impl Actor {
         }
     }
 
-    /// Returns the scopes of a user's token. Other actors have no administrative scope.
+    /// Returns the scopes of a user's token. Narrowed tokens and other actors have no
+    /// administrative scope.
     pub fn scopes(&self) -> Scopes {
         match self {
+            Self::User(user) if user.is_narrowed() => user.scopes.capped_by(Scopes::DEFAULT),
             Self::User(user) => user.scopes,
             Self::Link(_) | Self::Connector(_) => Scopes::DEFAULT,
             Self::System(_) => Scopes::READ_ONLY,
         }
+    }
+
+    /// Returns the limit of a user's narrowed token.
+    pub fn limit(&self) -> Option<TokenLimit> {
+        self.as_user()?.limit
+    }
+
+    /// Returns whether this is a user's token with a limit or a delegation.
+    pub fn is_narrowed(&self) -> bool {
+        self.as_user().is_some_and(UserCaller::is_narrowed)
     }
 
     /// Returns the signed-in user, or a connector's account.

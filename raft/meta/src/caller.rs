@@ -1,15 +1,20 @@
 //! Who asks, and what a command travels with.
 
 use node_base::{
-    CredentialId, FIRST_LEVEL, IdSeed, NodeId, SessionId, Sha256, TenantId, Timestamp, UserId,
+    CredentialId, FIRST_LEVEL, IdSeed, NodeId, PermissionSet, SessionId, Sha256, TenantId,
+    Timestamp, UserId,
 };
 use serde::{Deserialize, Serialize};
 
 use crate::actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
 use crate::command::{CallerKind, Command};
 use crate::format::{Format, FormatError, Initial};
+use crate::table::acl::Target;
 use crate::table::link::SENDERS_LEVEL;
 use crate::table::session::SESSIONS_LEVEL;
+
+/// The feature level at which nodes know a [`TokenLimit`], a [`Delegation`] and `users:act`.
+pub const TOKEN_LIMITS_LEVEL: u32 = 4;
 
 /// A command as it stands in the log: with everything apply needs and may not ask for.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -81,8 +86,9 @@ impl Caller {
     fn level(&self) -> u32 {
         match self {
             Self::Node(_) => FIRST_LEVEL,
+            Self::User(user) if user.is_narrowed() => TOKEN_LIMITS_LEVEL,
             Self::User(user) if user.token.is_some() => SESSIONS_LEVEL,
-            Self::User(user) if user.password_epoch.is_some() => 3,
+            Self::User(user) if user.password_epoch.is_some() => user.scopes.level().max(3),
             Self::User(user) => user.scopes.level(),
             Self::Link(visitor) if visitor.name.is_some() => SENDERS_LEVEL,
             Self::Link(_) | Self::System(_) => 2,
@@ -121,6 +127,28 @@ pub struct UserCaller {
     /// like `password_epoch`.
     #[serde(skip)]
     pub token: Option<SessionId>,
+    /// The folder and the permissions to which the token was narrowed. [`Proposal::encode`] stores
+    /// it; a job keeps it in a row of its own.
+    #[serde(skip)]
+    pub limit: Option<TokenLimit>,
+    /// The service account that acts for the user. It is stored like `limit`.
+    #[serde(skip)]
+    pub delegation: Option<Delegation>,
+}
+
+/// The part of its user's rights that a narrowed token has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenLimit {
+    /// The share, folder or file outside of which the token reaches nothing. `None` is everywhere.
+    pub root: Option<Target>,
+    pub mask: PermissionSet,
+}
+
+/// A service account that acts for a user, and the API key with which it got the token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Delegation {
+    pub account: UserId,
+    pub credential: CredentialId,
 }
 
 impl UserCaller {
@@ -135,7 +163,15 @@ impl UserCaller {
             user_agent: None,
             password_epoch: None,
             token: None,
+            limit: None,
+            delegation: None,
         }
+    }
+
+    /// Returns whether the token has a limit or a delegation. Such a token works with files only,
+    /// and never with an administrator's role.
+    pub const fn is_narrowed(&self) -> bool {
+        self.limit.is_some() || self.delegation.is_some()
     }
 
     /// Decodes the stored form of a connector.
@@ -164,16 +200,19 @@ pub enum Scope {
     AdminAll,
     /// SCIM, and nothing else.
     Provision,
+    /// Token exchange for the users of one group. No other scope includes it, nor does `*`.
+    ActForUsers,
 }
 
 impl Scope {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::FilesRead,
         Self::FilesWrite,
         Self::TenantAdmin,
         Self::PartnerAdmin,
         Self::AdminAll,
         Self::Provision,
+        Self::ActForUsers,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -184,6 +223,7 @@ impl Scope {
             Self::PartnerAdmin => "partner:admin",
             Self::AdminAll => "admin:*",
             Self::Provision => "tenant:provision",
+            Self::ActForUsers => "users:act",
         }
     }
 }
@@ -219,7 +259,7 @@ impl Scopes {
                 Scope::TenantAdmin => has(Scope::PartnerAdmin) || has(Scope::AdminAll),
                 Scope::PartnerAdmin => has(Scope::AdminAll),
                 Scope::Provision => self.contains(Scope::TenantAdmin),
-                Scope::FilesWrite | Scope::AdminAll => false,
+                Scope::FilesWrite | Scope::AdminAll | Scope::ActForUsers => false,
             }
     }
 
@@ -237,6 +277,9 @@ impl Scopes {
 
     /// Returns the feature level at which nodes know all of these scopes.
     fn level(self) -> u32 {
+        if self.contains(Scope::ActForUsers) {
+            return TOKEN_LIMITS_LEVEL;
+        }
         if self.iter().any(|scope| scope == Scope::Provision) { 3 } else { FIRST_LEVEL }
     }
 
@@ -254,6 +297,9 @@ const WITH_PASSWORD_EPOCH: u8 = 2;
 const WITH_TOKEN: u8 = 3;
 /// Version 4 is version 1 followed by the name that a link's visitor gave.
 const WITH_VISITOR_NAME: u8 = 4;
+/// Version 5 is version 1 followed by the password epoch, the id of the token, the limit and the
+/// delegation, each of them optional.
+const WITH_LIMIT: u8 = 5;
 
 impl Proposal {
     /// A command of a node itself.
@@ -272,13 +318,17 @@ impl Proposal {
     }
 
     /// Returns the proposal without the newest field of its caller, for a cluster at a lower level.
-    /// Such a cluster has no rows to check that field against.
+    /// Such a cluster has no rows to check that field against. A limit or a delegation is never
+    /// dropped, so that cluster refuses the command.
     pub fn with_older_caller(&self) -> Option<Self> {
         if let Caller::Link(visitor @ LinkVisitor { name: Some(_), .. }) = &self.caller {
             let older = LinkVisitor { name: None, ..visitor.clone() };
             return Some(Self { caller: Caller::Link(older), ..self.clone() });
         }
         let Caller::User(user) = &self.caller else { return None };
+        if user.is_narrowed() {
+            return None;
+        }
         let older = match (user.token, user.password_epoch) {
             (Some(_), _) => UserCaller { token: None, ..user.clone() },
             (None, Some(_)) => UserCaller { password_epoch: None, ..user.clone() },
@@ -296,6 +346,11 @@ impl Proposal {
         }
         let Caller::User(user) = &self.caller else { return bytes };
         let extended = match (user.token, user.password_epoch) {
+            (token, epoch) if user.is_narrowed() => {
+                bytes[0] = WITH_LIMIT;
+                let token = token.map(SessionId::to_bytes);
+                postcard::to_extend(&(epoch, token, user.limit, user.delegation), bytes)
+            }
             (None, None) => return bytes,
             (None, Some(epoch)) => {
                 bytes[0] = WITH_PASSWORD_EPOCH;
@@ -330,6 +385,14 @@ impl Proposal {
                 }
                 return Ok(proposal);
             }
+            [WITH_LIMIT, body @ ..] => {
+                let (mut proposal, epoch, token, limit, delegation): (Self, _, Option<_>, _, _) =
+                    postcard::from_bytes(body)?;
+                if let Caller::User(user) = &mut proposal.caller {
+                    (user.limit, user.delegation) = (limit, delegation);
+                }
+                (proposal, epoch, token.map(SessionId::from_bytes))
+            }
             _ => return ProposalFormat::decode(bytes),
         };
         if let Caller::User(user) = &mut proposal.caller {
@@ -343,14 +406,15 @@ impl Proposal {
 mod tests {
     use std::sync::LazyLock;
 
-    use node_base::{Generation, Sha256};
+    use node_base::{Generation, PermissionSet, Sha256};
     use proptest::collection::vec;
     use proptest::prelude::{any, prop_assert, prop_assert_eq, proptest};
     use proptest::sample::Index;
 
-    use super::{Caller, Proposal, Remember};
+    use super::{Caller, Delegation, Proposal, Remember, Scope, Scopes, TokenLimit};
     use crate::command::{Command, Declared, ItemCommand, ParentRef, Upkeep, UploadCommand};
     use crate::fixture::Fixture;
+    use crate::table::acl::Target;
 
     /// Encoded proposals with texts, lists and numbers in them.
     static ALL: LazyLock<Vec<Vec<u8>>> = LazyLock::new(|| {
@@ -380,7 +444,35 @@ mod tests {
         commands.map(|command| proposal(command).encode()).to_vec()
     });
 
+    #[test]
+    fn no_other_scope_includes_acting_for_users() {
+        let others = Scopes::parse("* tenant:provision").unwrap();
+        assert!(!others.contains(Scope::ActForUsers));
+        let act = Scopes::parse("users:act").unwrap();
+        assert_eq!((act.iter().collect::<Vec<_>>(), act.level()), (vec![Scope::ActForUsers], 4));
+    }
+
     proptest! {
+        #[test]
+        fn a_limit_or_delegation_is_stored_and_never_dropped(
+            which: Index,
+            epoch: Option<u64>,
+            token: Option<u128>,
+            share: Option<u128>,
+            parts in 1..4_u8,
+        ) {
+            let mut proposal = Proposal::decode(which.get::<Vec<u8>>(&ALL)).unwrap();
+            let Caller::User(user) = &mut proposal.caller else { unreachable!() };
+            (user.password_epoch, user.token) = (epoch, token.map(Into::into));
+            let root = share.map(|id| Target::Share(id.into()));
+            user.limit = (parts != 1).then_some(TokenLimit { root, mask: PermissionSet::READ });
+            let delegation = Delegation { account: 3.into(), credential: 4.into() };
+            user.delegation = (parts != 2).then_some(delegation);
+            prop_assert_eq!(proposal.level(), 4);
+            prop_assert_eq!(proposal.with_older_caller(), None);
+            prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
+        }
+
         #[test]
         fn a_password_epoch_is_stored_and_needs_level_3(which: Index, epoch: u64) {
             let old = which.get(&ALL);

@@ -38,7 +38,10 @@ mod transaction;
 
 pub use actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
 pub use apply::{apply, media_type};
-pub use caller::{Caller, Proposal, Remember, Scope, Scopes, UserCaller};
+pub use caller::{
+    Caller, Delegation, Proposal, Remember, Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenLimit,
+    UserCaller,
+};
 pub use command::{Command, CommandOutput, TypedCommand};
 pub use outcome::{Answer, Outcome, Refusal};
 pub use overlay::{Overlay, scan_changed, scan_over};

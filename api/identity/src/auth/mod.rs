@@ -98,6 +98,8 @@ impl Believed {
             user_agent: None,
             password_epoch: self.password_epoch,
             token: self.token,
+            limit: None,
+            delegation: None,
         }
     }
 }

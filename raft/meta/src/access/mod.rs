@@ -28,7 +28,7 @@ mod tests;
 use node_base::{GroupId, Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
 
 use crate::actor::{Actor, LinkVisitor};
-use crate::caller::{Scope, Scopes, UserCaller};
+use crate::caller::{Scope, Scopes, TokenLimit, UserCaller};
 use crate::chain::Chain;
 use crate::outcome::Refusal;
 use crate::table::acl::{Membership, Target, Trustee};
@@ -110,6 +110,11 @@ impl Viewer {
 
     pub fn actor(&self) -> &Actor {
         &self.actor
+    }
+
+    /// Returns the limit of a user's narrowed token.
+    pub fn limit(&self) -> Option<TokenLimit> {
+        self.actor.limit()
     }
 
     fn link(&self) -> Option<&LinkVisitor> {

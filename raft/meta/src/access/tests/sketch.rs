@@ -176,6 +176,8 @@ impl Sketch {
             user_agent: None,
             password_epoch: None,
             token: None,
+            limit: None,
+            delegation: None,
         };
         Viewer::of(tables, NOW, &caller).expect("memory")
     }
