@@ -6,6 +6,7 @@
 //! idempotency key: that the tries before it are withdrawn.
 
 pub(crate) mod account_code;
+pub(crate) mod attribute;
 pub(crate) mod audit;
 mod audit_trail;
 pub(crate) mod backup;

@@ -13,6 +13,7 @@
 pub mod account_code;
 pub mod account_link;
 pub mod acl;
+pub mod attribute;
 pub mod audit;
 pub mod backup;
 pub mod belonging;
