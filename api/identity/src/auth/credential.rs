@@ -29,7 +29,7 @@ pub(super) struct CredentialCache {
 pub(super) fn caller_of(credential: &ResolvedCredential) -> UserCaller {
     let (tenant, user, id) = credential.key;
     let (scopes, service_account) = (credential.scopes, Some(id.to_string()));
-    UserCaller { service_account, ..UserCaller::new(tenant, user, scopes) }
+    UserCaller { service_account, limit: credential.limit, ..UserCaller::new(tenant, user, scopes) }
 }
 
 fn admit(

@@ -1,10 +1,10 @@
 //! Commands for service accounts, API keys, app passwords and group claims.
 
-use node_base::{CredentialId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{CredentialId, GroupId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::commands;
-use crate::caller::Scopes;
+use crate::caller::{Scopes, TokenLimit};
 use crate::table::credential::{CredentialKey, ExternalIdentity};
 
 commands! {
@@ -22,7 +22,9 @@ commands! {
             scopes: Option<Scopes>,
             external: Option<Option<ExternalIdentity>>,
         } -> UserId, level 2, by User,
-            delegates AccountChange(*account, *scopes, external.as_ref().and_then(Option::as_ref)),
+            delegates AccountChange(
+                *account, *scopes, external.as_ref().and_then(Option::as_ref), None
+            ),
             leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller;
         DeleteServiceAccount { account: UserId } -> (), level 2, by User,
             delegates Nothing, tenant Caller;
@@ -42,6 +44,32 @@ commands! {
             user: UserId,
             claim: ClaimedGroups,
         } -> (), level 2, by Node, delegates Nothing, tenant Loaded;
+        /// `CreateAppPassword` for one folder, or with fewer permissions.
+        CreateLimitedAppPassword {
+            new: NewCredential,
+            limit: TokenLimit,
+        } -> CredentialId, level 4, by User, delegates Nothing, tenant Caller;
+        /// `CreateServiceAccount` with the group for whose users it acts.
+        CreateServiceAccountWithGroup {
+            name: String,
+            scopes: Scopes,
+            external: Option<ExternalIdentity>,
+            group: GroupId,
+        } -> UserId, level 4, by User,
+            delegates NewAccount(*scopes, external.as_ref()),
+            leaves ServiceAccount(external.is_some()), tenant Caller;
+        /// `UpdateServiceAccount` that also sets or clears that group.
+        UpdateServiceAccountWithGroup {
+            account: UserId,
+            name: Option<String>,
+            scopes: Option<Scopes>,
+            external: Option<Option<ExternalIdentity>>,
+            group: Option<GroupId>,
+        } -> UserId, level 4, by User,
+            delegates AccountChange(
+                *account, *scopes, external.as_ref().and_then(Option::as_ref), *group
+            ),
+            leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller;
     }
 }
 
@@ -49,9 +77,13 @@ impl CredentialCommand {
     /// Returns the scopes that the command names.
     pub(crate) fn scopes(&self) -> Option<Scopes> {
         match self {
-            Self::CreateServiceAccount { scopes, .. } => Some(*scopes),
-            Self::UpdateServiceAccount { scopes, .. } => *scopes,
-            Self::CreateApiKey { new, .. } | Self::CreateAppPassword { new } => new.scopes,
+            Self::CreateServiceAccount { scopes, .. }
+            | Self::CreateServiceAccountWithGroup { scopes, .. } => Some(*scopes),
+            Self::UpdateServiceAccount { scopes, .. }
+            | Self::UpdateServiceAccountWithGroup { scopes, .. } => *scopes,
+            Self::CreateApiKey { new, .. }
+            | Self::CreateAppPassword { new }
+            | Self::CreateLimitedAppPassword { new, .. } => new.scopes,
             Self::DeleteServiceAccount { .. }
             | Self::RevokeCredential { .. }
             | Self::RecordCredentialUse { .. }

@@ -1,6 +1,6 @@
 //! The rules of access and cleanup that every command declares.
 
-use node_base::{TenantId, UserId};
+use node_base::{GroupId, TenantId, UserId};
 
 use super::credential::NewCredential;
 use crate::caller::Scopes;
@@ -29,8 +29,8 @@ pub(crate) enum DelegationRule<'a> {
     WriteContent,
     /// A service account with these scopes, and the identity that can authenticate as it.
     NewAccount(Scopes, Option<&'a ExternalIdentity>),
-    /// New scopes or a new identity for a service account.
-    AccountChange(UserId, Option<Scopes>, Option<&'a ExternalIdentity>),
+    /// New scopes, a new identity or a new group to act for, for a service account.
+    AccountChange(UserId, Option<Scopes>, Option<&'a ExternalIdentity>, Option<GroupId>),
     /// A key for a service account.
     ApiKey(UserId, &'a NewCredential),
 }

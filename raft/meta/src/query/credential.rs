@@ -1,22 +1,26 @@
 //! Reads service accounts and credentials, and checks that a credential is still valid.
 
+mod limit;
+
 use std::collections::BTreeSet;
 
-use node_base::{CredentialId, Sha256, TenantId, Timestamp, UserId, limits};
+use node_base::{CredentialId, GroupId, Sha256, ShareId, TenantId, Timestamp, UserId, limits};
 
 use super::Denied;
 use crate::access::Viewer;
 use crate::apply::people::field;
-use crate::caller::{Scope, Scopes, UserCaller};
+use crate::caller::{Scope, Scopes, TokenLimit, UserCaller};
 use crate::command::credential::ClaimedGroups;
 use crate::outcome::{Noun, Refusal};
 use crate::table::credential::{
     Credential, CredentialKey, CredentialKind, CredentialUserNames, CredentialUses, Credentials,
     CredentialsByDigest, ExternalIdentity, GroupClaims, ServiceAccounts,
 };
-use crate::table::people::{AdminRole, GroupsByName, User, UserGroups, Users};
+use crate::table::people::{AdminRole, Groups, GroupsByName, User, UserGroups, Users};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
+
+pub use limit::{DelegationDenial, check_root, delegation_denial, is_within};
 
 /// A stored credential, as authentication needs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +34,7 @@ pub struct ResolvedCredential {
     pub email: String,
     /// The address that it was issued for, if that has changed.
     pub former_email: Option<String>,
+    pub limit: Option<TokenLimit>,
 }
 
 /// A credential as its owner or an administrator sees it.
@@ -39,6 +44,8 @@ pub struct CredentialView {
     pub row: Credential,
     pub scopes: Scopes,
     pub last_used_at: Option<Timestamp>,
+    /// The share and the name of the root of its limit, while its owner can read that.
+    pub root: Option<(ShareId, String)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +54,7 @@ pub struct ServiceAccountView {
     pub user: User,
     pub scopes: Scopes,
     pub external: Option<ExternalIdentity>,
+    pub acts_for: Option<GroupId>,
     pub key_count: u64,
     pub last_used_at: Option<Timestamp>,
 }
@@ -64,7 +72,7 @@ fn effective_scopes(
     {
         return Ok(own);
     }
-    Ok(account.map_or(Scopes::NONE, |account| own.capped_by(account.scopes)))
+    Ok(account.map_or(Scopes::NONE, |account| account.key_scopes(row.scopes)))
 }
 
 /// Returns the credential with this digest. It may have expired.
@@ -84,22 +92,37 @@ pub fn by_digest(
         last_used_at: table::get::<CredentialUses>(tables, &key)?,
         email: owner.email,
         former_email: table::get::<CredentialUserNames>(tables, &key)?,
+        limit: row.limit,
     }))
 }
 
+/// Returns the limit that is stored with a credential, without a permission check.
+pub fn limit_of(tables: &dyn Reader, key: CredentialKey) -> Result<Option<TokenLimit>, TableError> {
+    Ok(table::get::<Credentials>(tables, &key)?.and_then(|row| row.limit))
+}
+
 /// Returns whether the caller authenticated with a credential that has since been revoked, has
-/// expired or has lost a scope. Every query and command checks this, so a node whose cache is
-/// behind still rejects the call.
+/// expired, has lost a scope, may no longer act for the user, or reaches less than the caller.
+/// Every query and command checks this, so a node whose cache is behind still rejects the call.
 pub(super) fn has_ended(
     tables: &dyn Reader,
     now: Timestamp,
     caller: &UserCaller,
 ) -> Result<bool, TableError> {
+    if let Some(delegation) = caller.delegation {
+        let user = (caller.tenant, caller.user);
+        return Ok(delegation_denial(tables, now, user, delegation, caller.scopes)?.is_some());
+    }
     let Some(id) = caller.credential() else { return Ok(false) };
     let key = (caller.tenant, caller.user, id);
     let Some(row) = table::get::<Credentials>(tables, &key)? else {
         return Ok(super::level::agreed(tables)? >= 2);
     };
+    if let Some(stored) = row.limit
+        && !limit::stays_within(tables, caller, stored)?
+    {
+        return Ok(true);
+    }
     let is_expired = row.expires_at.is_some_and(|at| at <= now);
     Ok(is_expired || !effective_scopes(tables, key, &row)?.includes(caller.scopes))
 }
@@ -113,7 +136,13 @@ fn views(
     for (key, row) in table::all::<Credentials>(tables, &(tenant, owner))? {
         let scopes = effective_scopes(tables, key, &row)?;
         let last_used_at = table::get::<CredentialUses>(tables, &key)?;
-        views.push(CredentialView { id: key.2, row, scopes, last_used_at });
+        let root = match row.limit.and_then(|it| it.root) {
+            Some(root) => {
+                limit::describe_root(tables, super::log_time(tables)?, (tenant, owner), root)?
+            }
+            None => None,
+        };
+        views.push(CredentialView { id: key.2, row, scopes, last_used_at, root });
     }
     Ok(views)
 }
@@ -127,11 +156,11 @@ pub fn with_email(
     Ok(view.zip(table::get::<Users>(tables, &(key.0, key.1))?.map(|owner| owner.email)))
 }
 
-/// Rejects a caller that uses a credential or a delegated token: a stolen one must not be able to
-/// create its own replacement.
+/// Rejects a caller that uses a credential, or a delegated or narrowed token: a stolen one must not
+/// be able to create its own replacement.
 pub(crate) fn require_sign_in(viewer: &Viewer) -> Result<(), Refusal> {
     match viewer.actor().as_user() {
-        Some(caller) if caller.service_account.is_none() => Ok(()),
+        Some(caller) if caller.service_account.is_none() && !caller.is_narrowed() => Ok(()),
         _ => Err(Refusal::SignInRequired),
     }
 }
@@ -214,7 +243,19 @@ pub fn service_account(
     let keys = views.iter().filter(|view| view.row.kind == CredentialKind::ApiKey);
     let key_count = keys.count() as u64;
     let last_used_at = views.iter().filter_map(|view| view.last_used_at).max();
-    Ok(ServiceAccountView { id, user, scopes: account.scopes, external, key_count, last_used_at })
+    let acts_for = match account.acts_for {
+        Some(group) if table::has::<Groups>(tables, &(key.0, group))? => Some(group),
+        _ => None,
+    };
+    Ok(ServiceAccountView {
+        id,
+        user,
+        scopes: account.scopes,
+        external,
+        acts_for,
+        key_count,
+        last_used_at,
+    })
 }
 
 /// Returns the ids of the tenant's service accounts, oldest first.

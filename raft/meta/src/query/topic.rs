@@ -96,7 +96,11 @@ impl Topic {
 /// The topics that can suspend the viewer or change its role or groups.
 fn of_account(viewer: &Viewer) -> Vec<Topic> {
     let tenant = viewer.tenant();
-    vec![Topic::Partners, Topic::Tenant(tenant), Topic::User(tenant, viewer.user())]
+    let mut topics =
+        vec![Topic::Partners, Topic::Tenant(tenant), Topic::User(tenant, viewer.user())];
+    let delegation = viewer.actor().as_user().and_then(|caller| caller.delegation);
+    topics.extend(delegation.map(|it| Topic::User(tenant, it.account)));
+    topics
 }
 
 /// Returns the topics that can change the viewer's devices and sync preferences.

@@ -5,13 +5,15 @@ use serde::{Deserialize, Serialize};
 
 use super::people::Users;
 use super::tables;
-use crate::caller::Scopes;
+use crate::caller::{Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenLimit};
+use crate::format::{Initial, Upgrade, Upgraded};
 
 tables! {
     /// The name, status and quota of an account are those of its user.
     ServiceAccounts(153, "service_accounts"): (TenantId, UserId) => ServiceAccount,
+        in Upgraded<ServiceAccount>,
         owner Tenant, archive Carried, where deleted_with Users[0, 1];
-    Credentials(154, "credentials"): CredentialKey => Credential,
+    Credentials(154, "credentials"): CredentialKey => Credential, in Upgraded<Credential>,
         owner Tenant, archive Carried, where child_of Users[0, 1];
     CredentialsByDigest(155, "credentials_by_digest"): (Sha256,) => CredentialKey,
         owner Row(|_, row| row.0), archive Lookup;
@@ -32,6 +34,37 @@ pub type CredentialKey = (TenantId, UserId, CredentialId);
 pub struct ServiceAccount {
     /// The most that any of its credentials allows.
     pub scopes: Scopes,
+    /// The group for whose users a key with `users:act` gets tokens. It may have been deleted.
+    pub acts_for: Option<GroupId>,
+}
+
+impl ServiceAccount {
+    /// Returns what a key allows. One without scopes of its own follows the account.
+    pub(crate) fn key_scopes(&self, own: Option<Scopes>) -> Scopes {
+        match own {
+            None if self.scopes.contains(Scope::ActForUsers) => self.scopes,
+            _ => own.unwrap_or(Scopes::ALL).capped_by(self.scopes),
+        }
+    }
+}
+
+/// Version 1 of [`ServiceAccount`]. Frozen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServiceAccountV1 {
+    scopes: Scopes,
+}
+
+impl Upgrade for ServiceAccount {
+    type Previous = Initial<ServiceAccountV1>;
+    const LEVEL: u32 = TOKEN_LIMITS_LEVEL;
+
+    fn upgrade(old: ServiceAccountV1) -> Self {
+        Self { scopes: old.scopes, acts_for: None }
+    }
+
+    fn downgrade(&self) -> Option<ServiceAccountV1> {
+        self.acts_for.is_none().then_some(ServiceAccountV1 { scopes: self.scopes })
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,6 +77,36 @@ pub struct Credential {
     pub scopes: Option<Scopes>,
     pub created_at: Timestamp,
     pub expires_at: Option<Timestamp>,
+    /// In the same row, so that nothing can copy or restore a credential without its limit. The
+    /// root may be gone, and the credential then reaches nothing.
+    pub limit: Option<TokenLimit>,
+}
+
+/// Version 1 of [`Credential`]. Frozen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CredentialV1 {
+    kind: CredentialKind,
+    name: String,
+    digest: Sha256,
+    scopes: Option<Scopes>,
+    created_at: Timestamp,
+    expires_at: Option<Timestamp>,
+}
+
+impl Upgrade for Credential {
+    type Previous = Initial<CredentialV1>;
+    const LEVEL: u32 = TOKEN_LIMITS_LEVEL;
+
+    fn upgrade(old: CredentialV1) -> Self {
+        let CredentialV1 { kind, name, digest, scopes, created_at, expires_at } = old;
+        Self { kind, name, digest, scopes, created_at, expires_at, limit: None }
+    }
+
+    fn downgrade(&self) -> Option<CredentialV1> {
+        let Self { kind, name, digest, scopes, created_at, expires_at, limit } = self.clone();
+        let old = CredentialV1 { kind, name, digest, scopes, created_at, expires_at };
+        limit.is_none().then_some(old)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Service accounts: users without a password or a personal share.
 
-use node_base::{TenantId, UserId};
+use node_base::{GroupId, TenantId, UserId};
 
 use super::{insert, remove, scope_list};
 use crate::access;
@@ -15,7 +15,9 @@ use crate::table::credential::{
     CredentialKind, Credentials, CredentialsByDigest, ExternalIdentity, ServiceAccount,
     ServiceAccounts,
 };
-use crate::table::people::{AdminRole, ProvisioningSource, User, UserStatus, Users, UsersByEmail};
+use crate::table::people::{
+    AdminRole, Groups, ProvisioningSource, User, UserStatus, Users, UsersByEmail,
+};
 use crate::table::{self};
 use crate::tables::TableError;
 
@@ -29,6 +31,7 @@ pub(super) fn create(
     name: &str,
     scopes: Scopes,
     external: Option<&ExternalIdentity>,
+    acts_for: Option<GroupId>,
 ) -> Result<Answer, Stop> {
     access::require_admin(step)?;
     let (tenant, _) = step.who()?;
@@ -37,6 +40,7 @@ pub(super) fn create(
         return Err(Refusal::invalid("name", Invalid::TooMany { max: ACCOUNTS_MAX as u64 }).into());
     }
     check_name(step, tenant, None, name)?;
+    check_group(step, tenant, acts_for)?;
     let row = User {
         email: free_address(step, tenant, name)?,
         name: name.to_owned(),
@@ -53,9 +57,14 @@ pub(super) fn create(
         revision: step.index,
     };
     let id = user::add(step, tenant, row, None)?;
-    table::put::<ServiceAccounts>(step.tables, &(tenant, id), &ServiceAccount { scopes })?;
+    table::put::<ServiceAccounts>(
+        step.tables,
+        &(tenant, id),
+        &ServiceAccount { scopes, acts_for },
+    )?;
     link(step, (tenant, id), external)?;
-    let payload = vec![("name", name.to_owned()), ("scopes", scope_list(scopes))];
+    let mut payload = vec![("name", name.to_owned()), ("scopes", scope_list(scopes))];
+    payload.extend(acts_for.map(|group| ("acts_for_group_id", group.to_string())));
     let draft = Draft::info(Category::Admin, "service_account.created", id, payload);
     audit::record(step, tenant, draft)?;
     Ok(Answer::User { user: id, created: true })
@@ -78,6 +87,7 @@ pub(super) fn update(
     name: Option<&str>,
     scopes: Option<Scopes>,
     external: Option<Option<&ExternalIdentity>>,
+    acts_for: Option<Option<GroupId>>,
 ) -> Result<Answer, Stop> {
     let (tenant, mut row, account) = load(step, id)?;
     access::require_revision(step, row.revision)?;
@@ -90,8 +100,20 @@ pub(super) fn update(
     }
     if let Some(scopes) = scopes {
         row.admin_role = role_for(step, scopes)?;
-        table::put::<ServiceAccounts>(step.tables, &(tenant, id), &ServiceAccount { scopes })?;
         payload.push(("scopes", scope_list(scopes)));
+    }
+    if let Some(group) = acts_for {
+        check_group(step, tenant, group)?;
+        let text = |group: Option<GroupId>| group.map(|id| id.to_string()).unwrap_or_default();
+        payload.push(("acts_for_group_id", text(group)));
+        payload.push(("old_acts_for_group_id", text(account.acts_for)));
+    }
+    if scopes.is_some() || acts_for.is_some() {
+        let changed = ServiceAccount {
+            scopes: scopes.unwrap_or(account.scopes),
+            acts_for: acts_for.unwrap_or(account.acts_for),
+        };
+        table::put::<ServiceAccounts>(step.tables, &(tenant, id), &changed)?;
     }
     if let Some(external) = external {
         link(step, (tenant, id), external)?;
@@ -111,11 +133,23 @@ fn role_for(step: &Step<'_>, scopes: Scopes) -> Result<Option<AdminRole>, Stop> 
     if scopes.contains(Scope::PartnerAdmin) {
         let rule = match step.level()? {
             ..3 => "can only be files:read, files:write and tenant:admin",
-            _ => "can only be files:read, files:write, tenant:admin and tenant:provision",
+            3 => "can only be files:read, files:write, tenant:admin and tenant:provision",
+            _ => {
+                "can only be files:read, files:write, tenant:admin, tenant:provision and users:act"
+            }
         };
         return Err(field::rule("scopes", rule).into());
     }
     Ok(scopes.contains(Scope::TenantAdmin).then_some(AdminRole::TenantAdmin))
+}
+
+fn check_group(step: &Step<'_>, tenant: TenantId, group: Option<GroupId>) -> Result<(), Stop> {
+    if let Some(group) = group
+        && !table::has::<Groups>(step.reader(), &(tenant, group))?
+    {
+        return Err(field::rule("acts_for_group_id", "is not a group of this tenant").into());
+    }
+    Ok(())
 }
 
 fn check_name(
@@ -172,5 +206,5 @@ fn link(
     }
     let name = "identity provider".to_owned();
     let new = NewCredential { name, digest, scopes: None, expires_at: None };
-    insert(step, (tenant, id), CredentialKind::External(external.clone()), &new).map(drop)
+    insert(step, (tenant, id), CredentialKind::External(external.clone()), &new, None).map(drop)
 }

@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use node_base::{TenantId, Timestamp, UserId};
+use node_base::{GroupId, TenantId, Timestamp, UserId};
 
 use crate::apply::people::field;
 use crate::apply::{Step, Stop};
@@ -126,13 +126,12 @@ fn delegation(
         DelegationRule::NewAccount(scopes, external) => {
             of_account(scopes, external.map_or(Lifetime::NoCredential, |_| Lifetime::Unlimited))
         }
-        DelegationRule::AccountChange(account, scopes, external) => {
-            of_account_change(tables, (tenant, account), scopes, external)?
+        DelegationRule::AccountChange(account, scopes, external, group) => {
+            of_account_change(tables, (tenant, account), scopes, external, group)?
         }
         DelegationRule::ApiKey(account, new) => {
             table::get::<ServiceAccounts>(tables, &(tenant, account))?.and_then(|account| {
-                let scopes = new.scopes.unwrap_or(Scopes::ALL).capped_by(account.scopes);
-                of_account(scopes, Lifetime::Key(new.expires_at))
+                of_account(account.key_scopes(new.scopes), Lifetime::Key(new.expires_at))
             })
         }
     })
@@ -163,6 +162,7 @@ fn of_account_change(
     account: (TenantId, UserId),
     scopes: Option<Scopes>,
     external: Option<&ExternalIdentity>,
+    group: Option<GroupId>,
 ) -> Result<Option<Delegation>, TableError> {
     let Some(old) = table::get::<ServiceAccounts>(tables, &account)? else { return Ok(None) };
     let scopes = scopes.unwrap_or(old.scopes);
@@ -170,7 +170,8 @@ fn of_account_change(
         Some(new) => !table::has::<CredentialsByDigest>(tables, &(new.digest(account.0),))?,
         None => false,
     };
-    if !is_new_identity && old.scopes.includes(scopes) {
+    let is_new_group = group.is_some() && group != old.acts_for;
+    if !is_new_identity && !is_new_group && old.scopes.includes(scopes) {
         return Ok(None);
     }
     // All scopes count, not only the added ones: `tenant:admin` widens `files:read`.
@@ -180,5 +181,11 @@ fn of_account_change(
 fn of_account(scopes: Scopes, lifetime: Lifetime) -> Option<Delegation> {
     // No account can have these scopes, which the command itself reports.
     let is_valid = !scopes.contains(Scope::PartnerAdmin);
-    is_valid.then(|| Delegation { scopes: scopes.iter().collect(), role: None, lifetime })
+    // No administrator holds `users:act`. Granting it takes what setting a user's password takes.
+    let needed = |scope| if scope == Scope::ActForUsers { Scope::FilesWrite } else { scope };
+    is_valid.then(|| Delegation {
+        scopes: scopes.iter().map(needed).collect(),
+        role: None,
+        lifetime,
+    })
 }

@@ -4,17 +4,20 @@ mod account;
 mod claim;
 pub(super) mod delegation;
 #[cfg(test)]
+mod limit_tests;
+#[cfg(test)]
 mod tests;
 
-use node_base::{CredentialId, TenantId, UserId};
+use node_base::{CredentialId, Permission, TenantId, UserId};
 
 use super::audit::{self, Draft};
 use super::people::{field, user};
 use super::{Step, Stop, belonging, session};
-use crate::caller::{Scope, Scopes};
+use crate::access::id_text;
+use crate::caller::{Scope, Scopes, TokenLimit};
 use crate::command::credential::{CredentialCommand, NewCredential};
-use crate::outcome::{Answer, Noun, Refusal};
-use crate::query::credential::require_sign_in;
+use crate::outcome::{Answer, Invalid, Noun, Refusal};
+use crate::query::credential::{check_root, require_sign_in};
 use crate::table::account_link::ADDRESS_HISTORY_LEVEL;
 use crate::table::audit::Category;
 use crate::table::belonging::Belonging;
@@ -31,18 +34,34 @@ const CREDENTIALS_MAX: usize = 200;
 pub(crate) fn run(step: &mut Step<'_>, command: &CredentialCommand) -> Result<Answer, Stop> {
     match command {
         CredentialCommand::CreateServiceAccount { name, scopes, external } => {
-            account::create(step, name, *scopes, external.as_ref())
+            account::create(step, name, *scopes, external.as_ref(), None)
+        }
+        CredentialCommand::CreateServiceAccountWithGroup { name, scopes, external, group } => {
+            account::create(step, name, *scopes, external.as_ref(), Some(*group))
         }
         CredentialCommand::UpdateServiceAccount { account, name, scopes, external } => {
             let external = external.as_ref().map(Option::as_ref);
-            account::update(step, *account, name.as_deref(), *scopes, external)
+            account::update(step, *account, name.as_deref(), *scopes, external, None)
+        }
+        CredentialCommand::UpdateServiceAccountWithGroup {
+            account,
+            name,
+            scopes,
+            external,
+            group,
+        } => {
+            let external = external.as_ref().map(Option::as_ref);
+            account::update(step, *account, name.as_deref(), *scopes, external, Some(*group))
         }
         CredentialCommand::DeleteServiceAccount { account } => {
             account::load(step, *account)?;
             user::delete(step, *account)
         }
         CredentialCommand::CreateApiKey { account, new } => create_key(step, *account, new),
-        CredentialCommand::CreateAppPassword { new } => create_app_password(step, new),
+        CredentialCommand::CreateAppPassword { new } => create_app_password(step, new, None),
+        CredentialCommand::CreateLimitedAppPassword { new, limit } => {
+            create_app_password(step, new, Some(*limit))
+        }
         CredentialCommand::RevokeCredential { owner, id } => revoke(step, *owner, *id),
         CredentialCommand::RecordCredentialUse { key } => {
             if table::has::<Credentials>(step.reader(), key)? {
@@ -61,18 +80,39 @@ fn create_key(step: &mut Step<'_>, owner: UserId, new: &NewCredential) -> Result
     if new.scopes.is_some_and(|scopes| !account.scopes.includes(scopes)) {
         return Err(field::rule("scopes", "cannot exceed the scopes of the service account").into());
     }
-    insert(step, (tenant, owner), CredentialKind::ApiKey, new).map(Answer::Credential)
+    insert(step, (tenant, owner), CredentialKind::ApiKey, new, None).map(Answer::Credential)
 }
 
-fn create_app_password(step: &mut Step<'_>, new: &NewCredential) -> Result<Answer, Stop> {
+fn create_app_password(
+    step: &mut Step<'_>,
+    new: &NewCredential,
+    limit: Option<TokenLimit>,
+) -> Result<Answer, Stop> {
     require_sign_in(&step.viewer()?)?;
     let (held, scopes) = (step.user()?.scopes, new.scopes.unwrap_or(Scopes::DEFAULT));
     let mut needed = scopes.iter().chain([Scope::FilesWrite]);
     if let Some(missing) = needed.find(|scope| !held.contains(*scope)) {
         return Err(Refusal::ScopeMissing(missing).into());
     }
+    if let Some(limit) = limit {
+        check_limit(step, scopes, limit)?;
+    }
     let (owner, new) = (step.who()?, NewCredential { scopes: Some(scopes), ..new.clone() });
-    insert(step, owner, CredentialKind::AppPassword, &new).map(Answer::Credential)
+    insert(step, owner, CredentialKind::AppPassword, &new, limit).map(Answer::Credential)
+}
+
+fn check_limit(step: &Step<'_>, scopes: Scopes, limit: TokenLimit) -> Result<(), Stop> {
+    if !Scopes::DEFAULT.includes(scopes) {
+        let rule = "can only be files:read and files:write with resource_id or permissions";
+        return Err(field::rule("scopes", rule).into());
+    }
+    if limit.mask.is_empty() {
+        return Err(Refusal::invalid("permissions", Invalid::Empty).into());
+    }
+    if let Some(root) = limit.root {
+        check_root(step.reader(), step.now, step.user()?, root)??;
+    }
+    Ok(())
 }
 
 fn insert(
@@ -80,6 +120,7 @@ fn insert(
     (tenant, owner): (TenantId, UserId),
     kind: CredentialKind,
     new: &NewCredential,
+    limit: Option<TokenLimit>,
 ) -> Result<CredentialId, Stop> {
     field::display_name("name", &new.name)?;
     if new.expires_at.is_some_and(|at| at <= step.now) {
@@ -99,7 +140,7 @@ fn insert(
         CredentialKind::External(_) => "service_account.identity_linked",
     };
     let NewCredential { name, digest, scopes, expires_at } = new.clone();
-    let row = Credential { kind, name, digest, scopes, created_at: step.now, expires_at };
+    let row = Credential { kind, name, digest, scopes, created_at: step.now, expires_at, limit };
     let key: CredentialKey = (tenant, owner, step.new_id());
     table::put::<Credentials>(step.tables, &key, &row)?;
     table::put::<CredentialsByDigest>(step.tables, &(digest,), &key)?;
@@ -109,7 +150,9 @@ fn insert(
 
 fn revoke(step: &mut Step<'_>, owner: UserId, id: CredentialId) -> Result<Answer, Stop> {
     let caller = step.user()?.clone();
-    if caller.credential() == Some(id) {
+    // A token that was exchanged for a credential has an id of its own.
+    let is_exchanged = caller.is_narrowed() && caller.token.is_some();
+    if caller.credential() == Some(id) && !is_exchanged {
         // A client that signs out revokes its own credential.
     } else if caller.user == owner && caller.credential().is_none() {
         require_sign_in(&step.viewer()?)?;
@@ -155,6 +198,11 @@ fn record(
 ) -> Result<(), Stop> {
     let mut payload = vec![("user_id", owner.to_string()), ("name", row.name)];
     payload.extend(row.scopes.map(|scopes| ("scopes", scope_list(scopes))));
+    if let Some(limit) = row.limit {
+        let names: Vec<&str> = limit.mask.iter().map(Permission::name).collect();
+        payload.push(("permissions", names.join(" ")));
+        payload.extend(limit.root.map(|root| ("target", id_text(root))));
+    }
     if let CredentialKind::External(external) = row.kind {
         payload.extend([("issuer", external.issuer), ("subject", external.subject)]);
     }
