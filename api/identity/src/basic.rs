@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::request::Parts;
 use http::{HeaderMap, header};
 
-use crate::caller::{caller, describe_request};
+use crate::caller::{caller, for_request};
 use crate::state::IdentityState;
 
 /// Authenticates HTTP Basic (RFC 7617) or a bearer token, and counts the request against the rate
@@ -21,7 +21,7 @@ pub async fn authenticate(parts: &Parts, state: &IdentityState) -> Result<Call, 
     let (user, secret) = match basic(&parts.headers)? {
         Some((name, password)) => {
             let user = state.identity.authenticate_basic(&name, &password).await?;
-            (describe_request(parts, user), password)
+            (for_request(parts, user)?, password)
         }
         None => {
             let token = bearer(&parts.headers)?;

@@ -35,7 +35,7 @@ async fn asking(parts: &mut Parts, state: &IdentityState) -> Result<Call, ApiErr
     let token = access_token(parts, state)?;
     let digest = node_base::sha256(token.as_bytes());
     let user = state.identity.authenticate_with_digest(&token, digest).await?;
-    let mut call = Call::new(describe_request(parts, user));
+    let mut call = Call::new(for_request(parts, user)?);
     api_http::limits::admit_by_digest(&parts.extensions, state, &call, Some(digest)).await?;
     call.consistency = consistency(parts.uri.query().unwrap_or_default())?;
     call.if_revision = EntityTags::if_match(&parts.headers).and_then(EntityTags::revisions);
@@ -56,17 +56,19 @@ pub async fn caller(
     state: &IdentityState,
     token: &str,
 ) -> Result<UserCaller, ApiError> {
-    Ok(describe_request(parts, state.identity.authenticate(token).await?))
+    for_request(parts, state.identity.authenticate(token).await?)
 }
 
-/// Adds the request's client address and user agent to a caller.
-pub(crate) fn describe_request(parts: &Parts, mut caller: UserCaller) -> UserCaller {
+/// Adds the request's client address and user agent to a caller. Every protocol passes here, so
+/// this also refuses a narrowed token on a route that it cannot use.
+pub(crate) fn for_request(parts: &Parts, mut caller: UserCaller) -> Result<UserCaller, ApiError> {
     if let Some(whose) = parts.extensions.get::<Whose>() {
         whose.tell(caller.tenant);
     }
+    crate::narrowed::require_route(parts, &caller)?;
     caller.ip = api_http::proxy::ClientAddress::of(&parts.extensions).map(|ip| ip.to_string());
     caller.user_agent = text(&parts.headers, header::USER_AGENT.as_str());
-    caller
+    Ok(caller)
 }
 
 /// How fresh the answer must be, which any address may say.

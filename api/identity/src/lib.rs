@@ -9,6 +9,7 @@ pub mod config;
 pub mod issuer;
 pub mod linking;
 pub mod mcp;
+mod narrowed;
 pub mod oidc;
 pub mod scim;
 mod sealed_text;

@@ -12,7 +12,7 @@ use http::{HeaderValue, StatusCode, header};
 use node_base::limits::CLOCKS_DIFFER_MAX;
 use serde_json::{Value, json};
 
-use crate::caller::{Authenticated, describe_request};
+use crate::caller::{Authenticated, for_request};
 use crate::config::no_issuer;
 use crate::issuer::{self, assistant};
 use crate::state::IdentityState;
@@ -35,7 +35,7 @@ async fn authenticate(parts: &mut Parts, state: &IdentityState) -> Result<Call, 
     if let Ok(token) = bearer(&parts.headers)
         && let Some(caller) = assistant_caller(state, token).await?
     {
-        let call = Call::new(describe_request(parts, caller));
+        let call = Call::new(for_request(parts, caller)?);
         api_http::limits::admit(&parts.extensions, state, &call, Some(token)).await?;
         return Ok(call);
     }

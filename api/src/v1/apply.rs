@@ -8,7 +8,7 @@ use api_ops::files::AppliedChanges;
 use api_ops::meta::command::{self, SyncChange, SyncEdit, SyncParent};
 use api_ops::meta::outcome::{SyncResult, SyncStatus};
 use api_ops::meta::table::conflict::Stated;
-use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::ItemType;
 use api_types::v1::sync::{Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use axum::Json;
@@ -37,7 +37,7 @@ pub(super) async fn apply(
 ) -> Result<Json<Applied>, ApiError> {
     let share = id("body", "share_id", &body.share_id)?;
     let device = device("body", &body.device_id)?;
-    let (changes, malformed) = sorted(body.changes)?;
+    let (changes, malformed) = sorted(place::root(&call), body.changes)?;
     let strategy = body.conflict_resolution.map(strategy_row);
     let command = command::sync::Apply { device, share, strategy, changes };
     let AppliedChanges { results, cursor } = state.ops.files(&call).apply_changes(command).await?;
@@ -49,7 +49,10 @@ pub(super) async fn apply(
 
 /// The changes that can be judged; and, for each of the batch in its order, the rejection of one
 /// that cannot.
-fn sorted(entries: Entries) -> Result<(Vec<SyncChange>, Vec<Option<ApplyResult>>), ApiError> {
+fn sorted(
+    root: Parent,
+    entries: Entries,
+) -> Result<(Vec<SyncChange>, Vec<Option<ApplyResult>>), ApiError> {
     if entries.total > limits::BATCH_ITEMS_MAX {
         let message = format!("has more than {} entries", limits::BATCH_ITEMS_MAX);
         return Err(ApiError::invalid("body", &["changes"], message));
@@ -57,7 +60,7 @@ fn sorted(entries: Entries) -> Result<(Vec<SyncChange>, Vec<Option<ApplyResult>>
     let (mut changes, mut malformed) = (Vec::new(), Vec::new());
     for entry in entries.kept {
         let named = entry.client_ref();
-        match entry.change().and_then(sync_change) {
+        match entry.change().and_then(|change| sync_change(root, change)) {
             Ok(change) => {
                 changes.push(change);
                 malformed.push(None);
@@ -74,9 +77,9 @@ fn sorted(entries: Entries) -> Result<(Vec<SyncChange>, Vec<Option<ApplyResult>>
     Ok((changes, malformed))
 }
 
-fn sync_change(change: ApplyChange) -> Result<SyncChange, ApiError> {
+fn sync_change(root: Parent, change: ApplyChange) -> Result<SyncChange, ApiError> {
     client_ref(&change.client_ref)?;
-    let edit = edit(&change)?;
+    let edit = edit(root, &change)?;
     let stated = Stated {
         client_modified_at: change.client_modified_at.map(Into::into),
         executable: change.executable,
@@ -84,7 +87,7 @@ fn sync_change(change: ApplyChange) -> Result<SyncChange, ApiError> {
     Ok(SyncChange { client_ref: change.client_ref, edit, stated })
 }
 
-fn edit(change: &ApplyChange) -> Result<SyncEdit, ApiError> {
+fn edit(root: Parent, change: &ApplyChange) -> Result<SyncEdit, ApiError> {
     let base = change.base_version_id.as_deref();
     let base = base.map(|base| id("body", "base_version_id", base)).transpose()?;
     let session = change.upload_session_id.as_deref();
@@ -92,10 +95,10 @@ fn edit(change: &ApplyChange) -> Result<SyncEdit, ApiError> {
     let name = || needed("name", change.name.as_deref()).map(str::to_owned);
     Ok(match (change.change_type, change.resource_type) {
         (ApplyType::Created, ItemType::Folder) => {
-            SyncEdit::CreateFolder { parent: parent(change)?, name: name()? }
+            SyncEdit::CreateFolder { parent: parent(root, change)?, name: name()? }
         }
         (ApplyType::Created, ItemType::File) => {
-            SyncEdit::CreateFile { parent: parent(change)?, name: name()?, upload: upload()? }
+            SyncEdit::CreateFile { parent: parent(root, change)?, name: name()?, upload: upload()? }
         }
         (ApplyType::Updated, ItemType::File) => {
             let file = needed("resource_id", change.resource_id.as_deref())?;
@@ -109,7 +112,7 @@ fn edit(change: &ApplyChange) -> Result<SyncEdit, ApiError> {
         }
         (ApplyType::Renamed, _) => SyncEdit::Rename { item: item(change)?, name: name()? },
         (ApplyType::Moved, _) => {
-            let (item, parent) = (item(change)?, parent(change)?);
+            let (item, parent) = (item(change)?, parent(root, change)?);
             SyncEdit::Move { item, parent, name: change.name.clone() }
         }
         (ApplyType::Deleted, _) => SyncEdit::Delete { item: item(change)?, base },
@@ -129,9 +132,9 @@ fn item(change: &ApplyChange) -> Result<ItemId, ApiError> {
     }
 }
 
-fn parent(change: &ApplyChange) -> Result<SyncParent, ApiError> {
+fn parent(root: Parent, change: &ApplyChange) -> Result<SyncParent, ApiError> {
     match (&change.parent_ref, change.parent_id.as_deref()) {
-        (None, parent) => place::parent("parent_id", parent).map(SyncParent::Folder),
+        (None, parent) => place::parent(root, "parent_id", parent).map(SyncParent::Folder),
         (Some(made), None) => Ok(SyncParent::Ref(made.clone())),
         (Some(_), Some(_)) => {
             let message = "cannot be combined with `parent_id`";

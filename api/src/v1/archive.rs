@@ -40,7 +40,7 @@ async fn get_folder_content(
     Path(text): Path<String>,
     Query(query): Query<ArchiveQuery>,
 ) -> Result<Response, ApiError> {
-    let folder = folder_ref(&text, query.share_id.as_deref())?;
+    let folder = folder_ref(&call, &text, query.share_id.as_deref())?;
     let selection = query.ids.as_deref().map(parse_selection).transpose()?;
     let archive = state.ops.files(&call).archive(folder, selection.unwrap_or_default()).await?;
     let name = archive.name.clone();

@@ -73,7 +73,7 @@ async fn create(
     parts: Parts,
     mut form: Form,
 ) -> Result<Response, ApiError> {
-    let share = id("query", "share_id", &query.share_id)?;
+    let (share, root) = (id("query", "share_id", &query.share_id)?, place::root(&call));
     let mut batch = state.ops.files(&call).write_batch(share).await?;
     let (mut items, mut early) = (VecDeque::new(), VecDeque::new());
     let (mut totals, mut digest) = (Totals::default(), Vec::new());
@@ -83,7 +83,8 @@ async fn create(
             digest.extend(node_base::sha256(&json).0);
             items.extend(parse_items(&parts, &json, &mut totals.items)?);
         } else if let Some(item) = items.pop_front() {
-            write_part(batch.next_file(accept(item)?), part, &mut totals.content_bytes).await?;
+            write_part(batch.next_file(accept(root, item)?), part, &mut totals.content_bytes)
+                .await?;
         } else if early.len() < limits::BATCH_ITEMS_MAX {
             early.push_back(read_buffered(part, &mut totals.early_bytes).await?);
         } else {
@@ -92,7 +93,7 @@ async fn create(
         let paired = items.len().min(early.len());
         for (item, content) in items.drain(..paired).zip(early.drain(..paired)) {
             totals.content_bytes += content.len();
-            let mut file = batch.next_file(accept(item)?);
+            let mut file = batch.next_file(accept(root, item)?);
             file.push(&content).await?;
             file.finish().await?;
         }
@@ -178,11 +179,11 @@ fn parse_items(parts: &Parts, json: &[u8], count: &mut usize) -> Result<Vec<Batc
     Ok(items)
 }
 
-fn accept(item: BatchItem) -> Result<Accepted, ApiError> {
+fn accept(root: Parent, item: BatchItem) -> Result<Accepted, ApiError> {
     client_ref(&item.client_ref)?;
     let base = item.base_version_id.as_deref();
     let base = base.map(|base| id("body", "base_version_id", base)).transpose()?;
-    let parent: Parent = place::parent("folder_id", item.folder_id.as_deref())?;
+    let parent = place::parent(root, "folder_id", item.folder_id.as_deref())?;
     let target = match item.replace_file_id {
         Some(file) => BatchTarget::Replace { file: id("body", "replace_file_id", &file)?, base },
         None => BatchTarget::Path { folder: parent, path: item.path },

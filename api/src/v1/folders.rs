@@ -102,7 +102,7 @@ async fn create(
 ) -> Result<CreatedAs<FolderResponse>, ApiError> {
     let parent = ParentRef {
         share: id("body", "share_id", &body.share_id)?,
-        parent: place::parent("parent_id", body.parent_id.as_deref())?,
+        parent: place::parent(place::root(&call), "parent_id", body.parent_id.as_deref())?,
     };
     let view = state.ops.files(&call).create_folder(parent, body.name).await?;
     Ok(CreatedAs(folder_response(&call, &view)))

@@ -4,7 +4,6 @@ use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, id, path_id};
 use api_http::limits::Cost;
 use api_identity::caller::Authenticated;
-use api_ops::OpError;
 use api_ops::files::{FolderRef, ListOptions, SizeEffort};
 use api_ops::meta::Refusal;
 use api_ops::meta::outcome::Noun;
@@ -12,6 +11,7 @@ use api_ops::meta::query::children::Sort as RowSort;
 use api_ops::meta::query::path::Resolved;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
+use api_ops::{Call, OpError};
 use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{Children, ChildrenQuery, Order, ROOT, Sort};
@@ -46,10 +46,17 @@ pub(super) fn folder_or_share(text: &str) -> Option<Target> {
     folder.or_else(|| text.parse().ok().map(Target::Share))
 }
 
-/// Parses a folder id in the path. `root` needs the id of its share.
-pub(super) fn folder_ref(text: &str, share: Option<&str>) -> Result<FolderRef, ApiError> {
+/// Parses a folder id in the path. `root` needs the id of its share, unless it is a token's folder.
+pub(super) fn folder_ref(
+    call: &Call,
+    text: &str,
+    share: Option<&str>,
+) -> Result<FolderRef, ApiError> {
     if text != ROOT {
         return path_id(text, Noun::Folder).map(FolderRef::Folder);
+    }
+    if let Some(folder) = super::place::root(call) {
+        return Ok(FolderRef::Folder(folder));
     }
     let share = share.ok_or_else(|| {
         ApiError::invalid("query", &["share_id"], "is required for the root of a share")
@@ -73,10 +80,10 @@ pub(super) fn query_error(error: OpError) -> ApiError {
 
 /// List a folder's children
 ///
-/// The id `root` means the root of the share given in `share_id`. Only items that the caller can
-/// read are listed and counted. To page through a large folder, pass each page's `next_cursor` as
-/// `cursor`: unlike `offset`, it takes the same time on every page, and changes to the folder do
-/// not make it skip or repeat other items.
+/// The id `root` means the root of the share given in `share_id`, or the folder to which the token
+/// is limited. Only items that the caller can read are listed and counted. To page through a large
+/// folder, pass each page's `next_cursor` as `cursor`: unlike `offset`, it takes the same time on
+/// every page, and changes to the folder do not make it skip or repeat other items.
 #[utoipa::path(
     get, path = "/folders/{id}/children", operation_id = "list_children", tag = "folders",
     params(("id" = String, Path), ChildrenQuery, CursorQuery, NaturalQuery),
@@ -90,7 +97,7 @@ pub(super) async fn children(
     Query(CursorQuery { cursor }): Query<CursorQuery>,
     Query(NaturalQuery { natural }): Query<NaturalQuery>,
 ) -> Result<Json<ChildrenPage>, ApiError> {
-    let folder = folder_ref(&text, query.share_id.as_deref())?;
+    let folder = folder_ref(&call, &text, query.share_id.as_deref())?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::CHILDREN_PAGE_MAX)?;
     let options = ListOptions {
         include_deleted: query.include_deleted,

@@ -139,9 +139,10 @@ async fn list_share_locks(
 ) -> Result<Json<LockList>, ApiError> {
     let range = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let share: ShareId = path_id(&id, Noun::Share)?;
+    let root = call.actor.limit().and_then(|limit| limit.root).unwrap_or(Target::Share(share));
     let (target, selection) = match query.folder_id.as_deref() {
-        None => (Target::Share(share), LockSelection::WithDescendants),
-        Some(ROOT) => (Target::Share(share), LockSelection::WithChildren),
+        None => (root, LockSelection::WithDescendants),
+        Some(ROOT) => (root, LockSelection::WithChildren),
         Some(text) => {
             let folder = ItemId::Folder(extract::id("query", "folder_id", text)?);
             let below = match query.recursive {

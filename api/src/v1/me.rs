@@ -16,7 +16,7 @@ use api_types::Time;
 use api_types::v1::shares::RoleName;
 use api_types::v1::users::{
     Favorite, FavoriteList, FavoriteRequest, Me, MyGroup, MyInvitation, MyInvitations, MyQuota,
-    MyShare, MyShares, MyStats, RecentQuery, ShareStats,
+    MyShare, MyShares, MyStats, RecentQuery, ShareStats, TokenLimit,
 };
 use api_types::v1::{Item, ItemList, PageQuery};
 use axum::Json;
@@ -56,12 +56,12 @@ async fn get_me(
     Authenticated(call): Authenticated,
 ) -> Result<Tagged<Json<Me>>, ApiError> {
     let (tenant, id, scopes) = (call.tenant(), call.user(), call.actor.scopes());
-    let (user, home, groups) = state
+    let (user, home, groups, limit) = state
         .ops
-        .query(&call, move |tables, _| {
+        .query(&call, move |tables, viewer| {
             let user = people::user(tables, tenant, id)?.ok_or(Refusal::NotFound(Noun::User))?;
             let home = people::tenant(tables, tenant)?.ok_or(Refusal::NotFound(Noun::Tenant))?;
-            Ok((user, home, people::groups_of(tables, tenant, id)?))
+            Ok((user, home, people::groups_of(tables, tenant, id)?, token_limit(tables, viewer)?))
         })
         .await?;
     let groups = groups.into_iter();
@@ -80,8 +80,23 @@ async fn get_me(
             is_admin: user.admin_role.is_some(),
             is_guest: user.is_guest(),
             admin_role: user.admin_role.map(present::people::admin_role),
+            limit,
         }),
     ))
+}
+
+fn token_limit(tables: &dyn Reader, viewer: &Viewer) -> Result<Option<TokenLimit>, Denied> {
+    let Some(limit) = viewer.limit() else { return Ok(None) };
+    let (resource_type, resource_id) = limit.root.map(present::permission::target).unzip();
+    let found = limit.root.map(|root| names::of_token_root(tables, viewer, root)).transpose()?;
+    let (share, name) = found.unwrap_or_default();
+    Ok(Some(TokenLimit {
+        resource_type,
+        resource_id,
+        share_id: share.map(|share| share.to_string()),
+        name,
+        permissions: present::permission::permissions(limit.mask),
+    }))
 }
 
 /// List the caller's shares

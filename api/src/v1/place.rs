@@ -2,9 +2,11 @@
 
 use api_http::error::ApiError;
 use api_http::extract::id;
+use api_ops::Call;
 use api_ops::meta::command::output::CommitResult;
 use api_ops::meta::outcome::ItemView;
-use api_ops::meta::table::item::Parent;
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
 use node_base::TenantId;
@@ -12,10 +14,18 @@ use node_base::TenantId;
 use crate::present;
 use crate::state::ApiState;
 
-/// Parses a folder id in the body. An absent field, null and `root` mean the share's root.
-pub(super) fn parent(field: &str, text: Option<&str>) -> Result<Parent, ApiError> {
+/// Returns what `root` means: the share's root, or the folder to which the token is limited.
+pub(super) fn root(call: &Call) -> Parent {
+    match call.actor.limit()?.root? {
+        Target::Item(ItemId::Folder(folder)) => Some(folder),
+        Target::Item(ItemId::File(_)) | Target::Share(_) => None,
+    }
+}
+
+/// Parses a folder id in the body. An absent field, null and `root` mean the caller's [`root`].
+pub(super) fn parent(root: Parent, field: &str, text: Option<&str>) -> Result<Parent, ApiError> {
     match text {
-        None | Some(ROOT) => Ok(None),
+        None | Some(ROOT) => Ok(root),
         Some(text) => id("body", field, text).map(Some),
     }
 }

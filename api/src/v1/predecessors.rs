@@ -5,7 +5,7 @@ use api_http::extract::id;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::save::{Declaration, DeclarationStatus};
 use api_ops::meta::query::permission;
-use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::predecessors::{
     DeclarePredecessors, DeclaredPredecessors, PREDECESSORS_MAX, PredecessorDeclaration,
     PredecessorStatus, RestrictionOrigin,
@@ -40,7 +40,9 @@ async fn declare_predecessors(
         return Err(ApiError::invalid("body", &["declarations"], message));
     }
     let share = id("body", "share_id", &body.share_id)?;
-    let declarations = body.declarations.into_iter().map(declaration).collect::<Result<_, _>>()?;
+    let root = super::place::root(&call);
+    let declarations = body.declarations.into_iter().map(|it| declaration(root, it));
+    let declarations = declarations.collect::<Result<_, _>>()?;
     let statuses = state.ops.files(&call).declare_predecessors(share, declarations).await?;
     let results = statuses.into_iter().map(|status| match status {
         DeclarationStatus::Restricted => PredecessorStatus::Restricted,
@@ -51,13 +53,13 @@ async fn declare_predecessors(
     Ok(Json(DeclaredPredecessors { results: results.collect() }))
 }
 
-fn declaration(body: PredecessorDeclaration) -> Result<Declaration, ApiError> {
+fn declaration(root: Parent, body: PredecessorDeclaration) -> Result<Declaration, ApiError> {
     let item = |text: String| match text.parse() {
         Ok(folder) => Ok(ItemId::Folder(folder)),
         Err(_) => id("body", "predecessor_id", &text).map(ItemId::File),
     };
     Ok(Declaration {
-        parent: super::place::parent("parent_id", body.parent_id.as_deref())?,
+        parent: super::place::parent(root, "parent_id", body.parent_id.as_deref())?,
         name: body.name,
         predecessor: body.predecessor_id.map(item).transpose()?,
     })

@@ -2,7 +2,7 @@
 
 use api_http::download;
 use api_http::error::ApiError;
-use api_http::extract::{Query, bounds, device, id, invalid_query};
+use api_http::extract::{Query, bearer, bounds, device, id, invalid_query};
 use api_http::limits::Cost;
 use api_http::serve::{WaitKind, WaitLimits};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
@@ -115,6 +115,7 @@ async fn changes(
     Authenticated(call): Authenticated,
     Query(asked): Query<ChangesQuery>,
     wait_limits: WaitLimits,
+    headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let stream = stream_of(asked.share_id.as_deref())?;
     let limit = asked.limit.unwrap_or(limits::CHANGES_PAGE_DEFAULT);
@@ -137,6 +138,10 @@ async fn changes(
     let wait = if refused.is_some() { Duration::ZERO } else { wait };
     let page = state.ops.feed().changes(&call, stream, from, limit as usize, wait).await;
     let page = page.map_err(of_query)?;
+    if call.actor.is_narrowed() && !wait.is_zero() {
+        // A short-lived token may have expired during the wait.
+        Box::pin(state.identity.authenticate(bearer(&headers)?)).await?;
+    }
     if let Some(refused) = refused.filter(|_| page.changes.is_empty() && !page.has_more) {
         return Ok(refused.respond(&state.metrics));
     }
@@ -210,6 +215,7 @@ async fn snapshot(
     let share = id("query", "share_id", &asked.share_id)?;
     let folder = asked.folder_id.as_deref().filter(|folder| *folder != ROOT);
     let folder = folder.map(|folder| id("query", "folder_id", folder)).transpose()?;
+    let folder = folder.or(super::place::root(&call));
     let walking = state.ops.files(&call).snapshot(share, folder).await?;
     let (tenant, is_minimal) = (call.tenant(), prefers_minimal(&headers));
     let world = state.world.clone();

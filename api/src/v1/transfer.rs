@@ -5,7 +5,7 @@ use api_http::error::ApiError;
 use api_http::extract::id;
 use api_identity::caller::AuthenticatedJson;
 use api_ops::files::Destination;
-use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, Target};
 use api_types::v1::jobs::Job;
@@ -28,11 +28,11 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(move_folder))
 }
 
-pub(super) fn destination(target: Target) -> Result<Destination, ApiError> {
+pub(super) fn destination(root: Parent, target: Target) -> Result<Destination, ApiError> {
     let share = target.target_share_id.as_deref();
     Ok(Destination {
         share: share.map(|share| id("body", "target_share_id", share)).transpose()?,
-        folder: place::parent("target_folder_id", target.target_folder_id.as_deref())?,
+        folder: place::parent(root, "target_folder_id", target.target_folder_id.as_deref())?,
         name: target.name,
     })
 }
@@ -57,7 +57,8 @@ async fn copy_file(
 ) -> Result<Response, ApiError> {
     let item = ItemId::File(file_id(&text)?);
     let files = state.ops.files(&call);
-    let execution = files.start_copy(item, destination(body)?, completion).await?;
+    let to = destination(place::root(&call), body)?;
+    let execution = files.start_copy(item, to, completion).await?;
     Ok(respond(execution.map(|view| CreatedAs(file_response(&call, &view)))))
 }
 
@@ -81,7 +82,8 @@ async fn move_file(
 ) -> Result<Response, ApiError> {
     let item = ItemId::File(file_id(&text)?);
     let files = state.ops.files(&call);
-    let execution = files.start_move(item, destination(body)?, completion).await?;
+    let to = destination(place::root(&call), body)?;
+    let execution = files.start_move(item, to, completion).await?;
     Ok(respond(execution.map(|view| file_response(&call, &view))))
 }
 
@@ -105,7 +107,8 @@ async fn copy_folder(
     AuthenticatedJson(call, body): AuthenticatedJson<Target>,
 ) -> Result<Response, ApiError> {
     let files = state.ops.files(&call);
-    let execution = files.start_copy(folder_id(&text)?, destination(body)?, completion).await?;
+    let (item, to) = (folder_id(&text)?, destination(place::root(&call), body)?);
+    let execution = files.start_copy(item, to, completion).await?;
     Ok(respond(execution.map(|view| CreatedAs(folder_response(&call, &view)))))
 }
 
@@ -129,6 +132,7 @@ async fn move_folder(
     AuthenticatedJson(call, body): AuthenticatedJson<Target>,
 ) -> Result<Response, ApiError> {
     let files = state.ops.files(&call);
-    let execution = files.start_move(folder_id(&text)?, destination(body)?, completion).await?;
+    let (item, to) = (folder_id(&text)?, destination(place::root(&call), body)?);
+    let execution = files.start_move(item, to, completion).await?;
     Ok(respond(execution.map(|view| folder_response(&call, &view))))
 }

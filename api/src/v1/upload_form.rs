@@ -41,7 +41,8 @@ pub(super) async fn create(
     mut form: Form,
 ) -> Result<CreatedAs<FileResponse>, ApiError> {
     let files = state.ops.files(&call);
-    let (mut fields, mut content) = (Fields::default(), None);
+    let mut fields = Fields { root: place::root(&call), ..Fields::default() };
+    let mut content = None;
     while let Some(part) = form.next().await? {
         let name = part.name().to_owned();
         if name != "file" {
@@ -108,6 +109,8 @@ async fn receive(
 /// What the form has said so far, apart from the content.
 #[derive(Default)]
 struct Fields {
+    /// The folder that an absent `folder_id` means.
+    root: Option<node_base::FolderId>,
     share_id: Option<String>,
     folder_id: Option<String>,
     name: Option<String>,
@@ -163,7 +166,7 @@ impl Fields {
         let required = |field: &str| ApiError::invalid("body", &[field], "is required");
         let share = self.share_id.as_deref().ok_or_else(|| required("share_id"))?;
         let share = id("body", "share_id", share)?;
-        let parent = place::parent("folder_id", self.folder_id.as_deref())?;
+        let parent = place::parent(self.root, "folder_id", self.folder_id.as_deref())?;
         let name =
             self.name.as_ref().or(self.part_name.as_ref()).ok_or_else(|| required("name"))?;
         let (place, name) = (ParentRef { share, parent }, name.clone());

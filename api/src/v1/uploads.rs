@@ -71,7 +71,7 @@ async fn create(
     let share = id("body", "share_id", &body.share_id)?;
     let upload = NewUpload {
         share,
-        destination: destination(&body, share)?,
+        destination: destination(&call, &body, share)?,
         size: body.file_size,
         chunk_size,
         chunks: declared(body.chunks.as_deref().unwrap_or_default()),
@@ -97,7 +97,11 @@ async fn create(
     }))
 }
 
-fn destination(body: &CreateUpload, share: ShareId) -> Result<FileDestination, ApiError> {
+fn destination(
+    call: &Call,
+    body: &CreateUpload,
+    share: ShareId,
+) -> Result<FileDestination, ApiError> {
     let base = body.base_version_id.as_deref();
     let base = base.map(|base| id("body", "base_version_id", base)).transpose()?;
     match &body.replace_file_id {
@@ -105,7 +109,8 @@ fn destination(body: &CreateUpload, share: ShareId) -> Result<FileDestination, A
             Ok(FileDestination::Replace { file: id("body", "replace_file_id", file)?, base })
         }
         None => {
-            let parent = super::place::parent("folder_id", body.folder_id.as_deref())?;
+            let root = super::place::root(call);
+            let parent = super::place::parent(root, "folder_id", body.folder_id.as_deref())?;
             let name = body.file_name.clone();
             Ok(FileDestination::New { place: ParentRef { share, parent }, name })
         }

@@ -118,7 +118,12 @@ fn is_deep(request: &DavRequest) -> bool {
 }
 
 fn item_of(resource: &Resource) -> Result<ItemId, DavError> {
+    let is_token_root =
+        resource.found.location.has_token_root && resource.address.segments.is_empty();
     match resource.existing()?.target {
+        _ if is_token_root => Err(DavError::forbidden(
+            "This password or token is limited to this folder. Work with the items in it.",
+        )),
         Some(Target::Item(item)) => Ok(item),
         None if resource.found.location.is_shared => Err(DavError::forbidden(
             "\"Shared with me\" cannot be copied as a whole. Copy the items in it.",

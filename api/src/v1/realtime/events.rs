@@ -8,6 +8,7 @@ use api_ops::meta::outcome::Expired;
 use api_ops::meta::query::feed::Stream;
 use api_ops::{AdminOverride, Call, Consistency, FollowFrom, OpError};
 use api_types::v1::console::OverrideQuery;
+use api_types::v1::error::ErrorCode;
 use api_types::v1::realtime::{DeviceEvent, EventsQuery};
 use axum::body::Body;
 use axum::extract::State;
@@ -68,6 +69,10 @@ pub(super) async fn events(
 ) -> Result<Response, ApiError> {
     if access.admin_override == Some(false) {
         signed.call.admin_override = AdminOverride::Off;
+    }
+    if asked.inbox && signed.call.actor.is_narrowed() {
+        let sentence = "A narrowed token cannot follow the user's inbox. Leave out `inbox`.";
+        return Err(ApiError::new(ErrorCode::PermissionDenied, sentence));
     }
     let stream = stream_of(asked.share_id.as_deref())?;
     let last = headers.get("last-event-id").and_then(|value| value.to_str().ok());

@@ -200,7 +200,9 @@ impl Line {
         known: Option<Kept>,
         pause: Duration,
     ) -> BoxFuture<Result<Kept, OpError>> {
-        let Some(device) = side.device_id() else { return Box::pin(std::future::pending()) };
+        // A device's preferences name shares that a narrowed token may not reach.
+        let device = side.device_id().filter(|_| !self.who.call.actor.is_narrowed());
+        let Some(device) = device else { return Box::pin(std::future::pending()) };
         let (state, call) = (self.who.state.clone(), self.who.call.clone());
         Box::pin(async move {
             if !pause.is_zero() {

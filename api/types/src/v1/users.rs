@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::permissions::PermissionName;
 use super::shares::{InvitationStatus, RoleName, ShareType};
 use super::{Item, ResourceType};
 use crate::Time;
@@ -40,6 +41,24 @@ pub struct Me {
     /// Whether the user is a guest: an outsider who sees only what was shared with them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_guest: bool,
+    /// What the token of this request was narrowed to. Absent for a token without a limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<TokenLimit>,
+}
+
+/// The part of its user's files and permissions that a narrowed token has.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TokenLimit {
+    /// Null if only the permissions are limited.
+    pub resource_type: Option<ResourceType>,
+    /// The share, folder or file outside of which the token reaches nothing.
+    pub resource_id: Option<String>,
+    /// The resource's share. Null if the resource is gone, or the user has lost access to it.
+    pub share_id: Option<String>,
+    /// The resource's name. Null if the token cannot read it.
+    pub name: Option<String>,
+    /// The most that the token can do. The user's own permissions apply too.
+    pub permissions: Vec<PermissionName>,
 }
 
 /// A share that the caller is a member of.

@@ -1,9 +1,11 @@
 //! Display names for ids.
 
-use node_base::{FileId, FolderId, GroupId, ShareId, UserId};
+use node_base::{FileId, FolderId, GroupId, Permission, ShareId, UserId};
 
 use super::{Denied, guest, item, people, share, sync};
 use crate::access::Viewer;
+use crate::chain::Chain;
+use crate::table::acl::Target;
 use crate::table::conflict::ItemConflicts;
 use crate::table::item::ItemId;
 use crate::table::people::Users;
@@ -55,6 +57,25 @@ pub fn with_share(
         Err(Denied::Refused(_)) => Ok(None),
         Err(Denied::Failed(error)) => Err(error),
     }
+}
+
+/// Returns the share of a token's root while the token has any permission there, and the root's
+/// name if it has READ.
+///
+/// # Errors
+/// Only if the metadata store fails.
+pub fn of_token_root(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    root: Target,
+) -> Result<(Option<ShareId>, Option<String>), TableError> {
+    let Some(chain) = Chain::of_target(tables, viewer.tenant(), root)? else {
+        return Ok((None, None));
+    };
+    let mask = viewer.mask(tables, &chain)?;
+    let name = chain.item().map_or(chain.share.name.as_str(), |item| item.name.as_str());
+    let name = mask.contains(Permission::Read).then(|| name.to_owned());
+    Ok(((!mask.is_empty()).then_some(chain.share_id), name))
 }
 
 /// Returns the name of an item that is gone, if the viewer's own change to it is its last conflict.

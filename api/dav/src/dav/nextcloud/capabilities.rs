@@ -81,7 +81,8 @@ async fn caller_rules(state: &IdentityState, parts: &Parts) -> Result<CallerRule
     let call = authenticate(state, parts).await?;
     let rules = state.ops.query(&call, |tables, viewer| {
         Ok(CallerRules {
-            allows_links: link::is_enabled(tables, viewer.tenant())?,
+            allows_links: link::is_enabled(tables, viewer.tenant())?
+                && !viewer.actor().is_narrowed(),
             link_policy: link::policy(tables, viewer.tenant())?,
             has_portable_names: dav::has_portable_names(tables, viewer)?,
         })

@@ -57,7 +57,7 @@ pub struct Entry {
 
 impl Entry {
     /// Returns a read-only folder that is in no share.
-    fn virtual_folder(kind: EntryKind, name: String) -> Self {
+    pub(super) fn virtual_folder(kind: EntryKind, name: String) -> Self {
         Self {
             kind,
             target: None,
@@ -110,6 +110,8 @@ pub struct Location {
     pub has_new_names: bool,
     /// The shared items whose names are not stored yet.
     pub unnamed_items: Vec<ItemId>,
+    /// Whether the tree is that of a token which is limited to a share, folder or file.
+    pub has_token_root: bool,
 }
 
 /// Where a shared item really is. Clients must not learn its depth.
@@ -149,6 +151,9 @@ pub fn locate(
     layout: Layout,
     segments: &[String],
 ) -> Result<Location, Denied> {
+    if let Some(root) = viewer.limit().and_then(|limit| limit.root) {
+        return super::token_tree::locate(tables, viewer, root, segments);
+    }
     let top = Top::of(tables, viewer, layout)?;
     let Some((first, below)) = segments.split_first() else {
         return root(tables, viewer, layout, &top);
@@ -533,7 +538,7 @@ pub(super) fn mount_entry(
     share_entry(tables, viewer, &mount.root, mount.name.clone())
 }
 
-fn share_entry(
+pub(super) fn share_entry(
     tables: &dyn Reader,
     viewer: &Viewer,
     root: &Chain,

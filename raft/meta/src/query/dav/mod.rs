@@ -6,6 +6,7 @@ mod mount;
 mod number;
 mod removal;
 pub(crate) mod shared_folder;
+mod token_tree;
 mod tree;
 
 use std::ops::ControlFlow;

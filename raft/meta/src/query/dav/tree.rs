@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::entry::{self, Entry};
 use super::mount::{Layout, Top, fold};
 use super::shared_folder::SharedItems;
+use super::token_tree;
 use crate::access::Viewer;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
@@ -32,6 +33,10 @@ pub fn entries(
     viewer: &Viewer,
     targets: &[Target],
 ) -> Result<Vec<TreeEntry>, TableError> {
+    if let Some(root) = viewer.limit().and_then(|limit| limit.root) {
+        let found = targets.iter().map(|target| token_tree::find(tables, viewer, root, *target));
+        return found.filter_map(Result::transpose).collect();
+    }
     let top = Top::of(tables, viewer, Layout::Home)?;
     let mount_names: BTreeSet<String> = top.mounts.iter().map(|it| fold(&it.name)).collect();
     let (mut found, mut shared) = (Vec::new(), None);
@@ -168,7 +173,10 @@ pub fn walk(
 
 /// Returns whether every share in the viewer's tree accepts only portable names.
 pub fn has_portable_names(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
+    let is_portable = |it: Chain| it.share.settings.name_policy == node_base::NamePolicy::Portable;
+    if let Some(root) = viewer.limit().and_then(|limit| limit.root) {
+        return Ok(Chain::of_target(tables, viewer.tenant(), root)?.is_none_or(is_portable));
+    }
     let roots = Top::of(tables, viewer, Layout::Shares)?.mounts.into_iter().map(|it| it.root);
-    let mut chains = roots.chain(shared_item::list(tables, viewer)?);
-    Ok(chains.all(|it| it.share.settings.name_policy == node_base::NamePolicy::Portable))
+    Ok(roots.chain(shared_item::list(tables, viewer)?).all(is_portable))
 }
