@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 
 use api_dav::dav;
 use api_dav::wopi::{self, WopiState};
+use api_http::cors::CorsScope;
 use api_http::layer::{self, LayerState, ResponseStyle};
 use api_http::limits::Cost;
 use api_identity::state::IdentityState;
@@ -27,11 +28,7 @@ pub fn router(state: ApiState) -> Router {
 
 /// Everything that the public listener serves.
 pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
-    let mut routes = ROUTES.clone().route("/api/v1/openapi.json", get(openapi_json));
-    // The layer responds to every OPTIONS request, so it wraps only the routes of the API.
-    if let Some(cors) = state.settings.cors_origins.layer() {
-        routes = routes.layer(cors);
-    }
+    let routes = ROUTES.clone().route("/api/v1/openapi.json", get(openapi_json));
     let (identity, http) = (IdentityState::from_ref(&state), state.http.clone());
     let layer_state = LayerState { state: http, style: response_style };
     let dav = dav::routes(std::sync::Arc::clone(&state.search));
@@ -71,13 +68,26 @@ pub(crate) fn openapi_text() -> &'static str {
 }
 
 fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
+    let cors = cors_scope(path);
     if link_page::is_page_path(path) || path.starts_with(unsubscribe_page::PREFIX) {
-        ResponseStyle { render_error: Some(link_page::render_error), is_url_secret: true }
+        ResponseStyle { render_error: Some(link_page::render_error), is_url_secret: true, cors }
     } else if path.starts_with(scim::PREFIX) {
-        ResponseStyle { render_error: Some(scim::render_error), is_url_secret: false }
+        ResponseStyle { render_error: Some(scim::render_error), is_url_secret: false, cors }
     } else {
         let is_url_secret = route.is_some_and(|route| route.starts_with("/api/v1/external/{"))
             || path.starts_with("/remote.php/direct/");
-        ResponseStyle { render_error: None, is_url_secret }
+        ResponseStyle { render_error: None, is_url_secret, cors }
+    }
+}
+
+/// CORS responds to every OPTIONS request, so it applies only to the REST API. A tenant's origins
+/// do not apply to signing in, links and the identity provider's events, which take no token.
+fn cors_scope(path: &str) -> CorsScope {
+    const WITHOUT_CALLER: [&str; 3] = ["auth/", "external/", "webhooks/scaikey"];
+    match path.strip_prefix("/api/v1/") {
+        Some(rest) if WITHOUT_CALLER.iter().any(|it| rest.starts_with(it)) => CorsScope::Server,
+        Some(_) => CorsScope::ServerAndTenants,
+        None if path == "/health" => CorsScope::Server,
+        None => CorsScope::None,
     }
 }

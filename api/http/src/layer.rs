@@ -1,5 +1,6 @@
 //! What happens around every request: its id, the form of refusals, idle bodies, the log line.
 
+use std::convert::Infallible;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -14,7 +15,9 @@ use http::{HeaderValue, Method, StatusCode, header};
 use hyper::body::{Frame, SizeHint};
 use node_base::{Duration, TenantId};
 use node_world::{BoxFuture, Instant, World};
+use tower::{Layer, ServiceExt, service_fn};
 
+use crate::cors::{self, CorsScope};
 use crate::error::ApiError;
 use crate::etag::EntityTags;
 use crate::proxy::ClientAddress;
@@ -39,6 +42,7 @@ pub struct ResponseStyle {
     pub render_error: Option<ErrorRenderer>,
     /// The URL contains a link's token.
     pub is_url_secret: bool,
+    pub cors: CorsScope,
 }
 
 /// The state of [`around`].
@@ -60,9 +64,47 @@ impl LayerState {
 /// clones all the layers within it for every request.
 pub async fn around_public(
     State(layer): State<LayerState>,
-    mut request: Request,
+    request: Request,
     next: Next,
 ) -> Response {
+    if layer.state.settings.cors_origins.is_empty()
+        && !request.headers().contains_key(header::ORIGIN)
+    {
+        return serve_public(layer, request, next).await;
+    }
+    Box::pin(serve_with_cors(layer, request, next)).await
+}
+
+/// Adds the CORS headers last, so that a page can read the errors of every other step.
+async fn serve_with_cors(layer: LayerState, mut request: Request, next: Next) -> Response {
+    let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
+    let scope = (layer.style)(request.uri().path(), route).cors;
+    let state = &layer.state;
+    let server = &state.settings.cors_origins;
+    let cors = cors::prepare(&state.ops, server, &state.public_url, scope, &mut request).await;
+    let Some(cors) = cors else {
+        return serve_public(layer, request, next).await;
+    };
+    if request.method() == Method::OPTIONS {
+        // The CORS layer responds by itself. The response still gets an id, and is counted.
+        let respond = |request: Request| -> BoxFuture<Response> {
+            Box::pin(cors.layer(next).oneshot(request).map(|result| {
+                let Ok(response) = result;
+                response
+            }))
+        };
+        return Box::pin(run(&layer, request, respond)).await;
+    }
+    let serve = move |request: Request| -> BoxFuture<Result<Response, Infallible>> {
+        Box::pin(serve_public(layer.clone(), request, next.clone()).map(Ok))
+    };
+    let served: BoxFuture<Result<Response, Infallible>> =
+        Box::pin(cors.layer(service_fn(serve)).oneshot(request));
+    let Ok(response) = served.await;
+    response
+}
+
+async fn serve_public(layer: LayerState, mut request: Request, next: Next) -> Response {
     // Each route limits its own body, as it arrives.
     DefaultBodyLimit::disable().apply(&mut request);
     let state = &layer.state;

@@ -120,7 +120,8 @@ pub(crate) async fn around<F: Future<Output = Response>>(
     response
 }
 
-/// Counts a request for its caller, as soon as that is known. `token` is the credential it used.
+/// Counts a request for its caller, as soon as that is known, and checks that the caller's tenant
+/// allows its origin. `token` is the credential it used.
 pub async fn admit(
     extensions: &Extensions,
     state: &HttpState,
@@ -142,7 +143,8 @@ pub async fn admit_by_digest(
     let token = digest.and_then(|digest| digest.0.first_chunk().copied()).map(u128::from_le_bytes);
     let units = extensions.get::<Cost>().map_or(limits.cost.units, |cost| cost.units);
     let cost = RequestCost { units, token, ..limits.cost };
-    Ok(state.ops.limits().admit_and_report(call, cost, |status| limits.note(status)).await?)
+    state.ops.limits().admit_and_report(call, cost, |status| limits.note(status)).await?;
+    crate::cors::admit(extensions, &state.ops, &state.world, call.actor.tenant()).await
 }
 
 /// Administrators must be able to open the console and raise a limit that is used up.

@@ -21,6 +21,7 @@ pub mod conflicts;
 mod connectors;
 mod content;
 mod content_rules;
+mod cors;
 mod delta;
 pub mod devices;
 mod directory_sync;
@@ -123,6 +124,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .merge(directory_sync::routes())
         .merge(content_rules::routes())
         .merge(tenant_sign_in::routes())
+        .merge(cors::routes())
         .merge(legal_holds::routes())
         .merge(retention::routes())
         .merge(offboarding::routes())

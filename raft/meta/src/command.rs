@@ -19,6 +19,7 @@ pub mod compliance;
 pub mod connector;
 pub mod content_rule;
 pub mod conversion;
+pub mod cors;
 pub mod credential;
 pub mod dav;
 pub mod deletion;
@@ -133,6 +134,7 @@ pub enum Command {
     Account(account::AccountCommand),
     Notice(notice::NoticeCommand),
     Sharing(sharing::SharingCommand),
+    Cors(cors::CorsCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -170,6 +172,7 @@ impl Command {
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),
             Self::Conversion(command) => command.spec(),
+            Self::Cors(command) => command.spec(),
             Self::Save(command) => command.spec(),
             Self::SignIn(command) => command.spec(),
             Self::SecondFactor(command) => command.spec(),

@@ -1,10 +1,11 @@
 //! Refuses cookie-authenticated requests that another site caused.
 
+use api_http::cors::is_own_origin;
 use api_http::error::ApiError;
 use api_types::v1::error::ErrorCode;
 use http::{HeaderMap, Method, header};
 
-/// Another origin cannot set this header without a CORS preflight, which fails.
+/// Another origin cannot send this header with cookies, because no CORS preflight allows them.
 const MARKER: &str = "x-requested-with";
 
 pub(super) fn check(
@@ -24,11 +25,8 @@ pub(super) fn check(
         // The user followed a link, for example to a download. The other site sees no response.
         Some(_) => is_safe && text("sec-fetch-dest") == Some("document"),
         // Browsers omit fetch metadata over plain HTTP, and some do for WebSockets.
-        None => text(header::ORIGIN.as_str()).is_none_or(|origin| {
-            let host = origin.split_once("://").map(|(_, host)| host);
-            origin == public_url.trim_end_matches('/')
-                || host.is_some() && host == text(header::HOST.as_str())
-        }),
+        None => text(header::ORIGIN.as_str())
+            .is_none_or(|origin| is_own_origin(origin, headers, public_url)),
     };
     if is_allowed {
         return Ok(());

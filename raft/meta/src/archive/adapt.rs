@@ -95,6 +95,9 @@ pub(super) fn check_values(
     require::<table::guest::GuestPolicies>(tables, &|_, row| {
         crate::apply::guest::check_policy(row).is_ok()
     })?;
+    require::<table::cors::CorsPolicies>(tables, &|_, row| {
+        crate::apply::cors::check_origins(&row.origins).is_ok()
+    })?;
     require::<Groups>(tables, &|_, row| are_keys([&row.name]))?;
     require::<Invitations>(tables, &|_, row| are_keys([&row.email]))?;
     require::<account_link::SignInNames>(tables, &|_, name| are_keys([&name]))?;
@@ -234,6 +237,7 @@ fn rebuild_global_rows(tables: &mut dyn Writer, to: Destination) -> Result<(), T
             table::put::<MemberExpiries>(tables, &(end, tenant, share, principal), &row.role)?;
         }
     }
+    crate::apply::cors::rebuild_index(tables)?;
     crate::apply::sharing::rebuild_queues(tables)?;
     let mut histories = RowCursor::<NameHistories>::new(&());
     while let Some(((tenant, folder, name), row)) = histories.next(tables)? {

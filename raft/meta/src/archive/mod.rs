@@ -25,6 +25,7 @@ use crate::outcome::Refusal;
 use crate::query::audit::{self, Counter, Subject};
 use crate::table::chunk::{Chunk, Chunks};
 use crate::table::cluster::AgreedLevels;
+use crate::table::cors::CorsPolicies;
 use crate::table::item::Items;
 use crate::table::job::{LayerState, StagedRows, StagingLayers};
 use crate::table::listing::ListingBackfill;
@@ -32,7 +33,7 @@ use crate::table::people::{Standing, Tenant, Tenants, Users};
 use crate::table::quota::Usages;
 use crate::table::range::RowCursor;
 use crate::table::share::Shares;
-use crate::table::sign_in::TenantSignIns;
+use crate::table::sign_in::{SignInPolicies, TenantSignIns};
 use crate::table::transfer::CONTINUITY_LEVEL;
 use crate::table::{self, Table};
 use crate::tables::{MemoryTables, Reader, TableError, Writer};
@@ -199,8 +200,10 @@ fn recount(
         match drift.subject {
             // Counted as the chunks are stored.
             Subject::Coded(_) | Subject::Usage(_, Counter::PhysicalBytes) => {}
-            // Its parent is the tenant's own row, which is imported separately.
-            Subject::Orphan { table, .. } if table == <TenantSignIns as table::Table>::NAME => {}
+            // Their parent is the tenant's own row, which is imported separately.
+            Subject::Orphan { table, .. }
+                if [TenantSignIns::NAME, SignInPolicies::NAME, CorsPolicies::NAME]
+                    .contains(&table) => {}
             Subject::Usage(target, counter) => {
                 let mut usage = table::get::<Usages>(tables, &(target,))?.unwrap_or_default();
                 *match counter {

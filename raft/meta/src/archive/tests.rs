@@ -174,6 +174,26 @@ fn a_tenant_appears_at_once_with_correct_counters() {
 }
 
 #[test]
+fn cors_origins_and_the_sign_in_policy_move_with_the_tenant() {
+    let (mut fixture, mut cluster) = (source().0.fixture, Cluster::new());
+    let (tenant, origin) = (fixture.tenant, "https://app.example.com");
+    let policy = table::sign_in::SignInPolicy { is_sign_out_local: true, ..Default::default() };
+    for command in [
+        crate::command::cors::SetCorsOrigins { origins: vec![origin.to_owned()] }.into_command(),
+        crate::command::sign_in::SetPolicy { tenant, policy }.into_command(),
+    ] {
+        fixture.run(fixture.root, command).unwrap();
+    }
+    let prepared = prepare(&fixture.tables, tenant).unwrap();
+    let lease = cluster.start(tenant, "moved").unwrap();
+    cluster.store(lease, &prepared).unwrap();
+    assert_eq!(cluster.visible::<table::cors::TenantsByOrigin>(), []);
+    cluster.finish(lease, &prepared).unwrap();
+    assert!(crate::query::cors::is_listed(&cluster.0.tables, origin).unwrap());
+    assert_eq!(crate::query::sign_in::policy(&cluster.0.tables, tenant).unwrap(), policy);
+}
+
+#[test]
 fn collisions_and_foreign_rows_are_refused() {
     let (tree, mut cluster) = (source().0, Cluster::new());
     let (tenant, other) = (tree.fixture.tenant, cluster.0.tenant);

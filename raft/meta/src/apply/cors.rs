@@ -1,0 +1,125 @@
+//! Setting a tenant's CORS origins.
+
+use std::collections::BTreeSet;
+
+use super::audit::{self, Draft};
+use super::people::field;
+use super::{Step, Stop};
+use crate::command::cors::CorsCommand;
+use crate::outcome::{Answer, Refusal};
+use crate::query::cors::{self as query, ORIGIN_BYTES_MAX, ORIGINS_MAX};
+use crate::table::audit::Category;
+use crate::table::cors::{CorsPolicies, CorsPolicy, TenantsByOrigin};
+use crate::tables::{TableError, Writer};
+use crate::{access, table};
+
+pub(crate) fn run(step: &mut Step<'_>, command: &CorsCommand) -> Result<Answer, Stop> {
+    let CorsCommand::SetCorsOrigins { origins } = command;
+    access::require_admin(step)?;
+    let origins: BTreeSet<String> = origins.iter().cloned().collect();
+    check_origins(&origins)?;
+    let (tenant, _) = step.who()?;
+    let old = query::policy(step.reader(), tenant)?.map(|row| row.origins).unwrap_or_default();
+    if origins == old {
+        return Ok(Answer::Done);
+    }
+    for removed in old.difference(&origins) {
+        table::delete::<TenantsByOrigin>(step.tables, &(removed.clone(), tenant))?;
+    }
+    for added in origins.difference(&old) {
+        table::put::<TenantsByOrigin>(step.tables, &(added.clone(), tenant), &())?;
+    }
+    let list = |origins: &BTreeSet<String>| Vec::from_iter(origins.clone()).join(", ");
+    let payload = vec![("origins", list(&origins)), ("old_origins", list(&old))];
+    let row = CorsPolicy { origins, changed_at: step.now };
+    table::put::<CorsPolicies>(step.tables, &(tenant,), &row)?;
+    let draft = Draft::info(Category::Security, "cors_origins.set", tenant, payload);
+    audit::record(step, tenant, draft)?;
+    Ok(Answer::Done)
+}
+
+pub(crate) fn check_origins(origins: &BTreeSet<String>) -> Result<(), Refusal> {
+    if origins.len() > ORIGINS_MAX {
+        let rule = format!("a tenant can have at most {ORIGINS_MAX} origins");
+        return Err(field::rule("origins", &rule));
+    }
+    let Some(text) = origins.iter().find(|text| !query::is_storable(text)) else { return Ok(()) };
+    let rule = format!(
+        "'{text:.80}' is not an origin such as https://app.example.com, with at most \
+         {ORIGIN_BYTES_MAX} characters and no wildcard"
+    );
+    Err(field::rule("origins", &rule))
+}
+
+/// Derives the index from the policies, for an import.
+pub(crate) fn rebuild_index(tables: &mut dyn Writer) -> Result<(), TableError> {
+    for ((tenant,), row) in table::all::<CorsPolicies>(tables, &())? {
+        for origin in row.origins {
+            table::put::<TenantsByOrigin>(tables, &(origin, tenant), &())?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use node_base::UserId;
+    use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
+    use proptest::test_runner::RngSeed;
+
+    use crate::command::TypedCommand;
+    use crate::command::cors::SetCorsOrigins;
+    use crate::fixture::Fixture;
+    use crate::outcome::{Outcome, Refusal};
+    use crate::query::cors::is_listed;
+
+    fn set(fixture: &mut Fixture, user: UserId, origins: Vec<String>) -> Outcome {
+        fixture.run(user, SetCorsOrigins { origins }.into_command())
+    }
+
+    /// Origin 1 is a prefix of origin 10.
+    fn origin(number: u8) -> String {
+        format!("http://localhost:{number}")
+    }
+
+    #[test]
+    fn only_an_administrator_sets_origins_and_only_within_the_limits() {
+        let mut fixture = Fixture::new();
+        let (ann, root) = (fixture.ann, fixture.root);
+        assert_eq!(set(&mut fixture, ann, vec![origin(1)]), Err(Refusal::RoleMissing));
+        let long = format!("https://{}", "a".repeat(300));
+        for text in
+            ["*", "null", "https://*.example.com", "https://a/b", "http://a:b", "https://\0", &long]
+        {
+            assert!(set(&mut fixture, root, vec![text.to_owned()]).is_err(), "{text}");
+            assert!(!is_listed(&fixture.tables, text).unwrap());
+        }
+        assert!(set(&mut fixture, root, (0..51).map(origin).collect()).is_err());
+        set(&mut fixture, root, (0..50).map(origin).collect()).unwrap();
+
+        let refused = set(&mut Fixture::at_first_level(), root, vec![origin(1)]);
+        assert!(matches!(refused, Err(Refusal::LevelTooLow { needed: 4, .. })), "{refused:?}");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            cases: 16, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default()
+        })]
+
+        #[test]
+        fn the_index_holds_exactly_the_latest_origins(
+            lists in proptest::collection::vec(proptest::collection::vec(0..12_u8, 0..6), 1..5),
+        ) {
+            let mut fixture = Fixture::new();
+            let root = fixture.root;
+            for list in lists {
+                set(&mut fixture, root, list.iter().copied().map(origin).collect()).unwrap();
+                let listed: BTreeSet<u8> =
+                    (0..12).filter(|it| is_listed(&fixture.tables, &origin(*it)).unwrap()).collect();
+                prop_assert_eq!(listed, BTreeSet::from_iter(list));
+            }
+        }
+    }
+}

@@ -1,0 +1,12 @@
+//! Commands for a tenant's CORS origins.
+
+use super::commands;
+
+commands! {
+    pub enum CorsCommand in Command::Cors {
+        /// Replaces the origins of the caller's tenant. The proposer has normalized them. An origin
+        /// gives no access, because its pages still need a token.
+        SetCorsOrigins { origins: Vec<String> } -> (), level 4, by User,
+            delegates Nothing, tenant Caller;
+    }
+}
