@@ -22,6 +22,7 @@ pub mod conflicts;
 pub mod connectors;
 pub mod console;
 pub mod content_rules;
+pub mod cors;
 pub mod credentials;
 pub mod delta;
 pub mod devices;

@@ -21,6 +21,7 @@ mod connector;
 pub(crate) mod content;
 mod content_rule;
 pub(crate) mod conversion;
+pub(crate) mod cors;
 pub(crate) mod credential;
 pub(crate) mod dav;
 pub(crate) mod deletion;
@@ -272,6 +273,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Dav(command) => dav::run(step, command),
         Command::Editor(command) => editor::run(step, command),
         Command::Conversion(command) => conversion::run(step, command),
+        Command::Cors(command) => cors::run(step, command),
         Command::Save(command) => save::run(step, command),
         Command::SecondFactor(command) => second_factor::run(step, command),
         Command::Deletion(command) => deletion::run(step, command),

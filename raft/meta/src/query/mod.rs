@@ -22,6 +22,7 @@ pub mod compliance;
 pub mod connector;
 pub mod content_rule;
 pub mod conversion;
+pub mod cors;
 pub mod credential;
 pub mod dav;
 pub mod deletion;

@@ -25,6 +25,7 @@ const MODULES: &[&[TableInfo]] = &[
     conflict::TABLES,
     super::connector::TABLES,
     super::conversion::TABLES,
+    super::cors::TABLES,
     super::credential::TABLES,
     super::dav::TABLES,
     super::deletion::TABLES,

@@ -30,6 +30,7 @@ pub mod conflict;
 pub mod connector;
 pub mod content_rule;
 pub mod conversion;
+pub mod cors;
 pub mod credential;
 pub mod dav;
 pub mod deletion;

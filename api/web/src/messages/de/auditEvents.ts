@@ -57,6 +57,7 @@ export const auditEventsText = {
   'content_rule.deleted': 'Inhaltsregel gelöscht',
   'content_rule.matched': 'Inhaltsregel ausgelöst',
   'content_rule.updated': 'Inhaltsregel geändert',
+  'cors_origins.set': 'CORS-Ursprünge festgelegt',
   'device.revoked': 'Gerät widerrufen',
   'device.wipe_requested': 'Fernlöschung angefordert',
   'device.wiped': 'Gerät aus der Ferne gelöscht',

@@ -57,6 +57,7 @@ export const auditEventsText = {
   'content_rule.deleted': 'Content rule deleted',
   'content_rule.matched': 'Content rule matched',
   'content_rule.updated': 'Content rule updated',
+  'cors_origins.set': 'CORS origins set',
   'device.revoked': 'Device revoked',
   'device.wipe_requested': 'Device wipe requested',
   'device.wiped': 'Device wiped',

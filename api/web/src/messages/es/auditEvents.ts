@@ -57,6 +57,7 @@ export const auditEventsText = {
   'content_rule.deleted': 'Regla de contenido eliminada',
   'content_rule.matched': 'Coincidencia con regla de contenido',
   'content_rule.updated': 'Regla de contenido actualizada',
+  'cors_origins.set': 'Orígenes CORS definidos',
   'device.revoked': 'Dispositivo revocado',
   'device.wipe_requested': 'Borrado del dispositivo solicitado',
   'device.wiped': 'Dispositivo borrado',

@@ -57,6 +57,7 @@ export const auditEventsText = {
   'content_rule.deleted': 'Règle de contenu supprimée',
   'content_rule.matched': 'Règle de contenu déclenchée',
   'content_rule.updated': 'Règle de contenu modifiée',
+  'cors_origins.set': 'Origines CORS définies',
   'device.revoked': 'Appareil révoqué',
   'device.wipe_requested': 'Effacement de l’appareil demandé',
   'device.wiped': 'Appareil effacé',

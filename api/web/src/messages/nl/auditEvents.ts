@@ -57,6 +57,7 @@ export const auditEventsText = {
   'content_rule.deleted': 'Inhoudsregel verwijderd',
   'content_rule.matched': 'Treffer op inhoudsregel',
   'content_rule.updated': 'Inhoudsregel gewijzigd',
+  'cors_origins.set': 'CORS-origins ingesteld',
   'device.revoked': 'Apparaat ingetrokken',
   'device.wipe_requested': 'Wissen van apparaat aangevraagd',
   'device.wiped': 'Apparaat gewist',
