@@ -50,6 +50,7 @@ const FILE_ROUTES: Routes = &[
     ("GET POST", "folders/{id}/locks"),
     ("POST", "folders/{id}/move"),
     ("GET", "folder-sizes"),
+    ("GET", "connectors/affected-sources"),
     ("GET", "shares/{id}/items"),
     ("GET", "shares/{id}/locks"),
     ("DELETE", "shares/{id}/locks/{lock_id}"),
@@ -130,11 +131,10 @@ pub(crate) fn require_route(parts: &Parts, caller: &UserCaller) -> Result<(), Ap
     }
     let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
     let route = route.strip_prefix("/api/v1/").unwrap_or(route);
-    let (lists, reason): (&[Routes], &str) = match caller.limit.map(|limit| limit.root) {
-        Some(Some(Target::Item(_))) => (&[FILE_ROUTES], "is limited to one folder or file"),
-        Some(Some(Target::Share(_))) => (&[FILE_ROUTES, SHARE_ROUTES], "is limited to one share"),
-        Some(None) => (&[FILE_ROUTES, SHARE_ROUTES, OVERVIEW_ROUTES], "has limited permissions"),
-        None => (&[FILE_ROUTES, SHARE_ROUTES, OVERVIEW_ROUTES], "acts for a user"),
+    let (lists, reason): (&[Routes], &str) = match caller.limit.and_then(|it| it.root) {
+        Some(Target::Item(_)) => (&[FILE_ROUTES], "is limited to one folder or file"),
+        Some(Target::Share(_)) => (&[FILE_ROUTES, SHARE_ROUTES], "is limited to one share"),
+        None => (&[FILE_ROUTES, SHARE_ROUTES, OVERVIEW_ROUTES], "is limited to the user's files"),
     };
     if lists.iter().any(|routes| contains(routes, &parts.method, route)) {
         return Ok(());
