@@ -123,6 +123,10 @@ fn run_script(name: &str) {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/integration").join(name);
     let mut command = Command::new(python_tool("python"));
     command.arg(script).args([&server.url, &server.token(ADMIN)]).current_dir(home.path());
+    run_python(&mut command);
+}
+
+fn run_python(command: &mut Command) {
     let output = command.output().expect("Python starts");
     let printed = [output.stdout, output.stderr].concat();
     let printed = String::from_utf8_lossy(&printed);
@@ -138,4 +142,23 @@ fn two_independent_testers_accept_the_scim_service() {
 #[test]
 fn a_generated_python_client_transfers_lists_and_polls() {
     run_script("generated_client.py");
+}
+
+/// The package's tests include one that runs the code of `deploy/manual/user/python.md`.
+#[test]
+fn the_python_package_and_its_guide_work() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = Start::at(&home.path().join("data")).ready();
+    let package = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api/python");
+    let mut command = Command::new(python_tool("python"));
+    command
+        .args(["-B", "-m", "pytest", "-q", "--basetemp"])
+        .arg(home.path().join("pytest"))
+        .current_dir(&package)
+        .env("PYTHONPATH", package.join("src"))
+        .env("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+        .env("SCAIDRIVE_TEST_BINARIES", tests::binaries())
+        .env("SCAIDRIVE_TEST_URL", &server.url)
+        .env("SCAIDRIVE_TEST_DATA_DIR", server.data_dir());
+    run_python(&mut command);
 }

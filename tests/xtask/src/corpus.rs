@@ -16,7 +16,7 @@ struct Check {
     test: &'static str,
 }
 
-const CHECKS: [Check; 7] = [
+const CHECKS: [Check; 8] = [
     Check {
         name: "documents",
         path: "documents",
@@ -49,6 +49,13 @@ const CHECKS: [Check; 7] = [
         name: "xquad",
         path: "xquad-en",
         variable: "SCAIDRIVE_TEST_XQUAD",
+        package: "tests",
+        test: "relevant_documents_are_ranked_first",
+    },
+    Check {
+        name: "models",
+        path: "xquad-en",
+        variable: "SCAIDRIVE_TEST_XQUAD_MODELS",
         package: "tests",
         test: "relevant_documents_are_ranked_first",
     },
