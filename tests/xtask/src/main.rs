@@ -60,7 +60,8 @@ usage: cargo xtask TASK
                             the server and client in DIR instead of building them;
                             --page updates the manual's page of results, and needs
                             full sizes and, unless DIR is named after it, the profile
-  corpus DIR [CHECK]...     check search on public data in DIR: documents, failing, weaviate, xquad
+  corpus DIR [CHECK]...     check search on public data in DIR: documents, failing, weaviate,
+                            xquad, models
   spreadsheets [--binaries DIR]
                             compare number formats in previews and search with LibreOffice Calc
   active-directory [--binaries DIR]
@@ -72,6 +73,7 @@ usage: cargo xtask TASK
   389 [--binaries DIR]      check the directory sync against 389 Directory Server
   canaille [--binaries DIR] check sign-in against Canaille
   nautilus [--binaries DIR] install the desktop .deb, and check it in Nautilus; needs root
+  wheel [--binaries DIR]    build the Python package, and check it in a fresh environment
   firefox [--binaries DIR]  run the web app's main flows in Debian's Firefox
   coverage [--seeds N] [--from SEED]
                             report which lines of Raft and storage the simulator reaches
@@ -115,9 +117,9 @@ fn main() -> ExitCode {
         Some("active-directory") => {
             Project::find().and_then(|project| active_directory::check(&project, rest))
         }
-        Some(task @ ("s3" | "opensearch" | "llama" | "389" | "canaille" | "nautilus")) => {
-            Project::find().and_then(|project| programs::check(&project, task, rest))
-        }
+        Some(
+            task @ ("s3" | "opensearch" | "llama" | "389" | "canaille" | "nautilus" | "wheel"),
+        ) => Project::find().and_then(|project| programs::check(&project, task, rest)),
         Some("firefox") => Project::find().and_then(|project| firefox::check(&project, rest)),
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
