@@ -31,7 +31,7 @@ pub use providers::{
 };
 pub use results::{
     Context, Health, IndexStatus, ItemHit, ItemHits, PassageHit, ProviderStatus, Query, Rendered,
-    Stats,
+    SourceVersion, Stats, VersionText,
 };
 pub use settings::{OcrImages, OcrSettings, SearchSettings, WeaviateSettings};
 pub use unreadable::{Cause, OcrState, Unreadable, UnreadableQuery};
@@ -60,8 +60,9 @@ pub trait Search: Send + Sync {
     /// Lists the files of which this node's index has no text or only a part.
     fn unreadable<'a>(&'a self, call: &'a Call, query: UnreadableQuery) -> Pending<'a, Unreadable>;
 
-    /// Returns the text of a file's current version, whether or not it is indexed yet.
-    fn text<'a>(&'a self, call: &'a Call, file: FileId) -> Pending<'a, Document>;
+    /// Returns the text of an open version, whether or not it is indexed yet. The caller counts and
+    /// audits what it sends.
+    fn text<'a>(&'a self, call: &'a Call, open: &'a OpenContent) -> Pending<'a, VersionText>;
 
     /// Renders an image, a frame of a video or a page of a document, with at most `size` pixels on
     /// its longest side.
@@ -170,7 +171,7 @@ impl Search for Disabled {
         disabled()
     }
 
-    fn text<'a>(&'a self, _: &'a Call, _: FileId) -> Pending<'a, Document> {
+    fn text<'a>(&'a self, _: &'a Call, _: &'a OpenContent) -> Pending<'a, VersionText> {
         disabled()
     }
 

@@ -1,7 +1,7 @@
 //! Queries and their results.
 
 use api_ops::meta::query::catalog::{Filter, Visible};
-use api_search_types::{Highlight, Thumbnail};
+use api_search_types::{Document, Highlight, Thumbnail};
 use node_base::{ProviderId, VersionId};
 
 #[derive(Debug, Clone)]
@@ -12,10 +12,29 @@ pub struct Query {
     pub limit: usize,
 }
 
+/// The version of a file that a text comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SourceVersion {
+    pub id: VersionId,
+    pub number: u32,
+}
+
+/// The text of one version of a file.
+#[derive(Debug, Clone, Default)]
+pub struct VersionText {
+    pub document: Document,
+    /// Why text is missing. It is always set if there is none.
+    pub gap: Option<String>,
+    /// OCR is going to add text.
+    pub is_pending: bool,
+}
+
 /// A matching file or folder.
 #[derive(Debug, Clone)]
 pub struct ItemHit {
     pub found: Visible,
+    /// That of the excerpts, or else the current one. `None` for a folder or a deleted version.
+    pub version: Option<SourceVersion>,
     pub score: f32,
     pub highlight: Option<Highlight>,
     pub name_highlight: Option<Highlight>,
@@ -38,6 +57,8 @@ pub struct ItemHits {
 #[derive(Debug, Clone)]
 pub struct PassageHit {
     pub found: Visible,
+    /// `None` if the version has been deleted.
+    pub version: Option<SourceVersion>,
     pub text: String,
     /// The byte offset in the file's extracted text.
     pub start: usize,

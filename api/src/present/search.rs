@@ -33,7 +33,7 @@ pub(crate) fn results(query: Query, found: ItemHits) -> SearchPage {
     page
 }
 
-fn result(ItemHit { found, score, highlight, passage, .. }: ItemHit) -> SearchResult {
+fn result(ItemHit { found, version, score, highlight, passage, .. }: ItemHit) -> SearchResult {
     let name = found.item.name.as_str();
     let file = match &found.item.body {
         Body::File(file) => Some(file),
@@ -52,6 +52,8 @@ fn result(ItemHit { found, score, highlight, passage, .. }: ItemHit) -> SearchRe
         score,
         page: highlight.as_ref().map_or(passage.as_ref().and_then(|it| it.page), |it| it.page),
         highlight: highlight.as_ref().map(marked),
+        version_id: version.map(|it| it.id.to_string()),
+        version_number: version.map(|it| it.number),
         chunk_content: passage.map(|passage| passage.text),
     }
 }
@@ -78,6 +80,8 @@ pub(crate) fn passage(hit: PassageHit) -> SemanticResult {
         chunk_index: hit.index,
         page: hit.page,
         section: hit.section,
+        version_id: hit.version.map(|it| it.id.to_string()),
+        version_number: hit.version.map(|it| it.number),
         score: hit.score,
         distance: (1.0 - hit.score).max(0.0),
     }
@@ -96,6 +100,8 @@ pub(crate) fn context(context: Context) -> SearchContext {
             path,
             page: hit.page,
             section: hit.section,
+            version_id: hit.version.map(|it| it.id.to_string()),
+            version_number: hit.version.map(|it| it.number),
             score: hit.score,
         }
     };

@@ -61,6 +61,7 @@ fn present_event(event: Event) -> ActivityEvent {
         change_type: change_type(event.kind),
         changed_by: event.by.map(|user| user.to_string()),
         sender: event.sender.map(crate::present::link::sender),
+        assistant: event.assistant,
         changed_at: Time(event.at),
         name: event.name,
         old_name: event.old_name.map(|name| name.to_string()),

@@ -19,6 +19,7 @@ mod save;
 mod session;
 mod shared_items;
 mod sync;
+mod tool_change;
 mod transfer;
 mod transfer_space;
 mod trash;

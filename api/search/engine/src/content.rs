@@ -98,24 +98,18 @@ impl FileContent {
         }
     }
 
-    /// The same for a caller, who needs READ on the file.
-    pub(crate) async fn open(
-        ops: &Ops,
-        call: &Call,
-        file: FileId,
-    ) -> Result<(Option<Self>, Numbered), OpError> {
+    /// Returns the current version for a caller, who needs READ on the file.
+    pub(crate) async fn open(ops: &Ops, call: &Call, file: FileId) -> Result<Numbered, OpError> {
         // Content that is not converted yet could be read without the key.
         ops.keys().check_available().await?;
         let found = ops.query(call, move |tables, viewer| {
-            let numbered = version::get(tables, viewer, file, Which::Current)?;
-            let content = Self::find(tables, viewer.tenant(), ItemId::File(file))?;
-            Ok((content, numbered, viewer.is_guest()))
+            Ok((version::get(tables, viewer, file, Which::Current)?, viewer.is_guest()))
         });
-        let (content, numbered, is_guest) = found.await?;
+        let (numbered, is_guest) = found.await?;
         if is_guest {
             Box::pin(ops.content_rules().enforce_for_guest(call, (file, &numbered))).await?;
         }
-        Ok((content, numbered))
+        Ok(numbered)
     }
 
     /// Changes whenever the extracted text may. It is never 0.
@@ -125,9 +119,7 @@ impl FileContent {
 
     /// Returns whether this or an earlier release gives that stamp to this content.
     pub(crate) fn had_stamp(&self, indexed: u64) -> bool {
-        let has =
-            |version: u32| indexed == stamp(&(self.version, self.format, version, TERMS_VERSION));
-        (2..=VERSION).any(has) || indexed == stamp(&(self.version, self.format, 1_u32))
+        is_stamp_of(self.version, self.format, indexed)
     }
 
     /// Returns how the kinds of this content's OCR results start. The settings follow.
@@ -163,6 +155,12 @@ impl FileContent {
     fn is_costly(&self) -> bool {
         matches!(self.format, Format::Pdf | Format::Office | Format::Email | Format::Archive)
     }
+}
+
+/// Returns whether this or an earlier release gives that stamp to a version in this format.
+pub(crate) fn is_stamp_of(version: VersionId, format: Format, indexed: u64) -> bool {
+    let has = |text_version: u32| indexed == stamp(&(version, format, text_version, TERMS_VERSION));
+    (2..=VERSION).any(has) || indexed == stamp(&(version, format, 1_u32))
 }
 
 fn is_sidecar(name: &str) -> bool {

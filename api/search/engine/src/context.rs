@@ -87,7 +87,7 @@ impl Scope<'_> {
             matches.highlight(hit.key)?.map_or_else(BTreeSet::new, |it| {
                 it.ranges.iter().map(|range| it.text[range.clone()].to_lowercase()).collect()
             });
-        let parts = self.engine.keywords.text(hit.key)?.unwrap_or_default();
+        let (parts, version) = self.indexed_text(hit.key, found)?;
         let (mut windows, mut start) = (Vec::new(), 0);
         for part in &parts {
             let mut rest = part.text.as_str();
@@ -106,7 +106,7 @@ impl Scope<'_> {
         let best = windows.into_iter().take(WINDOWS_MAX).map(|(_, start, page, text)| {
             score /= 2.0;
             let (found, text) = (found.clone(), text.to_owned());
-            PassageHit { found, text, start, index: 0, page, section: None, score }
+            PassageHit { found, version, text, start, index: 0, page, section: None, score }
         });
         Ok(best.collect())
     }

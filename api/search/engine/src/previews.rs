@@ -106,7 +106,7 @@ impl Previews<'_> {
         if kind == ReadKind::Thumbnail {
             call.admin_override = AdminOverride::RecordedAsListing;
         }
-        let (_, numbered) = FileContent::open(&self.contents.ops, &call, file).await?;
+        let numbered = FileContent::open(&self.contents.ops, &call, file).await?;
         let version = (call.actor.tenant(), file, &numbered);
         let thumbnail = Box::pin(self.render_thumbnail(version, size, page)).await?;
         self.contents.ops.audit().record_read(&call.actor, (file, &numbered), kind, false);

@@ -12,7 +12,7 @@ use api_ops::meta::access::Viewer;
 use api_ops::meta::query::catalog::{self, Filter, Visible};
 use api_ops::meta::query::{Denied, vectorization};
 use api_ops::{Call, Consistency, OpError};
-use api_search::{Embedder, ItemHit, ItemHits, PassageHit, Query, SearchError};
+use api_search::{Embedder, ItemHits, PassageHit, Query, SearchError};
 use api_search_embed::{Passage, estimate_tokens};
 use api_search_index::{Hit, Key, Matches, VectorIndex, fuse, key_filter};
 use roaring::RoaringBitmap;
@@ -256,15 +256,20 @@ impl Scope<'_> {
         let (mut files, mut hits) = (BTreeMap::new(), Vec::new());
         for (neighbour, found) in neighbours.iter().zip(self.visible(&keys)?) {
             let Some(found) = found else { continue };
-            let (text, passages): &(String, Vec<Passage>) = match files.entry(neighbour.key) {
-                Entry::Occupied(known) => known.into_mut(),
-                Entry::Vacant(unknown) => {
-                    let parts = self.engine.keywords.text(neighbour.key)?.unwrap_or_default();
-                    let record = neighbour.index.record(neighbour.key).unwrap_or_default();
-                    let text = parts.into_iter().map(|part| part.text).collect();
-                    unknown.insert((text, postcard::from_bytes(&record).unwrap_or_default()))
-                }
-            };
+            let (text, passages, version): &(String, Vec<Passage>, _) =
+                match files.entry(neighbour.key) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(unknown) => {
+                        let (parts, version) = self.indexed_text(neighbour.key, &found)?;
+                        let record = neighbour.index.record(neighbour.key).unwrap_or_default();
+                        let text = parts.into_iter().map(|part| part.text).collect();
+                        unknown.insert((
+                            text,
+                            postcard::from_bytes(&record).unwrap_or_default(),
+                            version,
+                        ))
+                    }
+                };
             // Either is missing if the file has just changed.
             let Some(passage) = passages.get(neighbour.passage as usize) else { continue };
             // The vectors may be those of an earlier extraction.
@@ -273,6 +278,7 @@ impl Scope<'_> {
             let Some(text) = text.get(range).filter(|it| !it.is_empty()) else { continue };
             hits.push(PassageHit {
                 found,
+                version: *version,
                 text: text.to_owned(),
                 start: passage.start,
                 index: neighbour.passage,
@@ -337,11 +343,8 @@ impl Scope<'_> {
         let mut hits = Vec::new();
         for (hit, found) in page.into_iter().zip(self.visible(&keys)?) {
             let Some(found) = found else { continue };
-            let highlight =
-                if matches.contains(hit.key) { matches.highlight(hit.key)? } else { None };
             let passage = passages.remove(&found.id);
-            let name_highlight = matches.highlight_name(hit.key, found.item.name.as_str());
-            hits.push(ItemHit { found, score: hit.score, highlight, name_highlight, passage });
+            hits.push(self.item_hit(&matches, hit, found, passage)?);
         }
         let suggestion = matches.suggestion::<SearchError>(|key| {
             Ok(self.visible(&[key])?.pop().flatten().map(|it| it.item.name.as_str().to_owned()))

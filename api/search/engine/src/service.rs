@@ -3,24 +3,24 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use api_ops::audit::ReadKind;
 use api_ops::meta::query::catalog::Filter;
 use api_ops::problems::Problem;
 use api_ops::{Call, OpError, OpenContent};
 use api_search::preview::{PageContent, Preview};
 use api_search::{
     Context, Health, IndexStatus, ItemHits, PassageHit, Pending, Query, Rendered, Search,
-    SearchError, SearchParts, Stats, Unreadable, UnreadableQuery,
+    SearchError, SearchParts, Stats, Unreadable, UnreadableQuery, VersionText,
 };
 use api_search_embed::Embedders;
-use api_search_extract::{Document, Extractor, Limits, Thumbnail};
+use api_search_extract::{Extractor, Limits, Thumbnail};
 use api_search_index::{IndexError, KeywordIndex};
 use node_base::{Duration, FileId, TenantId, Timestamp, backoff};
 use tokio::sync::watch;
 
-use crate::content::{Contents, FileContent, NOT_A_DOCUMENT};
+use crate::content::Contents;
 use crate::conversions::Conversions;
 use crate::engine::Engine;
+use crate::file_text;
 use crate::health;
 use crate::media::MediaThumbnails;
 use crate::ocr::Ocr;
@@ -214,19 +214,9 @@ impl Search for Service {
         })
     }
 
-    fn text<'a>(&'a self, call: &'a Call, file: FileId) -> Pending<'a, Document> {
-        Box::pin(async move {
-            let contents = &self.shared.contents;
-            match FileContent::open(&contents.ops, call, file).await? {
-                (Some(content), numbered) => {
-                    let document = contents.text(&content).await?.map_err(SearchError::NoText)?;
-                    let (actor, kind) = (&call.actor, ReadKind::Preview);
-                    contents.ops.audit().record_read(actor, (file, &numbered), kind, false);
-                    Ok(document)
-                }
-                _ => Err(SearchError::NoText(NOT_A_DOCUMENT.to_owned())),
-            }
-        })
+    fn text<'a>(&'a self, call: &'a Call, open: &'a OpenContent) -> Pending<'a, VersionText> {
+        let engine = self.engine.as_ref().and_then(|engine| engine.borrow().clone());
+        Box::pin(file_text::read(&self.shared, engine, call, open))
     }
 
     fn thumbnail<'a>(

@@ -82,7 +82,7 @@ fn format_of(numbered: &Numbered) -> Format {
     Format::of(&numbered.file_name, Some(&numbered.version.mime_type)).unwrap_or(Format::Text)
 }
 
-async fn locate(
+pub(crate) async fn locate(
     ops: &Ops,
     (tenant, file): (TenantId, FileId),
     Numbered { number, version, file_name, .. }: &Numbered,

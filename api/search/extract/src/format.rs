@@ -58,6 +58,18 @@ pub enum Format {
 }
 
 impl Format {
+    /// Every format.
+    pub const ALL: [Self; 8] = [
+        Self::Text,
+        Self::Markdown,
+        Self::Html,
+        Self::Email,
+        Self::Pdf,
+        Self::Office,
+        Self::Image,
+        Self::Archive,
+    ];
+
     /// Returns the format of a file, or `None` if only its name can be indexed.
     ///
     /// The extension takes precedence, because clients often send a wrong media type. A file with

@@ -39,6 +39,9 @@ pub struct ActivityEvent {
     /// The visitor who sent the item through a link of the user in `changed_by`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sender: Option<LinkSender>,
+    /// The name of the AI assistant that made the change for the user in `changed_by`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assistant: Option<String>,
     /// The time of the change.
     pub changed_at: Time,
     /// The name after the change or, if the caller may not see that, the current name.

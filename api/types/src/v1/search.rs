@@ -88,6 +88,13 @@ pub struct SearchResult {
     pub highlight: Option<String>,
     /// The page of the excerpt, from 1, in documents that have pages.
     pub page: Option<u32>,
+    /// The version that the excerpt is from, or the current one if there is no excerpt. It is an
+    /// earlier version while the index lags. Null for a folder, or if the version is deleted.
+    #[serde(default)]
+    pub version_id: Option<String>,
+    /// The number of that version.
+    #[serde(default)]
+    pub version_number: Option<u32>,
     /// In a hybrid search, the passage closest in meaning, as plain text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chunk_content: Option<String>,
@@ -215,6 +222,13 @@ pub struct SemanticResult {
     pub page: Option<u32>,
     /// The heading, sheet or slide that the passage belongs to.
     pub section: Option<String>,
+    /// The version that the passage is from. It is an earlier version while the index lags. Null if
+    /// the version is deleted.
+    #[serde(default)]
+    pub version_id: Option<String>,
+    /// The number of that version.
+    #[serde(default)]
+    pub version_number: Option<u32>,
     /// Cosine similarity to the query; higher is better.
     pub score: f32,
     /// One minus the score.
@@ -260,6 +274,13 @@ pub struct ContextPassage {
     pub path: String,
     pub page: Option<u32>,
     pub section: Option<String>,
+    /// The version that the passage is from. It is an earlier version while the index lags. Null if
+    /// the version is deleted.
+    #[serde(default)]
+    pub version_id: Option<String>,
+    /// The number of that version.
+    #[serde(default)]
+    pub version_number: Option<u32>,
     /// From 0 to 1; higher is better.
     pub score: f32,
     /// A label to quote, such as `[1] /reports/2026.pdf, page 3`.

@@ -122,7 +122,9 @@ pub(crate) fn record_for(
         service_account: None,
         client: ClientInfo::default(),
     });
-    let payload = draft.payload.into_iter().map(|(name, value)| (name.to_owned(), value));
+    let assistant = super::tool_call::assistant_name(step)?.map(|name| ("assistant", name));
+    let payload = draft.payload.into_iter().chain(assistant);
+    let payload = payload.map(|(name, value)| (name.to_owned(), value));
     let event = BufferedEvent {
         tenant,
         occurred_at: step.now,
@@ -206,6 +208,7 @@ mod tests {
                 caller,
                 if_revision: None,
                 device: None,
+                is_tool_call: false,
                 seed: IdSeed::new(fixture.now, 1),
                 ids_given: 0,
             };

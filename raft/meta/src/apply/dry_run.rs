@@ -79,6 +79,7 @@ impl<'a> DryRun<'a> {
             caller: &self.caller,
             if_revision: None,
             device: None,
+            is_tool_call: false,
             seed,
             ids_given: 0,
         };

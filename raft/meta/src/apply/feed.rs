@@ -12,8 +12,8 @@ use super::{Step, Stop};
 use crate::caller::Caller;
 use crate::table::acl::Target;
 use crate::table::change::{
-    Arrivals, Aspect, Change, ChangeKind, Changes, Feed, ListBefore, ShareFeeds, TenantChanges,
-    TenantFeeds, Turns,
+    Arrivals, Aspect, Change, ChangeAssistants, ChangeKind, Changes, Feed, ListBefore, ShareFeeds,
+    TenantChanges, TenantFeeds, Turns,
 };
 use crate::table::item::{Body, ItemId, Items, Parent};
 use crate::table::{self};
@@ -68,6 +68,9 @@ pub(crate) fn append(
     feed.last += 1;
     table::put::<ShareFeeds>(step.tables, &(tenant, share), &feed)?;
     table::put::<Changes>(step.tables, &(tenant, share, feed.last), &change)?;
+    if let Some(name) = super::tool_call::assistant_name(step)? {
+        table::put::<ChangeAssistants>(step.tables, &(tenant, share, feed.last), &name)?;
+    }
     super::dav::stamp_ancestors(step, tenant, &change)?;
     if let Some(aspect) = turns(&change) {
         let key = (tenant, share, change.target);
@@ -138,7 +141,7 @@ pub(crate) fn trim_share(
         let key = (tenant, share, feed.forgotten + 1);
         match table::get::<Changes>(step.reader(), &key)? {
             Some(change) if is_kept(step, &change) => break,
-            _ => table::delete::<Changes>(step.tables, &key)?,
+            _ => forget(step, &key)?,
         }
         feed.forgotten += 1;
     }
@@ -164,7 +167,7 @@ pub(crate) fn trim_tenant(step: &mut Step<'_>, tenant: TenantId, limit: u32) -> 
                 break;
             }
             if !table::has::<ShareFeeds>(step.reader(), &(tenant, share))? {
-                table::delete::<Changes>(step.tables, &named)?;
+                forget(step, &named)?;
             }
         }
         table::delete::<TenantChanges>(step.tables, &key)?;
@@ -193,6 +196,13 @@ pub(crate) fn trim(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
         trim_share(step, share.0, share.1, left)
     })?;
     Ok(worked + swept)
+}
+
+fn forget(step: &mut Step<'_>, key: &(TenantId, ShareId, u64)) -> Result<(), TableError> {
+    if table::has::<ChangeAssistants>(step.reader(), key)? {
+        table::delete::<ChangeAssistants>(step.tables, key)?;
+    }
+    table::delete::<Changes>(step.tables, key)
 }
 
 fn may_trim(feed: &Feed, start: u64, limit: u32) -> bool {

@@ -1,6 +1,11 @@
-//! Commands that only record a read in the audit log.
+//! Commands of the tools that assistants call.
 
-use super::commands;
+use node_base::{FileId, VersionId};
+use serde::{Deserialize, Serialize};
+
+use super::output::CommitOutput;
+use super::{NewContent, ParentRef, commands};
+use crate::table::item::ItemId;
 
 /// The longest text in a recorded tool call.
 pub const TOOL_CALL_TEXT_MAX: usize = 1_024;
@@ -15,5 +20,38 @@ commands! {
             arguments: String,
             result: String,
         } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        /// Makes a change that the user can undo, in the name of an assistant. The caller's token
+        /// must be limited to a folder.
+        ChangeByTool { change: Box<ToolChange> } -> CommitOutput, level 4, by User,
+            delegates Nothing, tenant Caller;
     }
+}
+
+/// What an assistant may change. None of these replaces an item or removes a version.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum ToolChange {
+    CreateFolder {
+        place: ParentRef,
+        name: String,
+    },
+    CreateFile {
+        place: ParentRef,
+        name: String,
+        content: NewContent,
+    },
+    /// Refused unless `base` is the current version.
+    UpdateFile {
+        file: FileId,
+        base: VersionId,
+        content: NewContent,
+    },
+    Rename {
+        item: ItemId,
+        name: String,
+    },
+    Move {
+        item: ItemId,
+        to: ParentRef,
+        name: Option<String>,
+    },
 }

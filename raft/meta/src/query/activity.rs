@@ -16,7 +16,7 @@ use crate::chain::Chain;
 use crate::outcome::{Expired, Invalid, Refusal};
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::change::{Arrivals, ChangeKind, Changes};
+use crate::table::change::{Arrivals, ChangeAssistants, ChangeKind, Changes};
 use crate::table::link::Sender;
 use crate::tables::Reader;
 
@@ -45,6 +45,8 @@ pub struct Event {
     pub by: Option<UserId>,
     /// The visitor who sent the item through a link of the user in `by`.
     pub sender: Option<Sender>,
+    /// The assistant that made the change for the user in `by`.
+    pub assistant: Option<String>,
     pub at: Timestamp,
     /// The name after the change or, if that is withheld, the current one.
     pub name: String,
@@ -103,7 +105,10 @@ pub fn page(
                     (CURSOR_KIND, subject, share, chain.share.incarnation, number);
                 return Ok(ActivityPage { events, next_cursor: Some(cipher.seal(&fields)) });
             }
-            events.extend(visibility.event(number, &change)?);
+            if let Some(event) = visibility.event(number, &change)? {
+                let assistant = table::get::<ChangeAssistants>(tables, &(tenant, share, number))?;
+                events.push(Event { assistant, ..event });
+            }
             if (change.target, change.kind) == (subject, ChangeKind::Created) {
                 return Ok(ActivityPage { events, next_cursor: None });
             }

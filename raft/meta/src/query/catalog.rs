@@ -195,6 +195,11 @@ impl Catalog {
         self.entries.get(key)?.item()
     }
 
+    /// Returns the key of a share or item.
+    pub fn key(&self, target: Target) -> Option<Key> {
+        self.keys.get(target)
+    }
+
     fn target(&self, key: Key) -> Option<Target> {
         Some(self.entries.get(key)?.target)
     }

@@ -28,6 +28,9 @@ tables! {
     Arrivals(55, "arrivals"): (TenantId, ItemId) => u64,
         owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing,
         where deleted_with Items[0, 1];
+    /// The name of the assistant that made a change for its user.
+    ChangeAssistants(810, "change_assistants"): (TenantId, ShareId, u64) => String,
+        owner Tenant, archive Carried, where child_of Changes[0, 1, 2];
 }
 
 /// The numbers of the last changes of what decides who sees a thing; 0 where there was none.

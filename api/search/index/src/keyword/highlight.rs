@@ -54,7 +54,7 @@ pub(super) fn find(
     snapshot: &Snapshot,
     clauses: &[MatchedClause],
     key: Key,
-) -> Result<Option<Highlight>> {
+) -> Result<Option<(Highlight, Vec<u8>)>> {
     let Some((reader, address)) = snapshot.find_text(key)? else { return Ok(None) };
     let index = reader.inverted_index(snapshot.fields.text).map_err(classify)?;
     let (mut spans, mut stemmers) = (Vec::new(), Stemmers::new());
@@ -77,7 +77,7 @@ pub(super) fn find(
     }
     spans.sort_unstable();
     let window = &spans[best_window(&spans, clauses)..];
-    snapshot.with_text(address, |stored| excerpt(stored, window))
+    snapshot.with_text(address, |stored| Some((excerpt(stored, window)?, stored.record.to_vec())))
 }
 
 /// Returns the first span of the window whose distinct clauses weigh most. Among equals, the

@@ -193,12 +193,15 @@ impl KeywordIndex {
         .map_err(|error| self.cursor().err().unwrap_or(error))
     }
 
-    /// Returns an item's committed text.
-    pub fn text(&self, key: Key) -> Result<Option<Vec<TextPart>>> {
+    /// Returns an item's committed text and its record, which is empty if an earlier release stored
+    /// the text.
+    pub fn text(&self, key: Key) -> Result<Option<(Vec<TextPart>, Vec<u8>)>> {
         check_key(key)?;
         let snapshot = self.snapshot();
         guard(|| match snapshot.find_text(key)? {
-            Some((_, address)) => snapshot.with_text(address, |stored| Some(stored.parts())),
+            Some((_, address)) => {
+                snapshot.with_text(address, |stored| Some((stored.parts(), stored.record.to_vec())))
+            }
             None => Ok(None),
         })
     }

@@ -151,8 +151,9 @@ impl Fields {
             let words = Words::new(&text, Split::Digits).step_by(CHECKPOINT_WORDS as usize);
             checkpoints.extend(words.map(|word| word.start));
         }
-        let stored = StoredText { text: &text, spans, checkpoints, split: Split::Digits };
+        let stored = StoredText { text: &text, spans, checkpoints, split: Split::Digits, record };
         let mut stored = postcard::to_stdvec(&(stored, TERMS_VERSION))?;
+        stored.extend(record);
         stored.extend(crc32c::crc32c(&stored).to_le_bytes());
         let mut document = self.document(tenant, Kind::Text.id(key), record)?;
         document.add_text(self.text, &text);
@@ -170,7 +171,8 @@ pub(super) struct PartSpan {
     pub(super) end: usize,
 }
 
-/// The field `stored`: this in postcard, [`TERMS_VERSION`] unless it is 1, and their CRC-32C.
+/// The field `stored`: this in postcard, [`TERMS_VERSION`] unless it is 1, the record, and their
+/// CRC-32C.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredText<'a> {
     pub(super) text: &'a str,
@@ -180,6 +182,10 @@ pub(super) struct StoredText<'a> {
     /// How positions are counted.
     #[serde(skip)]
     pub(super) split: Split,
+    /// A copy of the caller's record, which earlier releases do not write. Reading it from its
+    /// column would decrypt all records of the segment.
+    #[serde(skip)]
+    pub(super) record: &'a [u8],
 }
 
 impl<'a> StoredText<'a> {
@@ -189,6 +195,7 @@ impl<'a> StoredText<'a> {
         let (stored, version) = postcard::take_from_bytes(body)?;
         Ok(Self {
             split: if version.is_empty() { Split::Separators } else { Split::Digits },
+            record: version.get(1..).unwrap_or_default(),
             ..stored
         })
     }

@@ -119,6 +119,11 @@ impl Matches {
 
     /// Returns the best excerpt of a match, or `None` if its text does not match.
     pub fn highlight(&self, key: Key) -> Result<Option<Highlight>> {
+        Ok(self.highlight_with_record(key)?.map(|(highlight, _)| highlight))
+    }
+
+    /// The same with the text's record, which is empty if an earlier release stored the text.
+    pub fn highlight_with_record(&self, key: Key) -> Result<Option<(Highlight, Vec<u8>)>> {
         if !self.contains(key) {
             return Ok(None);
         }

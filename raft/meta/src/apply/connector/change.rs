@@ -71,6 +71,7 @@ pub(super) fn apply_all(
         caller: &account,
         if_revision: None,
         device: None,
+        is_tool_call: false,
         seed: step.seed,
         ids_given: step.ids_given,
     };

@@ -116,7 +116,7 @@ pub(crate) fn file(step: &mut Step<'_>, file: &NewFile) -> Result<Answer, Stop> 
 }
 
 /// Takes up the chunks of a content that came whole.
-pub(super) fn prepare(
+pub(crate) fn prepare(
     step: &mut Step<'_>,
     tenant: TenantId,
     share: ShareId,

@@ -202,7 +202,8 @@ pub(super) fn keep_count(
     item: &Item,
 ) -> Result<(), Stop> {
     let Some(most) = settings(step.reader(), tenant, item.share)?.1 else { return Ok(()) };
-    if crate::query::restore::is_expiry_paused(step.reader())? {
+    // The user must be able to undo any number of an assistant's changes.
+    if step.is_tool_call || crate::query::restore::is_expiry_paused(step.reader())? {
         return Ok(());
     }
     let most = most as usize;
@@ -218,7 +219,7 @@ pub(super) fn keep_count(
 }
 
 /// Days and number of versions kept in a share: the tenant's, or tighter.
-fn settings(
+pub(crate) fn settings(
     tables: &dyn Reader,
     tenant: TenantId,
     share: ShareId,

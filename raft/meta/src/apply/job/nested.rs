@@ -37,6 +37,7 @@ impl Context<'_> {
             caller,
             if_revision: None,
             device,
+            is_tool_call: false,
             seed,
             ids_given: *ids_given,
         };

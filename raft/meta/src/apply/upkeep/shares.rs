@@ -6,7 +6,7 @@ use super::count;
 use crate::apply::quota::{self, Delta};
 use crate::apply::{Step, Stop, content, item, people, share, sync};
 use crate::table::acl::{Listed, Target};
-use crate::table::change::{ChangeKind, Changes, Turns};
+use crate::table::change::{ChangeAssistants, ChangeKind, Changes, Turns};
 use crate::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use crate::table::item::Purges;
 use crate::table::quota::QuotaTarget;
@@ -39,6 +39,7 @@ fn rows(step: &mut Step<'_>, key: (TenantId, ShareId), limit: u32) -> Result<u32
     let mut worked = conflicts(step, key, limit)?;
     worked += members(step, key, limit - worked.min(limit))?;
     worked += invitations(step, key, limit - worked.min(limit))?;
+    worked += clear::<ChangeAssistants>(step, &key, limit - worked.min(limit))?;
     worked += clear::<Changes>(step, &key, limit - worked.min(limit))?;
     worked += clear::<Turns>(step, &key, limit - worked.min(limit))?;
     worked += clear::<Listed>(step, &key, limit - worked.min(limit))?;

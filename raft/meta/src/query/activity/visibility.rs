@@ -244,6 +244,19 @@ impl<'a> Visibility<'a> {
 fn bare_event(change: &Change, name: &str, is_available: bool) -> Event {
     let Change { id, target, kind, by, at, .. } = *change;
     let (name, old_name, folder, old_folder) = (name.to_owned(), None, None, None);
-    let sender = None;
-    Event { id, target, kind, by, sender, at, name, old_name, folder, old_folder, is_available }
+    let (sender, assistant) = (None, None);
+    Event {
+        id,
+        target,
+        kind,
+        by,
+        sender,
+        assistant,
+        at,
+        name,
+        old_name,
+        folder,
+        old_folder,
+        is_available,
+    }
 }

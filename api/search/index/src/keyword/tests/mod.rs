@@ -129,9 +129,9 @@ fn highlights_show_the_best_match_and_its_page() {
         [format!("solar {filler}"), filler.clone(), "<b>Solar</b>\n\npanels!".into(), filler];
     let parts: Vec<_> =
         (1..).zip(pages).map(|(page, text)| TextPart { page: Some(page), text }).collect();
-    index.put_text(TENANT, 7, &parts, b"").unwrap();
+    index.put_text(TENANT, 7, &parts, b"record").unwrap();
     index.commit(b"").unwrap();
-    assert_eq!(index.text(7), Ok(Some(parts)));
+    assert_eq!(index.text(7), Ok(Some((parts, b"record".to_vec()))));
     let expected = |text: &str, page: Option<u32>| Some((text.to_owned(), page));
     assert_eq!(marked(&index, "solar panel", 7), expected("<b>[Solar]</b> [panels]!", Some(3)));
     assert_eq!(marked(&index, "東京都", 4), expected("[東京都]の天気は晴れです。ｶﾞｲﾄﾞ", None));

@@ -73,6 +73,7 @@ fn notify(tree: &mut Tree, author: UserId, to: UserId, target: Target, message: 
         caller: &proposal.caller,
         if_revision: None,
         device: None,
+        is_tool_call: false,
         seed: proposal.seed,
         ids_given: 0,
     };
