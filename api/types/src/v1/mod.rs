@@ -65,6 +65,7 @@ pub mod sign_in;
 pub mod sync;
 pub mod tenant_deletions;
 pub mod tenant_policies;
+pub mod text;
 pub mod transfers;
 pub mod unreadable;
 pub mod uploads;

@@ -108,6 +108,8 @@ pub(crate) struct Step<'a> {
     pub(crate) if_revision: Option<&'a [u64]>,
     /// The device that a command speaks for, where it says so.
     pub(crate) device: Option<&'a DeviceId>,
+    /// An assistant makes the command through an MCP tool.
+    pub(crate) is_tool_call: bool,
     seed: IdSeed,
     ids_given: u64,
 }
@@ -170,6 +172,7 @@ impl Step<'_> {
             caller: self.caller,
             if_revision: self.if_revision,
             device: self.device,
+            is_tool_call: self.is_tool_call,
             seed: self.seed,
             ids_given: self.ids_given,
         };
@@ -214,6 +217,7 @@ fn apply_to(
         caller: &proposal.caller,
         if_revision: proposal.if_revision.as_deref(),
         device: proposal.command.device(),
+        is_tool_call: false,
         seed: proposal.seed,
         ids_given: 0,
     };
