@@ -6,7 +6,6 @@
 
 use api_http::error::ApiError;
 use api_ops::meta::UserCaller;
-use api_ops::meta::table::acl::Target;
 use api_types::v1::error::ErrorCode;
 use axum::extract::MatchedPath;
 use http::Method;
@@ -19,6 +18,12 @@ type Routes = &'static [(&'static str, &'static str)];
 const FILE_ROUTES: Routes = &[
     ("GET", "users/me"),
     ("GET", "users/me/quota"),
+    // To a token for a folder or file, these show no share, and that item as the only shared one.
+    ("GET", "users/me/shared-items"),
+    ("GET", "users/me/shared-items/trash"),
+    ("GET", "users/me/shares"),
+    ("GET", "shares"),
+    ("GET", "shares/{id}"),
     ("POST", "files"),
     ("POST", "files/batch"),
     ("POST", "files/batch/download"),
@@ -105,17 +110,8 @@ const FILE_ROUTES: Routes = &[
     ("GET", "/ocs/v2.php/search/providers/files/search"),
 ];
 
-/// Also for a token that reaches at least one entire share.
-const SHARE_ROUTES: Routes =
-    &[("GET", "shares"), ("GET", "shares/{id}"), ("GET", "users/me/shares")];
-
-/// Also for a token that reaches all of its user's files.
-const OVERVIEW_ROUTES: Routes = &[
-    ("POST", "names"),
-    ("GET", "users/me/recent"),
-    ("GET", "users/me/shared-items"),
-    ("GET", "users/me/shared-items/trash"),
-];
+/// Also for a token that is not limited to a share, folder or file.
+const OVERVIEW_ROUTES: Routes = &[("POST", "names"), ("GET", "users/me/recent")];
 
 fn contains(routes: Routes, method: &Method, route: &str) -> bool {
     let method = if method == Method::HEAD { "GET" } else { method.as_str() };
@@ -131,17 +127,13 @@ pub(crate) fn require_route(parts: &Parts, caller: &UserCaller) -> Result<(), Ap
     }
     let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
     let route = route.strip_prefix("/api/v1/").unwrap_or(route);
-    let (lists, reason): (&[Routes], &str) = match caller.limit.and_then(|it| it.root) {
-        Some(Target::Item(_)) => (&[FILE_ROUTES], "is limited to one folder or file"),
-        Some(Target::Share(_)) => (&[FILE_ROUTES, SHARE_ROUTES], "is limited to one share"),
-        None => (&[FILE_ROUTES, SHARE_ROUTES, OVERVIEW_ROUTES], "is limited to the user's files"),
-    };
-    if lists.iter().any(|routes| contains(routes, &parts.method, route)) {
+    let has_root = caller.limit.is_some_and(|limit| limit.root.is_some());
+    if contains(FILE_ROUTES, &parts.method, route)
+        || !has_root && contains(OVERVIEW_ROUTES, &parts.method, route)
+    {
         return Ok(());
     }
-    let sentence = format!(
-        "This request is not available to a narrowed token, and yours {reason}. Such a token only \
-         reads, changes and searches files. Use the user's own sign-in instead."
-    );
+    let sentence = "A narrowed token cannot make this request. It only reads, changes and searches \
+                    the files within its limit. Use the user's own sign-in instead.";
     Err(ApiError::new(ErrorCode::PermissionDenied, sentence))
 }

@@ -215,7 +215,6 @@ async fn snapshot(
     let share = id("query", "share_id", &asked.share_id)?;
     let folder = asked.folder_id.as_deref().filter(|folder| *folder != ROOT);
     let folder = folder.map(|folder| id("query", "folder_id", folder)).transpose()?;
-    let folder = folder.or(super::place::root(&call));
     let walking = state.ops.files(&call).snapshot(share, folder).await?;
     let (tenant, is_minimal) = (call.tenant(), prefers_minimal(&headers));
     let world = state.world.clone();

@@ -129,6 +129,8 @@ pub(super) fn active_lock(resource: &Resource, view: &LockView, now: Timestamp) 
     // A lock above a shared item is shown as that item's.
     let (kept, skipped) = match &location.shared_mount {
         Some(mount) => (2, mount.depth),
+        // The paths of a token start with its folder, which is the root here.
+        None if matches!(location.token_root, Some(Target::Item(ItemId::Folder(_)))) => (0, 1),
         None => (usize::from(location.mount.is_some()), 0),
     };
     let top = resource.address.segments.iter().take(kept).map(String::as_str);

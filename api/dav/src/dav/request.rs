@@ -182,7 +182,7 @@ impl Resource {
     pub(super) fn parent(&self) -> Result<ParentRef, DavError> {
         self.found.location.parent.ok_or_else(|| match self.address.segments.len() {
             1 | 2 if self.found.location.is_shared => super::shared_items::read_only(),
-            0 | 1 if self.found.location.has_token_root => DavError::forbidden(
+            0 | 1 if self.found.location.token_root.is_some() => DavError::forbidden(
                 "Nothing can be added here. This password or token is limited to one file, or to \
                  a folder that is gone.",
             ),

@@ -119,7 +119,7 @@ fn is_deep(request: &DavRequest) -> bool {
 
 fn item_of(resource: &Resource) -> Result<ItemId, DavError> {
     let is_token_root =
-        resource.found.location.has_token_root && resource.address.segments.is_empty();
+        resource.found.location.token_root.is_some() && resource.address.segments.is_empty();
     match resource.existing()?.target {
         _ if is_token_root => Err(DavError::forbidden(
             "This password or token is limited to this folder. Work with the items in it.",

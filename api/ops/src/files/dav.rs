@@ -67,7 +67,8 @@ impl Files<'_> {
     ) -> Result<Located, OpError> {
         let read = self.read_location(layout, segments.clone(), selection);
         let located = self.run(Operation::Resolve, read).await?;
-        if located.location.has_new_names {
+        // A limited token sees too few shares to name them.
+        if located.location.has_new_names && self.call.actor.limit().is_none() {
             let call = Call::new(self.call.actor.clone());
             // A cluster that cannot write must still serve reads. The next request tries again.
             if let Err(error) = Box::pin(self.ops.propose(&call, StoreMountNames {})).await {

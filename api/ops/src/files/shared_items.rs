@@ -51,6 +51,9 @@ impl Files<'_> {
     /// Returns whether names were stored. The caller then reads again, because a concurrent request
     /// may have stored other ones first.
     pub(super) async fn store_shared_names(&self, items: &[ItemId]) -> bool {
+        if self.call.actor.limit().is_some() {
+            return false;
+        }
         let call = Call::new(self.call.actor.clone());
         for batch in items.chunks(SHARED_BATCH_MAX) {
             let command = StoreSharedNames { items: batch.to_vec() };
@@ -80,7 +83,8 @@ impl Files<'_> {
     /// For a program that mirrors a tree, and was refused a deletion in a shared item. After an
     /// error it still deletes files, but no longer tries to remove their folders.
     pub async fn note_refused_deletion(&self) -> Result<(), OpError> {
-        if !self.was_refused_within(REFUSAL_RECORD_INTERVAL).await? {
+        let may_record = self.call.actor.limit().is_none();
+        if may_record && !self.was_refused_within(REFUSAL_RECORD_INTERVAL).await? {
             // In this order, a concurrent deletion is found either here or by its own request.
             self.ops.propose(self.call, NoteRefusedDeletion {}).await?;
             self.undo_emptying(None).await?;

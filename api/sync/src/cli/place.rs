@@ -90,10 +90,6 @@ impl Place {
                     let anchor = Box::pin(anchor::in_closed_share(client, share, &names, failure));
                     Start::Item(Box::new(anchor.await?))
                 }
-                Err(failure) if failure.status == Some(403) => {
-                    let anchor = Box::pin(anchor::of_token(client, share, failure));
-                    Start::Item(Box::new(anchor.await?))
-                }
                 found => Start::Share(Box::new(found?)),
             },
         };
@@ -167,8 +163,7 @@ impl Place {
     /// path outside the item at which this place starts.
     pub(crate) fn written_path(&self, server_path: &str) -> Option<String> {
         let Some(anchor) = self.anchor() else { return Some(server_path.to_owned()) };
-        // The folder to which a token is limited has the path `/`.
-        let rest = server_path.strip_prefix(items::path(&anchor.item).trim_end_matches('/'))?;
+        let rest = server_path.strip_prefix(items::path(&anchor.item))?;
         let start: String =
             self.names[..anchor.depth].iter().flat_map(|it| ["/", it.as_str()]).collect();
         (rest.is_empty() || rest.starts_with('/')).then(|| start + rest)

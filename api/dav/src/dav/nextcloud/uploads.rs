@@ -2,7 +2,7 @@
 
 use api_ops::OpError;
 use api_ops::meta::Refusal;
-use api_ops::meta::query::dav::{PartInfo, id_bits};
+use api_ops::meta::query::dav::PartInfo;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
@@ -31,25 +31,10 @@ pub(in crate::dav) async fn serve(
             list(request, upload).await
         }
         ("DELETE", [upload, part @ ..]) if part.len() < 2 => {
-            request
-                .files()
-                .discard_multipart(stored_name(request, upload), part.first().cloned())
-                .await?;
+            request.files().discard_multipart(upload.clone(), part.first().cloned()).await?;
             Ok(StatusCode::NO_CONTENT.into_response())
         }
         _ => Err(DavError::not_allowed("This URL does not support the request's method.")),
-    }
-}
-
-/// Clients choose names that can be guessed, so the uploads of each limit are kept apart from the
-/// user's other ones. No name in a URL has a slash.
-fn stored_name(request: &DavRequest, upload: &str) -> String {
-    match request.call.actor.limit() {
-        Some(limit) => {
-            let root = limit.root.map_or(0, id_bits);
-            format!("{root:x}.{:x}/{upload}", limit.mask.bits())
-        }
-        None => upload.to_owned(),
     }
 }
 
@@ -58,7 +43,7 @@ fn total_length(request: &DavRequest) -> Option<u64> {
 }
 
 async fn start(request: &DavRequest, upload: &str) -> Result<Response, DavError> {
-    match request.files().list_parts(stored_name(request, upload)).await {
+    match request.files().list_parts(upload.to_owned()).await {
         // The Android app starts an upload again before it resumes it.
         Ok(_) => return Err(DavError::not_allowed("This upload already exists.")),
         Err(OpError::Refused(Refusal::NotFound(_))) => {}
@@ -72,7 +57,7 @@ async fn start(request: &DavRequest, upload: &str) -> Result<Response, DavError>
         let planned = Upload::plan(request, &headers, &destination, &conditions)?;
         planned.check_space(request, total_length(request)).await?;
     }
-    request.files().start_multipart(stored_name(request, upload)).await?;
+    request.files().start_multipart(upload.to_owned()).await?;
     Ok(StatusCode::CREATED.into_response())
 }
 
@@ -83,7 +68,7 @@ async fn put_part(
     body: &mut Body,
 ) -> Result<Response, DavError> {
     let expected = expected_length(request);
-    let (upload, part) = (stored_name(request, upload), part.to_owned());
+    let (upload, part) = (upload.to_owned(), part.to_owned());
     let mut write = request.files().write_part(upload, part, expected.unwrap_or(1)).await?;
     let mut received = 0;
     while let Some(bytes) = next_bytes(body).await? {
@@ -97,7 +82,7 @@ async fn put_part(
 
 /// Lists the parts that have arrived, with the properties that clients need to resume.
 async fn list(request: &DavRequest, upload: &str) -> Result<Response, DavError> {
-    let parts = request.files().list_parts(stored_name(request, upload)).await?;
+    let parts = request.files().list_parts(upload.to_owned()).await?;
     let response = |href: String, properties: &str| {
         format!(
             "<d:response><d:href>{href}</d:href><d:propstat><d:prop>{properties}</d:prop>\
@@ -123,7 +108,7 @@ async fn list(request: &DavRequest, upload: &str) -> Result<Response, DavError> 
 
 async fn assemble(request: &DavRequest, upload: &str) -> Result<Response, DavError> {
     let destination = request.destination().await?;
-    let parts = request.local_files().list_parts(stored_name(request, upload)).await?;
+    let parts = request.local_files().list_parts(upload.to_owned()).await?;
     let conditions = Conditions::check(request, &destination, None).await?;
     let destination = with_parents(request, destination, &conditions).await?;
     if destination.entry().is_some() && request.header("overwrite") == Some("F") {
@@ -138,7 +123,7 @@ async fn assemble(request: &DavRequest, upload: &str) -> Result<Response, DavErr
     planned.check_space(request, Some(size)).await?;
     let mut verifier = Verifier::new(request.header("oc-checksum"))?;
     let (to, details) = (planned.destination.clone(), planned.details.clone());
-    let source = (stored_name(request, upload), parts);
+    let source = (upload.to_owned(), parts);
     let mut assembly = request.local_files().assemble(source, to, details).await?;
     while let Some(bytes) = assembly.read().await? {
         verifier.update(&bytes);

@@ -97,7 +97,7 @@ impl Target {
         let share = items::if_readable(client.share(share_id).await)?;
         let is_file = matches!(item, Item::File(_));
         let is_shared = is_file || share.is_none() || items::has_hidden_folder(path);
-        let shared = if is_shared { items::shared_items(client).await? } else { Vec::new() };
+        let shared = if is_shared { client.shared_items().await? } else { Vec::new() };
         let mount_name = shared.iter().find(|it| it.item.id() == id).map(|it| &it.mount_name);
         let place = mount_name
             .map(|name| format!("{FOLDER_NAME}:/{name}"))

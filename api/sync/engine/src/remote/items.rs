@@ -84,11 +84,6 @@ pub fn if_readable<T>(response: Result<T, CallError>) -> Result<Option<T>, CallE
     }
 }
 
-/// Lists the items that are shared with the user. A token that is limited to a folder sees none.
-pub async fn shared_items(client: &Client) -> Result<Vec<SharedItem>, CallError> {
-    Ok(if_readable(client.shared_items().await)?.unwrap_or_default())
-}
-
 /// Returns the folders above an item, nearest first, up to one that the user cannot read.
 pub async fn readable_ancestors(client: &Client, item: &Item) -> Result<Vec<Folder>, CallError> {
     let (mut found, mut next) = (Vec::new(), parent_id(item).map(str::to_owned));

@@ -96,7 +96,7 @@ async fn list_trash(client: &Client, place: &Place) -> Result<Vec<(String, Trash
     // Two shared folders can have one path, because the folders above them are hidden.
     let is_twin =
         |it: &SharedItem| it.item.id() != start.id() && path_of(&it.item) == path_of(start);
-    if !items::shared_items(client).await?.iter().any(is_twin) {
+    if !client.shared_items().await?.iter().any(is_twin) {
         return Ok(listed);
     }
     let mut own = Vec::new();

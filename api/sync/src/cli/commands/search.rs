@@ -172,8 +172,8 @@ async fn print(desk: &Desk, client: &Client, rows: Vec<Row>) -> Result<(), Failu
     if rows.is_empty() {
         return desk.output.note("No matches.");
     }
-    let shares = items::if_readable(client.my_shares().await)?.map_or(Vec::new(), |it| it.shares);
-    let shared = items::shared_items(client).await?;
+    let shares = client.my_shares().await?.shares;
+    let shared = client.shared_items().await?;
     let mut table = Table::new(&["PATH", "PAGE", "EXCERPT"]);
     for Row { id, share_id, path, page, excerpt } in rows {
         let mut place = items::shared_place(&shared, &share_id, &path);

@@ -3,7 +3,6 @@
 use api_client::Client;
 use api_types::v1::Item;
 use api_types::v1::shared_items::{FOLDER_NAME, SharedItem};
-use api_types::v1::users::TokenLimit;
 use node_base::{FileId, FolderId, Name, NamePolicy};
 
 use super::split;
@@ -83,28 +82,9 @@ async fn by_id(client: &Client, id: &str) -> Result<Anchor, Failure> {
     let share_id = items::share_id(&item);
     let policy = match items::if_readable(client.share(share_id).await)? {
         Some(share) => items::name_policy(share.settings.name_policy),
-        None => items::shared_name_policy(&items::shared_items(client).await?, share_id),
+        None => items::shared_name_policy(&client.shared_items().await?, share_id),
     };
     Ok(Anchor { item, depth: 0, policy })
-}
-
-/// Handles a refusal to list shares. With a token that is limited to a folder or file, its name and
-/// the id of its share stand for it.
-pub(super) async fn of_token(
-    client: &Client,
-    start: &str,
-    failure: Failure,
-) -> Result<Anchor, Failure> {
-    let limit = client.me().await.ok().and_then(|me| me.limit);
-    let Some(TokenLimit { resource_id: Some(id), share_id, name, .. }) = limit else {
-        return Err(failure);
-    };
-    if [&share_id, &name].iter().any(|known| known.as_deref() == Some(start)) {
-        return by_id(client, &id).await;
-    }
-    let top = name.unwrap_or(id);
-    Err(Failure::new(Exit::NotAllowed, format!("your token is limited to '{top}'"))
-        .hint(format!("start the path there: '{top}:/'")))
 }
 
 fn only(all: &[SharedItem], found: &[&SharedItem], depth: usize) -> Result<Anchor, Failure> {

@@ -110,8 +110,8 @@ pub struct Location {
     pub has_new_names: bool,
     /// The shared items whose names are not stored yet.
     pub unnamed_items: Vec<ItemId>,
-    /// Whether the tree is that of a token which is limited to a share, folder or file.
-    pub has_token_root: bool,
+    /// The share, folder or file to which the viewer's token is limited. The tree has no other.
+    pub token_root: Option<Target>,
 }
 
 /// Where a shared item really is. Clients must not learn its depth.

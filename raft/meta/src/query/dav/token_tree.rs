@@ -22,7 +22,7 @@ pub(super) fn locate(
     root: Target,
     segments: &[String],
 ) -> Result<Location, Denied> {
-    let mut location = Location { has_token_root: true, ..Location::default() };
+    let mut location = Location { token_root: Some(root), ..Location::default() };
     let top = Chain::of_target(tables, viewer.tenant(), root)?;
     let Some(top) = top.filter(|top| !top.is_trashed()) else { return Ok(location) };
     let (share, mask) = (top.share_id, viewer.mask(tables, &top)?);
@@ -68,7 +68,7 @@ pub(super) fn locate(
 
 /// Returns what is at a path of the tree that holds only this file.
 fn beside_file(file: Entry, segments: &[String]) -> Location {
-    let mut location = Location { has_token_root: true, ..Location::default() };
+    let mut location = Location { token_root: file.target, ..Location::default() };
     let is_its_name = |name: &str| {
         file.name == name
             || Name::new(name, NamePolicy::Portable).is_ok_and(|it| it.as_str() == file.name)
