@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 15;
+pub(crate) const VERSION: u32 = 16;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -251,6 +251,9 @@ pub(crate) struct Workload {
     /// Whether backups are scheduled.
     #[serde(default)]
     pub(crate) backups: bool,
+    /// Whether a client uses a token for one folder while items move.
+    #[serde(default)]
+    pub(crate) folder_tokens: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -466,6 +469,7 @@ impl Workload {
             encryption: jobs.happens(0.3),
             backups: jobs.happens(0.2),
             comments: jobs.happens(0.3),
+            folder_tokens: jobs.happens(0.3),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

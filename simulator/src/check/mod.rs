@@ -15,6 +15,7 @@
 //! | status [`verdict`] | each chunk is readable, or recorded as lost and in the verdict |
 //! | P6 [`whole`] | asked again, keys tell the same; all there is was brought once |
 //! | P7 [`shown`] | what a guest was shown, against when it was let in and out |
+//! | P7 [`folder_tokens`] | what a narrowed token reached, against the moves and its revocation |
 //! | P8 [`order`] | a search for an order, for each share |
 //! | P8 [`set`] | what was set of people, groups, rules and devices is what is told |
 //! | jobs [`jobs`] | commits against later claims; item counts during a copy or move |
@@ -43,6 +44,7 @@ mod encryption;
 #[cfg(test)]
 mod example;
 pub(crate) mod facts;
+mod folder_tokens;
 mod holds;
 mod jobs;
 mod kept;
@@ -147,6 +149,7 @@ pub(crate) async fn after(
         |person: usize| Client::new(cluster, &history.people[person], &recorder, &patience);
     let mut violations: Vec<Violation> = history.garbled.iter().map(|what| garbled(what)).collect();
     violations.extend(jobs::check(&history.jobs));
+    violations.extend(folder_tokens::check(&history.token_rounds));
     violations.extend(links::check(&history.links));
     violations.extend(accounts::check(&history.accounts));
     violations.extend(comments::check(&history.comments));

@@ -5,6 +5,7 @@
 
 pub(crate) mod record;
 pub(crate) mod setting;
+pub(crate) mod token;
 
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::error::ErrorCode;
@@ -40,6 +41,7 @@ pub(crate) struct History {
     pub(crate) garbled: Vec<String>,
     pub(crate) jobs: Vec<JobEvent>,
     pub(crate) links: Vec<LinkEvent>,
+    pub(crate) token_rounds: Vec<token::TokenRound>,
     pub(crate) held: Vec<HeldVersion>,
     /// Each with the name of its share.
     pub(crate) saves: Vec<(String, SaveEvent)>,

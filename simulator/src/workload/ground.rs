@@ -13,6 +13,7 @@ use raft_meta::table::item::{ItemId, Parent};
 use crate::client::content::{Content, Piece};
 use crate::client::{Client, Patience};
 use crate::history::record::Recorder;
+use crate::history::token::TokenRound;
 use crate::history::{
     AccountCount, Answer, Ask, CommentEvent, HeldVersion, JobEvent, LinkEvent, SaveEvent, Seen,
     Told, UpgradeProgress,
@@ -75,6 +76,7 @@ pub(crate) struct Ground {
     rumours: Mutex<Rumours>,
     job_events: Mutex<Vec<JobEvent>>,
     link_events: Mutex<Vec<LinkEvent>>,
+    token_rounds: Mutex<Vec<TokenRound>>,
     held: Mutex<Vec<HeldVersion>>,
     saves: Mutex<Vec<(String, SaveEvent)>>,
     accounts: Mutex<Vec<AccountCount>>,
@@ -125,6 +127,14 @@ impl Ground {
 
     pub(crate) fn take_link_events(&self) -> Vec<LinkEvent> {
         std::mem::take(&mut self.link_events.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn note_token_round(&self, round: TokenRound) {
+        self.token_rounds.lock().unwrap_or_else(PoisonError::into_inner).push(round);
+    }
+
+    pub(crate) fn take_token_rounds(&self) -> Vec<TokenRound> {
+        std::mem::take(&mut self.token_rounds.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn note_save(&self, share: String, event: SaveEvent) {

@@ -12,6 +12,7 @@
 //! | [`host`] | batches, rules, permissions, invitations, hand-overs, shares' ends |
 //! | [`jobs`] | copies and moves a folder as a job; takes jobs over and uses stale leases |
 //! | [`links`] | races for the last downloads of a link; asks for what its creator may not share |
+//! | [`folder_tokens`] | uses a token for one folder, while items move in and out of it |
 //! | [`holds`] | tries every way to destroy files that are under a legal hold |
 //! | [`saves`] | saves a restricted document over WebDAV; writes to a locked file |
 //! | [`comments`] | two users comment, edit and delete, until one loses access |
@@ -37,6 +38,7 @@ mod desk;
 mod domains;
 mod encryption;
 mod filler;
+mod folder_tokens;
 mod grants;
 pub(crate) mod ground;
 mod holds;
@@ -122,6 +124,7 @@ impl Running {
             garbled,
             jobs,
             links,
+            token_rounds: self.ground.take_token_rounds(),
             held,
             saves,
             accounts: self.ground.take_accounts(),
@@ -325,6 +328,10 @@ impl Crew {
         if workload.links {
             let [owner, creator] = [1, 0].map(|person| Desk::new(self.actor(person)));
             workers.push(self.spawn_at(level::LINKS, links::run(owner, creator)));
+        }
+        if workload.folder_tokens {
+            let [owner, mover] = [1, 0].map(|person| Desk::new(self.actor(person)));
+            workers.push(self.spawn_at(level::FOLDER_TOKENS, folder_tokens::run(owner, mover)));
         }
         if workload.holds {
             workers.push(

@@ -1,0 +1,35 @@
+//! What a folder token could reach over time, and what its holder got. Items go by their names.
+
+use std::collections::BTreeSet;
+
+/// The life of one token.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct TokenRound {
+    pub(crate) share: String,
+    /// In the order in which they took effect.
+    pub(crate) reaches: Vec<Reach>,
+    pub(crate) observations: Vec<Observation>,
+}
+
+/// The state after a change, which took effect at some moment between `began` and `ended`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Reach {
+    pub(crate) began: u64,
+    /// [`NEVER`](super::NEVER) if the change was not acknowledged.
+    pub(crate) ended: u64,
+    /// The token's folder and all that is in it. Empty once the token's source is revoked.
+    pub(crate) items: BTreeSet<&'static str>,
+    pub(crate) trashed: BTreeSet<&'static str>,
+}
+
+/// A request with the token, from its first attempt to its response.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Observation {
+    pub(crate) request: String,
+    pub(crate) began: u64,
+    pub(crate) ended: u64,
+    /// The items that it read, changed or named.
+    pub(crate) reached: BTreeSet<&'static str>,
+    /// The item that it asked for, if that was not found.
+    pub(crate) missing: Option<&'static str>,
+}
