@@ -465,6 +465,14 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
             "This item was shared with you, and moving it to another share would take it from its \
              owner. Copy it instead.",
         ),
+        Refusal::TokenLimited => (
+            Code::PermissionDenied,
+            "This token is limited and does not allow this. GET /api/v1/users/me shows its limit.",
+        ),
+        Refusal::TokenRoot => (
+            Code::PermissionDenied,
+            "This token is limited to this item, and cannot move, rename or delete it.",
+        ),
         Refusal::Guest(refusal) => guest::sentence(*refusal),
         Refusal::SignInRequired => (
             Code::PermissionDenied,

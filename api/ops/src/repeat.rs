@@ -53,7 +53,9 @@ impl Ops {
         let (tenant, user) = (call.tenant(), call.user());
         let StoredResponse { status, etag, body } = told;
         let answer = KeptAnswer { request: remember.request, status, etag, body };
-        let keep = command::upkeep::KeepAnswer { tenant, user, key: remember.key, answer };
+        let key = call.actor.as_user().map(|caller| caller.stored_name(&remember.key));
+        let key = key.unwrap_or(remember.key);
+        let keep = command::upkeep::KeepAnswer { tenant, user, key, answer };
         Ok(self.propose_as_node(keep).await?.map(StoredResponse::from))
     }
 

@@ -19,7 +19,7 @@ use raft_meta::command::{self, Computed, NewChunk, Received};
 use raft_meta::outcome::{Expired, Invalid, Noun};
 use raft_meta::query::{self, Denied};
 use raft_meta::table::item::{Content, ManifestPages};
-use raft_meta::table::upload::{Cutting, UploadState, Uploads};
+use raft_meta::table::upload::{Cutting, UploadState};
 use raft_meta::{Reader, Refusal, table};
 
 use crate::call::{Call, Ops};
@@ -150,14 +150,13 @@ struct Looked {
 /// What a session expects at an index.
 fn expected(
     tables: &dyn Reader,
-    call: (TenantId, UserId),
+    viewer: &Viewer,
     upload: UploadId,
     index: u64,
 ) -> Result<Expected, Denied> {
-    let (tenant, user) = call;
+    let tenant = viewer.tenant();
     let not_found = Refusal::NotFound(Noun::Upload);
-    let row = table::get::<Uploads>(tables, &(tenant, upload))?;
-    let row = row.filter(|row| row.user == user).ok_or(not_found)?;
+    let row = query::upload::own(tables, viewer, upload)?.ok_or(not_found)?;
     if row.state != UploadState::Open {
         return Err(Refusal::Expired(Expired::Upload).into());
     }
@@ -399,14 +398,14 @@ impl Ops {
                 Err(OpError::Refused(Refusal::ChunksGone { hashes })) => hashes,
                 Err(error) => return Err(error),
             };
-            let who = (call.tenant(), call.user());
+            let tenant = call.tenant();
             for hash in BTreeSet::from_iter(gone) {
                 let chunk = bytes.get(&hash).cloned().ok_or(OpError::Unknown)?;
                 let index = chunks.iter().find(|c| c.chunk.hash == hash).map_or(0, |c| c.index);
                 let expected = self
-                    .query(&call, move |tables, _| expected(tables, who, upload, index))
+                    .query(&call, move |tables, viewer| expected(tables, viewer, upload, index))
                     .await?;
-                let new = expected.new_chunk(&self.world, ticket, who.0, chunk, Some(hash))?;
+                let new = expected.new_chunk(&self.world, ticket, tenant, chunk, Some(hash))?;
                 let written = self.write_chunks(vec![new]).await.pop();
                 let written = written.unwrap_or(Err(OpError::Unknown))?;
                 for received in chunks.iter_mut().filter(|c| c.chunk.hash == hash) {
@@ -427,7 +426,7 @@ fn look(
     told: &mut Option<bool>,
 ) -> Result<Looked, Denied> {
     let tenant = viewer.tenant();
-    let expected = expected(tables, (tenant, viewer.user()), upload, index)?;
+    let expected = expected(tables, viewer, upload, index)?;
     let Some(hash) = expected.hash.or(declared) else {
         return Ok(Looked { expected, present: false, known: false });
     };

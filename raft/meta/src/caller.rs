@@ -174,6 +174,18 @@ impl UserCaller {
         self.limit.is_some() || self.delegation.is_some()
     }
 
+    /// Returns the stored form of a name that the client chose, such as an idempotency key. Tokens
+    /// with different limits cannot reach each other's names, nor those of their user.
+    pub fn stored_name(&self, name: &str) -> String {
+        if !self.is_narrowed() {
+            return name.to_owned();
+        }
+        let account = self.delegation.map(|delegation| delegation.account);
+        let bytes = postcard::to_extend(&(self.limit, account), Vec::new());
+        let digest = blake3::hash(&bytes.expect("a limit is plain data")).to_hex();
+        format!("limit {} {name}", digest.as_str())
+    }
+
     /// Decodes the stored form of a connector.
     pub(crate) fn as_connector(&self) -> Option<ConnectorActor> {
         let id = self.service_account.as_deref().filter(|_| self.scopes == Scopes::CONNECTOR)?;

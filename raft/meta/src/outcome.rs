@@ -357,6 +357,10 @@ pub enum Refusal {
     Guest(crate::table::guest::GuestRefusal),
     #[error("a user who cannot read a share's root cannot move an item out of the share")]
     MoveOutOfShare,
+    #[error("the token is limited and does not allow this")]
+    TokenLimited,
+    #[error("a token cannot move, rename or delete the item that it is limited to")]
+    TokenRoot,
 }
 
 /// How full a quota is, for who may know: what others use is not told.

@@ -149,6 +149,7 @@ fn unless_gone<T>(result: Result<T, OpError>) -> Result<Option<T>, OpError> {
             Refusal::NotFound(_)
             | Refusal::Trashed
             | Refusal::PermissionDenied
+            | Refusal::TokenLimited
             | Refusal::Link(LinkRefusal::ContentBlocked)
             | Refusal::Guest(raft_meta::table::guest::GuestRefusal::ContentBlocked),
         )) => Ok(None),

@@ -15,8 +15,8 @@ use raft_meta::outcome::{Expired, Invalid, Noun, UploadAnswer};
 use raft_meta::query::Denied;
 use raft_meta::query::version::{self, Which};
 use raft_meta::table::item::{ChunkRef, Content, Version};
-use raft_meta::table::upload::{Cutting, Destination, UploadState, Uploads};
-use raft_meta::{Reader, Refusal, table};
+use raft_meta::table::upload::{Cutting, Destination, UploadState};
+use raft_meta::{Reader, Refusal};
 
 use super::{Files, Operation};
 use crate::call::Call;
@@ -107,8 +107,8 @@ fn outside_base() -> Refusal {
 
 /// Returns the base version of the viewer's open session, if the viewer may read it.
 fn base_version(tables: &dyn Reader, viewer: &Viewer, upload: UploadId) -> Result<Version, Denied> {
-    let row = table::get::<Uploads>(tables, &(viewer.tenant(), upload))?;
-    let row = row.filter(|row| row.user == viewer.user()).ok_or(Refusal::NotFound(Noun::Upload))?;
+    let row = raft_meta::query::upload::own(tables, viewer, upload)?;
+    let row = row.ok_or(Refusal::NotFound(Noun::Upload))?;
     if row.state != UploadState::Open {
         return Err(Refusal::Expired(Expired::Upload).into());
     }

@@ -151,7 +151,10 @@ impl Ops {
         self.query(call, move |tables, viewer| {
             let owner = (viewer.tenant(), viewer.user());
             let status = upload::status(tables, viewer.now(), owner, id, 0, missing_max)?;
-            Ok(status.ok_or(Refusal::NotFound(Noun::Upload))?)
+            match status {
+                Some(it) if upload::is_within_limit(tables, viewer, &it.upload)? => Ok(it),
+                _ => Err(Refusal::NotFound(Noun::Upload).into()),
+            }
         })
         .await
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use node_base::{FolderId, Permission, PermissionSet, ShareId, limits};
 
 use super::decide::{Decision, Level, decide, decide_membership};
-use super::{Footing, Verdict, Viewer};
+use super::{Footing, TOKEN_PERMISSIONS, Verdict, Viewer};
 use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::table;
@@ -84,7 +84,7 @@ struct Handed {
     footing: Arc<Footing>,
     /// To an item that is another's, and to one that is the viewer's.
     decisions: [Decision; 2],
-    /// False for a link visitor while the walk is still above the linked item.
+    /// False while the walk is still above the root of a link or of a token's limit.
     in_reach: bool,
     contributors_can_share: bool,
 }
@@ -171,6 +171,8 @@ fn finish(
     let allowed = decision.allowed | beside;
     let listed = match viewer.actor() {
         Actor::Connector(_) => PermissionSet::ALL,
+        Actor::User(_) if !in_reach => PermissionSet::NONE,
+        Actor::User(user) if user.is_narrowed() => allowed & TOKEN_PERMISSIONS,
         Actor::User(_) => allowed,
         Actor::Link(_) if in_reach && allowed.contains(Permission::Share) => allowed,
         Actor::Link(_) => PermissionSet::NONE,
@@ -263,9 +265,9 @@ impl<'v> FolderFilter<'v> {
             handed: Handed { footing, decisions, in_reach, contributors_can_share },
         } = self;
         let Footing { share, memberships, is_public, manages, is_guest, withheld } = &**footing;
-        let link = viewer.link().map(|visitor| visitor.root);
+        let reach = (viewer.root(), viewer.link().is_some());
         let inputs = (
-            (viewer.user(), &viewer.groups, viewer.passes_all(), viewer.cap(), link),
+            (viewer.user(), &viewer.groups, viewer.passes_all(), viewer.cap(), reach),
             (
                 share,
                 memberships,
@@ -284,7 +286,7 @@ impl<'v> FolderFilter<'v> {
     }
 
     /// Returns whether the viewer may READ the children that have this ACL of their own: those of
-    /// other owners, and its own. For a link visitor, the folder must be within the link's reach.
+    /// other owners, and its own. The folder must be within the viewer's reach.
     pub(crate) fn may_read_with(&self, entries: &[Entry], inherits: bool) -> [bool; 2] {
         let Handed { footing, decisions, in_reach, contributors_can_share } = &self.handed;
         let live: Vec<Entry> =
@@ -326,7 +328,7 @@ impl<'v> FolderFilter<'v> {
         if self.viewer.passes_all() {
             return Ok(true);
         }
-        if self.viewer.link().is_some() {
+        if self.viewer.link().is_some() || !self.handed.in_reach {
             let item = table::get::<Items>(tables, &(self.viewer.tenant(), child.item))?;
             let Some(item) = item else { return Ok(false) };
             return Ok(self.mask(tables, child.item, &item)?.contains(Permission::Read));

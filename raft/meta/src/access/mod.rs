@@ -13,6 +13,9 @@
 //! A guest has only what names it: no allow entry for everyone or for an item's owner applies, nor
 //! does a public share, and it never has more than [`GUEST_PERMISSIONS`].
 //!
+//! A link's visitor and a token with a [`TokenLimit`] have a cap: a root outside of which every
+//! verdict is empty, and a mask. A narrowed token has no administrator's role.
+//!
 //! Who was removed from a share, or whose membership expired, is found out here, at each question:
 //! nothing is rewritten when rights change.
 
@@ -34,6 +37,7 @@ use crate::outcome::Refusal;
 use crate::table::acl::{Membership, Target, Trustee};
 use crate::table::change::ListBefore;
 use crate::table::connector::RoleLimits;
+use crate::table::item::ItemId;
 use crate::table::people::{AdminRole, Principal, UserGroups, Users};
 use crate::table::share::{Member, Members, Share};
 use crate::table::{self};
@@ -45,8 +49,8 @@ pub(crate) use exposure::ExposureCheck;
 pub use filter::{FolderFilter, Memo};
 pub use pass::{Extent, Pass};
 pub(crate) use require::{
-    id_text, noun, require, require_admin, require_below, require_partner_admin,
-    require_provisioner, require_revision, require_row, require_verdict,
+    id_text, noun, require, require_admin, require_below, require_not_token_root,
+    require_partner_admin, require_provisioner, require_revision, require_row, require_verdict,
 };
 
 use filter::Lists;
@@ -54,6 +58,9 @@ use pass::Passes;
 
 /// The most that a guest can have. It can neither share nor manage permissions.
 pub const GUEST_PERMISSIONS: PermissionSet = Role::Contributor.permissions();
+
+/// The most that a narrowed token can have. A link or a grant would outlive it.
+pub const TOKEN_PERMISSIONS: PermissionSet = Role::Contributor.permissions();
 
 /// A caller with everything the evaluator needs to know of it, looked up once.
 #[derive(Debug, Clone)]
@@ -63,6 +70,8 @@ pub struct Viewer {
     groups: Vec<GroupId>,
     admin_role: Option<AdminRole>,
     is_guest: bool,
+    /// Whether the root of the token's limit is in the trash or deleted.
+    is_root_gone: bool,
     now: Timestamp,
     passes: Passes,
 }
@@ -88,11 +97,17 @@ impl Viewer {
             Actor::Link(_) | Actor::System(_) => None,
         };
         let (admin_role, is_guest) = account.unwrap_or_default();
+        let admin_role = admin_role.filter(|_| !actor.is_narrowed());
+        let is_root_gone = match actor.limit().and_then(|limit| limit.root) {
+            Some(root) => Chain::of_target(tables, key.0, root)?.is_none_or(|it| it.is_trashed()),
+            None => false,
+        };
         Ok(Self {
             actor,
             groups: groups.into_iter().map(|((_, _, group), ())| group).collect(),
             admin_role,
             is_guest,
+            is_root_gone,
             now,
             passes: Passes::default(),
         })
@@ -124,9 +139,42 @@ impl Viewer {
         }
     }
 
-    /// Returns whether the viewer's reach starts at this target. Only a link's reach is limited.
+    /// Returns the share, folder or file to which a link or a token is limited.
+    pub fn root(&self) -> Option<Target> {
+        self.link().map(|visitor| visitor.root).or_else(|| self.limit()?.root)
+    }
+
+    /// Returns the folder or file to which a token is limited. The token's paths start there.
+    pub(crate) fn root_item(&self) -> Option<ItemId> {
+        match self.limit()?.root? {
+            Target::Item(id) => Some(id),
+            Target::Share(_) => None,
+        }
+    }
+
+    /// Returns whether the viewer's reach starts at this target.
     fn reaches(&self, target: Target) -> bool {
-        self.link().is_none_or(|visitor| visitor.root == target)
+        !self.is_root_gone && self.root().is_none_or(|root| root == target)
+    }
+
+    /// Returns whether the bottom of the chain is within the viewer's reach, whatever the ACLs say.
+    pub fn covers(&self, chain: &Chain) -> bool {
+        self.reaches(Target::Share(chain.share_id))
+            || chain.items.iter().any(|(id, _)| self.reaches(Target::Item(*id)))
+    }
+
+    /// Returns whether the token has a limit whose mask lacks the permission.
+    pub fn limit_lacks(&self, permission: Permission) -> bool {
+        self.limit().is_some_and(|limit| !limit.mask.contains(permission))
+    }
+
+    /// Returns the same viewer without its token's limit. It gets no administrator's role back.
+    pub(crate) fn without_limit(&self) -> Self {
+        let mut viewer = Self { is_root_gone: false, ..self.clone() };
+        if let Actor::User(user) = &mut viewer.actor {
+            (user.limit, user.delegation) = (None, None);
+        }
+        viewer
     }
 
     pub fn tenant(&self) -> TenantId {
@@ -194,13 +242,14 @@ impl Viewer {
             return visitor.mask;
         }
         let scopes = self.actor.scopes();
-        if scopes.contains(Scope::FilesWrite) {
+        let by_scopes = if scopes.contains(Scope::FilesWrite) {
             PermissionSet::ALL
         } else if scopes.contains(Scope::FilesRead) {
             PermissionSet::READ
         } else {
             PermissionSet::NONE
-        }
+        };
+        self.limit().map_or(by_scopes, |limit| by_scopes & limit.mask)
     }
 
     /// What the viewer may do with the item at the bottom of the chain.
@@ -238,7 +287,7 @@ impl Viewer {
 /// What the evaluator found, before it is one mask.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Verdict {
-    /// What the lists allow, and what owners have beside them.
+    /// What the lists allow, and what owners have beside them. Empty outside the viewer's reach.
     pub listed: PermissionSet,
     /// Whether a stored role passes whatever the lists say.
     pub passes_all: bool,

@@ -62,10 +62,14 @@ pub(crate) fn require_verdict(
         return Err(match (verdict.uncapped().contains(permission), permission) {
             (false, _) => Refusal::PermissionDenied,
             (true, _) if step.user().is_err() => Refusal::PermissionDenied,
+            (true, _) if step.viewer()?.limit_lacks(permission) => Refusal::TokenLimited,
             (true, Permission::Read) => Refusal::ScopeMissing(Scope::FilesRead),
             (true, _) => Refusal::ScopeMissing(Scope::FilesWrite),
         }
         .into());
+    }
+    if permission == Permission::Delete {
+        require_not_token_root(step, chain)?;
     }
     if !matches!(permission, Permission::Read | Permission::Share)
         && query::job::is_locked(step.reader(), step.who()?.0, chain)?
@@ -76,6 +80,12 @@ pub(crate) fn require_verdict(
         record_pass(step, chain, permission, Extent::Itself)?;
     }
     Ok(())
+}
+
+/// Refuses to move, rename or delete the root of the caller's limit: that changes its parent.
+pub(crate) fn require_not_token_root(step: &Step<'_>, chain: &Chain) -> Result<(), Refusal> {
+    let root = step.user().ok().and_then(|user| user.limit?.root);
+    if root == Some(chain.target()) { Err(Refusal::TokenRoot) } else { Ok(()) }
 }
 
 /// Goes on, and records it, only if the caller's stored role passes what lies below the bottom of

@@ -30,14 +30,16 @@ fn key<'a>(
     proposal: &'a Proposal,
 ) -> Result<Option<(Key, &'a Remember)>, TableError> {
     Ok(match (&proposal.caller, &proposal.remember) {
-        (Caller::User(user), Some(remember)) => {
-            Some(((user.tenant, user.user, remember.key.clone()), remember))
-        }
+        (Caller::User(user), Some(remember)) => Some((user_key(user, remember), remember)),
         (Caller::Link(visitor), Some(remember)) if step.level()? >= SENDERS_LEVEL => {
             Some((visitor_key(visitor, remember), remember))
         }
         _ => None,
     })
+}
+
+pub(crate) fn user_key(user: &UserCaller, remember: &Remember) -> Key {
+    (user.tenant, user.user, user.stored_name(&remember.key))
 }
 
 /// A visitor's key is stored among those of the link's creator, which cannot contain spaces.
@@ -101,7 +103,7 @@ pub(crate) fn withdraw(
     remember: &Remember,
     answer: Answer,
 ) -> Result<(), TableError> {
-    let key = (user.tenant, user.user, remember.key.clone());
+    let key = user_key(user, remember);
     if remembered(step.reader(), step.now, &key, remember.request)? != Some(Ok(answer)) {
         return Ok(());
     }

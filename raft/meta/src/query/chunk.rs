@@ -61,7 +61,7 @@ const LISTED_MAX: usize = 1_000;
 
 /// Whether an upload of the viewer to this share may be told which chunks are [`visible`]: chunks
 /// say what files hold, so only who may READ all that lies there, or whose tenant shows everybody
-/// everything. A guest never may.
+/// everything. A guest never may, nor does the tenant's setting extend a token's limit.
 ///
 /// # Errors
 /// Only when the tables fail.
@@ -76,7 +76,8 @@ pub fn may_be_told(
     let tenant = viewer.tenant();
     let settings = table::get::<Tenants>(tables, &(tenant,))?.map(|tenant| tenant.settings);
     if settings.is_some_and(|settings| settings.dedup_scope == DedupScope::Tenant) {
-        return Ok(true);
+        let is_rooted = viewer.limit().is_some_and(|limit| limit.root.is_some());
+        return Ok(!is_rooted && !viewer.limit_lacks(Permission::Read));
     }
     let reads = |mask: PermissionSet| mask.contains(Permission::Read);
     let mut memo = Memo::new(viewer);

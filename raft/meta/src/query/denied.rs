@@ -81,6 +81,8 @@ pub(super) fn require_read_verdict(
         Ok(())
     } else if mask.is_empty() {
         Err(Refusal::NotFound(noun))
+    } else if viewer.limit_lacks(Permission::Read) {
+        Err(Refusal::TokenLimited)
     } else {
         Err(Refusal::PermissionDenied)
     }

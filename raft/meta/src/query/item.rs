@@ -8,7 +8,7 @@ use crate::chain::Chain;
 use crate::outcome::ItemView;
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::item::{ItemId, Items};
+use crate::table::item::{Item, ItemId, Items};
 use crate::tables::{Reader, TableError};
 
 /// Returns whether an item exists in this share. Checks no permission.
@@ -31,7 +31,13 @@ pub fn view(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<ItemV
         return Ok(ItemView { id: *id, item: None, path: Vec::new(), is_deleted });
     }
     masks.push(PermissionSet::ALL);
-    Ok(ItemView { id: *id, item: Some(item.clone()), path: shown(chain, &masks), is_deleted })
+    let item = Some(within_limit(viewer, *id, item.clone()));
+    Ok(ItemView { id: *id, item, path: shown(viewer, chain, &masks), is_deleted })
+}
+
+/// Returns a row without its parent if it is the root of the token's limit.
+pub(super) fn within_limit(viewer: &Viewer, id: ItemId, item: Item) -> Item {
+    Item { parent: item.parent.filter(|_| viewer.root_item() != Some(id)), ..item }
 }
 
 /// An item that the viewer may READ and that is not in the trash.
@@ -54,10 +60,12 @@ pub fn ancestors(
     id: ItemId,
 ) -> Result<Vec<(Target, String)>, Denied> {
     let chain = denied::live(tables, viewer, id)?;
-    let names = path(tables, viewer, &chain)?.into_iter().rev();
-    let folders = chain.items.iter().zip(names).skip(1);
-    let mut found: Vec<_> =
-        folders.map_while(|((id, _), name)| Some((Target::Item(*id), name?))).collect();
+    let masks = masks(tables, viewer, &chain)?.into_iter().rev();
+    let folders = chain.items.iter().zip(masks).skip(1);
+    let mut found: Vec<_> = folders
+        .take_while(|(_, mask)| mask.contains(Permission::Read))
+        .map(|((id, row), _)| (Target::Item(*id), row.name.as_str().to_owned()))
+        .collect();
     if found.len() + 1 == chain.items.len()
         && let Some(root) = Chain::root(tables, viewer.tenant(), chain.share_id)?
         && viewer.mask(tables, &root)?.contains(Permission::Read)
@@ -68,18 +76,19 @@ pub fn ancestors(
 }
 
 /// Names from the share's root down to the bottom of a chain, with nothing in the place of those
-/// that the viewer may not READ.
+/// that the viewer may not READ. A token that is limited to an item has no names above that item.
 pub fn path(
     tables: &dyn Reader,
     viewer: &Viewer,
     chain: &Chain,
 ) -> Result<Vec<Option<String>>, TableError> {
-    Ok(shown(chain, &masks(tables, viewer, chain)?))
+    Ok(shown(viewer, chain, &masks(tables, viewer, chain)?))
 }
 
-fn shown(chain: &Chain, masks: &[PermissionSet]) -> Vec<Option<String>> {
-    let names = chain.items.iter().rev().zip(masks);
+fn shown(viewer: &Viewer, chain: &Chain, masks: &[PermissionSet]) -> Vec<Option<String>> {
+    let (names, root) = (chain.items.iter().rev().zip(masks), viewer.root_item());
     names
+        .skip_while(|((id, _), _)| root.is_some_and(|root| root != *id))
         .map(|((_, item), mask)| {
             mask.contains(Permission::Read).then(|| item.name.as_str().to_owned())
         })

@@ -11,7 +11,9 @@ use crate::caller::Scope;
 use crate::chain::Chain;
 use crate::outcome::{Noun, Refusal};
 use crate::table;
-use crate::table::job::{ActiveJobs, Job, JobState, Jobs, JobsByExpiry, SubtreeLocks, TenantJobs};
+use crate::table::job::{
+    ActiveJobs, Job, JobLimits, JobState, Jobs, JobsByExpiry, SubtreeLocks, TenantJobs,
+};
 use crate::table::people::AdminRole;
 use crate::tables::{Reader, TableError};
 
@@ -103,6 +105,13 @@ pub(crate) fn administers(viewer: &Viewer, job: &Job) -> bool {
         || (job.tenant == Some(viewer.tenant()) && require_scope(viewer, JobScope::Tenant).is_ok())
 }
 
+/// A limited token has only the jobs that were started with the same limit. The results of others
+/// may name what is outside it.
+fn is_within_limit(tables: &dyn Reader, viewer: &Viewer, id: JobId) -> Result<bool, TableError> {
+    let Some(limit) = viewer.limit() else { return Ok(true) };
+    Ok(table::get::<JobLimits>(tables, &(id,))?.is_some_and(|row| row.limit == Some(limit)))
+}
+
 /// Returns a job that the viewer started or administers.
 ///
 /// # Errors
@@ -110,7 +119,9 @@ pub(crate) fn administers(viewer: &Viewer, job: &Job) -> bool {
 pub fn get(tables: &dyn Reader, viewer: &Viewer, id: JobId) -> Result<Job, Denied> {
     let job = row(tables, id)?.ok_or(Refusal::NotFound(Noun::Job))?;
     if !administers(viewer, &job) {
-        if (job.tenant, job.owner) != (Some(viewer.tenant()), Some(viewer.user())) {
+        if (job.tenant, job.owner) != (Some(viewer.tenant()), Some(viewer.user()))
+            || !is_within_limit(tables, viewer, id)?
+        {
             return Err(Refusal::NotFound(Noun::Job).into());
         }
         require_scope(viewer, JobScope::Own)?;
@@ -142,7 +153,9 @@ pub fn list(
     } else {
         let jobs = table::all::<TenantJobs>(tables, &(viewer.tenant(),))?;
         for ((_, id), owner) in jobs.into_iter().rev() {
-            if filter.scope == JobScope::Tenant || owner == Some(viewer.user()) {
+            if filter.scope == JobScope::Tenant
+                || owner == Some(viewer.user()) && is_within_limit(tables, viewer, id)?
+            {
                 offer(id, indexed(tables, id)?);
             }
         }

@@ -67,7 +67,9 @@ pub fn list(
     for (lock, is_covering) in covering.chain(below.into_iter().map(|lock| (lock, false))) {
         let Some(root) = Chain::of_target(tables, viewer.tenant(), lock.target)? else { continue };
         let is_live = root.share_id == lock.share && !root.is_trashed();
-        if is_covering || is_live && viewer.mask(tables, &root)?.contains(Permission::Read) {
+        if is_covering && viewer.covers(&root)
+            || is_live && viewer.mask(tables, &root)?.contains(Permission::Read)
+        {
             views.push(view(tables, viewer, &root, lock)?);
         }
     }

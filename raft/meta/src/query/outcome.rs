@@ -17,7 +17,7 @@ pub fn remembered(
     let key = match (viewer.actor(), viewer.actor().as_user()) {
         // A link visitor must not see the outcomes of the link's creator.
         (Actor::Link(visitor), _) => outcomes::visitor_key(visitor, remember),
-        (_, Some(user)) => (user.tenant, user.user, remember.key.clone()),
+        (_, Some(user)) => outcomes::user_key(user, remember),
         (_, None) => return Ok(None),
     };
     let remembered = outcomes::remembered(tables, viewer.now(), &key, remember.request)?;
@@ -32,9 +32,9 @@ pub fn kept(
     remember: &Remember,
 ) -> Result<Option<Result<KeptAnswer, Refusal>>, TableError> {
     match remembered(tables, viewer, remember)? {
-        Some(Ok(_)) if viewer.actor().as_user().is_none() => Ok(None),
         Some(Ok(_)) => {
-            let key = (viewer.tenant(), viewer.user(), remember.key.clone());
+            let Some(user) = viewer.actor().as_user() else { return Ok(None) };
+            let key = outcomes::user_key(user, remember);
             Ok(outcomes::kept(tables, viewer.now(), &key, remember.request)?.map(Ok))
         }
         Some(Err(refusal)) => Ok(Some(Err(refusal))),

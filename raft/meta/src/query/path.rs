@@ -7,7 +7,7 @@ use super::{children, item};
 use crate::access::Viewer;
 use crate::outcome::{Invalid, ItemView, Noun, Refusal};
 use crate::table;
-use crate::table::item::{Children, ItemId, Parent};
+use crate::table::item::{Children, ItemId, Items, Parent};
 use crate::table::share::{Share, Shares};
 use crate::tables::{Reader, TableError};
 
@@ -24,6 +24,7 @@ pub enum Resolved {
 
 /// Returns what is at `path` in a share, with one lookup per segment. Names match by the share's
 /// name policy, and empty segments are ignored. Needs READ on the item, but not on its ancestors.
+/// For a token that is limited to an item, the path starts with that item's name.
 ///
 /// # Errors
 /// `Invalid` for a path that nothing can have. The same `NotFound` for a share or item that is
@@ -48,12 +49,19 @@ pub(super) fn resolve_below(
     let segments = split(path).map_err(|reason| Refusal::invalid("path", reason))?;
     let not_found = || Denied::from(Refusal::NotFound(Noun::Path));
     let hide = |denied| match denied {
-        Denied::Refused(Refusal::NotFound(_) | Refusal::PermissionDenied) => not_found(),
+        Denied::Refused(
+            Refusal::NotFound(_) | Refusal::PermissionDenied | Refusal::TokenLimited,
+        ) => not_found(),
         other => other,
     };
     let tenant = viewer.tenant();
     let share = table::get::<Shares>(tables, &(tenant, share_id))?.ok_or_else(not_found)?;
     let mut found = start;
+    if let (None, Some(root)) = (start, viewer.root_item()) {
+        let row = table::get::<Items>(tables, &(tenant, root))?;
+        let row = row.filter(|row| row.share == share_id).ok_or_else(not_found)?;
+        found = row.parent.map(ItemId::Folder);
+    }
     for segment in segments {
         let parent = match found {
             None => None,

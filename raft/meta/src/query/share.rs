@@ -47,7 +47,7 @@ impl ShareView {
         };
         Ok(Self {
             id: chain.share_id,
-            role: roles.into_iter().map(|(_, role)| role).max(),
+            role: roles.into_iter().map(|(_, role)| role).max().filter(|_| viewer.covers(&chain)),
             mask: viewer.mask(tables, &chain)?,
             used_bytes: usage.map_or(0, |usage| usage.used_bytes),
             quota_bytes: quota.map(|quota| quota.limit_bytes),
@@ -262,7 +262,8 @@ pub fn my_invitations(
     viewer: &Viewer,
 ) -> Result<Vec<MyInvitation>, TableError> {
     let tenant = viewer.tenant();
-    let Some(me) = table::get::<Users>(tables, &(tenant, viewer.user()))? else {
+    let me = table::get::<Users>(tables, &(tenant, viewer.user()))?;
+    let Some(me) = me.filter(|_| viewer.limit().is_none()) else {
         return Ok(Vec::new());
     };
     let mut found = Vec::new();

@@ -149,9 +149,9 @@ fn trustees(viewer: &Viewer) -> impl Iterator<Item = Trustee> {
     viewer.principals().map(Trustee::from).chain([Trustee::Everyone, Trustee::CreatorOwner])
 }
 
-/// Only something with an ACL of its own can open what is closed above it.
+/// Only something with an ACL of its own, or a token's root, can be open in a closed folder.
 fn named_targets(tables: &dyn Reader, viewer: &Viewer) -> Result<BTreeSet<Target>, TableError> {
-    let mut named = BTreeSet::new();
+    let mut named: BTreeSet<Target> = viewer.root_item().map(Target::Item).into_iter().collect();
     for trustee in trustees(viewer) {
         table::scan::<Named>(tables, &(viewer.tenant(), trustee), &mut |(_, _, target), ()| {
             named.insert(target);

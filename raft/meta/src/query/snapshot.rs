@@ -39,7 +39,8 @@ struct Open {
 }
 
 impl Snapshot {
-    /// Begins a walk over a share, or over a folder with the folder itself first.
+    /// Begins a walk over a share, or over a folder with the folder itself first. For a token that
+    /// is limited to an item, a walk over the share is one over that item.
     ///
     /// # Errors
     /// Refused when the viewer sees nothing there, or it is in the trash.
@@ -50,11 +51,13 @@ impl Snapshot {
         folder: Parent,
     ) -> Result<Self, Denied> {
         let missing = if folder.is_some() { Noun::Folder } else { Noun::Share };
-        let chain = match folder {
+        let start = folder.map(ItemId::Folder).or_else(|| viewer.root_item());
+        let chain = match start {
             None => Chain::root(tables, viewer.tenant(), share)?,
-            Some(folder) => Chain::of(tables, viewer.tenant(), ItemId::Folder(folder))?,
+            Some(id) => Chain::of(tables, viewer.tenant(), id)?,
         };
-        let chain = chain.filter(|chain| chain.share_id == share);
+        let is_outside = |chain: &Chain| viewer.limit().is_some() && !viewer.covers(chain);
+        let chain = chain.filter(|chain| chain.share_id == share && !is_outside(chain));
         let chain = chain.ok_or(Refusal::NotFound(missing))?;
         let mut eyes = Eyes::new(tables, viewer);
         let sight = match chain.items.first() {
@@ -67,14 +70,18 @@ impl Snapshot {
         if chain.is_trashed() {
             return Err(Refusal::Trashed.into());
         }
-        let top = match (sight, folder) {
+        let top = match (sight, start) {
             (Sight::Itself, Some(_)) => Some(item::view(tables, viewer, &chain)?),
             _ => None,
         };
         let newest = feed::newest(tables, viewer, Stream::Share(share))?;
         let cursor = feed::cursor_at(tables, viewer, Stream::Share(share), newest)?;
         let path = item::path(tables, viewer, &chain)?;
-        let open = vec![Open { folder, path, last: None }];
+        let open = match start {
+            None => vec![Open { folder: None, path, last: None }],
+            Some(ItemId::Folder(id)) => vec![Open { folder: Some(id), path, last: None }],
+            Some(ItemId::File(_)) => Vec::new(),
+        };
         let mut walk = Self { share, top, open, cursor, unnoted: Some(chain.target()) };
         walk.note(&eyes);
         Ok(walk)

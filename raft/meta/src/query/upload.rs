@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{TenantId, Timestamp, UploadId, UserId, limits};
+use node_base::{Permission, TenantId, Timestamp, UploadId, UserId, limits};
 
-use crate::table::item::{ChunkRef, ManifestPages};
-use crate::table::upload::{Cutting, Upload, UploadState, Uploads, Wants};
+use crate::access::Viewer;
+use crate::chain::Chain;
+use crate::table::item::{ChunkRef, ItemId, ManifestPages};
+use crate::table::upload::{Cutting, Destination, Upload, UploadState, Uploads, Wants};
 use crate::table::{self};
 use crate::tables::{Reader, TableError};
 
@@ -21,6 +23,37 @@ pub struct Status {
     /// Indexes to be sent, ascending: by content, the first of each different chunk.
     pub missing: Vec<u64>,
     pub expires_at: Timestamp,
+}
+
+/// Returns a session of the viewer's user, unless the token's limit excludes its destination.
+pub fn own(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    id: UploadId,
+) -> Result<Option<Upload>, TableError> {
+    let row = table::get::<Uploads>(tables, &(viewer.tenant(), id))?;
+    let Some(upload) = row.filter(|upload| upload.user == viewer.user()) else { return Ok(None) };
+    Ok(is_within_limit(tables, viewer, &upload)?.then_some(upload))
+}
+
+/// Returns whether the token's limit, if it has one, allows writing to a session's destination.
+pub fn is_within_limit(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    upload: &Upload,
+) -> Result<bool, TableError> {
+    if viewer.limit().is_none() {
+        return Ok(true);
+    }
+    let (item, permission) = match &upload.destination {
+        Destination::New { parent, .. } => (parent.map(ItemId::Folder), Permission::Create),
+        Destination::Replace { file, .. } => (Some(ItemId::File(*file)), Permission::Write),
+    };
+    let chain = match item {
+        Some(id) => Chain::of(tables, viewer.tenant(), id)?,
+        None => Chain::root(tables, viewer.tenant(), upload.share)?,
+    };
+    Ok(!viewer.limit_lacks(permission) && chain.is_some_and(|chain| viewer.covers(&chain)))
 }
 
 /// The user's own session, with at most `limit` missing indexes from `from` on. One that is past

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::item::{Content, ItemId};
 use super::key::{KeyReader, Part};
 use super::tables;
-use crate::caller::{Remember, UserCaller};
+use crate::caller::{Delegation, Remember, TokenLimit, UserCaller};
 use crate::command::SubtreeOperation;
 use crate::outcome::{ItemView, Refusal};
 
@@ -33,6 +33,15 @@ tables! {
     /// Contents to which a job holds references, one row per step.
     StagedReferences(208, "staged_references"): (JobId, u64) => Vec<Content>,
         owner Job, archive Stays;
+    /// Only for jobs that a narrowed token started. Needs feature level 4.
+    JobLimits(780, "job_limits"): (JobId,) => JobLimit, owner Job, archive Stays;
+}
+
+/// The parts of a job's caller that [`SubtreeJob`] does not store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JobLimit {
+    pub limit: Option<TokenLimit>,
+    pub delegation: Option<Delegation>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -34,7 +34,7 @@ pub(super) fn start(step: &mut Step<'_>, name: &str) -> Result<(), Stop> {
     }
     let upload = MultipartUpload { id: step.new_id(), parts: 0, bytes: 0, active_at: step.now };
     let due = (upload.expires_at(), tenant, upload.id);
-    table::put::<MultipartDue>(step.tables, &due, &(user, name.to_owned()))?;
+    table::put::<MultipartDue>(step.tables, &due, &(user, key.2.clone()))?;
     Ok(table::put::<MultipartUploads>(step.tables, &key, &upload)?)
 }
 
@@ -112,7 +112,7 @@ fn upload_key(step: &Step<'_>, name: &str) -> Result<UploadKey, Refusal> {
         return Err(Refusal::ScopeMissing(Scope::FilesWrite));
     }
     check_name("upload", name)?;
-    Ok((caller.tenant, caller.user, name.to_owned()))
+    Ok((caller.tenant, caller.user, caller.stored_name(name)))
 }
 
 fn check_name(field: &str, name: &str) -> Result<(), Refusal> {

@@ -77,6 +77,10 @@ fn folders(step: &mut Step<'_>, place: ParentRef, path: &str) -> Result<Chain, S
     let (tenant, _) = step.who()?;
     let mut at = root(step, place)?;
     let start = at.items.len();
+    if step.user().is_ok_and(|user| user.limit.is_some()) && !step.viewer()?.covers(&at) {
+        // A path from outside a token's root would confirm the names above that root.
+        return target(step, place);
+    }
     // All names first: a bad one behind a good one would tell that the good one is there.
     let names: Result<Vec<_>, Refusal> = path.split('/').map(|text| named(text, &at)).collect();
     if names.is_err() {

@@ -76,6 +76,7 @@ fn rename(step: &mut Step<'_>, chain: &Chain, old: &Item, item: &mut Item) -> Re
     let (tenant, _) = step.who()?;
     let (id, _) = bottom(chain)?;
     let folder = chain.parent();
+    crate::access::require_not_token_root(step, chain)?;
     lock::require_unlocked(step, chain, Permission::Delete)?;
     lock::release_urls(step, chain.share_id, id)?;
     require_free(step, &folder, &item.name, Some(id))?;

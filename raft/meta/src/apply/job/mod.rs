@@ -336,6 +336,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError>
             table::delete::<TenantJobs>(step.tables, &(tenant, *id))?;
         }
         table::delete::<table::transfer::Transfers>(step.tables, &(*id,))?;
+        table::delete::<table::job::JobLimits>(step.tables, &(*id,))?;
         table::delete::<Jobs>(step.tables, &(*id,))?;
         table::delete::<JobsByExpiry>(step.tables, &(*at, *id))?;
     }

@@ -23,8 +23,8 @@ use crate::table::acl::{Listed, Target};
 use crate::table::change::Turns;
 use crate::table::item::ItemId;
 use crate::table::job::{
-    Frame, Job, JobFailure, JobState, LayerState, Phase, Progress, RawKey, StagedReferences,
-    StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
+    Frame, Job, JobFailure, JobLimit, JobLimits, JobState, LayerState, Phase, Progress, RawKey,
+    StagedReferences, StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
 };
 use crate::tables::TableError;
 use crate::{query, staging, table};
@@ -151,6 +151,10 @@ pub(super) fn start(
         references_share: None,
     };
     table::put::<SubtreeJobs>(step.tables, &(id,), &state)?;
+    if state.caller.is_narrowed() {
+        let row = JobLimit { limit: state.caller.limit, delegation: state.caller.delegation };
+        table::put::<JobLimits>(step.tables, &(id,), &row)?;
+    }
     let share = plan.source().share_id;
     table::put::<SubtreeLocks>(step.tables, &(tenant, operation.item(), id), &share)?;
     Ok(Answer::Job(id))
@@ -208,7 +212,13 @@ fn first_phase(top: ItemId) -> Phase {
 }
 
 fn load(step: &Step<'_>, id: JobId) -> Result<Option<SubtreeJob>, TableError> {
-    table::get::<SubtreeJobs>(step.reader(), &(id,))
+    let Some(mut state) = table::get::<SubtreeJobs>(step.reader(), &(id,))? else {
+        return Ok(None);
+    };
+    if let Some(row) = table::get::<JobLimits>(step.reader(), &(id,))? {
+        (state.caller.limit, state.caller.delegation) = (row.limit, row.delegation);
+    }
+    Ok(Some(state))
 }
 
 /// What a step leaves the job with.

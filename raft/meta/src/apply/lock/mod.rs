@@ -91,6 +91,7 @@ fn find(step: &Step<'_>, share: ShareId, id: LockId) -> Result<FileLock, Stop> {
     if let Some(locks) = ShareLocks::open(tables, viewer.tenant(), share, step.now)?
         && let Some(lock) = locks.all()?.into_iter().find(|lock| lock.id == id)
         && let Some(chain) = Chain::of_target(tables, viewer.tenant(), lock.target)?
+        && viewer.covers(&chain)
         && (lock.is_held_by(viewer.user()) || !viewer.mask(tables, &chain)?.is_empty())
     {
         return Ok(lock);

@@ -72,7 +72,7 @@ pub(crate) fn carry_over(
 
 /// Leaves only the caller's access, for content whose restrictions are unknown.
 pub(crate) fn make_private(step: &mut Step<'_>, item: &Chain, age: Age) -> Result<(), Stop> {
-    let permissions = step.viewer()?.verdict(step.reader(), item)?.uncapped();
+    let permissions = step.viewer()?.without_limit().verdict(step.reader(), item)?.uncapped();
     let rights = alone(step, &[item], permissions)?;
     store(step, item, rights, None, age)
 }

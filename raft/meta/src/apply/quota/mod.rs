@@ -388,7 +388,7 @@ pub(crate) fn exceeded(
     filled: Filled,
 ) -> Result<Refusal, TableError> {
     let may_know = match target {
-        QuotaTarget::User(_, user) if user == viewer.user() => true,
+        QuotaTarget::User(_, user) if user == viewer.user() => viewer.root_item().is_none(),
         QuotaTarget::User(tenant, user) => {
             if guest::payers(tables, tenant, viewer.user())?.any(|payer| payer == user) {
                 return Ok(Refusal::QuotaExceeded { level: QuotaLevel::Sponsor, filled: None });

@@ -45,8 +45,11 @@ pub(super) fn run(
     if changes.len() as u64 > max {
         return Err(Refusal::invalid("changes", Invalid::TooMany { max }).into());
     }
-    let row = device::note_seen(step, device)?;
-    crate::apply::session::bind_device(step, device, &row, false)?;
+    // A narrowed token cannot register a device, and must not change one of its user's.
+    if !step.user()?.is_narrowed() {
+        let row = device::note_seen(step, device)?;
+        crate::apply::session::bind_device(step, device, &row, false)?;
+    }
     let root = device::visible(step, share)?;
     let strategy = strategy.unwrap_or(root.share.settings.conflict_resolution);
     let mut batch = Batch { share, strategy, made: BTreeMap::new(), stated: Stated::default() };
@@ -280,6 +283,7 @@ fn rename(
 ) -> Result<SyncStatus, Stop> {
     within(step, batch, item)?;
     let chain = live(step, item, Permission::Write)?;
+    crate::access::require_not_token_root(step, &chain)?;
     let name = named(text, &chain)?;
     let settled = settle(step, (item, &chain.parent()), &name, |step, name| {
         let update = Update { name: Some(name.as_str()), ..Update::default() };

@@ -67,8 +67,12 @@ pub(crate) fn run(step: &mut Step<'_>, command: &UploadCommand) -> Result<Answer
 /// The caller's own session, in whatever state it is. Another's is not there.
 fn session(step: &Step<'_>, id: UploadId) -> Result<(TenantId, Upload), Stop> {
     let (tenant, user) = step.who()?;
-    let row = table::get::<Uploads>(step.reader(), &(tenant, id))?;
-    let own = row.filter(|upload| upload.user == user);
+    // Only a limit is worth the lookups of a viewer.
+    let own = if step.user().is_ok_and(|caller| caller.limit.is_some()) {
+        crate::query::upload::own(step.reader(), &step.viewer()?, id)?
+    } else {
+        table::get::<Uploads>(step.reader(), &(tenant, id))?.filter(|upload| upload.user == user)
+    };
     Ok((tenant, own.ok_or(Refusal::NotFound(Noun::Upload))?))
 }
 

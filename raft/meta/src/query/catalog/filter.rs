@@ -135,7 +135,8 @@ impl Catalog {
         viewer: &Viewer,
         filter: &Filter,
     ) -> Result<Vec<(ShareId, Option<ItemId>)>, Denied> {
-        if let Some(folder) = filter.folder.map(ItemId::Folder) {
+        let root = viewer.root_item().filter(|_| filter.path.is_none());
+        if let Some(folder) = filter.folder.map(ItemId::Folder).or(root) {
             let share = match item::get(tables, viewer, folder) {
                 Ok(view) => view.item.map(|item| item.share),
                 Err(Denied::Refused(_)) => None,

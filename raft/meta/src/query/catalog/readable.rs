@@ -89,6 +89,17 @@ impl Catalog {
         if !user.scopes.contains(Scope::FilesRead) && !user.scopes.contains(Scope::FilesWrite) {
             return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
         }
+        if let Some(limit) = viewer.limit() {
+            if !limit.mask.contains(Permission::Read) {
+                return Err(Refusal::TokenLimited.into());
+            }
+            // The cache holds what the user may read, whichever token asks.
+            let keys = self.readable(tables, &viewer.without_limit())?;
+            return Ok(keys.map(|keys| match limit.root {
+                Some(root) => Arc::new(self.subtree(root) & &*keys),
+                None => keys,
+            }));
+        }
         if self.is_behind_for(tables, viewer)? {
             return Ok(None);
         }
@@ -118,6 +129,15 @@ impl Catalog {
         });
         self.readers.insert(user.user, reader);
         Ok(Some(keys))
+    }
+
+    /// Returns the keys below a share or folder, or that of a file. There are none in the trash.
+    fn subtree(&self, root: Target) -> RoaringBitmap {
+        let Some(top) = self.keys.get(root) else { return RoaringBitmap::new() };
+        match root {
+            Target::Item(ItemId::File(_)) => std::iter::once(top).collect(),
+            Target::Item(ItemId::Folder(_)) | Target::Share(_) => self.descendants(top),
+        }
     }
 
     /// Evaluates the shares that changed since the reader's last query.
@@ -280,6 +300,7 @@ pub fn visible(
             viewer.note_below(Target::Share(item.share));
         }
         path.push(Some(item.name.as_str().to_owned()));
+        let item = item::within_limit(viewer, id, item);
         Ok(verdict.mask().contains(Permission::Read).then_some(Visible { id, item, path }))
     };
     items.iter().copied().map(&mut check).collect()

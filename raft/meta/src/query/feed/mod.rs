@@ -5,6 +5,7 @@
 //! finds nothing new reads the share, its feed and the caller, however large the share.
 
 mod cursor;
+mod limit;
 mod sight;
 mod tell;
 #[cfg(test)]
@@ -28,6 +29,7 @@ use crate::table::item::ItemId;
 use crate::tables::{Reader, TableError};
 
 use cursor::Position;
+pub(crate) use limit::was_inside;
 pub(crate) use sight::{Eyes, Sight};
 pub use tell::FeedEntry;
 
@@ -113,7 +115,9 @@ pub fn changes(
         if plant::on(Bug::SkipChange) && changes.last().is_some_and(together) {
             continue;
         }
-        changes.extend(tell::tell(&mut eyes, tell::Row { share, number, change: &change })?);
+        let row = tell::Row { share, number, change: &change };
+        let how = limit::report(&mut eyes, row)?;
+        changes.extend(tell::tell(&mut eyes, row, how)?);
     }
     for told in &changes {
         if eyes.passed(told.share) {
@@ -152,7 +156,8 @@ pub fn own_creations(
     let head = head(tables, viewer, stream)?;
     let from = start(tables, viewer, stream, Since::Cursor(cursor), &head)?;
     let (count, mut items) = (head.last - from, Vec::new());
-    if count > limit as u64 {
+    // The user's creations may be outside a token's limit.
+    if count > limit as u64 || viewer.limit().is_some() {
         return Ok(None);
     }
     let first = (tenant, share, from + 1);

@@ -177,13 +177,14 @@ impl<'a> Eyes<'a> {
             return Ok(above);
         }
         let (tables, viewer) = (self.tables, self.viewer);
-        let mut listed = Vec::new();
+        let mut listed = Vec::from_iter(viewer.root_item());
         table::scan::<Listed>(tables, &(viewer.tenant(), share), &mut |(_, _, id), ()| {
             listed.push(id);
             ControlFlow::Continue(())
         })?;
         for id in listed {
-            let Some(item) = table::get::<Items>(tables, &(viewer.tenant(), id))? else { continue };
+            let item = table::get::<Items>(tables, &(viewer.tenant(), id))?;
+            let Some(item) = item.filter(|item| item.share == share) else { continue };
             let Some(filter) = self.memo.folder(tables, share, item.parent)? else { continue };
             let is_open = filter.mask(tables, id, &item)?.contains(Permission::Read);
             let mut is_seen = is_open;

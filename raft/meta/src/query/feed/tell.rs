@@ -68,7 +68,7 @@ pub(super) struct Row<'a> {
 }
 
 /// How a row is told.
-enum How {
+pub(super) enum How {
     /// As it is written.
     Plain { kind: ChangeKind, subtree: bool },
     /// It was away since: created, as it is now.
@@ -79,11 +79,11 @@ enum How {
     Anew,
 }
 
-pub(super) fn tell(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<FeedEntry>, TableError> {
-    let how = match row.change.target {
-        Target::Share(_) => root(eyes, row)?,
-        Target::Item(id) => item(eyes, row, id)?,
-    };
+pub(super) fn tell(
+    eyes: &mut Eyes<'_>,
+    row: Row<'_>,
+    how: Option<How>,
+) -> Result<Option<FeedEntry>, TableError> {
     match how {
         Some(How::Plain { kind, subtree }) => {
             let is_as_now = row.change.kind == ChangeKind::Permissions;
@@ -107,10 +107,18 @@ pub(super) fn tell(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<FeedEntry
             let kind = if is_seen { ChangeKind::Permissions } else { ChangeKind::Deleted };
             let mut told = masked(row, target, kind, true);
             // Who sees nothing of the share, and perhaps never did, learns nothing but its id.
-            told.by = told.by.filter(|_| is_seen);
+            told.by = told.by.filter(|_| is_seen && eyes.viewer.root_item().is_none());
             Ok(Some(told))
         }
         None => Ok(None),
+    }
+}
+
+/// Returns how a change is reported by the permissions alone, if at all.
+pub(super) fn report(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<How>, TableError> {
+    match row.change.target {
+        Target::Share(_) => root(eyes, row),
+        Target::Item(id) => item(eyes, row, id),
     }
 }
 
@@ -182,7 +190,7 @@ fn has_arrived_since(eyes: &Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<bool, 
 }
 
 /// Whether the row's target was moved, or restored, by itself after the row.
-fn has_moved_since(eyes: &Eyes<'_>, row: Row<'_>) -> Result<bool, TableError> {
+pub(super) fn has_moved_since(eyes: &Eyes<'_>, row: Row<'_>) -> Result<bool, TableError> {
     let key = (eyes.viewer.tenant(), row.share, row.change.target);
     Ok(table::get::<Turns>(eyes.tables, &key)?.unwrap_or_default().place > row.number)
 }
@@ -261,7 +269,7 @@ fn rights(
 
 /// Whether a change of rights can have been one for the reader: what another user's membership
 /// gives is not.
-fn concerns(eyes: &Eyes<'_>, before: &ListBefore) -> bool {
+pub(super) fn concerns(eyes: &Eyes<'_>, before: &ListBefore) -> bool {
     before.member().flatten().is_none_or(|principal| eyes.viewer.is(principal))
 }
 
@@ -470,13 +478,15 @@ fn plainly(
             where_it_is(eyes, row, id, &mut told)?;
         }
     }
+    let is_root = eyes.viewer.root_item().map(Target::Item) == Some(change.target);
+    told.parent = told.parent.filter(|_| !is_root);
     let path = match &told.name {
         Some(name) => Some(path_to(eyes, row.share, told.parent, name)?),
         None => None,
     };
     let has_old = kind != ChangeKind::Created && kind == change.kind;
     if let Some((parent, name)) = change.old.as_ref().filter(|_| has_old) {
-        told.old_path = Some(path_to(eyes, row.share, *parent, name)?);
+        told.old_path = Some(path_to(eyes, row.share, parent.filter(|_| !is_root), name)?);
     }
     if kind == ChangeKind::Deleted {
         told.old_path = path;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::{FileId, Generation, Permission, Profile, Sha256, ShareId, UserId, VersionId};
 
 use crate::access::Viewer;
+use crate::caller::{TokenLimit, UserCaller};
 use crate::chain::Chain;
 use crate::command::{
     Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef, Written,
@@ -23,6 +24,8 @@ use crate::table::upload::{Writer, Writers};
 /// A cluster whose node holds an open lease.
 pub(crate) struct Tree {
     pub(crate) fixture: Fixture,
+    /// Applies to the viewers that the tree returns, not to its commands.
+    pub(crate) limit: Option<TokenLimit>,
     lease: u64,
     written: u64,
 }
@@ -34,7 +37,7 @@ impl Tree {
         let lease = fixture.index;
         let row = Writer::Lease { node: node_base::NodeId(1), opened_at: fixture.now };
         table::put::<Writers>(&mut fixture.tables, &(lease,), &row).expect("memory never fails");
-        Self { fixture, lease, written: 0 }
+        Self { fixture, limit: None, lease, written: 0 }
     }
 
     /// A content of one chunk that no content of another number shares.
@@ -87,7 +90,7 @@ impl Tree {
     }
 
     pub(crate) fn viewer(&self, user: UserId) -> Viewer {
-        let caller = self.fixture.caller(user);
+        let caller = UserCaller { limit: self.limit, ..self.fixture.caller(user) };
         Viewer::of(&self.fixture.tables, self.fixture.now, &caller).expect("memory never fails")
     }
 
@@ -105,7 +108,7 @@ impl Tree {
             let Some(chain) = chain.filter(|chain| chain.share_id == share) else { continue };
             let mask = viewer.mask(tables, &chain).expect("memory never fails");
             if !chain.is_trashed() && mask.contains(Permission::Read) {
-                seen.insert(id, Known::of(&item));
+                seen.insert(id, Known::of(&crate::query::item::within_limit(&viewer, id, item)));
             }
         }
         seen
