@@ -88,8 +88,9 @@ async fn receive(
         match files.write(target.0.clone(), target.1.clone()).await {
             Ok(write) => content = Some(Content::Placed(Box::new(write), Box::new(target))),
             // The caller may have access only to a folder that a later field names.
-            Err(OpError::Refused(Refusal::PermissionDenied | Refusal::NotFound(_)))
-                if fields.folder_id.is_none() => {}
+            Err(OpError::Refused(
+                Refusal::PermissionDenied | Refusal::TokenLimited | Refusal::NotFound(_),
+            )) if fields.folder_id.is_none() => {}
             Err(error) => return Err(error.into()),
         }
     }

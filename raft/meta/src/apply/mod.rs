@@ -58,6 +58,7 @@ pub(crate) mod share;
 pub(crate) mod sharing;
 pub(crate) mod sign_in;
 pub(crate) mod sync;
+mod token_limit;
 mod tool_call;
 mod transfer;
 pub(crate) mod upkeep;
@@ -227,6 +228,7 @@ fn apply_to(
     let outcome = step.attempt(|step| {
         admit(step, &proposal.command)?;
         levels::require(step, proposal.level())?;
+        token_limit::check_command(step, &proposal.command)?;
         deletion::require_tenant(step, &proposal.command)?;
         credential::delegation::check(step, &proposal.command)?;
         guest::check_command(step, &proposal.command)?;

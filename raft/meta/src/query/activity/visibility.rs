@@ -5,6 +5,7 @@
 //! - Of an item that has left the share, only its removal is shown, by the ACL that it had then.
 //! - A name from before the last permission change on the item or a folder above it may never have
 //!   been readable. Only the change's author and those who manage the permissions see it.
+//! - A token that is limited to a folder sees only what certainly happened inside that folder.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -14,7 +15,7 @@ use node_base::{FolderId, Name, Permission};
 use super::{Event, FolderPath};
 use crate::access::{FolderFilter, Verdict, Viewer};
 use crate::chain::Chain;
-use crate::query::link;
+use crate::query::{feed, link};
 use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::{Arrivals, Change, ChangeKind, Turned, Turns};
@@ -94,9 +95,9 @@ impl<'a> Visibility<'a> {
         if !may_read(verdict) || number < self.arrival(id)? {
             return Ok(None);
         }
-        let to = self.readable_in(id, &item, change.parent)?;
+        let to = self.readable_in((id, &item), number, change.parent)?;
         let from = match &change.old {
-            Some((parent, _)) => self.readable_in(id, &item, *parent)?,
+            Some((parent, _)) => self.readable_in((id, &item), number, *parent)?,
             None => None,
         };
         let is_subject = change.target == self.subject.target();
@@ -158,7 +159,7 @@ impl<'a> Visibility<'a> {
         let is_visible = may_read(folder.verdict)
             && folder.filter.may_read_with(&acl.entries, acl.inherits)[usize::from(is_owner)]
             && (number >= folder.access_changed || self.sees_old_names(change, folder.verdict));
-        if !is_visible {
+        if !is_visible || !self.was_inside(number, change.parent)? {
             return Ok(None);
         }
         self.note_override(folder.verdict);
@@ -184,15 +185,21 @@ impl<'a> Visibility<'a> {
     /// Returns the folder if the item is in it, or if the viewer could find the item there.
     fn readable_in(
         &mut self,
-        id: ItemId,
-        item: &Item,
+        (id, item): (ItemId, &Item),
+        number: u64,
         parent: Parent,
     ) -> Result<Option<Rc<Folder<'a>>>, TableError> {
         let Some(folder) = self.folder(parent)? else { return Ok(None) };
         let is_readable = parent == item.parent
             || (may_read(folder.verdict)
                 && may_read(folder.filter.verdict(self.tables, id, item)?));
-        Ok(is_readable.then_some(folder))
+        let is_root = self.viewer.root_item() == Some(id);
+        Ok((is_readable && (is_root || self.was_inside(number, parent)?)).then_some(folder))
+    }
+
+    fn was_inside(&mut self, number: u64, folder: Parent) -> Result<bool, TableError> {
+        self.lookups += usize::from(self.viewer.root_item().is_some());
+        feed::was_inside(self.tables, self.viewer, (self.subject.share_id, number), folder)
     }
 
     /// Returns an item and its folder, unless it has left the share.
@@ -217,7 +224,8 @@ impl<'a> Visibility<'a> {
         let id = ItemId::Folder(folder_id);
         let Some((item, above)) = self.locate(id)? else { return Ok(None) };
         let verdict = above.filter.verdict(self.tables, id, &item)?;
-        let mut path = above.path.clone();
+        let is_root = self.viewer.root_item() == Some(id);
+        let mut path = if is_root { Vec::new() } else { above.path.clone() };
         path.push(may_read(verdict).then(|| item.name.as_str().to_owned()));
         let folder = Rc::new(Folder {
             filter: above.filter.descend(self.tables, folder_id, &item)?,

@@ -265,7 +265,7 @@ fn enter_shared_item(
         match path::resolve_below(tables, viewer, share, Some(*item), &path.join("/")) {
             // What is behind a closed folder is a shared item of its own, and has no second path.
             Ok(Resolved::Item(view)) => {
-                Ok(view.path.iter().skip(depth).all(Option::is_some).then_some(view.id))
+                Ok(view.path.iter().rev().take(path.len()).all(Option::is_some).then_some(view.id))
             }
             Ok(Resolved::Root(_)) | Err(Denied::Refused(Refusal::NotFound(_))) => Ok(None),
             Err(other) => Err(other),

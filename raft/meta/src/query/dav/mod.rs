@@ -186,7 +186,8 @@ pub fn multipart_upload(
     viewer: &Viewer,
     name: &str,
 ) -> Result<MultipartUpload, Denied> {
-    let key = (viewer.tenant(), viewer.user(), name.replace('\0', "\u{1}"));
+    let user = viewer.actor().as_user().ok_or(Refusal::NotFound(Noun::Upload))?;
+    let key = (user.tenant, user.user, user.stored_name(&name.replace('\0', "\u{1}")));
     let upload = table::get::<MultipartUploads>(tables, &key)?;
     let upload = upload.filter(|upload| viewer.now() < upload.expires_at());
     Ok(upload.ok_or(Refusal::NotFound(Noun::Upload))?)
