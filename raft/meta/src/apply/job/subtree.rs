@@ -283,6 +283,10 @@ fn work(
     rows: usize,
 ) -> Result<Outcome, Stop> {
     query::people::admit(step.reader(), &state.caller)??;
+    if state.caller.is_narrowed() {
+        // The job ends with the credential or the delegation that its token came from.
+        query::people::admit_actor(step.reader(), step.now, &state.caller.clone().into())??;
+    }
     let lock = (state.caller.tenant, state.operation.item(), id);
     // The job's own lock must not refuse it, and the overlay drops the checks' audit events.
     let (tables, context) = nested::split(step);

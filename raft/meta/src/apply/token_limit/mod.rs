@@ -14,7 +14,7 @@ use crate::command::comment::CommentCommand;
 use crate::command::dav::DavCommand;
 use crate::command::lock::LockCommand;
 use crate::command::save::SaveCommand;
-use crate::command::{Command, JobCommand, People, SyncCommand};
+use crate::command::{Command, JobCommand, SyncCommand};
 use crate::outcome::Refusal;
 
 pub(super) fn check_command(step: &Step<'_>, command: &Command) -> Result<(), Refusal> {
@@ -59,13 +59,12 @@ fn is_allowed(user: &UserCaller, command: &Command) -> bool {
             | DavCommand::PutPart { .. }
             | DavCommand::DiscardMultipart { .. },
         ) => has(user, Permission::Write) || has(user, Permission::Create),
-        // These change the user's own state, of which a limited token sees only a part.
-        Command::People(People::SetFavorite { .. })
-        | Command::Dav(
+        // These rewrite the user's WebDAV names, so the token must see all shares.
+        Command::Dav(
             DavCommand::StoreMountNames { .. }
             | DavCommand::StoreSharedNames { .. }
             | DavCommand::NoteRefusedDeletion { .. },
-        ) => user.limit.is_none(),
+        ) => user.limit.is_none_or(|limit| limit.root.is_none()) && has(user, Permission::Read),
         _ => false,
     }
 }
