@@ -1,0 +1,144 @@
+"""The package's exceptions, and their construction from error responses."""
+
+from typing import Any
+
+import httpx
+
+RETRY_AFTER_SECONDS_MAX = 120
+
+
+class ScaiDriveError(Exception):
+    """The base class of this package's exceptions."""
+
+
+class NetworkError(ScaiDriveError):
+    """No complete response arrived. A write may or may not have taken effect."""
+
+
+class IntegrityError(ScaiDriveError):
+    """Content does not match its hash, or a local file changed during its transfer."""
+
+
+class ApiError(ScaiDriveError):
+    """The server rejected a request. Branch on the subclass or on `code`, not on the message."""
+
+    status: int = 0
+    code: str | None = None
+    """The API's or OAuth's error code. `None` if the response came from a proxy."""
+    request_id: str | None = None
+    retry_after: int | None = None
+    """The seconds that the server asked the client to wait."""
+    details: dict[str, Any]
+    """The response's `error` object, with fields such as `conflict` and `history_replaced`."""
+
+
+class AuthenticationError(ApiError):
+    """The token is invalid, expired or revoked."""
+
+
+class TokenExchangeError(ApiError):
+    """The server refused to issue a token. `code` is OAuth's, such as `invalid_target`."""
+
+
+class PermissionDeniedError(ApiError):
+    """A permission or scope is missing, or a hold forbids the change."""
+
+
+class NotFoundError(ApiError):
+    """The item does not exist, is in the trash, or is not visible with this token."""
+
+
+class ConflictError(ApiError):
+    """The request contradicts the current state."""
+
+
+class NameConflictError(ConflictError):
+    """The folder already has an item with this name."""
+
+
+class VersionConflictError(ConflictError):
+    """The file has a newer version. The upload is kept in the conflict `details["conflict"]`."""
+
+
+class CursorExpiredError(ApiError):
+    """The change feed cannot continue from this cursor. Call `ChangeFeed.reset`."""
+
+
+class ValidationError(ApiError):
+    """The request is malformed or exceeds a limit."""
+
+
+class LockedError(ApiError):
+    """Another user has locked the item."""
+
+
+class RateLimitedError(ApiError):
+    """A rate limit still applied after all retries."""
+
+
+class QuotaExceededError(ApiError):
+    """A quota or budget is used up."""
+
+
+class IndexBehindError(ApiError):
+    """The search index did not reach the awaited write in time."""
+
+
+class UnavailableError(ApiError):
+    """The server, or a system behind it, still failed after all retries."""
+
+
+_BY_CODE: dict[str, type[ApiError]] = {
+    "CURSOR_EXPIRED": CursorExpiredError,
+    "INDEX_BEHIND": IndexBehindError,
+    "NAME_CONFLICT": NameConflictError,
+    "TRASHED": NotFoundError,
+    "VERSION_CONFLICT": VersionConflictError,
+}
+_BY_STATUS: dict[int, type[ApiError]] = {
+    400: ValidationError,
+    401: AuthenticationError,
+    403: PermissionDeniedError,
+    404: NotFoundError,
+    409: ConflictError,
+    412: ConflictError,
+    413: ValidationError,
+    422: ValidationError,
+    423: LockedError,
+    429: RateLimitedError,
+    507: QuotaExceededError,
+}
+
+
+def error_from_response(response: httpx.Response) -> ApiError:
+    """Converts an error response of the API, the OAuth endpoint or a proxy."""
+    status = response.status_code
+    kind = _BY_STATUS.get(status, UnavailableError if status >= 500 else ApiError)
+    try:
+        body = response.json()
+    except ValueError:
+        body = None
+    details = body.get("error") if isinstance(body, dict) else None
+    if isinstance(details, dict) and "code" in details:
+        kind, message = _BY_CODE.get(details["code"], kind), _describe(body.get("detail"))
+    elif isinstance(details, str):
+        kind = kind if status == 429 or status >= 500 else TokenExchangeError
+        message, details = body.get("error_description", ""), {"code": details}
+    else:
+        message, details = f"{response.request.url.host} responded with status {status}.", {}
+        if response.is_redirect:
+            message += f" It redirects to {response.headers.get('location')}; use that address."
+    code = details.get("code")
+    error = kind(f"{message} ({code})" if code else message)
+    error.status, error.code, error.details = status, code, details
+    error.request_id = response.headers.get("x-request-id")
+    if (seconds := response.headers.get("retry-after", "")).isdecimal():
+        error.retry_after = min(int(seconds), RETRY_AFTER_SECONDS_MAX)
+    return error
+
+
+def _describe(detail: Any) -> str:
+    if not isinstance(detail, list):
+        return str(detail)
+    fields = ((".".join(map(str, field["loc"][1:])), field["msg"]) for field in detail)
+    return "; ".join(f"{path}: {message}" if path else message for path, message in fields)

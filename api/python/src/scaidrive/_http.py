@@ -1,0 +1,156 @@
+"""Authenticated requests, and the rules for repeating them."""
+
+import json
+import random
+import secrets
+import ssl
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote
+
+import httpx
+
+from ._errors import (
+    ApiError,
+    AuthenticationError,
+    NetworkError,
+    NotFoundError,
+    RateLimitedError,
+    ScaiDriveError,
+    UnavailableError,
+    error_from_response,
+)
+from ._models import Token
+
+TokenSource = Callable[[str | None], Token]
+"""Returns the current token. The argument is a token that the server has just rejected."""
+
+
+@dataclass(frozen=True)
+class RetryPolicy:
+    """How often a request is sent, and the pauses between attempts in seconds."""
+
+    attempts: int = 8
+    first_pause: float = 0.1
+    longest_pause: float = 20.0
+
+    def pause_after(self, attempt: int, error: ScaiDriveError) -> float | None:
+        """Returns the pause after the failed `attempt`, counted from 1, or `None` to give up."""
+        is_transient = isinstance(error, NetworkError | RateLimitedError | UnavailableError)
+        if attempt >= self.attempts or not is_transient or _is_certificate_error(error):
+            return None
+        requested = (error.retry_after or 0) if isinstance(error, ApiError) else 0
+        # A lasting outage, such as full drives, is reported at once.
+        if isinstance(error, UnavailableError) and requested > self.longest_pause:
+            return None
+        pause = min(self.first_pause * 2.0 ** min(attempt - 1, 16), self.longest_pause)
+        return max(random.uniform(pause / 2, pause), requested)
+
+
+def _is_certificate_error(error: BaseException | None) -> bool:
+    while error and not isinstance(error, ssl.SSLCertVerificationError):
+        error = error.__cause__ or error.__context__
+    return error is not None
+
+
+def segment(identifier: str) -> str:
+    """Escapes an id, so that one from an untrusted source cannot select another route."""
+    if not identifier.strip("."):
+        raise ValueError(f"{identifier!r} is not an id")
+    return quote(identifier, safe="")
+
+
+def without_none(values: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if value is not None}
+
+
+@dataclass(frozen=True)
+class Session:
+    """A connection pool with one identity. Without `tokens`, requests are anonymous."""
+
+    http: httpx.Client
+    url: str
+    retry: RetryPolicy
+    tokens: TokenSource | None
+
+    def call(self, method: str, path: str, body: Any = None, /, **query: Any) -> Any:
+        """Sends and returns JSON."""
+        return read_json(self.send(method, path, body=body, query=query))
+
+    def send(
+        self,
+        method: str,
+        path: str,
+        *,
+        body: Any = None,
+        query: Mapping[str, Any] | None = None,
+        headers: Mapping[str, str] | None = None,
+        is_repeatable: bool = False,
+        wait: float = 0,
+        stream: bool = False,
+    ) -> httpx.Response:
+        """Sends bytes or JSON until the request succeeds or the retry policy gives up.
+
+        All attempts of a POST share an idempotency key, unless it `is_repeatable` by nature.
+        `wait` extends the timeout by the seconds for which the server may hold the request.
+        """
+        headers = dict(headers or {})
+        if method == "POST" and not is_repeatable:
+            headers["Idempotency-Key"] = secrets.token_hex(16)
+        if isinstance(body, bytes):
+            headers.setdefault("Content-Type", "application/octet-stream")
+        elif body is not None:
+            headers["Content-Type"] = "application/json"
+            body = json.dumps(body, allow_nan=False, separators=(",", ":")).encode()
+        timeout = httpx.Timeout(self.http.timeout)
+        timeout.read = timeout.read and timeout.read + wait
+        url, params = f"{self.url}/api/v1{path}", without_none(query or {}) or None
+        request = self.http.build_request(
+            method, url, params=params, content=body, headers=headers, timeout=timeout
+        )
+        attempt, may_have_succeeded = 0, False
+        token, may_renew = self._token(None), True
+        while True:
+            try:
+                return self._attempt(request, token, stream)
+            except AuthenticationError:
+                if not may_renew or (renewed := self._token(token)) == token:
+                    raise
+                token, may_renew = renewed, False
+            except (ApiError, NetworkError) as error:
+                if method == "DELETE" and may_have_succeeded and isinstance(error, NotFoundError):
+                    return httpx.Response(204)
+                attempt += 1
+                if (pause := self.retry.pause_after(attempt, error)) is None:
+                    raise
+                may_have_succeeded |= not isinstance(error, RateLimitedError)
+                time.sleep(pause)
+                token = self._token(None)
+
+    def _token(self, rejected: str | None) -> str | None:
+        return self.tokens(rejected).access_token if self.tokens else None
+
+    def _attempt(self, request: httpx.Request, token: str | None, stream: bool) -> httpx.Response:
+        if token is not None:
+            # The HTTP library's error for an invalid header would quote the secret.
+            if not (token and token.isascii() and token.isprintable() and " " not in token):
+                raise ValueError("the token is empty, or has spaces or invalid characters")
+            request.headers["Authorization"] = f"Bearer {token}"
+        try:
+            response = self.http.send(request, stream=stream)
+            if response.is_success:
+                return response
+            response.read()
+        except httpx.RequestError as error:
+            raise NetworkError(f"No response from {self.url}: {error!r}") from error
+        raise error_from_response(response)
+
+
+def read_json(response: httpx.Response) -> Any:
+    try:
+        return response.json() if response.content else None
+    except ValueError as error:
+        message = f"{response.request.url} did not return JSON. Check the server's address."
+        raise ScaiDriveError(message) from error

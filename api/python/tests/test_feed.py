@@ -1,0 +1,67 @@
+"""Listings and the change feed."""
+
+from concurrent.futures import ThreadPoolExecutor
+from threading import Event
+
+import httpx
+import pytest
+from conftest import Forward, Wire
+
+import scaidrive
+from scaidrive import Client, Folder
+
+
+def small_pages(request: httpx.Request, forward: Forward) -> httpx.Response:
+    if request.method == "GET" and request.url.path.endswith(("/changes", "/children", "/shares")):
+        request.url = request.url.copy_set_param("limit", 2)
+    return forward(request)
+
+
+def test_listings_and_the_feed_continue_over_pages(client: Client, share: str, wire: Wire) -> None:
+    wire.intercept = small_pages
+    feed = client.changes(share, cursor="latest")
+    names = ["a", "b #&%", "c\u2028line", "d", "é"]
+    for name in names:
+        client.create_folder(name, share)
+    assert [item.name for item in client.children(share)] == names
+    assert sorted(item.name for item in client.walk(share)) == names
+    assert client.find("/b #&%", share).name == "b #&%"
+    assert share in [it.id for it in client.shares()]
+    for handled, name in enumerate(names, 1):
+        assert next(feed).name == name
+        resumed = [change.name for change in client.changes(share, cursor=feed.cursor)]
+        assert resumed in (names[handled:], names[handled - 1 :])
+    assert resumed == [] and list(feed) == []
+
+
+def test_a_following_feed_waits(client: Client, folder: Folder, wire: Wire) -> None:
+    feed, is_polling = client.changes(folder.share_id, cursor="latest", follow=True), Event()
+
+    def note_poll(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if "wait" in request.url.params:
+            is_polling.set()
+        return forward(request)
+
+    wire.intercept = note_poll
+    with ThreadPoolExecutor() as pool:
+        change = pool.submit(next, feed)
+        was_polling = is_polling.wait(60)
+        client.create_folder("new", folder)
+        assert was_polling and change.result().new_path == "/Project/new"
+
+
+def test_an_expired_feed_is_reset(client: Client, folder: Folder, wire: Wire) -> None:
+    feed = client.changes(folder.share_id)
+    expired = {"detail": "Expired.", "error": {"code": "CURSOR_EXPIRED", "history_replaced": True}}
+    wire.intercept = lambda *_: httpx.Response(410, json=expired)
+    with pytest.raises(scaidrive.CursorExpiredError) as raised:
+        next(feed)
+    assert raised.value.details["history_replaced"]
+    wire.intercept = lambda *_: httpx.Response(200, content=b'{"id": "fld_1"}\n{"cur')
+    with pytest.raises(scaidrive.NetworkError):
+        list(feed.reset())
+    assert feed.cursor is None
+    wire.intercept = small_pages
+    assert [item.id for item in feed.reset()] == [folder.id]
+    client.rename(folder, "Renamed")
+    assert [(change.change_type, change.name) for change in feed] == [("renamed", "Renamed")]

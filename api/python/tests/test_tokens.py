@@ -1,0 +1,91 @@
+"""Token exchange, and the client with a token for one folder."""
+
+import random
+import time
+from pathlib import Path
+
+import httpx
+import pytest
+from conftest import Wire
+
+import scaidrive
+from scaidrive import Client, Folder
+
+
+def test_a_folder_token_works_inside_its_folder(
+    client: Client, folder: Folder, wire: Wire, tmp_path: Path
+) -> None:
+    outside = client.upload(b"lighthouse outside", "outside.txt", folder.share_id)
+    narrowed = client.narrow(folder)
+    feed = narrowed.changes(cursor="latest")
+    content = random.Random(20).randbytes(1_000_000)
+    inner = narrowed.create_folder("inner")
+    file = narrowed.move(narrowed.upload(content, "a.bin"), inner)
+    wire.clear()
+    file = narrowed.update(file, content + b"more")
+    assert wire.sent < 10_000
+    narrowed.download(narrowed.find("/Project/inner/a.bin").id, tmp_path / "a")
+    assert (tmp_path / "a").read_bytes() == content + b"more"
+    client.update(outside, b"lighthouse, still outside")
+    assert {change.resource_id for change in feed} == {inner.id, file.id}
+    assert [item.path for item in narrowed.walk()] == ["/Project/inner", "/Project/inner/a.bin"]
+    assert [item.id for item in feed.reset()] == [folder.id, inner.id, file.id]
+    assert [item.id for item in narrowed.children()] == [inner.id]
+    note = narrowed.upload(b"lighthouse inside", "note.txt")
+    found = narrowed.passages("lighthouse", wait_for=note, wait_seconds=60)
+    assert [passage.path for passage in found] == ["/Project/note.txt"]
+    with pytest.raises(scaidrive.NotFoundError):
+        narrowed.read(outside)
+    with pytest.raises(scaidrive.TokenExchangeError, match="invalid_target"):
+        narrowed.narrow(folder.share_id)
+
+
+def test_permissions_are_narrowed(client: Client, folder: Folder) -> None:
+    with pytest.raises(scaidrive.PermissionDeniedError):
+        client.narrow(folder, permissions=["READ"]).upload(b"a", "a")
+    dropped = client.narrow(folder, permissions=["CREATE"]).upload(b"a", "a")
+    assert dropped.name == "" and client.read(dropped.id) == b"a"
+    with pytest.raises(ValueError, match="non-empty"):
+        client.narrow(folder, permissions=[])
+    with pytest.raises(scaidrive.TokenExchangeError, match="3,?600"):
+        client.narrow(folder, expires_in=100_000)
+
+
+def test_tokens_are_renewed(
+    client: Client, folder: Folder, wire: Wire, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    narrowed = client.narrow(folder, expires_in=1000).narrow(permissions=["READ"], expires_in=500)
+    assert narrowed.token().access_token not in repr(narrowed.token())
+    now, route = time.time(), f"/folders/{folder.id}"
+    for elapsed, exchanges in [(0, 0), (450, 1), (900, 2)]:
+        monkeypatch.setattr(time, "time", lambda elapsed=elapsed: now + elapsed)
+        wire.clear()
+        narrowed.folder(folder)
+        assert wire.paths == ["/auth/token"] * exchanges + [route]
+    wire.clear()
+    wire.intercept = lambda request, forward: (
+        httpx.Response(401) if len(wire.paths) == 1 else forward(request)
+    )
+    narrowed.folder(folder)
+    assert wire.paths == [route, "/auth/token", route]
+
+
+def test_acting_for_a_user_ends_with_the_key(
+    admin: Client, client: Client, folder: Folder, url: str
+) -> None:
+    user = client.request("GET", "/users/me")["id"]
+    group = admin.request("POST", "/admin/groups", {"name": folder.id})["id"]
+    scopes = ["files:read", "files:write", "users:act"]
+    account = {"name": folder.id, "scopes": scopes, "acts_for_group_id": group}
+    account_id = admin.request("POST", "/admin/service-accounts", account)["id"]
+    keys = f"/admin/service-accounts/{account_id}/keys"
+    key = admin.request("POST", keys, {"name": "test"})
+    with Client(url, key["secret"]) as backend:
+        with pytest.raises(scaidrive.TokenExchangeError):
+            backend.act_for(user)
+        admin.request("POST", f"/admin/groups/{group}/members", {"user_id": user})
+        acting = backend.act_for(user, folder)
+        assert client.file(acting.upload(b"a", "a")).path == "/Project/a"
+        admin.request("DELETE", f"{keys}/{key['id']}")
+        with pytest.raises(scaidrive.TokenExchangeError):
+            acting.folder(folder)

@@ -1,0 +1,165 @@
+"""Chunking, uploads and downloads."""
+
+import hashlib
+import io
+import random
+from pathlib import Path
+
+import httpx
+import pytest
+from conftest import Forward, Wire
+
+import scaidrive
+from scaidrive import Client, Folder, _chunking, _upload
+
+MB = 1_000_000
+
+
+def noise(seed: int, size: int) -> bytes:
+    return random.Random(seed).randbytes(size)
+
+
+def first_size_by_definition(content: bytes) -> int:
+    rolling = 0
+    for position in range(_chunking.SIZE_MIN, len(content) // 2 * 2):
+        rolling = (2 * rolling + _chunking.GEAR[content[position]]) % 2**64
+        is_small = position < _chunking.SIZE_AVERAGE
+        if not rolling & (_chunking.MASK_SMALL if is_small else _chunking.MASK_LARGE):
+            return position
+    return len(content)
+
+
+def test_boundaries_at_the_edges_of_blocks_follow_the_definition() -> None:
+    content = noise(1, MB)
+    boundary = next(_chunking.split(io.BytesIO(content)))[0].size
+    trigger = content[boundary - 47 : boundary + 1]
+    for edge in (_chunking.SIZE_MIN, _chunking.SIZE_MIN + _chunking._BLOCK):
+        for position in (edge - 1, edge, edge + 1, edge + 30, edge + 46, edge + 47):
+            for rest in (0, 1, 2):
+                sample = bytes(position - 47) + trigger + bytes(rest)
+                first, _ = next(_chunking.split(io.BytesIO(sample)))
+                assert first.size == first_size_by_definition(sample), (position, rest)
+
+
+def test_chunks_are_those_of_the_server(client: Client, folder: Folder, wire: Wire) -> None:
+    content = noise(2, 5 * MB) + bytes(2 * MB) + noise(3, 300_001)
+    empty = client.upload(b"", "by the server", folder)
+    assert client.read(empty) == b""
+    client.request("PUT", f"/files/{empty.id}/content", content)
+    wire.clear()
+    copy = client.upload(content, "by the client", folder)
+    assert wire.sent < 5_000
+    assert copy.checksum_sha256 == hashlib.sha256(content).hexdigest()
+    assert client.read(copy) == content
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_random_edits_send_little_more_than_their_size(
+    client: Client, folder: Folder, wire: Wire, seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Small limits make these files take the paths of very large ones.
+    monkeypatch.setattr(_upload, "DECLARED_CHUNKS_MAX", 5)
+    monkeypatch.setattr(_upload, "SIGNED_BLOCKS_MAX", 200)
+    monkeypatch.setattr(_upload, "BATCH_BYTES", MB)
+    rng = random.Random(100 + seed)
+    content = bytearray(rng.randbytes(4 * MB))
+    file = client.upload(bytes(content), "disk.img", folder)
+    added = 0
+    for start in (rng.randrange(3 * MB), rng.randrange(3 * MB), 0, 5 * MB):
+        new = rng.randbytes(rng.choice([0, 1, 50_000]))
+        content[start : start + rng.choice([0, 1, 50_000, 400_000])] = new
+        added += len(new)
+    wire.clear()
+    file = client.update(file, io.BytesIO(content))
+    assert wire.sent < added + 40_000
+    assert file.version == 2 and client.read(file) == content
+
+
+def test_a_version_with_fixed_chunks_is_reused(
+    client: Client, folder: Folder, wire: Wire, tmp_path: Path
+) -> None:
+    content, size = noise(4, 2 << 20), 1 << 20
+    request = {"share_id": folder.share_id, "file_name": "a", "file_size": 2 * size}
+    session = client.request("POST", "/uploads", request | {"chunk_size": size})["session_id"]
+    for index in range(2):
+        client.request("PUT", f"/uploads/{session}/chunks/{index}", content[index * size :][:size])
+    file = client.file(client.request("POST", f"/uploads/{session}/complete")["id"])
+    (tmp_path / "a").write_bytes(content)
+    wire.clear()
+    client.download(file, tmp_path / "a")
+    client.update(file, b"new" + content)
+    assert wire.sent + wire.received < 60_000
+    assert client.read(file) == b"new" + content
+
+
+@pytest.mark.parametrize("settings", [{"conflict_resolution": "CLIENT_WINS"}, {"max_versions": 1}])
+def test_a_concurrent_edit_is_not_overwritten(client: Client, share: str, settings: dict) -> None:
+    client.request("PATCH", f"/shares/{share}", {"settings": settings})
+    file = client.upload(noise(5, 9_000), "plan.txt", share)
+    client.update(client.update(file, b"theirs"), b"theirs, again")
+    with pytest.raises(scaidrive.VersionConflictError) as raised:
+        client.update(file, noise(5, 9_000) + b"mine")
+    assert raised.value.details["conflict"]["resource_id"] == file.id
+    with pytest.raises(scaidrive.NameConflictError):
+        client.upload(b"mine", "plan.txt", share)
+    assert client.read(file) == b"theirs, again"
+
+
+def test_a_source_that_changes_is_not_stored(client: Client, folder: Folder, wire: Wire) -> None:
+    source = io.BytesIO(noise(6, 1_000))
+
+    def edit_source(request: httpx.Request, forward: Forward) -> httpx.Response:
+        source.getbuffer()[:4] = b"edit"
+        return forward(request)
+
+    wire.intercept = edit_source
+    with pytest.raises(scaidrive.IntegrityError):
+        client.upload(source, "a", folder)
+    with pytest.raises(scaidrive.ApiError, match="EXPIRED"):
+        client.request("GET", wire.paths[-1])
+    assert list(client.children(folder)) == []
+
+
+def test_plain_chunks_replace_a_failing_delta(client: Client, folder: Folder, wire: Wire) -> None:
+    file = client.upload(noise(7, 9_000), "a", folder)
+    wire.intercept = lambda request, forward: (
+        httpx.Response(503) if request.url.path.endswith("/delta") else forward(request)
+    )
+    assert client.read(client.update(file, noise(7, 9_000) + b"!")) == noise(7, 9_000) + b"!"
+    assert any(path.endswith("/delta") for path in wire.paths)
+
+
+def test_a_download_reuses_and_replaces_the_local_file(
+    client: Client, folder: Folder, wire: Wire, tmp_path: Path
+) -> None:
+    content, local = noise(8, 6 * MB), tmp_path / "disk.img"
+    file = client.download(client.upload(content, "disk.img", folder).id, local)
+    assert local.read_bytes() == content
+    local.chmod(0o600)
+    edited = content[:MB] + b"inserted" + content[MB:]
+    client.update(file, edited)
+    wire.clear()
+    assert client.download(file, local).version == 2
+    assert wire.received < 1.5 * MB
+    assert local.read_bytes() == edited and local.stat().st_mode & 0o777 == 0o600
+    assert client.read(file, version=1) == content
+
+
+@pytest.mark.parametrize("fault", ["corrupt response", "local edit"])
+def test_a_failed_download_leaves_the_local_file(
+    client: Client, folder: Folder, wire: Wire, tmp_path: Path, fault: str
+) -> None:
+    file, local = client.upload(b"remote", "a", folder), tmp_path / "a"
+    local.write_bytes(b"mine")
+
+    def disturb(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if request.url.path.endswith("/content"):
+            if fault == "corrupt response":
+                return httpx.Response(206, content=b"remotE")
+            local.write_bytes(b"mine, edited")
+        return forward(request)
+
+    wire.intercept = disturb
+    with pytest.raises(scaidrive.IntegrityError):
+        client.download(file, local)
+    assert local.read_bytes().startswith(b"mine") and list(tmp_path.iterdir()) == [local]
