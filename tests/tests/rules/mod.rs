@@ -4,6 +4,7 @@
 //! succeeds then, each earlier refusal was caused by its restriction.
 
 mod keys;
+mod narrowed;
 mod outsiders;
 mod probes;
 mod routes;

@@ -234,7 +234,7 @@ fn is_same(one: &Row, other: &Row) -> bool {
     one.method == other.method && one.url == other.url
 }
 
-fn has_word(text: &str, word: &str) -> bool {
+pub(super) fn has_word(text: &str, word: &str) -> bool {
     text.split(word).skip(1).any(|rest| !rest.starts_with(char::is_alphanumeric))
 }
 
@@ -249,7 +249,7 @@ fn is_users(row: &Row) -> bool {
     row.one("as") != "visitor"
 }
 
-fn wait_for_index(stage: &Stage) {
+pub(super) fn wait_for_index(stage: &Stage) {
     wait("the files are indexed", || {
         let health = stage.admin("GET", "search/health", Value::Null);
         health["keyword_pending"] == 0 && health["vector_pending"] == 0
@@ -283,12 +283,18 @@ fn counts(reply: &Reply, varying: &[&str]) -> BTreeMap<String, u64> {
     found
 }
 
-#[test]
-fn a_guest_and_a_non_member_learn_nothing_outside_their_grant() {
+/// Returns a node with the people and the variables of `outsiders.txt`, and that table's rows.
+pub(super) fn start_tenant() -> (Stage, Table) {
     let (mut stage, mut table) = (Stage::start(), Table::read("outsiders.txt"));
     assert!(table.variables.keys().all(|name| !stage.table.variables.contains_key(name)));
     stage.table.variables.append(&mut table.variables);
     stage.add_constants("{tenant_setup}");
+    (stage, table)
+}
+
+#[test]
+fn a_guest_and_a_non_member_learn_nothing_outside_their_grant() {
+    let (stage, table) = start_tenant();
     let probes = probes(&stage, &table);
     let mut failures = Vec::new();
     for (name, email) in [GUEST, NON_MEMBER] {

@@ -38,7 +38,7 @@ impl Reply {
     }
 
     #[track_caller]
-    fn take(&self, pointer: &str) -> String {
+    pub(super) fn take(&self, pointer: &str) -> String {
         self.find(pointer).unwrap_or_else(|| panic!("no {pointer} in {self}"))
     }
 }
@@ -121,6 +121,16 @@ impl Stage {
         }) {
             self.other_tokens.borrow_mut().insert(name, self.server.token(email).trim().to_owned());
         }
+    }
+
+    /// Returns the token with all scopes of Root, Ann or Bob.
+    pub(super) fn token(&self, name: &str) -> &str {
+        &self.tokens[name][0]
+    }
+
+    /// Adds a caller, or gives it another token.
+    pub(super) fn set_token(&self, name: &'static str, token: &str) {
+        self.other_tokens.borrow_mut().insert(name, token.to_owned());
     }
 
     pub(super) fn constant(&self, name: &str) -> &str {

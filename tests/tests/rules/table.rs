@@ -1,4 +1,4 @@
-//! Reads `surfaces.txt` and `outsiders.txt`, which describe their own formats.
+//! Reads `surfaces.txt`, `outsiders.txt` and `narrowed.txt`, which describe their own formats.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +16,8 @@ pub(super) enum Rule {
 }
 
 const KINDS: &str = "lists previews reads changes stores destroys \
-    names contents blocked people addresses varies value works open users directory closed";
+    names contents blocked people addresses varies value works open users directory closed \
+    overview differs inside leaves outside";
 const ATTRIBUTES: &str =
     "as audit body degrades except field file header job needs request route shows take";
 
@@ -49,6 +50,12 @@ impl Row {
             row.attributes.push(("as".to_owned(), user.to_owned()));
         }
         row
+    }
+
+    /// Returns the same request with another URL and other attributes.
+    pub(super) fn rewritten(&self, rewrite: impl Fn(&str) -> String) -> Self {
+        let attributes = self.attributes.iter().map(|(key, text)| (key.clone(), rewrite(text)));
+        Self { url: rewrite(&self.url), attributes: attributes.collect(), ..self.clone() }
     }
 
     pub(super) fn all<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
