@@ -10,6 +10,7 @@ mod access;
 mod accounts;
 mod admin;
 mod answer;
+mod attributes;
 mod audit;
 mod auth;
 mod batch_download;

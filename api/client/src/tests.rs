@@ -33,7 +33,12 @@ fn token(access: &str) -> Credentials {
 }
 
 fn folder() -> CreateFolder {
-    CreateFolder { name: "n".to_owned(), share_id: "s".to_owned(), parent_id: None }
+    CreateFolder {
+        name: "n".to_owned(),
+        share_id: "s".to_owned(),
+        parent_id: None,
+        attributes: None,
+    }
 }
 
 #[tokio::test]
@@ -335,6 +340,7 @@ async fn small_files_travel_as_a_form() {
         base_version_id: None,
         client_modified_at: None,
         executable: None,
+        attributes: None,
     };
     let contents = vec![Bytes::from_static(b"--x\r\n")];
     client.put_files("shr_1", &[item], contents).await.expect("taken");

@@ -73,8 +73,10 @@ impl<'a> BatchWriter<'a> {
             ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins, issues })
                 .await?
         } else {
-            // The backup can be from a newer cluster, and older nodes cannot decode comments.
-            batch.actions.retain(|action| !matches!(action, Action::Comments(_)));
+            // The backup can be from a newer cluster, and older nodes cannot decode these.
+            batch.actions.retain(|action| {
+                !matches!(action, Action::Comments(_) | Action::Attributes { .. })
+            });
             ops.propose_as_node(ApplyBatch { lease, tenant, batch }).await?
         };
         let copies = self.written.iter().map(|(hash, written)| (*hash, written.generation));

@@ -35,6 +35,8 @@ pub fn change(tenant: TenantId, told: &FeedEntry) -> Change {
         version_id: told.version.map(|version| version.to_string()),
         metadata: metadata(told),
         subtree: told.subtree,
+        attributes: super::attribute::attributes(told.attributes.clone()),
+        attributes_only: told.kind == ChangeKind::Attributes,
     }
 }
 
@@ -49,7 +51,7 @@ pub(crate) fn resource(target: Target) -> (ResourceType, String) {
 pub(crate) const fn change_type(kind: ChangeKind) -> ChangeType {
     match kind {
         ChangeKind::Created => ChangeType::Created,
-        ChangeKind::Updated => ChangeType::Updated,
+        ChangeKind::Updated | ChangeKind::Attributes => ChangeType::Updated,
         ChangeKind::Deleted => ChangeType::Deleted,
         ChangeKind::Moved => ChangeType::Moved,
         ChangeKind::Renamed => ChangeType::Renamed,

@@ -23,7 +23,7 @@ pub(crate) mod sender;
 pub mod share;
 pub mod sharing;
 
-pub use api_http::present::{conflict, item};
+pub use api_http::present::{attribute, conflict, item};
 pub use change::change;
 
 /// A text that is empty where nobody wrote one.

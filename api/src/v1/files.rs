@@ -23,7 +23,7 @@ use node_base::FileId;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::{content, upload_form};
+use super::{attributes, content, upload_form};
 use crate::present::search::set_vectorized_at;
 use crate::present::seen as present;
 use crate::present::seen::Seen;
@@ -36,6 +36,7 @@ pub(crate) fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(get, patch, delete))
         .routes(Cost::CONTENT.of_api(routes!(content::get_content, upload_form::put_content)))
         .routes(routes!(manifest))
+        .merge(attributes::routes())
 }
 
 pub(super) fn file_id(text: &str) -> Result<FileId, ApiError> {
@@ -88,7 +89,8 @@ async fn patch(
         executable: not_null("executable", body.executable)?,
         restore: restore(body.is_deleted)?,
     };
-    let view = state.ops.files(&call).update(file, update).await?;
+    let files = state.ops.files(&call);
+    let view = files.with_attributes(files.update(file, update).await?).await?;
     Ok(file_response(&call, &view))
 }
 

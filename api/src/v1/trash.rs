@@ -83,7 +83,8 @@ async fn restore(
     Authenticated(call): Authenticated,
     Path((kind, text)): Path<(String, String)>,
 ) -> Result<Tagged<Json<Seen<Item>>>, ApiError> {
-    let view = state.ops.files(&call).restore(item_id(&kind, &text)?).await?;
+    let files = state.ops.files(&call);
+    let view = files.with_attributes(files.restore(item_id(&kind, &text)?).await?).await?;
     Ok(Tagged(present::revision(&view), Json(present::any(call.tenant(), &view))))
 }
 

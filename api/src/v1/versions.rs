@@ -66,7 +66,8 @@ async fn restore(
     Path((text, number)): Path<(String, String)>,
 ) -> Result<FileResponse, ApiError> {
     let (file, number) = (file_id(&text)?, path_id(&number, Noun::Version)?);
-    let view = state.ops.files(&call).restore_version(file, number).await?;
+    let files = state.ops.files(&call);
+    let view = files.with_attributes(files.restore_version(file, number).await?).await?;
     Ok(file_response(&call, &view))
 }
 

@@ -151,6 +151,12 @@ async fn next_batch(
         && metadata_bytes < BATCH_METADATA_BYTES
     {
         let (mut action, next) = backup.query(|tables| plan::at(tables, selection, cursor)).await?;
+        let attributes =
+            backup.query(|it| plan::attributes(it, selection, cursor, &action)).await?;
+        // An item and its attributes are committed together.
+        if attributes.is_some() && batch.actions.len() + 2 > ACTIONS_MAX {
+            break;
+        }
         if plant::on(Bug::DropRestoredAcl)
             && let Action::Item(item) = &mut action
         {
@@ -165,6 +171,11 @@ async fn next_batch(
             origins.push(origin);
         }
         batch.actions.push(action);
+        if let Some(action) = attributes {
+            metadata_bytes +=
+                postcard::to_stdvec(&action).map_or(BATCH_METADATA_BYTES, |it| it.len());
+            batch.actions.push(action);
+        }
         batch.next = next;
     }
     Ok((batch, origins))

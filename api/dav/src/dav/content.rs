@@ -144,8 +144,11 @@ impl Upload {
             None => request.state.world.wall(),
         };
         // Clients send arbitrary media types, so the name decides.
-        let details =
-            FileDetails { mime_type: None, client_modified_at: Some(modified_at), executable };
+        let details = FileDetails {
+            client_modified_at: Some(modified_at),
+            executable,
+            ..FileDetails::default()
+        };
         Ok(Self { destination, details })
     }
 

@@ -4,12 +4,15 @@ use api_ops::meta::outcome::ItemView;
 use api_ops::meta::table::item::{Body, Checksum, File as FileRow, Item as Row, ItemId};
 use api_ops::meta::table::people::Principal;
 use api_ops::meta::table::share::Share;
+use api_types::v1::attribute::Attributes;
 use api_types::v1::files::{ChecksumStatus, File};
 use api_types::v1::folders::{Folder, ROOT};
 use api_types::v1::sync::{SnapshotFile, SnapshotFolder, SnapshotItem};
 use api_types::v1::{Item, ResourceType};
 use api_types::{Hash, Time};
 use node_base::{ShareId, TenantId};
+
+use super::attribute::attributes;
 
 /// What stands in a path for a name that the caller may not read.
 const HIDDEN: &str = "…";
@@ -103,6 +106,7 @@ pub fn root_folder(tenant: TenantId, id: ShareId, share: &Share) -> Folder {
         modified_at: Time(share.modified_at),
         is_deleted: false,
         sender: None,
+        attributes: Attributes::default(),
     }
 }
 
@@ -120,6 +124,7 @@ fn folder(tenant: TenantId, view: &ItemView, row: &Row) -> Folder {
         modified_at: Time(row.modified_at),
         is_deleted: view.is_deleted,
         sender: None,
+        attributes: attributes(view.attributes.clone()),
     }
 }
 
@@ -148,6 +153,7 @@ fn file(tenant: TenantId, view: &ItemView, row: &Row, body: &FileRow) -> File {
         is_deleted: view.is_deleted,
         vectorized_at: None,
         sender: None,
+        attributes: attributes(view.attributes.clone()),
     }
 }
 

@@ -1,5 +1,6 @@
 //! The conversions from rows to JSON that errors and all protocols need.
 
+pub mod attribute;
 pub mod conflict;
 pub mod item;
 

@@ -8,8 +8,9 @@ use node_base::{Sha256, ShareId, limits};
 use node_world::Task;
 use raft_meta::Refusal;
 use raft_meta::command::item::CommitFiles;
-use raft_meta::command::{BatchFile, BatchTarget, ParentRef};
+use raft_meta::command::{BatchFile, BatchTarget, ParentRef, attribute};
 use raft_meta::outcome::{BatchResult, BatchStatus, Invalid};
+use raft_meta::table::attribute::AttributePatch;
 
 use super::{FileDetails, Files, Operation};
 use crate::call::{Call, Ops};
@@ -28,6 +29,8 @@ const GROUP_BYTES: u64 = 4 << 20;
 /// The groups and larger files of a batch that are written at a time, and their bytes.
 const IN_FLIGHT_WRITES_MAX: usize = 256;
 const IN_FLIGHT_BYTES_MAX: u64 = 16 << 20;
+/// The most bytes in the attributes of all files of a batch.
+const ATTRIBUTE_BYTES_MAX: usize = 1 << 20;
 
 /// A file of a batch, without its content.
 #[derive(Debug, Clone, PartialEq)]
@@ -49,6 +52,9 @@ pub struct FileBatch {
     group_bytes: u64,
     in_flight: VecDeque<InFlight>,
     files: Vec<BatchFile>,
+    /// In the order of `files`.
+    patches: Vec<AttributePatch>,
+    attribute_bytes: usize,
     uncommitted: Vec<Arc<Unnamed>>,
     /// Files rejected before the commit, by their position in the batch.
     rejected: BTreeMap<usize, BatchResult>,
@@ -86,6 +92,8 @@ impl Files<'_> {
                 group_bytes: 0,
                 in_flight: VecDeque::new(),
                 files: Vec::new(),
+                patches: Vec::new(),
+                attribute_bytes: 0,
                 uncommitted: Vec::new(),
                 rejected: BTreeMap::new(),
                 hashes: Vec::new(),
@@ -118,18 +126,16 @@ impl BatchFileWrite<'_> {
         writer.push(bytes).await
     }
 
-    /// Adds the file to its batch, as rejected if it is too large.
+    /// Adds the file to its batch, as rejected if it is too large or has invalid attributes.
     ///
     /// # Errors
     /// Why a chunk could not be stored.
     pub async fn finish(self) -> Result<(), OpError> {
         let Self { batch, item, buffered, writer, size } = self;
-        if size > BATCH_FILE_MAX {
+        if let Err(refusal) = batch.admit(&item, size) {
             batch.write_group();
             batch.settle(0).await?;
-            let rule =
-                format!("a file of more than {BATCH_FILE_MAX} bytes needs an upload session");
-            let status = BatchStatus::Rejected(Refusal::invalid("content", Invalid::Rule(rule)));
+            let status = BatchStatus::Rejected(refusal);
             let position = batch.files.len() + batch.rejected.len();
             batch.rejected.insert(position, BatchResult { client_ref: item.client_ref, status });
             batch.hashes.extend(Sha256([0; 32]).0);
@@ -154,6 +160,25 @@ impl BatchFileWrite<'_> {
 }
 
 impl FileBatch {
+    /// Checks a received file against the limits of a batch, and counts its attributes.
+    fn admit(&mut self, item: &BatchItem, size: u64) -> Result<(), Refusal> {
+        if size > BATCH_FILE_MAX {
+            let rule =
+                format!("a file of more than {BATCH_FILE_MAX} bytes needs an upload session");
+            return Err(Refusal::invalid("content", Invalid::Rule(rule)));
+        }
+        let total = self.attribute_bytes + item.details.attributes.check()?;
+        if total > ATTRIBUTE_BYTES_MAX {
+            let rule = format!(
+                "a batch can have at most {ATTRIBUTE_BYTES_MAX} bytes of attributes; send this \
+                 file in another"
+            );
+            return Err(Refusal::invalid("attributes", Invalid::Rule(rule)));
+        }
+        self.attribute_bytes = total;
+        Ok(())
+    }
+
     /// Starts writing the small files that were gathered.
     fn write_group(&mut self) {
         if self.group.is_empty() {
@@ -177,7 +202,8 @@ impl FileBatch {
             for (item, finished) in items.into_iter().zip(written) {
                 self.hashes.extend(finished.sha256.0);
                 self.uncommitted.push(Arc::clone(&finished.unnamed));
-                let BatchItem { client_ref, target, details } = item;
+                let BatchItem { client_ref, target, mut details } = item;
+                self.patches.push(std::mem::take(&mut details.attributes));
                 let content = details.with_content(finished);
                 self.files.push(BatchFile { client_ref, target, content });
             }
@@ -200,7 +226,9 @@ impl FileBatch {
     pub async fn commit(mut self, request: &[u8]) -> Result<Vec<BatchResult>, OpError> {
         self.write_group();
         self.settle(0).await?;
-        let Self { ops, call, share, ticket, files, uncommitted, rejected, hashes, .. } = self;
+        let Self {
+            ops, call, share, ticket, files, patches, uncommitted, rejected, hashes, ..
+        } = self;
         let mut results = Vec::new();
         if !files.is_empty() {
             let command = CommitFiles { place: ParentRef { share, parent: None }, files };
@@ -208,7 +236,7 @@ impl FileBatch {
             let commit = {
                 let (ops, call) = (ops.clone(), call.clone());
                 async move {
-                    let results = ops.commit_batch(&call, command, &uncommitted).await;
+                    let results = ops.commit_batch(&call, command, patches, &uncommitted).await;
                     // The lease must stay open until the commit has a result.
                     drop(ticket);
                     results
@@ -228,10 +256,16 @@ impl Ops {
         &self,
         call: &Call,
         command: CommitFiles,
+        patches: Vec<AttributePatch>,
         uncommitted: &[Arc<Unnamed>],
     ) -> Result<Vec<BatchResult>, OpError> {
         let copies: Vec<_> = uncommitted.iter().map(|chunks| chunks.take()).collect();
-        let output = self.propose(call, command).await;
+        let output = if patches.iter().all(AttributePatch::is_empty) {
+            self.propose(call, command).await
+        } else {
+            let CommitFiles { place, files } = command;
+            self.propose_attributes(call, attribute::CommitFiles { place, files, patches }).await
+        };
         self.drop_refused_files(call.tenant(), copies, &output, |output, position| {
             let result = output.results.get(position);
             result.is_some_and(|result| matches!(result.status, BatchStatus::Rejected(_)))

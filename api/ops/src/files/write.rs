@@ -5,13 +5,14 @@ use raft_meta::access::Viewer;
 use raft_meta::chain::Chain;
 use raft_meta::command::item::CommitFile;
 use raft_meta::command::output::{CommitOutput, CommitResult};
-use raft_meta::command::upload::{Abort, Complete, Create, Declare, Receive};
+use raft_meta::command::upload::{Abort, Create, Declare, Receive};
 use raft_meta::command::{
-    Computed, Declared, FileDestination, NewContent, NewFile, ParentRef, Received,
+    Computed, Declared, FileDestination, NewContent, NewFile, ParentRef, Received, attribute,
 };
 use raft_meta::outcome::Noun;
 use raft_meta::query::{Denied, directory, lock};
 use raft_meta::table::acl::Target;
+use raft_meta::table::attribute::AttributePatch;
 use raft_meta::table::item::ItemId;
 use raft_meta::{Reader, Refusal, Remember, Scope, media_type};
 
@@ -24,12 +25,14 @@ use crate::write::{FileWriter, Finished};
 /// election, which spares the client sending the content again.
 const KEYED_BYTES_MIN: u64 = 4 << 20;
 
-/// A file's attributes other than its name and content.
+/// What a write says about a file other than its name and content.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct FileDetails {
     pub mime_type: Option<String>,
     pub client_modified_at: Option<Timestamp>,
     pub executable: bool,
+    /// Merged in the commit. An upload session takes them when it is completed instead.
+    pub attributes: AttributePatch,
 }
 
 impl FileDetails {
@@ -135,6 +138,9 @@ impl Files<'_> {
         let start = async {
             media_type::check(details.mime_type.as_deref())?;
             let size_max = self.check_write(destination.clone()).await?;
+            if !details.attributes.is_empty() {
+                self.check_attributes(&destination, &details.attributes).await?;
+            }
             let (ops, call) = (self.ops.clone(), self.call.clone());
             let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket_for(call.user()));
             Ok(FileWrite {
@@ -231,7 +237,7 @@ impl Ops {
         &self,
         call: &Call,
         destination: FileDestination,
-        details: FileDetails,
+        mut details: FileDetails,
         finished: Finished,
     ) -> Result<CommitResult, OpError> {
         // The lease must stay open until the commit has a result.
@@ -243,8 +249,13 @@ impl Ops {
         let call = keyed.as_deref().unwrap_or(call);
         let output = if finished.chunks.len() <= limits::MANIFEST_PAGE {
             let copies = finished.unnamed.take();
+            let patch = std::mem::take(&mut details.attributes);
             let file = NewFile { destination, content: details.with_content(finished) };
-            let output = self.propose(call, CommitFile { file }).await;
+            let output = if patch.is_empty() {
+                self.propose(call, CommitFile { file }).await
+            } else {
+                Box::pin(self.propose_attributes(call, attribute::CommitFile { file, patch })).await
+            };
             if matches!(output, Err(OpError::Refused(_))) {
                 self.drop_refused(call.tenant(), copies).await;
             }
@@ -262,13 +273,14 @@ impl Ops {
         &self,
         call: &Call,
         destination: FileDestination,
-        details: FileDetails,
+        mut details: FileDetails,
         finished: &Finished,
     ) -> Result<CommitOutput, OpError> {
+        let patch = std::mem::take(&mut details.attributes);
         let staging = Call { remember: None, if_revision: None, ..call.clone() };
         let upload = self.stage_upload(&staging, destination, details, finished).await?;
         let computed = Some(Computed { sha256: finished.sha256, replaced: 0 });
-        let output = self.propose(call, Complete { upload, computed, declared: None }).await;
+        let output = self.propose_completion(call, upload, computed, None, patch).await;
         self.abort_if_refused(&staging, upload, output).await
     }
 

@@ -128,7 +128,9 @@ fn digest(
 fn change(language: Language, change: &ChangeView) -> String {
     let text = match change.kind {
         ChangeKind::Created => language.tr("{who} added {item}"),
-        ChangeKind::Updated | ChangeKind::Permissions => language.tr("{who} changed {item}"),
+        ChangeKind::Updated | ChangeKind::Permissions | ChangeKind::Attributes => {
+            language.tr("{who} changed {item}")
+        }
         ChangeKind::Deleted => language.tr("{who} removed {item}"),
         ChangeKind::Moved => language.tr("{who} moved {item}"),
         ChangeKind::Renamed => language.tr("{who} renamed {item}"),

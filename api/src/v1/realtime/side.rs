@@ -211,11 +211,19 @@ fn named(kind: ChangeKind, event: ItemEvent) -> ViewerEvent {
         (ChangeKind::Deleted, ItemType::File) => ViewerEvent::FileDeleted(event),
         (ChangeKind::Deleted, ItemType::Folder) => ViewerEvent::FolderDeleted(event),
         (
-            ChangeKind::Updated | ChangeKind::Moved | ChangeKind::Renamed | ChangeKind::Permissions,
+            ChangeKind::Updated
+            | ChangeKind::Moved
+            | ChangeKind::Renamed
+            | ChangeKind::Permissions
+            | ChangeKind::Attributes,
             ItemType::File,
         ) => ViewerEvent::FileUpdated(event),
         (
-            ChangeKind::Updated | ChangeKind::Moved | ChangeKind::Renamed | ChangeKind::Permissions,
+            ChangeKind::Updated
+            | ChangeKind::Moved
+            | ChangeKind::Renamed
+            | ChangeKind::Permissions
+            | ChangeKind::Attributes,
             ItemType::Folder,
         ) => ViewerEvent::FolderUpdated(event),
     }

@@ -201,6 +201,12 @@ Examples:
     },
     /// Report who has access, and preview changes to it
     Access(crate::cli::access_args::AccessArguments),
+    /// Show, set and remove the attributes and tags of a file or folder
+    #[command(after_help = "Example:\n  scaidrive attr set Team:/plan.odt tags=draft,legal")]
+    Attr {
+        #[command(subcommand)]
+        command: crate::cli::attributes::AttributeCommand,
+    },
     /// List, add and resolve the comments on a file
     #[command(after_help = "Example:\n  scaidrive comment add Team:/plan.odt \"Is this final?\"")]
     Comment {

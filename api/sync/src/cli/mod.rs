@@ -4,6 +4,7 @@ pub(crate) mod access_args;
 pub(crate) mod acl_args;
 pub(crate) mod app_password_args;
 pub(crate) mod args;
+pub(crate) mod attributes;
 pub(crate) mod audit_args;
 pub(crate) mod commands;
 pub(crate) mod comments;

@@ -228,3 +228,55 @@ impl<'de> Deserialize<'de> for Attributes {
         Ok(Self(attributes))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::{ProptestConfig, proptest};
+    use proptest::test_runner::RngSeed;
+
+    use super::AttributePatch;
+
+    fn rewritten(json: &str) -> String {
+        match serde_json::from_str::<AttributePatch>(json) {
+            Ok(patch) => serde_json::to_string(&patch).unwrap(),
+            Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn a_value_keeps_its_type_or_is_refused_with_its_key() {
+        let (wrong_type, too_large) = ("\"k\" must be a string, a", "\"k\" must be between");
+        for (value, expected) in [
+            (r#""1""#, r#":"1"}"#),
+            ("2.0", ":2}"),
+            ("-0.0", ":0}"),
+            ("0.1", ":0.1}"),
+            ("-9007199254740992", ":-9007199254740992}"),
+            ("false", ":false}"),
+            ("null", ":null}"),
+            (r#"["a"]"#, r#":["a"]}"#),
+            ("9007199254740993", too_large),
+            ("18446744073709551615", too_large),
+            ("1e300", too_large),
+            ("[1]", wrong_type),
+            ("[[]]", wrong_type),
+            ("{}", wrong_type),
+        ] {
+            let found = rewritten(&format!(r#"{{"k":{value}}}"#));
+            assert!(found.contains(expected), "{value}: {found}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(74),
+            ..ProptestConfig::default()
+        })]
+
+        #[test]
+        fn an_integer_is_written_as_it_was_read(number in -(1i64 << 53)..=(1i64 << 53)) {
+            let json = format!(r#"{{"k":{number}}}"#);
+            assert_eq!(rewritten(&json), json);
+        }
+    }
+}

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::attribute::Attributes;
 use super::links::LinkSender;
 use crate::{Hash, Patch, Time};
 
@@ -57,6 +58,9 @@ pub struct File {
     /// fetched by id or path, or listed in its folder or among recent files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sender: Option<LinkSender>,
+    /// Omitted if the file has none.
+    #[serde(default, skip_serializing_if = "Attributes::is_empty")]
+    pub attributes: Attributes,
 }
 
 /// Selects a version of a file. Default: the current version.
@@ -78,6 +82,8 @@ pub struct CreateFile {
     pub name: Option<String>,
     pub client_modified_at: Option<Time>,
     pub executable: Option<bool>,
+    /// A JSON object of attributes, in place of the query parameter.
+    pub attributes: Option<String>,
     /// The content.
     #[schema(value_type = String, format = Binary)]
     pub file: Vec<u8>,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::Item;
+use super::attribute::{AttributePatch, Attributes};
 use super::links::LinkSender;
 use crate::{Patch, Time};
 
@@ -31,6 +32,9 @@ pub struct Folder {
     /// folder is fetched by id or path, or listed in its parent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sender: Option<LinkSender>,
+    /// Omitted if the folder has none.
+    #[serde(default, skip_serializing_if = "Attributes::is_empty")]
+    pub attributes: Attributes,
 }
 
 /// A folder above another one.
@@ -114,6 +118,9 @@ pub struct CreateFolder {
     /// The parent folder. Omit it, or use null or `root`, for the root of the share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent_id: Option<String>,
+    /// The attributes of the new folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attributes: Option<AttributePatch>,
 }
 
 /// Changes to a folder. Omitted fields are unchanged.

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use utoipa::PartialSchema;
 
+use super::attribute::Attributes;
 use super::conflicts::{Conflict, ConflictStatus, ConflictType, Strategy};
 use super::error::{Detail, ErrorBody, ErrorCode, ErrorInfo, ItemError};
 use super::files::{ChecksumStatus, File, Manifest, ManifestChunk, PatchFile};
@@ -62,6 +63,7 @@ fn file() -> File {
         executable: true,
         is_deleted: false,
         vectorized_at: None,
+        attributes: Attributes::default(),
         sender: None,
     }
 }
@@ -112,6 +114,8 @@ fn change() -> Change {
             executable: None,
         }),
         subtree: false,
+        attributes: Attributes::default(),
+        attributes_only: false,
     }
 }
 
@@ -150,6 +154,7 @@ fn a_file_in_a_list_has_a_type() {
 #[test]
 fn a_folder_in_a_snapshot_and_its_last_line() {
     let folder = Folder {
+        attributes: Attributes::default(),
         sender: None,
         id: "fld_1".to_owned(),
         tenant_id: "tnt_1".to_owned(),

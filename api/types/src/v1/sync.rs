@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::attribute::Attributes;
 use super::conflicts::{Conflict, Strategy};
 use super::error::ItemError;
 use super::files::File;
@@ -199,6 +200,12 @@ pub struct Change {
     pub metadata: Option<ChangeMetadata>,
     /// If true, the contents of the folder or share changed too: fetch its snapshot.
     pub subtree: bool,
+    /// The item's current attributes. Omitted if it has none, or if the entry is a deletion.
+    #[serde(default, skip_serializing_if = "Attributes::is_empty")]
+    pub attributes: Attributes,
+    /// If true, this `updated` entry changed nothing but attributes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub attributes_only: bool,
 }
 
 /// One page of the change feed, and the cursor for the next request.

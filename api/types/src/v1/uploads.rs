@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::attribute::AttributePatch;
 use super::conflicts::Conflict;
 use super::error::ItemError;
 use super::files::File;
@@ -186,6 +187,19 @@ pub struct CompleteUpload {
     pub checksum_sha256: Option<Hash>,
 }
 
+/// The optional body of POST `/uploads/{id}/complete`.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+// Generated clients know the schema by its released name.
+#[schema(as = CompleteUpload)]
+pub struct CompleteUploadWithAttributes {
+    /// SHA-256 of the entire file, if it was not known when the session started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checksum_sha256: Option<Hash>,
+    /// Merged into the file's attributes in the same commit, unless it results in a conflict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attributes: Option<AttributePatch>,
+}
+
 /// The file that an upload created or updated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CompletedUpload {
@@ -218,6 +232,9 @@ pub struct BatchItem {
     pub client_modified_at: Option<Time>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub executable: Option<bool>,
+    /// Merged into the file's attributes in the same commit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attributes: Option<AttributePatch>,
 }
 
 /// The outcome for one file of a batch.

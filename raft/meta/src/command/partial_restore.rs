@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::output::RedundantCopies;
 use super::{JobLease, LeaseStatus, NewChunk, ParentRef, commands};
 use crate::table::acl::Entry;
+use crate::table::attribute::Attributes;
 use crate::table::dav::Properties;
 use crate::table::item::{Item, ItemId, Version};
 use crate::table::partial_restore::{Cursor, Issue, Selection};
@@ -86,13 +87,20 @@ pub enum Action {
     },
     /// Comments on the last file, after its versions. Needs feature level 4.
     Comments(Vec<super::comment::SavedComment>),
+    /// Attributes of the item of the previous action, which has this depth. Needs feature level 4.
+    Attributes {
+        depth: u32,
+        attributes: Attributes,
+    },
 }
 
 impl Action {
     /// Returns the chunks that must be stored before the action is applied.
     pub fn chunks_mut(&mut self) -> Option<&mut Vec<NewChunk>> {
         match self {
-            Self::Share(_) | Self::Destination(_) | Self::Comments(_) => None,
+            Self::Share(_) | Self::Destination(_) | Self::Comments(_) | Self::Attributes { .. } => {
+                None
+            }
             Self::Page(chunks) => Some(chunks),
             Self::Item(item) => item.version.as_mut().map(|version| &mut version.chunks),
             Self::Version { version, .. } => Some(&mut version.chunks),

@@ -2,12 +2,67 @@
 
 use node_base::TenantId;
 
+use crate::access::Viewer;
+use crate::actor::Actor;
 use crate::table;
 use crate::table::attribute::{Attributes, ItemAttributes};
-use crate::table::item::ItemId;
+use crate::table::item::{ItemId, Items};
 use crate::tables::{Reader, TableError};
 
 /// Returns an item's attributes, which may be empty. The caller checks permissions.
 pub fn of(tables: &dyn Reader, tenant: TenantId, item: ItemId) -> Result<Attributes, TableError> {
     Ok(table::get::<ItemAttributes>(tables, &(tenant, item))?.unwrap_or_default())
+}
+
+/// Returns whether any item of the tenant has attributes.
+pub fn is_used(tables: &dyn Reader, tenant: TenantId) -> Result<bool, TableError> {
+    Ok(!table::some::<ItemAttributes>(tables, &(tenant,), 1)?.is_empty())
+}
+
+/// Returns whether these tables have the item at this revision or a later one.
+pub fn has_revision(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    item: ItemId,
+    revision: u64,
+) -> Result<bool, TableError> {
+    let stored = table::get_part::<Items, _>(tables, &(tenant, item), |row| row.revision)?;
+    Ok(stored >= Some(revision))
+}
+
+/// Returns the attributes of an item that the viewer may read. A link's visitor gets none.
+pub(super) fn shown(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    item: ItemId,
+) -> Result<Attributes, TableError> {
+    if matches!(viewer.actor(), Actor::Link(_)) {
+        return Ok(Attributes::default());
+    }
+    of(tables, viewer.tenant(), item)
+}
+
+/// Reads the attributes for one page of items. In a tenant without attributes, the page costs one
+/// seek.
+#[derive(Default)]
+pub(super) struct PageAttributes {
+    is_used: Option<bool>,
+}
+
+impl PageAttributes {
+    /// Like [`shown`].
+    pub(super) fn get(
+        &mut self,
+        tables: &dyn Reader,
+        viewer: &Viewer,
+        item: ItemId,
+    ) -> Result<Attributes, TableError> {
+        if self.is_used.is_none() {
+            self.is_used = Some(is_used(tables, viewer.tenant())?);
+        }
+        if self.is_used == Some(false) {
+            return Ok(Attributes::default());
+        }
+        shown(tables, viewer, item)
+    }
 }

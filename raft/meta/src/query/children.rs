@@ -226,6 +226,7 @@ fn read_page(
     };
     let path = item::path(tables, viewer, &folder)?;
     let mut items = Vec::with_capacity(shown.len());
+    let mut page_attributes = super::attribute::PageAttributes::default();
     for id in shown.iter().map(|position| position.item) {
         let row = source.item(id)?;
         if viewer.passes_all() && filter.verdict(tables, id, &row)?.is_override(Permission::Read) {
@@ -234,7 +235,8 @@ fn read_page(
         let mut path = path.clone();
         path.push(Some(row.name.as_str().to_owned()));
         let is_deleted = folder.is_trashed() || row.state != ItemState::Live;
-        items.push(ItemView { id, item: Some(row), path, is_deleted });
+        let attributes = page_attributes.get(tables, viewer, id)?;
+        items.push(ItemView { id, item: Some(row), path, is_deleted, attributes });
     }
     Ok(ChildrenPage { items, path, total, next_cursor })
 }

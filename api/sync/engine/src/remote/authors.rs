@@ -56,6 +56,7 @@ impl Authors {
         // The item may vanish again for another reason, such as a change of permissions.
         entries.users.remove(&AuthorKey::Deletion(id.clone()));
         let key = match change.change_type {
+            _ if change.attributes_only => None,
             ChangeType::Created | ChangeType::Updated | ChangeType::Restored => {
                 change.version_id.clone().map(AuthorKey::Version)
             }

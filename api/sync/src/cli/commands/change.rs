@@ -52,7 +52,8 @@ async fn make(
 ) -> Result<(String, Option<Folder>), Failure> {
     let (name, share_id) = (name.to_owned(), place.share.id.clone());
     let parent_id = Some(parent.to_owned()).filter(|id| id != ROOT);
-    match client.create_folder(&CreateFolder { name, share_id, parent_id }).await {
+    match client.create_folder(&CreateFolder { name, share_id, parent_id, attributes: None }).await
+    {
         Ok(folder) => Ok((folder.id.clone(), Some(folder))),
         Err(CallError::Hidden { id }) => Ok((id, None)),
         Err(error) => Err(Failure::from(error).about(&format!("cannot create {}", place.shown()))),

@@ -111,12 +111,14 @@ pub(crate) async fn stat(desk: &Desk, text: &str) -> Result<(), Failure> {
         }
         Found::Item(Item::Folder(folder)) => {
             desk.output.show(&Item::Folder(folder.clone()), || {
-                vec![
+                let mut lines = vec![
                     format!("folder    {}", folder.path),
                     format!("id        {}", folder.id),
                     created(desk.output, folder.created_at),
                     format!("changed   {}", desk.output.time(folder.modified_at)),
-                ]
+                ];
+                lines.extend(crate::cli::attributes::lines("attribute ", &folder.attributes));
+                lines
             })
         }
         Found::Item(Item::File(file)) => {
@@ -141,6 +143,7 @@ fn described(output: Output, file: &File) -> Vec<String> {
     if let Some(hash) = file.checksum_sha256 {
         lines.push(format!("sha256    {}", hash.0));
     }
+    lines.extend(crate::cli::attributes::lines("attribute ", &file.attributes));
     lines
 }
 

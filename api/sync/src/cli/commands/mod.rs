@@ -46,7 +46,7 @@ use node_world::World;
 
 use crate::cli::args::{Arguments, Command, Global};
 use crate::cli::output::{Output, TransferBar};
-use crate::cli::{comments, server_url, session};
+use crate::cli::{attributes, comments, server_url, session};
 use crate::failure::{Exit, Failure};
 use crate::native::host;
 use crate::transfer::engine::{Engine, TransferError};
@@ -170,6 +170,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Acl { command } => Box::pin(acl::run(desk, command)).await,
         Command::Access(arguments) => Box::pin(access::run(desk, arguments)).await,
         Command::Sharing { command } => Box::pin(sharing::run(desk, command)).await,
+        Command::Attr { command } => Box::pin(attributes::run(desk, command)).await,
         Command::Comment { command } => Box::pin(comments::run(desk, command)).await,
         Command::Inbox(arguments) => Box::pin(notices::inbox(desk, arguments)).await,
         Command::Follow(arguments) => Box::pin(notices::follow(desk, arguments)).await,

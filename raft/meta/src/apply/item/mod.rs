@@ -1,6 +1,6 @@
 //! Folders and files: made, changed, moved, copied, deleted, restored and removed.
 
-mod batch;
+pub(crate) mod batch;
 pub(crate) mod change;
 pub(crate) mod commit;
 pub(crate) mod copy;
@@ -39,7 +39,7 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ItemCommand) -> Result<Answer, 
             create::folder(step, *place, name).map(Answer::Item)
         }
         ItemCommand::CommitFile { file } => commit::file(step, file),
-        ItemCommand::CommitFiles { place, files } => batch::files(step, *place, files),
+        ItemCommand::CommitFiles { place, files } => batch::files(step, *place, files, &[]),
         ItemCommand::Update { item, name, client_modified_at, executable, restore } => {
             let update = Update {
                 name: name.as_deref(),
@@ -85,5 +85,5 @@ pub(crate) fn view(step: &Step<'_>, id: ItemId) -> Result<ItemView, Stop> {
 /// The item at the bottom of a chain, as the caller may see it.
 fn bottom_view(step: &Step<'_>, chain: &Chain) -> Result<ItemView, Stop> {
     let viewer = step.viewer()?;
-    Ok(query::item::view(step.reader(), &viewer, chain)?)
+    Ok(query::item::stored_view(step.reader(), &viewer, chain)?)
 }

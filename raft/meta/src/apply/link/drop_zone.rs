@@ -74,7 +74,7 @@ pub(super) fn drop_folder(
     }
     let id = chain.items.first().filter(|_| !path.is_empty()).map(|(id, _)| *id);
     let id = id.ok_or_else(|| field::rule("folder", "needs a name"))?;
-    Ok(Answer::Item(ItemView { id, item: None, path: Vec::new(), is_deleted: false }))
+    Ok(Answer::Item(ItemView::id_only(id, false)))
 }
 
 /// Returns the folder that the batch has made for this name, or makes one under a free name. It

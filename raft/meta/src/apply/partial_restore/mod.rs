@@ -199,6 +199,13 @@ fn apply_action(
                 super::comment::restore(step, (tenant, file), comments)?;
             }
         }
+        Action::Attributes { depth, attributes } => {
+            // There is neither a file nor a folder if the item could not be restored.
+            let folder = state.folders.get(*depth as usize).copied().flatten();
+            if let Some(id) = state.file.map(ItemId::File).or(folder.map(ItemId::Folder)) {
+                super::attribute::restore(step, tenant, id, attributes)?;
+            }
+        }
     }
     if let Some(manifest) = state.manifest.take() {
         content::release_manifest(step, tenant, manifest)?;

@@ -135,7 +135,10 @@ impl Scene {
         let item = cursor.filter(|_| matches!(action, Action::Item(_)));
         let origins =
             item.iter().map(|it| plan::origin(backup, &selection, it.item).unwrap()).collect();
-        let batch = Batch { number, actions: vec![action], next, ..Batch::default() };
+        let attributes =
+            item.and_then(|it| plan::attributes(backup, &selection, it, &action).unwrap());
+        let actions = std::iter::once(action).chain(attributes).collect();
+        let batch = Batch { number, actions, next, ..Batch::default() };
         let missing = restores::missing(self.live(), tenant, plan::principals(&batch)).unwrap();
         let mut batch = Box::new(plan::replace_missing(backup, tenant, batch, &missing).unwrap());
         for chunks in batch.actions.iter_mut().filter_map(Action::chunks_mut) {
@@ -570,5 +573,28 @@ fn a_restored_grant_ends_at_its_earliest_end() {
         );
         fixture.pass(hour);
         assert!(fixture.mask(fixture.cleo, Some(*copy)).is_empty(), "{path} {is_saved}");
+    }
+}
+
+#[test]
+fn restored_items_get_their_own_attributes() {
+    use crate::command::attribute::SetAttributes;
+    use crate::table::attribute::{AttributePatch, AttributeValue};
+
+    let mut scene = Scene::new();
+    for path in &PATHS[1..4] {
+        let patch = [((*path).to_owned(), Some(AttributeValue::Boolean(true)))];
+        let command = SetAttributes { item: scene.item(path), patch: AttributePatch(patch.into()) };
+        scene.admin(command);
+    }
+    scene.backup = scene.live().clone();
+    scene.purge("/a");
+    // `d.txt` cannot be restored, and its attributes must not go to its folder.
+    scene.unreadable = Some(3);
+    scene.restore("/a");
+    for (path, expected) in [("/a", ""), ("/a/b", "/a/b"), ("/a/b/c.txt", "/a/b/c.txt")] {
+        let (tenant, item) = (scene.tree.fixture.tenant, scene.item(path));
+        let found = crate::query::attribute::of(scene.live(), tenant, item).unwrap();
+        assert_eq!(found.0.into_keys().collect::<String>(), expected);
     }
 }

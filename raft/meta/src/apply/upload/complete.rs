@@ -96,7 +96,7 @@ fn again(
     if viewer.mask(step.reader(), &chain)?.is_empty() {
         return Err(Refusal::NotFound(Noun::File).into());
     }
-    let mut view = query::item::view(step.reader(), &viewer, &chain)?;
+    let mut view = query::item::stored_view(step.reader(), &viewer, &chain)?;
     if let Some(Item { body: Body::File(body), .. }) = &mut view.item
         && body.version_id != version
     {

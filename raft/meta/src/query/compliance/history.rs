@@ -114,7 +114,7 @@ impl FeedReader<'_> {
             ChangeKind::Created | ChangeKind::Restored => past.was_live = Some(false),
             ChangeKind::Deleted => past.was_live = Some(true),
             ChangeKind::Updated => past.is_updated = true,
-            ChangeKind::Moved | ChangeKind::Renamed => {}
+            ChangeKind::Moved | ChangeKind::Renamed | ChangeKind::Attributes => {}
         }
         let location = change.name.clone().map(|name| (change.parent, name));
         past.location = change.old.clone().or(location);

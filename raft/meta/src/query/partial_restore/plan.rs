@@ -18,6 +18,7 @@ use crate::query::children;
 use crate::query::comment::records;
 use crate::table;
 use crate::table::acl::{Effect, Entry, Lists, Target, Trustee};
+use crate::table::attribute::ItemAttributes;
 use crate::table::cluster::Clusters;
 use crate::table::dav::ItemProperties;
 use crate::table::item::{
@@ -152,6 +153,18 @@ pub fn at(
     let item =
         if older.is_some() { Some(cursor.item) } else { next_item(backup, selection, &chain)? };
     Ok((action, item.map(|item| Cursor { item, version: older, page: 0, ..cursor })))
+}
+
+/// Returns the action that follows `action` at a cursor if that creates an item with attributes.
+pub fn attributes(
+    backup: &dyn Reader,
+    selection: &Selection,
+    cursor: Cursor,
+    action: &Action,
+) -> Result<Option<Action>, TableError> {
+    let Action::Item(item) = action else { return Ok(None) };
+    let row = table::get::<ItemAttributes>(backup, &(selection.tenant, cursor.item))?;
+    Ok(row.map(|attributes| Action::Attributes { depth: item.depth, attributes }))
 }
 
 /// Returns the origin of an item of the selection.

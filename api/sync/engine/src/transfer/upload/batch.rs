@@ -86,6 +86,7 @@ fn item(at: usize, small: &Small) -> BatchItem {
         base_version_id: small.replaces.as_ref().map(|(_, version_id)| version_id.clone()),
         client_modified_at: Some(Time(disk::moment_of(&small.source.stamp))),
         executable: Some(small.source.executable),
+        attributes: None,
     }
 }
 

@@ -1,0 +1,33 @@
+//! Commands that set the attributes of files and folders, alone or in the commit that writes them.
+
+use node_base::{Sha256, UploadId};
+
+use super::output::{BatchOutput, CommitOutput};
+use super::{BatchFile, Computed, NewFile, ParentRef, commands};
+use crate::outcome::ItemView;
+use crate::table::attribute::AttributePatch;
+use crate::table::item::ItemId;
+
+commands! {
+    /// All but the first run the released command of the same name, and then merge the patch into
+    /// the item that it wrote. Content that becomes a conflict leaves the attributes unchanged.
+    pub enum AttributeCommand in Command::Attribute {
+        /// Requires WRITE. A precondition applies to the item's revision.
+        SetAttributes { item: ItemId, patch: AttributePatch } -> ItemView, level 4, by User,
+            delegates Nothing, tenant Caller;
+        CreateFolder { place: ParentRef, name: String, patch: AttributePatch }
+            -> ItemView, level 4, by User, delegates Nothing, tenant Caller;
+        CommitFile { file: NewFile, patch: AttributePatch } -> CommitOutput, level 4, by User,
+            delegates Nothing, tenant Caller;
+        /// The patches are in the order of the files.
+        CommitFiles { place: ParentRef, files: Vec<BatchFile>, patches: Vec<AttributePatch> }
+            -> BatchOutput, level 4, by User, delegates Nothing, tenant Caller;
+        /// A session that is already complete ignores the patch.
+        Complete {
+            upload: UploadId,
+            computed: Option<Computed>,
+            declared: Option<Sha256>,
+            patch: AttributePatch,
+        } -> CommitOutput, level 4, by User, delegates Nothing, tenant Caller;
+    }
+}
