@@ -236,6 +236,9 @@ pub(crate) struct Workload {
     /// Whether a client saves and locks files over WebDAV.
     #[serde(default)]
     pub(crate) saves: bool,
+    /// Whether files are written with attributes.
+    #[serde(default)]
+    pub(crate) attributes: bool,
     /// Whether accounts are linked, enrolled, synced and off-boarded.
     #[serde(default)]
     pub(crate) accounts: bool,
@@ -470,6 +473,7 @@ impl Workload {
             backups: jobs.happens(0.2),
             comments: jobs.happens(0.3),
             folder_tokens: jobs.happens(0.3),
+            attributes: jobs.happens(0.3),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

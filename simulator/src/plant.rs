@@ -72,9 +72,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::DropRepliesWithComment => ("drop-replies", "deleting a comment loses its replies"),
         Bug::IgnoreLostChunk => ("ignore-lost-chunk", "a lost chunk is not recorded"),
         Bug::IgnoreLock => ("ignore-lock", "a file lock does not stop other users"),
-        Bug::ForgetMountNames => {
-            ("forget-mount-names", "the WebDAV paths of shares are not stored")
-        }
+        Bug::ForgetMountNames => ("forget-mount-names", "shares' WebDAV paths are not stored"),
+        Bug::DropCommitAttributes => ("drop-attributes", "a commit ignores its attributes"),
         Bug::StaleJobHolder => {
             ("stale-job-holder", "a job step is accepted from a holder that lost its lease")
         }
@@ -123,6 +122,7 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap | Bug::MergeDroppedFolders => options.workload.links = true,
+        Bug::DropCommitAttributes => options.workload.attributes = true,
         Bug::PruneHeldVersion => options.workload.holds = true,
         Bug::DropRepliesWithComment => options.workload.comments = true,
         Bug::OpenBackup | Bug::IgnoreLock | Bug::ForgetMountNames => options.workload.saves = true,
@@ -169,6 +169,7 @@ fn quiet(drawn: Options) -> Options {
         minglers: 0,
         savers: 0,
         signers: 0,
+        attributes: false,
         accounts: false,
         comments: false,
         pause_ms_max: 800,

@@ -18,6 +18,7 @@ use raft_meta::command::output::{CommitOutput, RedundantCopies};
 use raft_meta::command::{self, Computed, NewChunk, Received};
 use raft_meta::outcome::{Expired, Invalid, Noun};
 use raft_meta::query::{self, Denied};
+use raft_meta::table::attribute::AttributePatch;
 use raft_meta::table::item::{Content, ManifestPages};
 use raft_meta::table::upload::{Cutting, UploadState};
 use raft_meta::{Reader, Refusal, table};
@@ -238,10 +239,29 @@ impl Ops {
         call: &Call,
         upload: UploadId,
         declared: Option<Sha256>,
+        patch: AttributePatch,
     ) -> Result<CommitOutput, OpError> {
+        patch.check()?;
         let computed = self.hash_session(call, upload).await?;
-        let command = command::upload::Complete { upload, computed, declared };
-        self.propose(call, command).await
+        self.propose_completion(call, upload, computed, declared, patch).await
+    }
+
+    /// Completes a session. Without attributes, this works at every feature level.
+    pub(crate) async fn propose_completion(
+        &self,
+        call: &Call,
+        upload: UploadId,
+        computed: Option<Computed>,
+        declared: Option<Sha256>,
+        patch: AttributePatch,
+    ) -> Result<CommitOutput, OpError> {
+        if patch.is_empty() {
+            return self
+                .propose(call, command::upload::Complete { upload, computed, declared })
+                .await;
+        }
+        let command = command::attribute::Complete { upload, computed, declared, patch };
+        Box::pin(self.propose_attributes(call, command)).await
     }
 
     /// The hash of a full session's bytes, where it is cheap to read them back. Of one chunk it is

@@ -110,15 +110,18 @@ async fn create(
     }
     let tenant = call.tenant();
     let committed = batch.commit(&digest).await?;
-    let results = committed.into_iter().map(|row| result(&state, tenant, row));
+    let mut results: Vec<_> =
+        committed.into_iter().map(|row| result(&state, tenant, row)).collect();
     Ok(if prefers_minimal(&parts.headers) {
-        let results = results.map(|(result, view)| MinimalBatchResult {
+        let results = results.into_iter().map(|(result, view)| MinimalBatchResult {
             file: view.as_ref().and_then(minimal_file),
             ..MinimalBatchResult::from(result)
         });
         Json(MinimalBatchResults { results: results.collect() }).into_response()
     } else {
-        let results = results.map(|(result, view)| BatchResult {
+        let views = results.iter_mut().filter_map(|(_, view)| view.as_mut()).collect();
+        state.ops.files(&call).add_attributes(views).await?;
+        let results = results.into_iter().map(|(result, view)| BatchResult {
             file: view.and_then(|view| full_file(tenant, &view)),
             ..result
         });
@@ -192,6 +195,7 @@ fn accept(root: Parent, item: BatchItem) -> Result<Accepted, ApiError> {
         mime_type: None,
         client_modified_at: item.client_modified_at.map(Into::into),
         executable: item.executable.unwrap_or_default(),
+        attributes: present::attribute::stored_patch(item.attributes),
     };
     Ok(Accepted { client_ref: item.client_ref, target, details })
 }

@@ -23,6 +23,7 @@ use utoipa_axum::routes;
 use super::files::restore;
 use super::jobs::{Prefer, respond};
 use super::place;
+use crate::present::attribute::stored_patch;
 use crate::present::item::item_id;
 use crate::present::seen as present;
 use crate::present::seen::Seen;
@@ -104,7 +105,8 @@ async fn create(
         share: id("body", "share_id", &body.share_id)?,
         parent: place::parent(place::root(&call), "parent_id", body.parent_id.as_deref())?,
     };
-    let view = state.ops.files(&call).create_folder(parent, body.name).await?;
+    let (files, patch) = (state.ops.files(&call), stored_patch(body.attributes));
+    let view = files.create_folder_with_attributes(parent, body.name, patch).await?;
     Ok(CreatedAs(folder_response(&call, &view)))
 }
 
@@ -126,7 +128,8 @@ async fn patch(
         restore: restore(body.is_deleted)?,
         ..ItemUpdate::default()
     };
-    let view = state.ops.files(&call).update(folder, update).await?;
+    let files = state.ops.files(&call);
+    let view = files.with_attributes(files.update(folder, update).await?).await?;
     Ok(folder_response(&call, &view))
 }
 

@@ -8,6 +8,7 @@ pub mod admin;
 mod app_passwords;
 mod apply;
 mod archive;
+mod attributes;
 pub mod audit;
 pub mod auth;
 mod backup_restores;

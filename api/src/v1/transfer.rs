@@ -4,7 +4,9 @@ use api_http::answer::CreatedAs;
 use api_http::error::ApiError;
 use api_http::extract::id;
 use api_identity::caller::AuthenticatedJson;
-use api_ops::files::Destination;
+use api_ops::files::{Destination, Files};
+use api_ops::jobs::Execution;
+use api_ops::meta::outcome::ItemView;
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, Target};
@@ -59,6 +61,7 @@ async fn copy_file(
     let files = state.ops.files(&call);
     let to = destination(place::root(&call), body)?;
     let execution = files.start_copy(item, to, completion).await?;
+    let execution = with_attributes(files, execution).await?;
     Ok(respond(execution.map(|view| CreatedAs(file_response(&call, &view)))))
 }
 
@@ -84,6 +87,7 @@ async fn move_file(
     let files = state.ops.files(&call);
     let to = destination(place::root(&call), body)?;
     let execution = files.start_move(item, to, completion).await?;
+    let execution = with_attributes(files, execution).await?;
     Ok(respond(execution.map(|view| file_response(&call, &view))))
 }
 
@@ -109,6 +113,7 @@ async fn copy_folder(
     let files = state.ops.files(&call);
     let (item, to) = (folder_id(&text)?, destination(place::root(&call), body)?);
     let execution = files.start_copy(item, to, completion).await?;
+    let execution = with_attributes(files, execution).await?;
     Ok(respond(execution.map(|view| CreatedAs(folder_response(&call, &view)))))
 }
 
@@ -134,5 +139,16 @@ async fn move_folder(
     let files = state.ops.files(&call);
     let (item, to) = (folder_id(&text)?, destination(place::root(&call), body)?);
     let execution = files.start_move(item, to, completion).await?;
+    let execution = with_attributes(files, execution).await?;
     Ok(respond(execution.map(|view| folder_response(&call, &view))))
+}
+
+async fn with_attributes(
+    files: Files<'_>,
+    mut execution: Execution<ItemView>,
+) -> Result<Execution<ItemView>, ApiError> {
+    if let Execution::Done(view) = &mut execution {
+        files.add_attributes(vec![view]).await?;
+    }
+    Ok(execution)
 }

@@ -11,6 +11,7 @@ use api_ops::files::{FileDetails, FileWrite, Files, StagedContent};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::{FileDestination, ParentRef};
 use api_ops::meta::table::item::{Body as ItemBody, ItemId};
+use api_types::v1::attribute::AttributesQuery;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::{CreateFile, File, PutContentQuery};
 use axum::body::Body;
@@ -20,7 +21,7 @@ use http::{HeaderMap, header};
 use node_base::{Timestamp, VersionId};
 
 use super::files::{FileResponse, file_id, file_response};
-use super::place;
+use super::{attributes, place};
 use crate::state::ApiState;
 
 const NAME_TAKEN: &str = "This name already exists here. Choose another name, or replace the \
@@ -32,17 +33,20 @@ const NAME_TAKEN: &str = "This name already exists here. Choose another name, or
 /// a file, use `PUT /files/{id}/content`.
 #[utoipa::path(
     post, path = "/files", operation_id = "create_file", tag = "files",
+    params(AttributesQuery),
     request_body(content = CreateFile, content_type = "multipart/form-data"),
     responses((status = 201, description = "The new file.", body = File)),
 )]
 pub(super) async fn create(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
+    Query(query): Query<AttributesQuery>,
     mut form: Form,
 ) -> Result<CreatedAs<FileResponse>, ApiError> {
     let files = state.ops.files(&call);
     let mut fields = Fields { root: place::root(&call), ..Fields::default() };
     let mut content = None;
+    fields.details.attributes = attributes::of_query(&query)?;
     while let Some(part) = form.next().await? {
         let name = part.name().to_owned();
         if name != "file" {
@@ -65,7 +69,7 @@ pub(super) async fn create(
     let committed = committed
         .map_err(|error| ApiError::from(error).reword(ErrorCode::NameConflict, NAME_TAKEN))?;
     let view = place::committed(&state, call.tenant(), committed)?;
-    Ok(CreatedAs(file_response(&call, &view)))
+    Ok(CreatedAs(file_response(&call, &files.with_attributes(view).await?)))
 }
 
 type Target = (FileDestination, FileDetails);
@@ -151,6 +155,11 @@ impl Fields {
                 self.details.client_modified_at = time.transpose()?;
             }
             "executable" => self.details.executable = flag(name, &value.unwrap_or_default())?,
+            "attributes" => {
+                if let Some(json) = value {
+                    self.details.attributes = attributes::parse("body", &json)?;
+                }
+            }
             _ => {}
         }
         Ok(())
@@ -192,7 +201,7 @@ fn flag(field: &str, text: &str) -> Result<bool, ApiError> {
 /// other than `application/octet-stream` becomes the file's media type.
 #[utoipa::path(
     put, path = "/files/{id}/content", operation_id = "put_content", tag = "files",
-    params(("id" = String, Path), PutContentQuery),
+    params(("id" = String, Path), PutContentQuery, AttributesQuery),
     request_body(content_type = "application/octet-stream", description = "The new content."),
     responses((status = 200, description = "The updated file.", body = File)),
 )]
@@ -201,6 +210,7 @@ pub(super) async fn put_content(
     Authenticated(mut call): Authenticated,
     Path(text): Path<String>,
     Query(query): Query<PutContentQuery>,
+    Query(attributes_query): Query<AttributesQuery>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<FileResponse, ApiError> {
@@ -234,6 +244,7 @@ pub(super) async fn put_content(
         mime_type: declared_type(&headers),
         client_modified_at: query.client_modified_at.map(Into::into),
         executable: executable.unwrap_or_default(),
+        attributes: attributes::of_query(&attributes_query)?,
     };
     let destination = FileDestination::Replace { file, base };
     let mut write = state.ops.files(&call).write(destination, details).await?;
@@ -242,7 +253,7 @@ pub(super) async fn put_content(
         write.push(&frame.map_err(|_| broken_body())?).await?;
     }
     let view = place::committed(&state, call.tenant(), write.commit(&[]).await?)?;
-    Ok(file_response(&call, &view))
+    Ok(file_response(&call, &state.ops.files(&call).with_attributes(view).await?))
 }
 
 /// Returns whether `If-Match` has the ETag of a download of this version.

@@ -16,8 +16,9 @@ use api_ops::meta::table::upload::UploadState as State;
 use api_ops::{BatchedChunk, Call, ChunkBatch, ChunkOutcome, ChunkPayload, OpError};
 use api_types::v1::error::{ErrorCode, ItemError};
 use api_types::v1::uploads::{
-    BatchFrame, ChunkResult, ChunkResults, ChunkStatus, CompleteUpload, CompletedUpload,
-    CreateUpload, DeclareChunks, DeclaredChunks, ReceivedChunk, Upload, UploadState, UploadStatus,
+    BatchFrame, ChunkResult, ChunkResults, ChunkStatus, CompleteUploadWithAttributes,
+    CompletedUpload, CreateUpload, DeclareChunks, DeclaredChunks, ReceivedChunk, Upload,
+    UploadState, UploadStatus,
 };
 use api_types::{Hash, Time};
 use axum::Json;
@@ -32,6 +33,7 @@ use node_base::{Sha256, ShareId, UploadId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::present::attribute::stored_patch;
 use crate::present::seen as present;
 use crate::state::ApiState;
 
@@ -80,6 +82,7 @@ async fn create(
             mime_type: body.mime_type,
             client_modified_at: body.client_modified_at.map(Into::into),
             executable: body.executable.unwrap_or_default(),
+            ..FileDetails::default()
         },
     };
     let made = state.ops.files(&call).create_upload(upload).await?;
@@ -366,7 +369,7 @@ pub(super) fn entry_error(error: ApiError) -> ItemError {
 #[utoipa::path(
     post, path = "/uploads/{id}/complete", operation_id = "complete_upload",
     tag = "uploads", params(("id" = String, Path)),
-    request_body(content = Option<CompleteUpload>),
+    request_body(content = Option<CompleteUploadWithAttributes>),
     responses((status = 200, description = "The uploaded file.", body = CompletedUpload)),
 )]
 async fn complete(
@@ -378,11 +381,18 @@ async fn complete(
 ) -> Result<Response, ApiError> {
     let upload = upload_id(&text)?;
     let bytes = read_body(&parts.headers, body, limits::JSON_MAX).await?;
-    let told: CompleteUpload =
-        if bytes.is_empty() { CompleteUpload::default() } else { parse_body(&parts, &bytes)? };
+    let told: CompleteUploadWithAttributes = if bytes.is_empty() {
+        CompleteUploadWithAttributes::default()
+    } else {
+        parse_body(&parts, &bytes)?
+    };
     let declared = told.checksum_sha256.map(Sha256::from);
     let call = call.covering(node_base::sha256(&bytes));
-    let result = state.ops.files(&call).complete_upload(upload, declared).await?;
+    let (files, patch) = (state.ops.files(&call), stored_patch(told.attributes));
+    let mut result = files.complete_upload(upload, declared, patch).await?;
+    if let CommitResult::Committed(view) = &mut result {
+        files.add_attributes(vec![&mut **view]).await?;
+    }
     completed(&state, &call, result)
 }
 

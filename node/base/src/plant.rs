@@ -88,10 +88,12 @@ pub enum Bug {
     GuestInEveryone,
     /// A visitor of a drop zone adds to a folder that another visitor has sent.
     MergeDroppedFolders,
+    /// The commit of a file ignores the attributes that came with it.
+    DropCommitAttributes,
 }
 
 impl Bug {
-    pub const ALL: [Self; 40] = [
+    pub const ALL: [Self; 41] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -132,6 +134,7 @@ impl Bug {
         Self::GrantOutlivesEnd,
         Self::GuestInEveryone,
         Self::MergeDroppedFolders,
+        Self::DropCommitAttributes,
     ];
 }
 

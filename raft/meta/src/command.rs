@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod account;
+pub mod attribute;
 pub mod audit;
 pub mod backup;
 pub mod budget;
@@ -135,6 +136,7 @@ pub enum Command {
     Notice(notice::NoticeCommand),
     Sharing(sharing::SharingCommand),
     Cors(cors::CorsCommand),
+    Attribute(attribute::AttributeCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -182,6 +184,7 @@ impl Command {
             Self::Derived(command) => command.spec(),
             Self::Access(command) => command.spec(),
             Self::Account(command) => command.spec(),
+            Self::Attribute(command) => command.spec(),
             Self::Audit(command) => command.spec(),
             Self::Webhook(command) => command.spec(),
             Self::ContentRule(command) => command.spec(),

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::caller::Scope;
 use crate::command::LeaseStatus;
+use crate::table::attribute::Attributes;
 use crate::table::audit::KeptAnswer;
 use crate::table::budget::BudgetKind;
 use crate::table::conflict::Conflict;
@@ -137,6 +138,16 @@ pub struct ItemView {
     pub path: Vec<Option<String>>,
     /// It, or a folder above it, is in the trash.
     pub is_deleted: bool,
+    /// Filled by queries. The outcome of a command does not have them.
+    #[serde(skip)]
+    pub attributes: Attributes,
+}
+
+impl ItemView {
+    /// Returns the view of a caller who may not read the item.
+    pub(crate) fn id_only(id: ItemId, is_deleted: bool) -> Self {
+        Self { id, item: None, path: Vec::new(), is_deleted, attributes: Attributes::default() }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

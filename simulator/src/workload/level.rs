@@ -18,6 +18,7 @@ pub(super) const HOLDS: u32 = 2;
 pub(super) const SAVES: u32 = 3;
 pub(super) const ACCOUNTS: u32 = 3;
 pub(super) const FOLDER_TOKENS: u32 = 4;
+pub(super) const ATTRIBUTES: u32 = 4;
 pub(super) const GRANTS: u32 = 4;
 pub(super) const REVOCATION: u32 = 4;
 pub(super) const DROPPED_FOLDERS: u32 = 4;

@@ -15,6 +15,7 @@
 //! | [`folder_tokens`] | uses a token for one folder, while items move in and out of it |
 //! | [`holds`] | tries every way to destroy files that are under a legal hold |
 //! | [`saves`] | saves a restricted document over WebDAV; writes to a locked file |
+//! | [`attributes`] | writes versions with attributes, tags, copies and purges |
 //! | [`comments`] | two users comment, edit and delete, until one loses access |
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
@@ -31,6 +32,7 @@
 //! To add one: a file here with a `run`, a number of them in [`Workload`], and a line in [`Crew`].
 
 mod accounts;
+mod attributes;
 mod backups;
 mod comments;
 mod deleter;
@@ -340,6 +342,10 @@ impl Crew {
                     holds::run(Desk::new(self.actor(1)), self.admin_desk()),
                 ),
             );
+        }
+        if workload.attributes {
+            let owner = Desk::new(self.actor(1));
+            workers.push(self.spawn_at(level::ATTRIBUTES, attributes::run(owner)));
         }
         if workload.saves {
             let [owner, member] = [0, 1].map(|person| Desk::new(self.actor(person)));

@@ -6,6 +6,7 @@
 //! every operation passes, or in the `Meter`, which sees every byte of content.
 
 mod archive;
+mod attributes;
 mod batch;
 mod dav;
 mod delta;

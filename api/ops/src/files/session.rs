@@ -8,6 +8,7 @@ use raft_meta::command::{Declared, FileDestination};
 use raft_meta::outcome::{Expired, Noun, UploadAnswer};
 use raft_meta::query::item;
 use raft_meta::query::upload::{self, Status};
+use raft_meta::table::attribute::AttributePatch;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::upload::UploadState;
 use raft_meta::{Reader, Refusal};
@@ -42,7 +43,7 @@ impl Files<'_> {
             FileDestination::Replace { file, .. } => Some(file),
             FileDestination::New { .. } => None,
         };
-        let FileDetails { mime_type, client_modified_at, executable } = details;
+        let FileDetails { mime_type, client_modified_at, executable, .. } = details;
         let command = Create {
             destination,
             size,
@@ -124,8 +125,9 @@ impl Files<'_> {
         &self,
         upload: UploadId,
         checksum: Option<Sha256>,
+        attributes: AttributePatch,
     ) -> Result<CommitResult, OpError> {
-        let commit = self.ops.complete_upload(self.call, upload, checksum);
+        let commit = self.ops.complete_upload(self.call, upload, checksum, attributes);
         Ok(self.run(Operation::CompleteUpload, commit).await?.result)
     }
 

@@ -71,7 +71,10 @@ pub(crate) fn append(
     if let Some(name) = super::tool_call::assistant_name(step)? {
         table::put::<ChangeAssistants>(step.tables, &(tenant, share, feed.last), &name)?;
     }
-    super::dav::stamp_ancestors(step, tenant, &change)?;
+    // WebDAV does not show attributes, so its clients have nothing to look for.
+    if change.kind != ChangeKind::Attributes {
+        super::dav::stamp_ancestors(step, tenant, &change)?;
+    }
     if let Some(aspect) = turns(&change) {
         let key = (tenant, share, change.target);
         let mut turned = table::get::<Turns>(step.reader(), &key)?.unwrap_or_default();
@@ -119,7 +122,11 @@ fn turns(change: &Change) -> Option<Aspect> {
         (ChangeKind::Permissions, None) => Some(Aspect::List),
         (ChangeKind::Moved | ChangeKind::Restored, _) => Some(Aspect::ParentRef),
         (
-            ChangeKind::Created | ChangeKind::Updated | ChangeKind::Renamed | ChangeKind::Deleted,
+            ChangeKind::Created
+            | ChangeKind::Updated
+            | ChangeKind::Renamed
+            | ChangeKind::Deleted
+            | ChangeKind::Attributes,
             _,
         ) => None,
     }

@@ -286,6 +286,7 @@ fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
         Command::Derived(command) => derived::run(step, command),
         Command::Access(command) => tool_call::run(step, command),
         Command::Account(command) => account_code::run(step, command),
+        Command::Attribute(command) => attribute::run(step, command),
         Command::Audit(command) => audit_trail::run(step, command),
         Command::Webhook(command) => webhook::run(step, command),
         Command::ContentRule(command) => content_rule::run(step, command),

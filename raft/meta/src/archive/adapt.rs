@@ -69,6 +69,7 @@ pub(super) fn check_values(
     require::<TenantFeeds>(tables, &|_, feed| is_feed(feed))?;
     require::<table::audit::Chains>(tables, &|_, chain| chain.count < COUNTER_MAX)?;
     require::<table::audit::ChainStarts>(tables, &|_, chain| chain.count < COUNTER_MAX)?;
+    require::<table::attribute::ItemAttributes>(tables, &|_, row| row.check().is_ok())?;
     require::<table::comment::CommentedFiles>(tables, &|_, row| row.revision < COUNTER_MAX)?;
     require::<table::comment::CommentTexts>(tables, &|_, text| {
         crate::apply::comment::check_text(&text).is_ok()

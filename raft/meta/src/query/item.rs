@@ -24,15 +24,28 @@ pub fn is_in_share(
 /// The item at the bottom of a chain as the viewer may see it: the id alone without READ, and in
 /// the path only the names of what the viewer may READ.
 pub fn view(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<ItemView, TableError> {
+    let mut view = stored_view(tables, viewer, chain)?;
+    if view.item.is_some() {
+        view.attributes = super::attribute::shown(tables, viewer, view.id)?;
+    }
+    Ok(view)
+}
+
+/// Like [`view`], without the attributes, which the outcome of a command does not store.
+pub(crate) fn stored_view(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+) -> Result<ItemView, TableError> {
     let (id, item) = chain.items.first().ok_or(TableError::Invariant("a root has no view"))?;
     let is_deleted = chain.is_trashed();
     let mut masks = masks(tables, viewer, chain)?;
     if !masks.pop().is_some_and(|mask| mask.contains(Permission::Read)) {
-        return Ok(ItemView { id: *id, item: None, path: Vec::new(), is_deleted });
+        return Ok(ItemView::id_only(*id, is_deleted));
     }
     masks.push(PermissionSet::ALL);
     let item = Some(within_limit(viewer, *id, item.clone()));
-    Ok(ItemView { id: *id, item, path: shown(viewer, chain, &masks), is_deleted })
+    Ok(ItemView { item, path: shown(viewer, chain, &masks), ..ItemView::id_only(*id, is_deleted) })
 }
 
 /// Returns a row without its parent if it is the root of the token's limit.

@@ -114,6 +114,7 @@ impl Snapshot {
         let mut eyes = Eyes::new(tables, viewer);
         let mut views: Vec<ItemView> = self.top.take().into_iter().collect();
         let mut children = Vec::new().into_iter();
+        let mut page_attributes = super::attribute::PageAttributes::default();
         while views.len() < limit {
             let Some(at) = self.open.last_mut() else { break };
             if children.as_slice().is_empty() {
@@ -139,8 +140,9 @@ impl Snapshot {
                 self.open.push(Open { folder: Some(folder), path: path.clone(), last: None });
             }
             if is_seen {
-                let view = ItemView { id: child.item, item: Some(row), path, is_deleted: false };
-                views.push(view);
+                let (id, item) = (child.item, Some(row));
+                let attributes = page_attributes.get(tables, viewer, id)?;
+                views.push(ItemView { id, item, path, is_deleted: false, attributes });
             }
         }
         self.note(&eyes);

@@ -102,6 +102,8 @@ pub enum ChangeKind {
     Renamed,
     Restored,
     Permissions,
+    /// Only the item's attributes changed. Needs feature level 4.
+    Attributes,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

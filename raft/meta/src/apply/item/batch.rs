@@ -5,18 +5,21 @@ use node_base::{Permission, limits};
 use super::commit::{self, Committed, Prepared, landed, prepare};
 use super::create;
 use super::place::{holder, live, name as named, parent_of, taken, target};
-use crate::apply::{Step, Stop, content};
+use crate::apply::{Step, Stop, attribute, content};
 use crate::chain::Chain;
 use crate::command::{BatchFile, BatchTarget, FileDestination, ParentRef};
 use crate::outcome::{Answer, BatchResult, BatchStatus, Invalid, Refusal};
 use crate::table;
+use crate::table::attribute::AttributePatch;
 use crate::table::item::{ItemId, ItemState, Items};
 use crate::tables::TableError;
 
-pub(super) fn files(
+/// Commits the files, each with the patch at its position if there is one.
+pub(crate) fn files(
     step: &mut Step<'_>,
     place: ParentRef,
     files: &[BatchFile],
+    patches: &[AttributePatch],
 ) -> Result<Answer, Stop> {
     let max = limits::BATCH_ITEMS_MAX as u64;
     if files.len() as u64 > max {
@@ -24,8 +27,17 @@ pub(super) fn files(
     }
     let mut results = Vec::with_capacity(files.len());
     let mut superfluous = Vec::new();
-    for file in files {
-        let status = match step.attempt(|step| one(step, place, file))? {
+    for (position, file) in files.iter().enumerate() {
+        let committed = step.attempt(|step| {
+            let (mut status, spare) = one(step, place, file)?;
+            if let BatchStatus::Created(view) | BatchStatus::Replaced(view) = &mut status
+                && let Some(patch) = patches.get(position)
+            {
+                attribute::merge(step, view, patch)?;
+            }
+            Ok((status, spare))
+        });
+        let status = match committed? {
             Ok((status, spare)) => {
                 superfluous.extend(spare);
                 status

@@ -154,7 +154,7 @@ pub(crate) fn landed(step: &Step<'_>, id: FileId, created: bool) -> Result<Lande
         file: id,
         version: file.version_id,
         number: file.version,
-        view: query::item::view(step.reader(), &viewer, &chain)?,
+        view: query::item::stored_view(step.reader(), &viewer, &chain)?,
         created,
     })
 }

@@ -365,7 +365,7 @@ fn delete(
         _ => None,
     };
     let Some(chain) = seen else {
-        let view = ItemView { id: item, item: None, path: Vec::new(), is_deleted: true };
+        let view = ItemView::id_only(item, true);
         return Ok(SyncStatus::Applied(view));
     };
     let chain = permitted(step, chain.items[0].0, Permission::Delete)?;

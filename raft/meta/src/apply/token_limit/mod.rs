@@ -31,6 +31,7 @@ fn is_allowed(user: &UserCaller, command: &Command) -> bool {
         Command::Withdraw
         | Command::Item(_)
         | Command::Upload(_)
+        | Command::Attribute(_)
         | Command::Access(_)
         | Command::Job(JobCommand::Subtree { .. } | JobCommand::Cancel { .. })
         | Command::Sync(SyncCommand::Apply { .. } | SyncCommand::ResolveConflict { .. })

@@ -84,7 +84,7 @@ impl<'a> Visibility<'a> {
     ) -> Result<Option<Event>, TableError> {
         // Who joins a group is not part of a share's history.
         let is_of_group = change.before.as_ref().is_some_and(|before| before.grouping.is_some());
-        if is_of_group || !self.concerns_subject(change)? {
+        if is_of_group || change.kind == ChangeKind::Attributes || !self.concerns_subject(change)? {
             return Ok(None);
         }
         let Target::Item(id) = change.target else {

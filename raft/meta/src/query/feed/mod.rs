@@ -17,6 +17,7 @@ use std::ops::ControlFlow;
 use node_base::ShareId;
 use node_base::plant::{self, Bug};
 
+use super::attribute::PageAttributes;
 use super::denied::Denied;
 use super::topic;
 use crate::access::Viewer;
@@ -25,7 +26,7 @@ use crate::outcome::{Expired, Noun, Refusal};
 use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::{ChangeKind, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds};
-use crate::table::item::ItemId;
+use crate::table::item::{ItemId, Items};
 use crate::tables::{Reader, TableError};
 
 use cursor::Position;
@@ -37,6 +38,8 @@ pub use tell::FeedEntry;
 const ROWS_MAX: u64 = 20_000;
 /// With more of the tenant's rows to read than this, it pays to look up the reader's shares first.
 const UNFILTERED_ROWS_MAX: u64 = 8;
+/// A page ends when the attributes of its entries have this size.
+const ATTRIBUTE_BYTES_MAX: usize = 1 << 20;
 /// Rows of the tenant's order that one scan reads.
 const SCAN_ROWS: usize = 128;
 
@@ -98,7 +101,12 @@ pub fn changes(
     let mut order = TenantOrder::default();
     let mut position = from;
     let mut changes = Vec::new();
-    while position < head.last && changes.len() < limit && position - from < ROWS_MAX {
+    let (mut attributes, mut attribute_bytes) = (PageAttributes::default(), 0);
+    while position < head.last
+        && changes.len() < limit
+        && position - from < ROWS_MAX
+        && attribute_bytes < ATTRIBUTE_BYTES_MAX
+    {
         position += 1;
         let place = match stream {
             Stream::Share(share) => Some((share, position)),
@@ -117,7 +125,10 @@ pub fn changes(
         }
         let row = tell::Row { share, number, change: &change };
         let how = limit::report(&mut eyes, row)?;
-        changes.extend(tell::tell(&mut eyes, row, how)?);
+        if let Some(mut entry) = tell::tell(&mut eyes, row, how)? {
+            attribute_bytes += add_attributes(&mut eyes, &mut attributes, &mut entry)?;
+            changes.push(entry);
+        }
     }
     for told in &changes {
         if eyes.passed(told.share) {
@@ -137,6 +148,27 @@ pub fn changes(
         position,
         has_more: position < head.last,
     })
+}
+
+/// Gives an entry the current attributes of its item, and returns their size.
+fn add_attributes(
+    eyes: &mut Eyes<'_>,
+    page: &mut PageAttributes,
+    entry: &mut FeedEntry,
+) -> Result<usize, TableError> {
+    let (Target::Item(id), false) = (entry.target, entry.kind == ChangeKind::Deleted) else {
+        return Ok(0);
+    };
+    let attributes = page.get(eyes.tables, eyes.viewer, id)?;
+    // The entry may be about an item that has since moved out of the reader's sight.
+    if !attributes.is_empty()
+        && let Some(item) = table::get::<Items>(eyes.tables, &(eyes.viewer.tenant(), id))?
+        && item.share == entry.share
+        && eyes.item(id, &item)?.sight == Sight::Itself
+    {
+        entry.attributes = attributes;
+    }
+    Ok(entry.attributes.bytes())
 }
 
 /// If all changes after a cursor are creations by the viewer, and there are at most `limit`,
@@ -253,9 +285,11 @@ fn start(
 fn can_end_access(kind: ChangeKind) -> bool {
     match kind {
         ChangeKind::Deleted | ChangeKind::Moved | ChangeKind::Permissions => true,
-        ChangeKind::Created | ChangeKind::Updated | ChangeKind::Renamed | ChangeKind::Restored => {
-            false
-        }
+        ChangeKind::Created
+        | ChangeKind::Updated
+        | ChangeKind::Renamed
+        | ChangeKind::Restored
+        | ChangeKind::Attributes => false,
     }
 }
 

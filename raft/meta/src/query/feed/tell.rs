@@ -27,6 +27,7 @@ use super::sight::{Eyes, Sight, View, plain};
 use crate::chain::Chain;
 use crate::table;
 use crate::table::acl::Target;
+use crate::table::attribute::Attributes;
 use crate::table::change::{Arrivals, Aspect, Change, ChangeKind, ListBefore, Turns};
 use crate::table::item::{Body, Checksum, Item, ItemId, ItemState, Items, Parent, Versions};
 use crate::tables::TableError;
@@ -57,6 +58,8 @@ pub struct FeedEntry {
     pub client_modified_at: Option<Timestamp>,
     pub executable: Option<bool>,
     pub subtree: bool,
+    /// The item's current attributes, if the reader may read it now.
+    pub attributes: Attributes,
 }
 
 /// A row and where it stands.
@@ -163,9 +166,11 @@ fn item(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<Option<How>, Ta
             };
             Ok(as_written(row, now, has_closed))
         }
-        ChangeKind::Created | ChangeKind::Updated | ChangeKind::Renamed | ChangeKind::Restored => {
-            Ok(as_written(row, now, row.change.subtree))
-        }
+        ChangeKind::Created
+        | ChangeKind::Updated
+        | ChangeKind::Renamed
+        | ChangeKind::Restored
+        | ChangeKind::Attributes => Ok(as_written(row, now, row.change.subtree)),
     }
 }
 
@@ -455,6 +460,7 @@ fn masked(row: Row<'_>, target: Target, kind: ChangeKind, subtree: bool) -> Feed
         client_modified_at: None,
         executable: None,
         subtree,
+        attributes: Attributes::default(),
     }
 }
 
