@@ -68,7 +68,7 @@ pub(crate) fn openapi_text() -> &'static str {
 }
 
 fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
-    let cors = cors_scope(path);
+    let cors = cors_scope(route.unwrap_or(path));
     if link_page::is_page_path(path) || path.starts_with(unsubscribe_page::PREFIX) {
         ResponseStyle { render_error: Some(link_page::render_error), is_url_secret: true, cors }
     } else if path.starts_with(scim::PREFIX) {
@@ -82,12 +82,12 @@ fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
 
 /// CORS responds to every OPTIONS request, so it applies only to the REST API. A tenant's origins
 /// do not apply to signing in, links and the identity provider's events, which take no token.
-fn cors_scope(path: &str) -> CorsScope {
-    const WITHOUT_CALLER: [&str; 3] = ["auth/", "external/", "webhooks/scaikey"];
-    match path.strip_prefix("/api/v1/") {
+fn cors_scope(route: &str) -> CorsScope {
+    const WITHOUT_CALLER: [&str; 3] = ["auth/", "external/{token}", "webhooks/scaikey"];
+    match route.strip_prefix("/api/v1/") {
         Some(rest) if WITHOUT_CALLER.iter().any(|it| rest.starts_with(it)) => CorsScope::Server,
         Some(_) => CorsScope::ServerAndTenants,
-        None if path == "/health" => CorsScope::Server,
+        None if route == "/health" => CorsScope::Server,
         None => CorsScope::None,
     }
 }

@@ -10,6 +10,7 @@ import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import { InlineForm, Section } from '../forms/Forms';
 import { changedFields, formBytes, formNumber, formOptional } from '../forms/values';
 import { adminText, formsText, sharingText } from '../messages';
+import { CorsOrigins } from './CorsOrigins';
 
 const text = adminText.settings;
 const refreshes = ['tenant', 'config', 'links'];
@@ -165,6 +166,7 @@ export function Settings() {
             <LinkPolicy settings={tenant.settings} />
             <SecondFactorPolicy />
             <RateLimits />
+            <CorsOrigins />
             <Mail />
           </div>
         )}
