@@ -74,9 +74,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::IgnoreLock => ("ignore-lock", "a file lock does not stop other users"),
         Bug::ForgetMountNames => ("forget-mount-names", "shares' WebDAV paths are not stored"),
         Bug::DropCommitAttributes => ("drop-attributes", "a commit ignores its attributes"),
-        Bug::StaleJobHolder => {
-            ("stale-job-holder", "a job step is accepted from a holder that lost its lease")
-        }
+        Bug::StaleJobHolder => ("stale-job-holder", "a job step is accepted under a lost lease"),
+        Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
     }
 }
 
@@ -123,6 +122,7 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap | Bug::MergeDroppedFolders => options.workload.links = true,
         Bug::DropCommitAttributes => options.workload.attributes = true,
+        Bug::MovedItemStaysInReach => options.workload.folder_tokens = true,
         Bug::PruneHeldVersion => options.workload.holds = true,
         Bug::DropRepliesWithComment => options.workload.comments = true,
         Bug::OpenBackup | Bug::IgnoreLock | Bug::ForgetMountNames => options.workload.saves = true,
@@ -172,6 +172,7 @@ fn quiet(drawn: Options) -> Options {
         attributes: false,
         accounts: false,
         comments: false,
+        folder_tokens: false,
         pause_ms_max: 800,
         file_bytes_max: 1_500_000,
         ..drawn.workload

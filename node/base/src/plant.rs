@@ -90,10 +90,12 @@ pub enum Bug {
     MergeDroppedFolders,
     /// The commit of a file ignores the attributes that came with it.
     DropCommitAttributes,
+    /// An item that was moved stays within the reach of a token for its former folder.
+    MovedItemStaysInReach,
 }
 
 impl Bug {
-    pub const ALL: [Self; 41] = [
+    pub const ALL: [Self; 42] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -135,6 +137,7 @@ impl Bug {
         Self::GuestInEveryone,
         Self::MergeDroppedFolders,
         Self::DropCommitAttributes,
+        Self::MovedItemStaysInReach,
     ];
 }
 

@@ -1,6 +1,7 @@
 //! What other systems use: SCIM, ScaiKey's webhook, generated clients and the API's conventions.
 
 mod conventions;
+mod cors;
 mod deprovisioning;
 mod scaikey;
 mod scim;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use node_base::plant::{self, Bug};
 use node_base::{FolderId, Permission, PermissionSet, ShareId, limits};
 
 use super::decide::{Decision, Level, decide, decide_membership};
@@ -11,7 +12,7 @@ use crate::actor::Actor;
 use crate::chain::Chain;
 use crate::table;
 use crate::table::acl::{self, Entry, Target};
-use crate::table::change::ListBefore;
+use crate::table::change::{ListBefore, Turns};
 use crate::table::item::{Child, Item, ItemId, ItemState, Items, Parent};
 use crate::table::link::OwnFileLinkShares;
 use crate::table::share::{Share, Shares};
@@ -119,6 +120,12 @@ impl Handed {
     }
 
     fn reaches(&self, lists: &Lists<'_>, child: ItemId) -> bool {
+        if plant::on(Bug::MovedItemStaysInReach) && lists.viewer.root_item().is_some() {
+            let key = (lists.viewer.tenant(), self.footing.share, Target::Item(child));
+            if matches!(table::get::<Turns>(lists.tables, &key), Ok(Some(it)) if it.place > 0) {
+                return true;
+            }
+        }
         self.in_reach || lists.viewer.reaches(Target::Item(child))
     }
 

@@ -17,6 +17,7 @@ export { holdsText, restoreText, retentionText, scopeText } from './compliance';
 export { conflictsText } from './conflicts';
 export { connectorsText } from './connectors';
 export { connectText } from './connect';
+export { corsText } from './cors';
 export { credentialsText } from './credentials';
 export { decisionsText } from './decisions';
 export { desktopText } from './desktop';
