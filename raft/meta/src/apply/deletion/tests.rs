@@ -316,3 +316,20 @@ fn legal_holds_and_retention_block_a_deletion_and_a_backup_delays_it() {
     assert_eq!(wipes, 2, "a shard that came back restarts the passes");
     assert_eq!(tables_naming(fixture), BTreeSet::new());
 }
+
+#[test]
+fn a_purged_tenants_origins_no_longer_pass_preflights() {
+    let mut fixture = Fixture::new();
+    let operator = operator(&mut fixture);
+    let [common, own] = ["https://common.example", "https://own.example"];
+    let set = |origins: &[&str]| {
+        let origins = origins.iter().map(|origin| (*origin).to_owned()).collect();
+        crate::command::cors::SetCorsOrigins { origins }.into_command()
+    };
+    fixture.run(fixture.root, set(&[common, own])).unwrap();
+    fixture.run_as(Caller::User(operator.clone()), set(&[common])).unwrap();
+    request(&mut fixture, &operator, 0).unwrap();
+    purge(&mut fixture, 1_000, |_| {});
+    let listed = [common, own].map(|it| query::cors::is_listed(&fixture.tables, it).unwrap());
+    assert_eq!((listed, tables_naming(&fixture)), ([true, false], BTreeSet::new()));
+}
