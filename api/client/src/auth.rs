@@ -66,7 +66,8 @@ impl Client {
         self.ask(Call::get(&["auth", "config"]).open().query(choice)).await
     }
 
-    /// Asks the issuer for tokens, by way of the server.
+    /// Requests tokens from the issuer, by way of the server, or exchanges a token for a narrower
+    /// one (RFC 8693).
     ///
     /// # Errors
     /// As [`Client::ask`]; a refusal of the issuer's is an answer.

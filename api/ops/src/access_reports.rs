@@ -11,10 +11,10 @@ use raft_meta::query::access_report::{
 };
 use raft_meta::table::acl::Target;
 use raft_meta::table::audit::Category;
-use raft_meta::table::item::ItemId;
 
 use crate::audit::NewEvent;
 use crate::call::{Call, Ops};
+use crate::credentials::resource_id;
 use crate::error::OpError;
 
 /// The rows that one query of an export returns.
@@ -48,7 +48,7 @@ impl AccessReportOps<'_> {
             access_report::of_item(tables, viewer, target, search.as_deref(), &page)
         });
         let found = found.await?;
-        self.record_view(call, id_text(target));
+        self.record_view(call, resource_id(target));
         Ok(found)
     }
 
@@ -76,7 +76,7 @@ impl AccessReportOps<'_> {
         target: Target,
         search: Option<String>,
     ) -> Result<RowPages<ItemRow>, OpError> {
-        self.export(call, id_text(target), move |tables, viewer, page| {
+        self.export(call, resource_id(target), move |tables, viewer, page| {
             access_report::of_item(tables, viewer, target, search.as_deref(), page)
         })
         .await
@@ -140,13 +140,5 @@ impl AccessReportOps<'_> {
             let event = NewEvent::info(Category::Authorization, action, subject);
             audit.record_event(call.tenant(), call.actor.clone(), event);
         }
-    }
-}
-
-fn id_text(target: Target) -> String {
-    match target {
-        Target::Share(share) => share.to_string(),
-        Target::Item(ItemId::Folder(folder)) => folder.to_string(),
-        Target::Item(ItemId::File(file)) => file.to_string(),
     }
 }

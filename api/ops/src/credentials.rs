@@ -2,10 +2,12 @@
 
 use node_base::{CredentialId, Sha256, Timestamp, UserId};
 use raft_meta::command::credential::{
-    CreateApiKey, CreateAppPassword, NewCredential, RevokeCredential,
+    CreateApiKey, CreateAppPassword, CreateLimitedAppPassword, NewCredential, RevokeCredential,
 };
+use raft_meta::table::acl::Target;
 use raft_meta::table::cluster::Clusters;
-use raft_meta::{Scopes, table};
+use raft_meta::table::item::ItemId;
+use raft_meta::{Scopes, TokenLimit, table};
 use ring::hmac;
 
 use crate::call::{Call, Ops};
@@ -53,6 +55,21 @@ pub fn app_password_secret(seed: [u8; 32]) -> String {
 pub fn is_secret(text: &str) -> bool {
     (text.starts_with(APP_PASSWORD_PREFIX) || text.starts_with(API_KEY_PREFIX))
         && !text.contains('\0')
+}
+
+/// Returns the share, folder or file with this id, as the root of a limit.
+pub fn parse_resource_id(id: &str) -> Option<Target> {
+    let item = id.parse().map(ItemId::Folder).or_else(|_| id.parse().map(ItemId::File));
+    item.map(Target::Item).or_else(|_| id.parse().map(Target::Share)).ok()
+}
+
+/// The inverse of [`parse_resource_id`].
+pub fn resource_id(root: Target) -> String {
+    match root {
+        Target::Share(share) => share.to_string(),
+        Target::Item(ItemId::Folder(folder)) => folder.to_string(),
+        Target::Item(ItemId::File(file)) => file.to_string(),
+    }
 }
 
 /// A replayed outcome would be returned with a secret that it was not created for.
@@ -119,6 +136,21 @@ impl CredentialOps<'_> {
     ) -> Result<IssuedCredential, OpError> {
         let secret = app_password_secret(seed);
         let command = CreateAppPassword { new: request.with_secret(&secret) };
+        Ok(IssuedCredential { id: self.ops.propose(&without_replay(call), command).await?, secret })
+    }
+
+    /// Like [`Self::create_app_password`], for one folder or with fewer permissions.
+    ///
+    /// # Errors
+    /// Also if the caller cannot read the folder, and below feature level 4.
+    pub async fn create_limited_app_password(
+        self,
+        call: &Call,
+        request: CredentialRequest,
+        limit: TokenLimit,
+    ) -> Result<IssuedCredential, OpError> {
+        let secret = app_password_secret(self.random_seed());
+        let command = CreateLimitedAppPassword { new: request.with_secret(&secret), limit };
         Ok(IssuedCredential { id: self.ops.propose(&without_replay(call), command).await?, secret })
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use api_identity::auth::{IdentitySettings, IssuerSettings};
+use api_types::v1::auth::{ACCESS_TOKEN_TYPE, TOKEN_EXCHANGE_GRANT};
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use node_base::{Duration, NodeId};
@@ -14,7 +15,7 @@ use simulator_world::{Options, Sim, Simulation};
 use super::keys::{EC, RSA};
 use super::problems::has_problem;
 use super::sessions::{Browser, location};
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, Reply};
 
 const ISSUER: &str = "https://id.example.com/realm";
 const ORIGIN: &str = "https://id.example.com";
@@ -224,6 +225,40 @@ fn a_rejection_names_the_claim_that_is_wrong() {
             let reply = fixture.get(&token, "/users/me").await.expect(status);
             assert!(reply.text().contains(cause), "{}", reply.text());
         }
+    });
+}
+
+async fn exchange(fixture: &Fixture, source: &str, expires_in: Option<&str>) -> Reply {
+    let mut fields = vec![
+        ("grant_type", TOKEN_EXCHANGE_GRANT),
+        ("subject_token", source),
+        ("subject_token_type", ACCESS_TOKEN_TYPE),
+    ];
+    if let Some(seconds) = expires_in {
+        fields.push(("expires_in", seconds));
+    }
+    fixture.form("/auth/token", "", &fields).await
+}
+
+#[test]
+fn a_providers_token_is_exchanged_without_the_built_in_issuer_and_never_outlived() {
+    run(async |_, fixture, provider| {
+        provider.publish("a", EC, Algorithm::ES256);
+        let now = fixture.world.wall().millis() / 1_000;
+        let source = token(&fixture, "a", EC, Algorithm::ES256, &json!({"exp": now + 600}));
+        let refused = exchange(&fixture, &source, Some("601")).await.expect(400).text();
+        assert!(refused.contains("after which the source expires"), "{refused}");
+        let brief = exchange(&fixture, &source, Some("30")).await.expect(200).json();
+        let long = exchange(&fixture, &source, None).await.expect(200).json();
+        assert_eq!((&brief["expires_in"], &brief["scope"]), (&json!(30), &json!("files:read")));
+        for (seconds, statuses) in [(0, [200, 200]), (31, [401, 200]), (570, [401, 401])] {
+            fixture.world.sleep(Duration::from_secs(seconds)).await;
+            for (tokens, status) in [&brief, &long].into_iter().zip(statuses) {
+                let token = tokens["access_token"].as_str().expect("a token");
+                fixture.get(token, "/users/me").await.expect(status);
+            }
+        }
+        assert!(provider.traded.lock().expect("not poisoned").is_empty());
     });
 }
 

@@ -6,25 +6,27 @@ use api_http::extract::{Query, bounds, part, path_id};
 use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
-use api_ops::credentials::{CredentialRequest, IssuedCredential};
+use api_ops::credentials::{CredentialRequest, IssuedCredential, parse_resource_id};
+use api_ops::meta::access::TOKEN_PERMISSIONS;
 use api_ops::meta::command::credential::RevokeCredential;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::credential as query;
 use api_ops::meta::query::credential::CredentialView;
-use api_ops::meta::{Scope, Scopes};
+use api_ops::meta::{Scope, Scopes, TokenLimit};
 use api_types::Time;
-use api_types::v1::PageQuery;
 use api_types::v1::credentials::{
     AppPasswordList, CreateCredential, CreatedCredential, Credential,
 };
+use api_types::v1::{PageQuery, users};
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use http::{StatusCode, header};
-use node_base::{UserId, limits};
+use node_base::{PermissionSet, UserId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use crate::present::permission::{permission_row, permissions, target};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
@@ -49,7 +51,7 @@ pub(super) fn parse_scopes(names: &[String]) -> Result<Scopes, ApiError> {
     })
 }
 
-pub(super) fn parse_request(new: CreateCredential) -> Result<CredentialRequest, ApiError> {
+pub(super) fn parse_request(new: &CreateCredential) -> Result<CredentialRequest, ApiError> {
     Ok(CredentialRequest {
         name: new.name.trim().to_owned(),
         scopes: new.scopes.as_deref().map(parse_scopes).transpose()?,
@@ -57,7 +59,43 @@ pub(super) fn parse_request(new: CreateCredential) -> Result<CredentialRequest, 
     })
 }
 
+/// Returns the limit of a new app password, and makes one that can only read a read-only one.
+fn parse_limit(
+    new: &CreateCredential,
+    scopes: &mut Option<Scopes>,
+) -> Result<Option<TokenLimit>, ApiError> {
+    if new.resource_id.is_none() && new.permissions.is_none() {
+        return Ok(None);
+    }
+    let invalid = |field: &str, message: &str| ApiError::invalid("body", &[field], message);
+    let root = new.resource_id.as_deref().map(|id| {
+        parse_resource_id(id)
+            .ok_or_else(|| invalid("resource_id", "must be the id of a share, folder or file"))
+    });
+    let is_writer = scopes.is_none_or(|scopes| scopes.contains(Scope::FilesWrite));
+    let most = if is_writer { TOKEN_PERMISSIONS } else { PermissionSet::READ };
+    let mask: PermissionSet = match &new.permissions {
+        Some(names) => names.iter().copied().map(permission_row).collect(),
+        None => most,
+    };
+    if !(mask & !most).is_empty() {
+        let message =
+            "can only be READ, and with the scope files:write also WRITE, CREATE and DELETE";
+        return Err(invalid("permissions", message));
+    }
+    if mask == PermissionSet::READ && scopes.is_none() {
+        *scopes = Some(Scopes::READ_ONLY);
+    }
+    Ok(Some(TokenLimit { root: root.transpose()?, mask }))
+}
+
 pub(super) fn present(view: CredentialView) -> Credential {
+    let (share, name) = view.root.unzip();
+    let limit = view.row.limit.map(|limit| {
+        let (resource_type, resource_id) = limit.root.map(target).unzip();
+        let (share_id, permissions) = (share.map(|id| id.to_string()), permissions(limit.mask));
+        users::TokenLimit { resource_type, resource_id, share_id, name, permissions }
+    });
     Credential {
         id: view.id.to_string(),
         name: view.row.name,
@@ -65,6 +103,7 @@ pub(super) fn present(view: CredentialView) -> Credential {
         created_at: Time(view.row.created_at),
         expires_at: view.row.expires_at.map(Time),
         last_used_at: view.last_used_at.map(Time),
+        limit,
     }
 }
 
@@ -78,9 +117,10 @@ pub(super) async fn created(
     let key = (call.tenant(), owner, issued.id);
     let found = state.ops.read_linearizable(move |tables| query::with_email(tables, key)).await?;
     let (view, username) = found.ok_or_else(|| ApiError::not_found(Noun::Credential))?;
-    let Credential { id, name, scopes, created_at, expires_at, .. } = present(view);
+    let Credential { id, name, scopes, created_at, expires_at, limit, .. } = present(view);
     let secret = issued.secret;
-    let body = CreatedCredential { id, name, secret, username, scopes, created_at, expires_at };
+    let body =
+        CreatedCredential { id, name, secret, username, scopes, created_at, expires_at, limit };
     Ok((StatusCode::CREATED, [(header::CACHE_CONTROL, "no-store")], Json(body)).into_response())
 }
 
@@ -126,6 +166,8 @@ async fn list_app_passwords(
 /// An app password lets a program act as the caller, with at most the scopes of the caller's token.
 /// Refused if the caller uses an app password or API key. `Idempotency-Key` is ignored, because the
 /// secret is never stored.
+///
+/// With `resource_id` or `permissions`, it works only with files, and only within that limit.
 #[utoipa::path(post, path = "/users/me/app-passwords", tag = "sign-in",
     request_body = CreateCredential,
     responses((status = 201, description = "The app password.", body = CreatedCredential)))]
@@ -133,7 +175,11 @@ async fn create_app_password(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateCredential>,
 ) -> Result<Response, ApiError> {
-    let issued = state.ops.credentials().create_app_password(&call, parse_request(new)?).await?;
+    let (credentials, mut request) = (state.ops.credentials(), parse_request(&new)?);
+    let issued = match parse_limit(&new, &mut request.scopes)? {
+        Some(limit) => credentials.create_limited_app_password(&call, request, limit).await?,
+        None => credentials.create_app_password(&call, request).await?,
+    };
     created(&state, &call, call.user(), issued).await
 }
 

@@ -9,15 +9,15 @@ use api_identity::config::{auth_config, no_issuer};
 use api_identity::issuer::{self, OAuthError, exchange};
 use api_identity::sign_in_audit::Client;
 use api_types::v1::auth::{
-    AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TokenRefusal,
-    TokenRequest, Tokens,
+    AuthConfig, CallbackQuery, DeviceAuthorization, DeviceSignInRequest, TOKEN_EXCHANGE_GRANT,
+    TokenRefusal, TokenRequest, Tokens,
 };
 use api_types::v1::sign_in::SignInChoice;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use http::{HeaderMap, StatusCode, header};
+use http::{Extensions, HeaderMap, StatusCode, header};
 use maud::html;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -94,16 +94,20 @@ struct TokenQuery {
 /// A refresh token can be used once. If the response is lost, repeat the request with the same
 /// `Idempotency-Key`: the built-in provider returns the same new refresh token until that one is
 /// used.
+///
+/// A token exchange (RFC 8693) is handled by this server, whichever provider signs users in. It
+/// narrows a credential to a folder, some permissions and at most an hour, or lets a service
+/// account act for a user. The token ends with its source, and has no refresh token.
 #[utoipa::path(post, path = "/auth/token", tag = "sign-in", security(()),
     params(TokenQuery, SignInChoice),
     request_body(
-        description = "RFC 6749, 4.1.3 and 6; RFC 7636; RFC 8628, 3.4.",
+        description = "RFC 6749, 4.1.3 and 6; RFC 7636; RFC 8628, 3.4; RFC 8693, 2.1.",
         content(
             (TokenRequest = "application/x-www-form-urlencoded"),
             (TokenRequest = "application/json"))),
     responses(
         (status = 200, description = "The tokens.", body = Tokens),
-        (status = 400, description = "The identity provider rejected the request.",
+        (status = 400, description = "The server or the identity provider rejected it.",
             body = TokenRefusal),
         (status = 401, description = "The client id is unknown.", body = TokenRefusal)))]
 async fn post_auth_token(
@@ -111,17 +115,18 @@ async fn post_auth_token(
     Query(query): Query<TokenQuery>,
     Query(choice): Query<SignInChoice>,
     Client(client): Client,
+    extensions: Extensions,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
     let mut request = match token_request(&headers, body).await {
         Ok(request) => request,
         Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            let what = "send a URL-encoded form with grant_type and no repeated field";
-            return Ok(OAuthError::new("invalid_request", what).into_response());
-        }
+        Err(FormError::Shape) => return Ok(OAuthError::MALFORMED_FORM.into_response()),
     };
+    if request.grant_type == TOKEN_EXCHANGE_GRANT {
+        return Ok(state.identity.exchange_token(&state, &extensions, &request, client).await);
+    }
     let (chosen, renewed);
     let method = match request.refresh_token.take() {
         Some(token) if request.grant_type == "refresh_token" => {
@@ -142,6 +147,7 @@ async fn post_auth_token(
         if let Err(error) = check_provider_request(outside, &request) {
             return Ok(error.into_response());
         }
+        let request = without_exchange_fields(request);
         match Box::pin(state.identity.exchange(outside, request, query.nonce.as_deref())).await? {
             Ok(tokens) => tokens,
             refusal => return Ok(pass_on(refusal)),
@@ -166,6 +172,21 @@ async fn token_request(headers: &HeaderMap, body: Body) -> Result<TokenRequest, 
     read_form(headers, body).await
 }
 
+/// A provider must not receive a `resource` or `audience` that the operator did not configure.
+fn without_exchange_fields(request: TokenRequest) -> TokenRequest {
+    TokenRequest {
+        grant_type: request.grant_type,
+        client_id: request.client_id,
+        code: request.code,
+        redirect_uri: request.redirect_uri,
+        code_verifier: request.code_verifier,
+        refresh_token: request.refresh_token,
+        device_code: request.device_code,
+        scope: request.scope,
+        ..TokenRequest::default()
+    }
+}
+
 fn check_provider_request(outside: &Outside, request: &TokenRequest) -> Result<(), OAuthError> {
     if request.client_id.is_some() && request.client_id != outside.settings.client_id {
         let what = "client_id must be the one returned by /api/v1/auth/config";
@@ -173,7 +194,8 @@ fn check_provider_request(outside: &Outside, request: &TokenRequest) -> Result<(
     }
     let known = ["authorization_code", "refresh_token", issuer::DEVICE_GRANT];
     if !known.contains(&request.grant_type.as_str()) {
-        let what = "grant_type must be authorization_code, refresh_token or the device code grant";
+        let what = "grant_type must be authorization_code, refresh_token, the device code grant or \
+                    the token exchange grant";
         return Err(OAuthError::new("unsupported_grant_type", what));
     }
     Ok(())
@@ -197,7 +219,7 @@ struct RevokeToken {
 #[derive(serde::Serialize, utoipa::ToSchema)]
 struct TokenRevocation {
     /// False if the identity provider cannot revoke tokens or is not asked to, and for an access
-    /// token that belongs to no session.
+    /// token that belongs to no session or came from a token exchange.
     revoked: bool,
     /// The page that ends the browser's session at the identity provider.
     end_session_url: Option<String>,

@@ -22,7 +22,7 @@ use api_types::v1::credentials::{
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::Response;
-use node_base::{UserId, limits};
+use node_base::{GroupId, UserId, limits};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -52,6 +52,7 @@ fn present(view: ServiceAccountView) -> ServiceAccount {
             issuer: external.issuer,
             subject: external.subject,
         }),
+        acts_for_group_id: view.acts_for.map(|group| group.to_string()),
         key_count: view.key_count,
         created_at: Time(view.user.created_at),
         last_used_at: view.last_used_at.map(Time),
@@ -68,6 +69,12 @@ fn parse_external(
         return Err(ApiError::invalid("body", &["external_identity", "issuer"], message));
     }
     Ok(Some(table::ExternalIdentity { issuer, subject }))
+}
+
+fn parse_group(id: Option<&str>) -> Result<Option<GroupId>, ApiError> {
+    let invalid =
+        |_| ApiError::invalid("body", &["acts_for_group_id"], "must be the id of a group");
+    id.map(|id| id.parse().map_err(invalid)).transpose()
 }
 
 async fn show(
@@ -112,12 +119,16 @@ async fn create_service_account(
     AuthenticatedJson(call, new): AuthenticatedJson<CreateServiceAccount>,
 ) -> Result<CreatedAs<Tagged<Json<ServiceAccount>>>, ApiError> {
     require_admin(&state, &call).await?;
-    let create = command::CreateServiceAccount {
-        name: new.name.trim().to_owned(),
-        scopes: new.scopes.as_deref().map_or(Ok(Scopes::DEFAULT), parse_scopes)?,
-        external: parse_external(&state, new.external_identity)?,
+    let name = new.name.trim().to_owned();
+    let scopes = new.scopes.as_deref().map_or(Ok(Scopes::DEFAULT), parse_scopes)?;
+    let external = parse_external(&state, new.external_identity)?;
+    let created = if let Some(group) = parse_group(new.acts_for_group_id.as_deref())? {
+        let create = command::CreateServiceAccountWithGroup { name, scopes, external, group };
+        state.ops.propose(&call, create).await
+    } else {
+        state.ops.propose(&call, command::CreateServiceAccount { name, scopes, external }).await
     };
-    let id = state.ops.propose(&call, create).await.map_err(ApiError::if_exists(NAME_IN_USE))?;
+    let id = created.map_err(ApiError::if_exists(NAME_IN_USE))?;
     Ok(CreatedAs(show(&state, &call, id).await?))
 }
 
@@ -144,14 +155,21 @@ async fn update_service_account(
     AuthenticatedJson(call, patch): AuthenticatedJson<PatchServiceAccount>,
 ) -> Result<Tagged<Json<ServiceAccount>>, ApiError> {
     require_admin(&state, &call).await?;
+    let account = path_id(&id, Noun::ServiceAccount)?;
+    let name = not_null("name", patch.name)?.map(|name| name.trim().to_owned());
+    let scopes = not_null("scopes", patch.scopes)?.as_deref().map(parse_scopes).transpose()?;
     let external = patch.external_identity.into_option();
-    let update = command::UpdateServiceAccount {
-        account: path_id(&id, Noun::ServiceAccount)?,
-        name: not_null("name", patch.name)?.map(|name| name.trim().to_owned()),
-        scopes: not_null("scopes", patch.scopes)?.as_deref().map(parse_scopes).transpose()?,
-        external: external.map(|external| parse_external(&state, external)).transpose()?,
+    let external = external.map(|external| parse_external(&state, external)).transpose()?;
+    let updated = if let Some(group) = patch.acts_for_group_id.into_option() {
+        let group = parse_group(group.as_deref())?;
+        let update =
+            command::UpdateServiceAccountWithGroup { account, name, scopes, external, group };
+        state.ops.propose(&call, update).await
+    } else {
+        let update = command::UpdateServiceAccount { account, name, scopes, external };
+        state.ops.propose(&call, update).await
     };
-    let id = state.ops.propose(&call, update).await.map_err(ApiError::if_exists(NAME_IN_USE))?;
+    let id = updated.map_err(ApiError::if_exists(NAME_IN_USE))?;
     show(&state, &call, id).await
 }
 
@@ -198,8 +216,13 @@ async fn create_api_key(
     AuthenticatedJson(call, new): AuthenticatedJson<CreateCredential>,
 ) -> Result<Response, ApiError> {
     let account = path_id(&id, Noun::ServiceAccount)?;
+    if new.resource_id.is_some() || new.permissions.is_some() {
+        let field = if new.resource_id.is_some() { "resource_id" } else { "permissions" };
+        let message = "is only for app passwords; narrow a key with a token exchange";
+        return Err(ApiError::invalid("body", &[field], message));
+    }
     let issued =
-        state.ops.credentials().create_api_key(&call, account, parse_request(new)?).await?;
+        state.ops.credentials().create_api_key(&call, account, parse_request(&new)?).await?;
     app_passwords::created(&state, &call, account, issued).await
 }
 

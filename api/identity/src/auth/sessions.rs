@@ -149,7 +149,10 @@ impl Authenticator {
     /// token, and `false` if it belongs to no session.
     pub async fn end_session_of(&self, access_token: &str) -> Result<Option<bool>, ApiError> {
         let Ok(caller) = Box::pin(self.authenticate(access_token)).await else { return Ok(None) };
-        let Some(id) = caller.token else { return Ok(Some(false)) };
+        // An exchanged token carries the session of its source, which its holder must not end.
+        let Some(id) = caller.token.filter(|_| !caller.is_narrowed()) else {
+            return Ok(Some(false));
+        };
         if !self.records_sessions().await? {
             return Ok(Some(false));
         }

@@ -39,6 +39,13 @@ pub struct OAuthError {
 }
 
 impl OAuthError {
+    /// The body of a request to a token endpoint cannot be parsed.
+    pub const MALFORMED_FORM: Self = Self::new(
+        "invalid_request",
+        "send a URL-encoded form with grant_type and no repeated field; expires_in, if present, \
+         must be a number of seconds",
+    );
+
     pub const fn new(error: &'static str, description: &'static str) -> Self {
         Self { error, description }
     }
@@ -411,6 +418,7 @@ async fn tokens(
         refresh_token: Some(refresh_token),
         scope: Some(scope_text(caller.scopes)),
         id_token,
+        issued_token_type: None,
     })
 }
 

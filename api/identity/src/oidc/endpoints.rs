@@ -4,12 +4,12 @@ use api_http::error::ApiError;
 use api_http::extract::{FormError, read_form};
 use api_http::language::tr;
 use api_http::page::success;
-use api_types::v1::auth::TokenRequest;
+use api_types::v1::auth::{TOKEN_EXCHANGE_GRANT, TokenRequest};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use http::{HeaderMap, StatusCode, header};
+use http::{Extensions, HeaderMap, StatusCode, header};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -18,6 +18,7 @@ use crate::caller::Authenticated;
 use crate::issuer::assistant::{Assistant, is_own_resource};
 use crate::issuer::grant::{self, DEVICE_GRANT, OAuthError, revoke as revoke_grant};
 use crate::issuer::{exchange, sign};
+use crate::sign_in_audit::Client;
 use crate::state::IdentityState;
 
 /// `GET /oidc/.well-known/openid-configuration`, and the same at the URL of RFC 8414.
@@ -35,7 +36,9 @@ pub(super) async fn discovery(State(state): State<IdentityState>) -> Result<Resp
         "jwks_uri": format!("{issuer}/jwks"),
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
-        "grant_types_supported": ["authorization_code", "refresh_token", DEVICE_GRANT],
+        "grant_types_supported": [
+            "authorization_code", "refresh_token", DEVICE_GRANT, TOKEN_EXCHANGE_GRANT,
+        ],
         "code_challenge_methods_supported": ["S256"],
         "subject_types_supported": ["public"],
         "id_token_signing_alg_values_supported": ["EdDSA"],
@@ -59,32 +62,28 @@ pub(super) async fn jwks(State(state): State<IdentityState>) -> Result<Response,
     Ok(([(header::CACHE_CONTROL, "max-age=300")], Json(keys)).into_response())
 }
 
-#[derive(Deserialize)]
-struct TokenForm {
-    #[serde(flatten)]
-    request: TokenRequest,
-    /// RFC 8707.
-    #[serde(default)]
-    resource: String,
-}
-
 /// `POST /oidc/token`.
 pub(super) async fn token(
     State(state): State<IdentityState>,
+    Client(client): Client,
+    extensions: Extensions,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let TokenForm { request, resource } = match read_form(&headers, body).await {
+    let request: TokenRequest = match read_form(&headers, body).await {
         Ok(request) => request,
         Err(FormError::Body(error)) => return Err(error),
         Err(FormError::Shape) => {
-            let what = "send a URL-encoded form with grant_type and no repeated field";
-            return Ok(OAuthError::new("invalid_request", what).into_response());
+            return Ok(OAuthError::MALFORMED_FORM.into_response());
         }
     };
+    if request.grant_type == TOKEN_EXCHANGE_GRANT {
+        return Ok(state.identity.exchange_token(&state, &extensions, &request, client).await);
+    }
+    let resource = request.resource.as_deref().unwrap_or_default();
     let is_assistant = request.client_id.as_deref().and_then(Assistant::parse).is_some();
-    if is_assistant && !is_own_resource(&issuer.public_url, &resource) {
+    if is_assistant && !is_own_resource(&issuer.public_url, resource) {
         let what = "resource must be the URL of this server's MCP endpoint";
         return Ok(OAuthError::new("invalid_target", what).into_response());
     }

@@ -182,6 +182,7 @@ mod tests {
             refresh_token: refresh.map(str::to_owned),
             scope: None,
             id_token: None,
+            issued_token_type: None,
         }
     }
 

@@ -103,7 +103,7 @@ fn read_policies(
 
 impl AuditOps<'_> {
     /// Slows a reader down if events arrive faster than they can be committed.
-    pub(crate) async fn wait_for_audit_backlog(self) {
+    pub async fn wait_for_audit_backlog(self) {
         let backlog = self.ops.state::<AuditBuffer>().queue().events.len();
         if backlog > BACKLOG_MAX {
             // Without a quorum the read goes on, and its event stays buffered.

@@ -6,7 +6,8 @@ use clap::Subcommand;
 pub(crate) enum AppPasswordCommand {
     /// Create an app password and print it
     #[command(
-        after_help = "Example:\n  scaidrive app-password create backup --read-only --days 90"
+        after_help = "Examples:\n  scaidrive app-password create backup --read-only --days 90\n  \
+                      scaidrive app-password create scanner --folder Team:/Scans"
     )]
     Create {
         /// The device or program that will use it
@@ -14,6 +15,9 @@ pub(crate) enum AppPasswordCommand {
         /// Allow only reading
         #[arg(long)]
         read_only: bool,
+        /// Allow access only to this share, folder or file
+        #[arg(long, value_name = "SHARE:/PATH")]
+        folder: Option<String>,
         /// Expire after this many days
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=36_500))]
         days: Option<u32>,

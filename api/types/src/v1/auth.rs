@@ -3,6 +3,15 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+/// The `grant_type` of a token exchange (RFC 8693).
+pub const TOKEN_EXCHANGE_GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
+/// The token type of an access token, an API key or an app password.
+pub const ACCESS_TOKEN_TYPE: &str = "urn:ietf:params:oauth:token-type:access_token";
+/// The `subject_token_type` of a user's id or e-mail address.
+pub const USER_TOKEN_TYPE: &str = "urn:scaidrive:token-type:user";
+/// Precedes the id of a share, folder or file in the `resource` of a token exchange.
+pub const RESOURCE_PREFIX: &str = "urn:scaidrive:";
+
 /// The OAuth endpoints and client id that a client needs to sign a user in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuthConfig {
@@ -33,10 +42,11 @@ pub struct CallbackQuery {
     pub error_description: Option<String>,
 }
 
-/// The body of POST `/auth/token`, as a form or as JSON (RFC 6749, 7636, 8628).
+/// The body of POST `/auth/token`, as a form or as JSON (RFC 6749, 7636, 8628, 8693).
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct TokenRequest {
-    /// `authorization_code`, `refresh_token` or `urn:ietf:params:oauth:grant-type:device_code`.
+    /// `authorization_code`, `refresh_token`, `urn:ietf:params:oauth:grant-type:device_code` or
+    /// `urn:ietf:params:oauth:grant-type:token-exchange`.
     pub grant_type: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
@@ -52,6 +62,36 @@ pub struct TokenRequest {
     pub device_code: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scope: Option<String>,
+    /// In an exchange: the access token, API key or app password to narrow, or the id or e-mail
+    /// address of the user to act for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject_token: Option<String>,
+    /// `urn:ietf:params:oauth:token-type:access_token`, or `urn:scaidrive:token-type:user`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject_token_type: Option<String>,
+    /// To act for a user: an API key with the scope `users:act`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub actor_token: Option<String>,
+    /// `urn:ietf:params:oauth:token-type:access_token`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub actor_token_type: Option<String>,
+    /// Only `urn:ietf:params:oauth:token-type:access_token`, which is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requested_token_type: Option<String>,
+    /// In an exchange: `urn:scaidrive:` and the id of the share, folder or file to limit the token
+    /// to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resource: Option<String>,
+    /// In an exchange: only the id of the source's tenant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub audience: Option<String>,
+    /// In an exchange: the most that the token may do, with spaces, such as `READ CREATE`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub permissions: Option<String>,
+    /// In an exchange: the token's lifetime in seconds. At most, and by default, 3600 or the rest
+    /// of the source's lifetime.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_in: Option<u64>,
 }
 
 /// A successful token response (RFC 6749, 5.1).
@@ -67,6 +107,9 @@ pub struct Tokens {
     pub scope: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id_token: Option<String>,
+    /// Only after a token exchange (RFC 8693, 2.2.1).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issued_token_type: Option<String>,
 }
 
 /// A token error response (RFC 6749, 5.2).

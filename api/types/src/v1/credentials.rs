@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::permissions::PermissionName;
+use super::users::TokenLimit;
 use crate::{Patch, Time};
 
 /// An API key or app password, without its secret.
@@ -15,6 +17,9 @@ pub struct Credential {
     pub expires_at: Option<Time>,
     /// Updated at most every 15 minutes.
     pub last_used_at: Option<Time>,
+    /// Absent unless an app password is limited to a folder or to some permissions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<TokenLimit>,
 }
 
 /// A new API key or app password.
@@ -29,6 +34,13 @@ pub struct CreateCredential {
     /// By default, it is valid until it is revoked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Time>,
+    /// Only for an app password: the share, folder or file outside of which it reaches nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resource_id: Option<String>,
+    /// Only for an app password: the most that it may do, of `READ`, `WRITE`, `CREATE` and
+    /// `DELETE`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub permissions: Option<Vec<PermissionName>>,
 }
 
 /// A new API key or app password with its secret, which cannot be read again.
@@ -43,6 +55,9 @@ pub struct CreatedCredential {
     pub scopes: Vec<String>,
     pub created_at: Time,
     pub expires_at: Option<Time>,
+    /// Absent unless an app password is limited to a folder or to some permissions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<TokenLimit>,
 }
 
 /// A page of app passwords, oldest first.
@@ -81,6 +96,9 @@ pub struct ServiceAccount {
     /// False while the account is suspended.
     pub is_active: bool,
     pub external_identity: Option<ExternalIdentity>,
+    /// The group for whose users a key with `users:act` can get tokens.
+    #[serde(default)]
+    pub acts_for_group_id: Option<String>,
     pub key_count: u64,
     pub created_at: Time,
     pub last_used_at: Option<Time>,
@@ -99,11 +117,14 @@ pub struct ServiceAccountList {
 pub struct CreateServiceAccount {
     pub name: String,
     /// Any of `files:read`, `files:write`, `tenant:admin` and `tenant:provision` that the caller
-    /// has. Defaults to the first two.
+    /// has. `users:act` takes a caller with `files:write`. Defaults to the first two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scopes: Option<Vec<String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_identity: Option<ExternalIdentity>,
+    /// The group for whose users a key with `users:act` can get tokens.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acts_for_group_id: Option<String>,
 }
 
 /// Changes to a service account.
@@ -120,4 +141,8 @@ pub struct PatchServiceAccount {
     #[serde(default, skip_serializing_if = "Patch::is_absent")]
     #[schema(value_type = Option<ExternalIdentity>)]
     pub external_identity: Patch<ExternalIdentity>,
+    /// Ends the tokens of users who are not in the new group.
+    #[serde(default, skip_serializing_if = "Patch::is_absent")]
+    #[schema(value_type = Option<String>)]
+    pub acts_for_group_id: Patch<String>,
 }

@@ -2,29 +2,54 @@
 
 use api_types::Time;
 use api_types::v1::credentials::CreateCredential;
+use api_types::v1::users::TokenLimit;
 use node_base::Duration;
 
 use crate::cli::app_password_args::AppPasswordCommand;
-use crate::cli::commands::Desk;
+use crate::cli::commands::{Desk, links};
+use crate::cli::place::Place;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
 
 pub(super) async fn run(desk: &Desk, command: AppPasswordCommand) -> Result<(), Failure> {
     match command {
-        AppPasswordCommand::Create { name, read_only, days } => {
+        AppPasswordCommand::Create { name, read_only, folder, days } => {
+            let client = desk.client()?;
+            let mut resource_id = None;
+            if let Some(folder) = folder {
+                let place = Place::read(&client, &folder).await?;
+                resource_id = Some(links::resource(&client, &place).await?.1);
+            }
             let lifetime = days.map(|days| Duration::from_secs(u64::from(days) * 86_400));
             let new = CreateCredential {
                 name,
                 scopes: read_only.then(|| vec!["files:read".to_owned()]),
                 expires_at: lifetime.map(|lifetime| Time(desk.world.wall().after(lifetime))),
+                resource_id,
+                permissions: None,
             };
-            let created = desk.client()?.create_app_password(&new).await?;
+            let created = client.create_app_password(&new).await?;
+            // An earlier release ignores the field.
+            if new.resource_id.is_some() && created.limit.is_none() {
+                client.revoke_app_password(&created.id).await?;
+                let message = "this server cannot limit an app password to a folder";
+                return Err(
+                    Failure::new(Exit::Failed, message).hint("ask its administrator to upgrade it")
+                );
+            }
             let user = &created.username;
             desk.output.message(&format!("app password for {user}; it is not shown again:"));
             desk.output.show(&created, || vec![created.secret.clone()])
         }
         AppPasswordCommand::List => list(desk).await,
         AppPasswordCommand::Revoke { name } => revoke(desk, &name).await,
+    }
+}
+
+fn describe_folder(limit: Option<&TokenLimit>) -> &str {
+    match limit.filter(|limit| limit.resource_id.is_some()) {
+        Some(limit) => limit.name.as_deref().unwrap_or("(unavailable)"),
+        None => "(all)",
     }
 }
 
@@ -35,11 +60,12 @@ async fn list(desk: &Desk) -> Result<(), Failure> {
     }
     let time =
         |time: Option<Time>| time.map_or_else(|| "never".to_owned(), |at| desk.output.time(at));
-    let mut table = Table::new(&["NAME", "SCOPES", "LAST USED", "EXPIRES", "ID"]);
+    let mut table = Table::new(&["NAME", "SCOPES", "LAST USED", "EXPIRES", "ID", "FOLDER"]);
     for password in &passwords {
         let (used, expires) = (time(password.last_used_at), time(password.expires_at));
         let scopes = password.scopes.join(" ");
-        table.row(&[password.name.as_str(), &scopes, &used, &expires, &password.id]);
+        let folder = describe_folder(password.limit.as_ref());
+        table.row(&[password.name.as_str(), &scopes, &used, &expires, &password.id, folder]);
     }
     desk.output.table(&table, "No app passwords.")
 }

@@ -56,7 +56,10 @@ async fn find_id(client: &Client, text: &str) -> Result<String, Failure> {
     })
 }
 
-async fn resource(client: &Client, place: &Place) -> Result<(ResourceType, String), Failure> {
+pub(super) async fn resource(
+    client: &Client,
+    place: &Place,
+) -> Result<(ResourceType, String), Failure> {
     Ok(match place.find(client).await? {
         Found::Root => (ResourceType::Share, place.share.id.clone()),
         Found::Item(Item::Folder(folder)) => (ResourceType::Folder, folder.id),

@@ -59,9 +59,8 @@ fn a_caller_never_exceeds_the_limit_of_its_app_password() {
     ] {
         assert_eq!(is_admitted(&tree.fixture, &with(limit)), expected, "{limit:?}");
     }
-    let exchanged = UserCaller { token: Some(7.into()), ..with(Some(stored)) };
     let revoke = RevokeCredential { owner: ann, id }.into_command();
-    assert!(tree.fixture.run_as(Caller::User(exchanged), revoke).is_err());
+    assert!(tree.fixture.run_as(Caller::User(with(Some(stored))), revoke).is_err());
 
     let to = tree.place(None);
     tree.run(ann, ItemCommand::Move { item: ItemId::Folder(inner), to, name: None }).unwrap();

@@ -150,9 +150,7 @@ fn insert(
 
 fn revoke(step: &mut Step<'_>, owner: UserId, id: CredentialId) -> Result<Answer, Stop> {
     let caller = step.user()?.clone();
-    // A token that was exchanged for a credential has an id of its own.
-    let is_exchanged = caller.is_narrowed() && caller.token.is_some();
-    if caller.credential() == Some(id) && !is_exchanged {
+    if caller.credential() == Some(id) {
         // A client that signs out revokes its own credential.
     } else if caller.user == owner && caller.credential().is_none() {
         require_sign_in(&step.viewer()?)?;

@@ -1,0 +1,174 @@
+//! The token that an exchange returns: `sdx.CIPHERTEXT`.
+//!
+//! It contains its source in sealed form, and every use authenticates that source again. It
+//! therefore ends with the source, whichever issuer that has, and needs no row. Earlier releases do
+//! not know the prefix and reject the token.
+
+use api_http::error::ApiError;
+use api_ops::meta::query::credential::is_within;
+use api_ops::meta::query::people::admit_actor;
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::{Delegation, Reader, Refusal, Scopes, TableError, TokenLimit, UserCaller};
+use api_ops::secrets::UnsealError;
+use api_types::v1::error::ErrorCode;
+use node_base::limits::CLOCKS_DIFFER_MAX;
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::narrowing::LIFETIME_SECONDS_MAX;
+use crate::auth::Authenticator;
+use crate::auth::credential::caller_of;
+use crate::sealed_text;
+
+pub(in crate::auth) const EXCHANGED_PREFIX: &str = "sdx.";
+const SEAL_PURPOSE: &str = "exchanged token";
+
+/// What the first exchange of a chain started from.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Source {
+    /// The digest of an API key or app password.
+    Credential(Sha256),
+    AccessToken(String),
+}
+
+/// A field that this release does not know could be a further limit, so it invalidates the token.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ExchangedToken {
+    pub(super) source: Source,
+    /// The user for whom the source's service account acts.
+    pub(super) acts_for: Option<UserId>,
+    pub(super) scopes: Scopes,
+    pub(super) limit: TokenLimit,
+    /// The roots of earlier limits. The token ends if its own root is moved out of one of them.
+    pub(super) outer_roots: Vec<Target>,
+    pub(super) expires_at: Timestamp,
+}
+
+fn invalid(message: &str) -> ApiError {
+    ApiError::new(ErrorCode::AuthTokenInvalid, message)
+}
+
+/// Returns the caller with which a service account's key acts for a user.
+pub(super) fn delegated_caller(key: &UserCaller, user: UserId) -> Option<UserCaller> {
+    Some(UserCaller {
+        // Audit events and jobs keep this field.
+        service_account: Some(key.user.to_string()),
+        delegation: Some(Delegation { account: key.user, credential: key.credential()? }),
+        ..UserCaller::new(key.tenant, user, key.scopes.capped_by(Scopes::DEFAULT))
+    })
+}
+
+/// Returns why the tables no longer admit a token, if they do not.
+fn rejection(
+    tables: &dyn Reader,
+    now: Timestamp,
+    caller: &UserCaller,
+    outer_roots: &[Target],
+) -> Result<Option<ApiError>, TableError> {
+    if let Some(root) = caller.limit.and_then(|limit| limit.root) {
+        for outer in outer_roots {
+            if !is_within(tables, caller.tenant, root, *outer)? {
+                return Ok(Some(invalid(
+                    "The folder or file of this token is no longer inside the one of the token \
+                     that it was exchanged for.",
+                )));
+            }
+        }
+    }
+    Ok(match admit_actor(tables, now, &caller.clone().into())? {
+        Ok(()) => None,
+        Err(Refusal::CredentialEnded | Refusal::NotFound(_)) if caller.delegation.is_some() => {
+            Some(invalid("The service account can no longer act for the user of this token."))
+        }
+        Err(refusal) => Some(refusal.into()),
+    })
+}
+
+impl Authenticator {
+    pub(super) async fn seal_exchanged(&self, token: &ExchangedToken) -> Result<String, ApiError> {
+        let content = serde_json::to_string(token).expect("a token is plain data");
+        let sealed = self.tenants.secrets.seal(TenantId::from(0), SEAL_PURPOSE, &content).await?;
+        Ok(format!("{EXCHANGED_PREFIX}{}", sealed_text::encode(&sealed)))
+    }
+
+    async fn unseal_exchanged(&self, text: &str) -> Result<ExchangedToken, ApiError> {
+        let unknown = || invalid("This server did not issue the token. Exchange a new one.");
+        let sealed = text.strip_prefix(EXCHANGED_PREFIX).and_then(sealed_text::decode);
+        let sealed = sealed.ok_or_else(unknown)?;
+        let token: ExchangedToken =
+            match self.tenants.secrets.unseal(TenantId::from(0), SEAL_PURPOSE, &sealed).await {
+                Ok(content) => serde_json::from_str(&content).map_err(|_| unknown())?,
+                Err(UnsealError::WrongKey) => return Err(unknown()),
+                Err(UnsealError::Op(error)) => return Err(error.into()),
+            };
+        // A token that lasts longer than any exchange allows is from a clock that was wrong.
+        let now = self.world.wall();
+        let latest = now.after(Duration::from_secs(LIFETIME_SECONDS_MAX) + CLOCKS_DIFFER_MAX);
+        if token.expires_at <= now || token.expires_at > latest {
+            return Err(invalid("The token has expired. Exchange a new one."));
+        }
+        Ok(token)
+    }
+
+    /// Authenticates a token that starts with [`EXCHANGED_PREFIX`].
+    pub(in crate::auth) async fn authenticate_exchanged(
+        &self,
+        text: &str,
+    ) -> Result<UserCaller, ApiError> {
+        Ok(self.open_exchanged(text).await?.0)
+    }
+
+    /// Like [`Self::authenticate_exchanged`], and also returns the token's content.
+    pub(super) async fn open_exchanged(
+        &self,
+        text: &str,
+    ) -> Result<(UserCaller, ExchangedToken), ApiError> {
+        let token = self.unseal_exchanged(text).await?;
+        let source = match &token.source {
+            Source::Credential(digest) => {
+                Box::pin(self.credentials.resolve(*digest)).await.map(|found| caller_of(&found))
+            }
+            Source::AccessToken(source) => {
+                let digest = node_base::sha256(source.as_bytes());
+                Box::pin(self.authenticate_access_token(source, digest)).await
+            }
+        };
+        let ended = "The key, app password or sign-in that this token was exchanged for has ended \
+                     or lost a scope.";
+        let source = source.map_err(|error| error.reword(ErrorCode::AuthTokenInvalid, ended))?;
+        let caller = match token.acts_for {
+            _ if !source.scopes.includes(token.scopes) => None,
+            Some(user) => delegated_caller(&source, user),
+            None => Some(source),
+        };
+        let caller = caller.ok_or_else(|| invalid(ended))?;
+        let caller = UserCaller { scopes: token.scopes, limit: Some(token.limit), ..caller };
+        Box::pin(self.admit_exchanged(&caller, &token.outer_roots)).await?;
+        Ok((caller, token))
+    }
+
+    /// Queries and commands check a delegation again, so this node's replica may admit one. They do
+    /// not know the outer roots, which therefore need a linearizable read.
+    async fn admit_exchanged(
+        &self,
+        caller: &UserCaller,
+        outer_roots: &[Target],
+    ) -> Result<(), ApiError> {
+        let now = self.world.wall();
+        if outer_roots.is_empty() {
+            if caller.delegation.is_none() {
+                return Ok(());
+            }
+            let caller = caller.clone();
+            let local = self.ops.read_local(move |tables| rejection(tables, now, &caller, &[]));
+            if local.await?.is_none() {
+                return Ok(());
+            }
+        }
+        let (caller, roots) = (caller.clone(), outer_roots.to_vec());
+        let read =
+            self.ops.read_linearizable(move |tables| rejection(tables, now, &caller, &roots));
+        read.await?.map_or(Ok(()), Err)
+    }
+}
