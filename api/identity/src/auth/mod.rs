@@ -8,6 +8,7 @@ mod check;
 mod client;
 mod credential;
 mod egress;
+mod exchange;
 mod id_token;
 mod keys;
 mod method;
@@ -36,11 +37,12 @@ use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp, UserId};
 use node_world::World;
 
 use self::credential::{CredentialCache, caller_of};
+use self::exchange::EXCHANGED_PREFIX;
 use self::profile::Profile;
 use self::renewed_token::RENEWED_PREFIX;
 use self::tenants::{ENVELOPE_PREFIX, TenantProviders};
 use crate::issuer::{self, OwnIssuer};
-use crate::token::{Claims, TokenError, Unverified, refused};
+use crate::token::{Claims, LEEWAY, TokenError, Unverified, refused};
 
 pub use check::{Finding, FindingStatus, check_assistants, check_provider};
 pub use client::ProviderReply;
@@ -121,7 +123,8 @@ pub struct Authenticator {
     outside: Vec<Arc<Outside>>,
     tenants: TenantProviders,
     own: Option<OwnIssuer>,
-    believed: Mutex<BTreeMap<Sha256, Believed>>,
+    /// Each with the time until which it is cached.
+    believed: Mutex<BTreeMap<Sha256, (Believed, Timestamp)>>,
     credentials: CredentialCache,
 }
 
@@ -229,6 +232,27 @@ impl Authenticator {
         if credentials::is_secret(token) {
             return Ok(caller_of(&Box::pin(self.credentials.resolve(key)).await?));
         }
+        if token.starts_with(EXCHANGED_PREFIX) {
+            return Box::pin(self.authenticate_exchanged(token)).await;
+        }
+        self.authenticate_access_token(token, key).await
+    }
+
+    /// Returns when the token of an issuer expires, without the leeway for clocks.
+    async fn expiry_of(&self, token: &str, key: Sha256) -> Result<Timestamp, ApiError> {
+        let until = match self.remembered(key, self.world.wall()) {
+            Some(believed) => believed.until,
+            None => Box::pin(self.examine(token)).await?.until,
+        };
+        Ok(Timestamp::from_millis(until.millis().saturating_sub(LEEWAY.as_millis() as i64)))
+    }
+
+    /// Authenticates the token of an issuer.
+    async fn authenticate_access_token(
+        &self,
+        token: &str,
+        key: Sha256,
+    ) -> Result<UserCaller, ApiError> {
         let (now, admission) = (self.world.wall(), self.ops.admission());
         if let Some(believed) = self.remembered(key, now) {
             if let Some(digest) = believed.external {
@@ -275,23 +299,24 @@ impl Authenticator {
         let believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
         // An entry that lasts much longer than it was given is from before the clock was set back.
         let latest = now.after(BELIEVED * 2);
-        believed.get(&key).filter(|it| now < it.until && it.until <= latest).cloned()
+        let (found, until) = believed.get(&key)?;
+        (now < *until && *until <= latest).then(|| found.clone())
     }
 
-    fn remember(&self, key: Sha256, mut told: Believed, now: Timestamp) {
-        told.until = told.until.min(now.after(BELIEVED));
+    fn remember(&self, key: Sha256, told: Believed, now: Timestamp) {
+        let until = told.until.min(now.after(BELIEVED));
         let mut believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
         if believed.len() >= BELIEVED_MAX {
-            believed.retain(|_, other| now < other.until);
+            believed.retain(|_, (_, until)| now < *until);
         }
         if believed.len() < BELIEVED_MAX {
-            believed.insert(key, told);
+            believed.insert(key, (told, until));
         }
     }
 
     fn admitted(&self, key: Sha256, admission: u64) {
         let mut believed = self.believed.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(believed) = believed.get_mut(&key) {
+        if let Some((believed, _)) = believed.get_mut(&key) {
             believed.admitted = Some(admission);
         }
     }
