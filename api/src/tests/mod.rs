@@ -2,6 +2,7 @@
 
 mod access;
 mod accounts;
+mod attributes;
 mod cluster;
 mod comments;
 mod connections;

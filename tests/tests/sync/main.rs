@@ -8,6 +8,7 @@
     reason = "black-box tests handle the machine's files, clocks and processes themselves"
 )]
 
+mod attributes;
 mod concurrency;
 mod guard;
 mod identity;
