@@ -4,7 +4,7 @@
 mod operations;
 mod schemas;
 
-use api_types::v1::error::{ErrorBody, KEY_UNAVAILABLE, LOCKED};
+use api_types::v1::error::{ErrorBody, INDEX_BEHIND, KEY_UNAVAILABLE, LOCKED};
 use api_types::v1::{Consistency, ResourceType};
 use node_base::limits;
 use serde_json::{Value, json};
@@ -58,10 +58,11 @@ pub(crate) fn head() -> OpenApi {
         .build()
 }
 
-/// Lists `LOCKED` and `KEY_UNAVAILABLE` among the error codes.
+/// Lists `LOCKED`, `KEY_UNAVAILABLE` and `INDEX_BEHIND` among the error codes.
 fn add_locked_code(components: &mut Components) {
     if let Some(RefOr::T(Schema::Object(codes))) = components.schemas.get_mut("ErrorCode") {
-        codes.enum_values.get_or_insert_default().extend([LOCKED.into(), KEY_UNAVAILABLE.into()]);
+        let added = [LOCKED, KEY_UNAVAILABLE, INDEX_BEHIND];
+        codes.enum_values.get_or_insert_default().extend(added.map(serde_json::Value::from));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Why a client cannot be made, and why a call has no answer.
 
 use api_types::v1::auth::TokenRefusal;
-use api_types::v1::error::{ErrorBody, ErrorCode};
+use api_types::v1::error::{ErrorBody, ErrorCode, WAIT_DIMENSION};
 use node_base::Duration;
 
 use crate::tls::TlsProblem;
@@ -45,6 +45,10 @@ impl Refusal {
     /// The code, where it came from the server itself.
     pub fn code(&self) -> Option<ErrorCode> {
         self.body.as_ref().map(|body| body.error.code)
+    }
+
+    pub(crate) fn is_index_behind(&self) -> bool {
+        self.body.as_ref().is_some_and(|it| it.error.dimension.as_deref() == Some(WAIT_DIMENSION))
     }
 }
 
@@ -138,6 +142,12 @@ impl CallError {
     /// other responses with status 403, this says nothing about the requested item.
     pub fn is_suspended(&self) -> bool {
         self.code() == Some(ErrorCode::AuthzUserSuspended)
+    }
+
+    /// Whether a search has waited its `wait_ms` for the index in vain. The client does not repeat
+    /// such a search, because the caller has set that limit.
+    pub fn is_index_behind(&self) -> bool {
+        matches!(self, Self::Refused(refusal) if refusal.is_index_behind())
     }
 
     /// Whether trying again later may help: nobody was there, or the server asks for it.

@@ -107,6 +107,7 @@ fn round_of(addresses: usize) -> u32 {
 /// What a refusal says about another attempt; where no code came along, what its status says.
 fn verdict(refusal: &Refusal) -> Retry {
     match (refusal.code(), refusal.status) {
+        _ if refusal.is_index_behind() => Retry::No,
         (Some(code), _) => code.retry(),
         (None, 429) => Retry::Later,
         (None, 500..=506 | 508..=599) => Retry::IfIdempotent,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use api_types::v1::error::{ErrorBody, ErrorCode, KEY_UNAVAILABLE, LOCKED};
+use api_types::v1::error::{ErrorBody, ErrorCode, INDEX_BEHIND, KEY_UNAVAILABLE, LOCKED};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream;
@@ -368,7 +368,7 @@ fn extended_body(bytes: &[u8]) -> Option<ErrorBody> {
     let code = body.pointer_mut("/error/code")?;
     let known = match code.as_str()? {
         LOCKED => ErrorCode::AlreadyRunning,
-        KEY_UNAVAILABLE => ErrorCode::Unavailable,
+        KEY_UNAVAILABLE | INDEX_BEHIND => ErrorCode::Unavailable,
         _ => return None,
     };
     *code = serde_json::to_value(known).ok()?;

@@ -3,6 +3,7 @@
 use api_ops::OpError;
 use api_ops::meta::TableError;
 use api_search_types::{EmbedError, IndexError};
+use node_base::Duration;
 
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {
@@ -28,6 +29,13 @@ pub enum SearchError {
     /// A thumbnail needs this program, which the node lacks.
     #[error("{0} is not installed on the server")]
     MissingTool(&'static str),
+    /// A search has waited for `limit`, and the index still lacks this many of its items.
+    #[error("{items} items are not indexed after {limit:?}")]
+    IndexBehind { limit: Duration, items: u64 },
+    #[error("{limit} searches of the user are waiting")]
+    UserWaits { limit: usize },
+    #[error("{limit} searches are waiting on this node")]
+    NodeWaits { limit: usize },
 }
 
 impl From<TableError> for SearchError {

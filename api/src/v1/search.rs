@@ -16,6 +16,7 @@ use axum::extract::State;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
+use super::search_options::{SearchParameters, conditions, parse_conditions, wait};
 use crate::present::search as present;
 use crate::present::search::search_error;
 use crate::state::ApiState;
@@ -92,9 +93,12 @@ impl Input {
 
     fn search(self, request: SearchRequest) -> Result<SearchQuery, ApiError> {
         let types = ("file_type", request.file_type.as_slice());
+        let words = request.query.or(request.q).filter(|text| !text.trim().is_empty());
+        let is_listing = words.is_none() && !request.attributes.is_empty();
         Ok(SearchQuery {
-            text: self.text(request.query.or(request.q))?,
+            text: if is_listing { String::new() } else { self.text(words)? },
             filter: Filter {
+                attributes: conditions(self.0, request.attributes)?,
                 shared_only: request.shared_with_me == Some(true),
                 children_only: request.recursive == Some(false),
                 modified_after: request.modified_after.map(|time| time.0),
@@ -105,6 +109,7 @@ impl Input {
             },
             offset: self.count("offset", request.offset.unwrap_or(0), 0, OFFSET_MAX)?,
             limit: self.count("limit", request.limit.unwrap_or(RESULTS_DEFAULT), 1, RESULTS_MAX)?,
+            wait: wait(self.0, request.wait_for_file, request.wait_for_cursor, request.wait_ms)?,
         })
     }
 
@@ -113,13 +118,13 @@ impl Input {
         let limit = request.limit.unwrap_or(PASSAGES_DEFAULT);
         Ok(SearchQuery {
             text: self.text(request.query.or(request.q))?,
-            filter: self.filter(
-                (request.share_id, request.folder_id),
-                request.path_prefix,
-                types,
-            )?,
+            filter: Filter {
+                attributes: conditions(self.0, request.attributes)?,
+                ..self.filter((request.share_id, request.folder_id), request.path_prefix, types)?
+            },
             offset: 0,
             limit: self.count("limit", limit, 1, PASSAGES_MAX)?,
+            wait: wait(self.0, request.wait_for_file, request.wait_for_cursor, request.wait_ms)?,
         })
     }
 }
@@ -192,9 +197,13 @@ pub(crate) async fn context(
     let tokens = request.max_tokens.unwrap_or(TOKENS_DEFAULT);
     let query = SearchQuery {
         text: input.text(Some(request.query))?,
-        filter: input.filter((request.share_id, request.folder_id), request.path_prefix, types)?,
+        filter: Filter {
+            attributes: conditions(input.0, request.attributes)?,
+            ..input.filter((request.share_id, request.folder_id), request.path_prefix, types)?
+        },
         offset: 0,
         limit: input.count("max_tokens", tokens, 1, TOKENS_MAX)?,
+        wait: wait(input.0, request.wait_for_file, request.wait_for_cursor, request.wait_ms)?,
     };
     let context = state.search.context(call, query).await.map_err(search_error)?;
     charge_passages(state, call, &context.passages).await?;
@@ -222,7 +231,8 @@ fn without_key(call: Call) -> Call {
 /// Search by keyword
 ///
 /// Finds files and folders that the caller may read by their names and text, ranked by BM25.
-/// Responds with 409 if search is turned off on the node.
+/// Responds with 409 if search is turned off on the node, and with 503 `INDEX_BEHIND` if a wait
+/// for the index times out.
 #[utoipa::path(
     get, path = "/search", operation_id = "search_keyword", tag = "search", params(SearchRequest),
     responses((status = 200, description = "A page of results.", body = SearchPage)),
@@ -230,7 +240,7 @@ fn without_key(call: Call) -> Call {
 async fn get_keyword(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
-    Query(request): Query<SearchRequest>,
+    SearchParameters(request): SearchParameters,
 ) -> Result<Json<SearchPage>, ApiError> {
     run_keyword(&state, &call, Input::QUERY.search(request)?).await.map(Json)
 }
@@ -266,9 +276,19 @@ async fn get_semantic(
     Authenticated(call): Authenticated,
     Query(request): Query<SemanticQuery>,
 ) -> Result<Json<SemanticResults>, ApiError> {
-    let SemanticQuery { query, q, share_id, folder_id, file_types, path_prefix, limit } = request;
-    let file_types = file_types.into_iter().collect();
-    let request = SemanticRequest { query, q, share_id, folder_id, file_types, path_prefix, limit };
+    let request = SemanticRequest {
+        query: request.query,
+        q: request.q,
+        share_id: request.share_id,
+        folder_id: request.folder_id,
+        file_types: request.file_types.into_iter().collect(),
+        path_prefix: request.path_prefix,
+        limit: request.limit,
+        attributes: parse_conditions(request.attributes.as_deref())?,
+        wait_for_file: request.wait_for_file,
+        wait_for_cursor: request.wait_for_cursor,
+        wait_ms: request.wait_ms,
+    };
     run_semantic(&state, &call, Input::QUERY.semantic(request)?).await.map(Json)
 }
 

@@ -23,6 +23,7 @@ use crate::resources::{Shared, lock};
 use crate::slow_queue::SlowQueue;
 use crate::storage::Storage;
 use crate::tenant::{Tenant, TenantState};
+use crate::waiters::Waiters;
 use crate::worker::Worker;
 
 /// The cache of all catalogs, in pages of 4 KiB.
@@ -59,7 +60,10 @@ pub(crate) struct Engine {
     keys: Mutex<Keys>,
     /// Wakes the task that writes the keyword index.
     pub(crate) keyword_work: Notify,
+    /// Held from reading a batch to writing it, so that an older name never replaces a newer one.
+    pub(crate) batch_turn: tokio::sync::Mutex<()>,
     pub(crate) has_uncommitted: AtomicBool,
+    pub(crate) waiters: Arc<Waiters>,
     pub(crate) slow: SlowQueue,
     /// Signals that a tenant needs a task to embed its files.
     pub(crate) vector_tasks: Notify,
@@ -123,7 +127,9 @@ impl Engine {
             tenants: Mutex::new(tenants.into_iter().map(|(id, it)| (id, Arc::new(it))).collect()),
             keys: Mutex::new(Keys { free, next }),
             keyword_work: Notify::new(),
+            batch_turn: tokio::sync::Mutex::new(()),
             has_uncommitted: AtomicBool::new(false),
+            waiters: Arc::default(),
             slow: SlowQueue::default(),
             vector_tasks: Notify::new(),
             wants_vector_task: Mutex::default(),
@@ -218,7 +224,7 @@ mod tests {
         let mut tenant = Tenant::new(TenantId::from(1), |stored, _| stored, &pages);
         let state = tenant.state.get_mut();
         state.vectors.queue.extend([1, 2, 3]);
-        assert!(state.take_keys_to_embed(2).is_empty());
+        assert!(state.take_keys_to_embed(&RoaringBitmap::new(), 2).is_empty());
         assert_eq!(state.vectors.queue.len(), 3);
     }
 }

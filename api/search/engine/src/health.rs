@@ -56,7 +56,8 @@ impl Scope<'_> {
         // Pages poll this report, so it names no file through an administrator's override.
         let (tenant, keys) = (Arc::clone(&self.tenant), Arc::clone(&self.keys));
         let viewer = &self.viewer.without_override();
-        let ordinary = Scope { engine: self.engine, tables: self.tables, viewer, tenant, keys };
+        let (engine, tables, conditions) = (self.engine, self.tables, Vec::new());
+        let ordinary = Scope { engine, tables, viewer, tenant, keys, conditions };
         let unreadable = ordinary.unreadable(query)?;
         if is_partial {
             stats.failed = stats.failed.min(unreadable.total);

@@ -1,7 +1,8 @@
 //! Writes the keyword index.
 //!
 //! The fast lane indexes names and small plain text in batches, and commits. Every other file goes
-//! on to a slow lane, so a parser that hangs delays neither names nor small uploads.
+//! on to a slow lane, so a parser that hangs delays neither names nor small uploads. Express
+//! lanes do the same for the items that a search waits for, without pacing.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -16,14 +17,15 @@ use api_search_extract::{Document, Format, Scans, extract_inline};
 use api_search_index::{Key, TextPart};
 use node_base::{Duration, TenantId};
 use node_world::Instant;
+use roaring::RoaringBitmap;
 
-use crate::content::{FileContent, Outcome, encode};
+use crate::content::{Contents, FileContent, Outcome, encode};
 use crate::engine::Engine;
 use crate::pacing::{DEFERRAL_MAX, Demand};
-use crate::resources::lock;
 use crate::storage::index_tenant;
 use crate::tenant::{Indexed, NameRecord, Tenant, item_stamp};
 use crate::text_record::TextRecord;
+use crate::waiters::{Part, Tick};
 
 /// Items in one batch.
 const BATCH_ITEMS: usize = 1_024;
@@ -95,6 +97,26 @@ pub(crate) async fn run(engine: &Arc<Engine>) -> Result<Infallible, SearchError>
     }
 }
 
+/// Indexes the items that searches wait for, and commits them at once.
+pub(crate) async fn run_express(engine: &Arc<Engine>) -> Result<Infallible, SearchError> {
+    loop {
+        // Every write and every commit wakes this lane while a search waits.
+        engine.waiters.keyword_work.notified().await;
+        let mut needs_commit = false;
+        for id in engine.waiters.tenants() {
+            let tenant = engine.tenant(id);
+            if index_batch(engine, &tenant, Selection::Awaited).await? {
+                engine.keyword_work.notify_one();
+            }
+            needs_commit |= engine.waiters.needs_commit(id, &tenant.state.read().await.written);
+        }
+        if needs_commit {
+            commit(engine).await?;
+            engine.keyword_work.notify_one();
+        }
+    }
+}
+
 /// Like [`Engine::defer`], with a limit that depends on the amount of work.
 async fn wait_for_turn(engine: &Engine) -> Option<Instant> {
     let (end, mut pending) = (engine.defer(COMMIT_PAUSE_BUSY).await?, 0);
@@ -117,7 +139,7 @@ async fn index_next(
             turns.extend(engine.tenants());
         }
         while let Some(tenant) = turns.pop_front() {
-            if index_batch(engine, &tenant).await? {
+            if index_batch(engine, &tenant, Selection::Newest).await? {
                 return Ok(true);
             }
         }
@@ -134,28 +156,51 @@ async fn commit(engine: &Arc<Engine>) -> Result<(), SearchError> {
         own.shared.set_error(None);
         for tenant in own.tenants() {
             if !tenant.state.blocking_read().written.is_empty() {
-                tenant.state.blocking_write().settle();
+                let state = &mut *tenant.state.blocking_write();
+                state.settle();
+                own.waiters.update(tenant.id, state.progress(), None);
                 tenant.vector_work.notify_one();
                 own.shared.ocr.work.notify_one();
             }
         }
+        own.waiters.committed();
         Ok(())
     };
     engine.writer.run(commit).await
 }
 
+/// Which queued items a batch takes.
+#[derive(Clone, Copy)]
+enum Selection {
+    Newest,
+    Awaited,
+}
+
 /// Indexes the next queued items of a tenant. Returns `false` if there are none.
-async fn index_batch(engine: &Arc<Engine>, tenant: &Arc<Tenant>) -> Result<bool, SearchError> {
+async fn index_batch(
+    engine: &Arc<Engine>,
+    tenant: &Arc<Tenant>,
+    selection: Selection,
+) -> Result<bool, SearchError> {
     let ops = &engine.shared.contents.ops;
-    let mut batch = Vec::new();
+    let _turn = engine.batch_turn.lock().await;
+    let (mut batch, read_at) = (Vec::new(), engine.waiters.tick());
     {
         let state = &mut *tenant.state.write().await;
-        if state.queue.is_empty() && state.backlog.is_empty() {
+        let keys: Vec<Key> = match selection {
+            // New items mostly have the highest keys.
+            Selection::Newest => {
+                let waiting = state.queue.iter().rev().chain(state.backlog.iter().rev());
+                waiting.take(BATCH_ITEMS).collect()
+            }
+            Selection::Awaited => {
+                let waiting = &state.queue | &state.backlog;
+                engine.waiters.awaited(tenant.id, &waiting, BATCH_ITEMS).iter().rev().collect()
+            }
+        };
+        if keys.is_empty() {
             return Ok(false);
         }
-        // New items mostly have the highest keys.
-        let waiting = state.queue.iter().rev().chain(state.backlog.iter().rev());
-        let keys: Vec<Key> = waiting.take(BATCH_ITEMS).collect();
         let (mut entry, mut indexed) = (state.catalog.entries().cursor(), state.indexed.cursor());
         for key in keys {
             // A key that is in both is taken once.
@@ -183,7 +228,7 @@ async fn index_batch(engine: &Arc<Engine>, tenant: &Arc<Tenant>) -> Result<bool,
         }
     }
     let (own, tenant) = (Arc::clone(engine), Arc::clone(tenant));
-    engine.writer.run(move || write_changes(&own, &tenant, changes)).await?;
+    engine.writer.run(move || write_changes(&own, &tenant, changes, read_at)).await?;
     Ok(true)
 }
 
@@ -238,7 +283,9 @@ fn write_changes(
     engine: &Engine,
     tenant: &Tenant,
     changes: Vec<(Key, Change)>,
+    read_at: Tick,
 ) -> Result<(), SearchError> {
+    let keys: RoaringBitmap = changes.iter().map(|(key, _)| *key).collect();
     let (mut removed, mut names, mut texts, mut slow) = (vec![], vec![], vec![], vec![]);
     for (key, change) in changes {
         let Change::Put { name, record, text } = change else {
@@ -279,11 +326,15 @@ fn write_changes(
     for (key, record) in texts {
         state.record_text(key, record);
     }
+    keys.iter().for_each(|key| state.record_attempt(key, true));
+    let complete = &keys - slow.iter().collect::<RoaringBitmap>();
     for key in slow.into_iter().rev() {
         state.written.remove(key);
         engine.slow.push(tenant.id, key);
     }
     engine.has_uncommitted.store(true, Ordering::Relaxed);
+    engine.waiters.wrote(tenant.id, Part::Name, &keys, read_at);
+    engine.waiters.wrote(tenant.id, Part::Text, &complete, read_at);
     Ok(())
 }
 
@@ -328,38 +379,84 @@ fn pages(document: Document) -> Vec<TextPart> {
 
 /// One slow lane: extracts one file at a time.
 pub(crate) async fn run_slow(engine: &Arc<Engine>) -> Result<Infallible, SearchError> {
-    let world = &engine.shared.contents.ops.world;
-    let mut slice_end = None;
+    let contents = &engine.shared.contents;
+    let (world, mut slice_end) = (&contents.ops.world, None);
     loop {
         let (tenant, key) = engine.slow.pop(world).await;
-        if slice_end.is_none_or(|end| world.now() >= end) {
+        if slice_end.is_none_or(|end| world.now() >= end) && engine.demand() == Demand::Load {
+            // An express lane can take the file meanwhile.
+            engine.slow.push(tenant, key);
+            engine.waiters.slow_work.notify_one();
             slice_end = engine.defer(DEFERRAL_MAX).await;
+            continue;
         }
         let started = world.now();
-        let pause = match index_slowly(engine, &engine.tenant(tenant), key).await {
-            Ok(true) => None,
-            Ok(false) => Some(CLAIMED_PAUSE),
-            Err(error @ SearchError::Index(_)) => return Err(error),
-            Err(error) => {
-                tracing::debug!(%error, "cannot extract a file's text; it is retried later");
-                world.sleep(CLAIMED_PAUSE).await;
-                Some(RETRY_PAUSE)
-            }
-        };
-        if let Some(pause) = pause {
-            lock(&engine.slow.later).insert((world.now().after(pause), key), tenant);
-        }
+        extract(engine, contents, tenant, key).await?;
         engine.rest_since(started).await;
     }
+}
+
+/// One slow lane for the files that searches wait for.
+pub(crate) async fn run_slow_express(
+    engine: &Arc<Engine>,
+    contents: &Contents,
+) -> Result<Infallible, SearchError> {
+    let (world, waiters) = (&contents.ops.world, &engine.waiters);
+    // Tenants take turns.
+    let mut last = None;
+    loop {
+        let (now, tenants) = (world.now(), waiters.tenants());
+        let (served, rest) = tenants.split_at(tenants.partition_point(|it| Some(*it) <= last));
+        let next = rest.iter().chain(served).find_map(|&tenant| {
+            let key = engine.slow.take(tenant, now, |keys| waiters.awaited(tenant, keys, 1).min());
+            Some((tenant, key?))
+        });
+        if let Some((tenant, key)) = next {
+            last = Some(tenant);
+            waiters.slow_work.notify_one();
+            extract(engine, contents, tenant, key).await?;
+        } else if let Some(at) = engine.slow.next_retry(now).filter(|_| !tenants.is_empty()) {
+            let _ = world.within(at.since(now), waiters.slow_work.notified()).await;
+        } else {
+            waiters.slow_work.notified().await;
+        }
+    }
+}
+
+/// Indexes a file's text, or schedules another attempt.
+async fn extract(
+    engine: &Arc<Engine>,
+    contents: &Contents,
+    tenant: TenantId,
+    key: Key,
+) -> Result<(), SearchError> {
+    let (world, tenant) = (&contents.ops.world, engine.tenant(tenant));
+    let pause = match Box::pin(index_slowly(engine, contents, &tenant, key)).await {
+        Ok(true) => return Ok(()),
+        Ok(false) => CLAIMED_PAUSE,
+        Err(error @ SearchError::Index(_)) => return Err(error),
+        Err(error) => {
+            tracing::debug!(%error, "cannot extract a file's text; it is retried later");
+            world.sleep(CLAIMED_PAUSE).await;
+            let state = &mut *tenant.state.write().await;
+            state.record_attempt(key, false);
+            engine.waiters.update(tenant.id, state.progress(), None);
+            RETRY_PAUSE
+        }
+    };
+    engine.slow.retry(tenant.id, key, world.now().after(pause));
+    engine.waiters.slow_work.notify_one();
+    Ok(())
 }
 
 /// Returns `false` if another node is extracting the file.
 async fn index_slowly(
     engine: &Arc<Engine>,
+    contents: &Contents,
     tenant: &Arc<Tenant>,
     key: Key,
 ) -> Result<bool, SearchError> {
-    let contents = &engine.shared.contents;
+    let read_at = engine.waiters.tick();
     let (item, indexed) = {
         let state = tenant.state.read().await;
         (state.catalog.item(key), state.indexed.get(key).map(|indexed| indexed.content))
@@ -368,7 +465,7 @@ async fn index_slowly(
     let find =
         move |tables: &dyn Reader| item.map(|it| FileContent::find(tables, id, it)).transpose();
     let content = contents.ops.read_local(find).await?.flatten();
-    let mut text = None;
+    let (mut text, stamp) = (None, content.as_ref().map(FileContent::stamp));
     if let Some(content) = content.filter(|it| it.format.has_text() && Some(it.stamp()) != indexed)
     {
         let Some(outcome) = Box::pin(contents.text_once(&content)).await? else { return Ok(false) };
@@ -376,7 +473,11 @@ async fn index_slowly(
     }
     let (own, tenant) = (Arc::clone(engine), Arc::clone(tenant));
     let write = move || {
-        let record = text.map(|(content, outcome)| {
+        // Another lane may have written a newer version meanwhile.
+        let latest = tenant.state.blocking_read().indexed.get(key);
+        let is_overtaken = latest
+            .is_some_and(|it| Some(it.content) != indexed && Some(it.wanted_content) != stamp);
+        let record = text.filter(|_| !is_overtaken).map(|(content, outcome)| {
             let reread = indexed.filter(|stamp| content.had_stamp(*stamp)).map(|_| Reread::Upgrade);
             write_text(&own, key, &content, outcome, reread)
         });
@@ -385,8 +486,11 @@ async fn index_slowly(
         if record.is_some() {
             state.record_text(key, record);
         }
+        state.record_attempt(key, true);
         state.written.insert(key);
         own.has_uncommitted.store(true, Ordering::Relaxed);
+        let is_held = state.indexed.get(key).map(|it| it.content) == stamp;
+        own.waiters.wrote(id, Part::Text, &is_held.then_some(key).into_iter().collect(), read_at);
         own.keyword_work.notify_one();
         Ok(true)
     };

@@ -42,12 +42,28 @@ impl ReadyFiles {
             Some((tenant, key))
         })
     }
+
+    fn keys(&self, tenant: TenantId) -> RoaringBitmap {
+        let mut keys = self.older.get(&tenant).cloned().unwrap_or_default();
+        keys.extend(self.recent.iter().filter(|file| file.0 == tenant).map(|file| file.1));
+        keys
+    }
+
+    fn remove(&mut self, (tenant, key): (TenantId, Key)) {
+        self.recent.retain(|file| *file != (tenant, key));
+        if let Some(keys) = self.older.get_mut(&tenant)
+            && keys.remove(key)
+            && keys.is_empty()
+        {
+            self.older.remove(&tenant);
+        }
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct SlowQueue {
     ready: Mutex<ReadyFiles>,
-    pub(crate) later: Mutex<BTreeMap<(Instant, Key), TenantId>>,
+    later: Mutex<BTreeMap<(Instant, Key), TenantId>>,
     pushed: Notify,
 }
 
@@ -57,9 +73,37 @@ impl SlowQueue {
         self.pushed.notify_one();
     }
 
+    /// Has a file tried again at a later time.
+    pub(crate) fn retry(&self, tenant: TenantId, key: Key, at: Instant) {
+        lock(&self.later).insert((at, key), tenant);
+        self.pushed.notify_one();
+    }
+
     pub(crate) fn has_work(&self) -> bool {
         let ready = lock(&self.ready);
         !ready.recent.is_empty() || !ready.older.is_empty()
+    }
+
+    /// Takes the file that `choose` selects among a tenant's files that may be extracted now.
+    pub(crate) fn take(
+        &self,
+        tenant: TenantId,
+        now: Instant,
+        choose: impl FnOnce(&RoaringBitmap) -> Option<Key>,
+    ) -> Option<Key> {
+        let (mut ready, mut later) = (lock(&self.ready), lock(&self.later));
+        let mut keys = ready.keys(tenant);
+        let due = later.range(..=(now, Key::MAX)).filter(|(_, owner)| **owner == tenant);
+        keys.extend(due.map(|((_, key), _)| *key));
+        let key = choose(&keys)?;
+        ready.remove((tenant, key));
+        later.retain(|(_, waiting), _| *waiting != key);
+        Some(key)
+    }
+
+    /// Returns when the next file is to be tried again, after `now`.
+    pub(crate) fn next_retry(&self, now: Instant) -> Option<Instant> {
+        lock(&self.later).range((now, Key::MAX)..).next().map(|((at, _), _)| *at)
     }
 
     pub(crate) async fn pop(&self, world: &World) -> (TenantId, Key) {

@@ -22,6 +22,7 @@ use crate::failures::Failures;
 use crate::ocr::Ocr;
 use crate::pacing::CatalogDeferral;
 use crate::text_record::{ScanMark, TextDetails, TextRecord};
+use crate::waiters::Progress;
 
 /// Stored in the keyword index with an item's name.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -124,6 +125,12 @@ pub(crate) struct TenantState {
     pub(crate) reread: RoaringBitmap,
     /// The keys whose committed records differ from the catalog.
     pub(crate) pending: RoaringBitmap,
+    /// For a key that is pending here or in `vectors`: the number in the tenant's feed of the change
+    /// that made it so. A key that was found at startup has none.
+    pub(crate) pending_since: PagedMap<Key, u64>,
+    /// Pending files whose last extraction could not be carried out, and whose last two.
+    retried: RoaringBitmap,
+    stalled: RoaringBitmap,
     /// Pending keys from recent changes. They go before the backlog.
     pub(crate) queue: RoaringBitmap,
     /// Pending keys found at startup.
@@ -158,6 +165,9 @@ impl Tenant {
             visited_scans: RoaringBitmap::new(),
             reread: RoaringBitmap::new(),
             pending: RoaringBitmap::new(),
+            pending_since: PagedMap::new(cache),
+            retried: RoaringBitmap::new(),
+            stalled: RoaringBitmap::new(),
             queue: RoaringBitmap::new(),
             backlog: RoaringBitmap::new(),
             written: RoaringBitmap::new(),
@@ -218,6 +228,21 @@ impl TenantState {
     pub(crate) fn record_removal(&mut self, key: Key) {
         self.record_text(key, None);
         self.indexed.remove(key);
+        self.pending_since.remove(key);
+    }
+
+    /// Notes whether an attempt to index a key could be carried out.
+    pub(crate) fn record_attempt(&mut self, key: Key, is_carried_out: bool) {
+        if is_carried_out {
+            self.retried.remove(key);
+            self.stalled.remove(key);
+        } else if !self.retried.insert(key) {
+            self.stalled.insert(key);
+        }
+    }
+
+    pub(crate) fn progress(&self) -> Progress<'_> {
+        Progress { keywords: &self.pending, vectors: &self.vectors.pending, stalled: &self.stalled }
     }
 
     /// Returns the keys for which the index differs from the catalog.
@@ -241,6 +266,11 @@ impl TenantState {
             self.pending |= &self.backlog;
             return Ok(self.backlog.len());
         }
+        for &(key, sequence) in &changes.sequences {
+            if !self.pending.contains(key) && !self.vectors.pending.contains(key) {
+                self.pending_since.insert(key, sequence);
+            }
+        }
         self.pending |= &changes.items;
         self.queue |= &changes.items;
         // A policy may select by share or path.
@@ -259,13 +289,14 @@ impl TenantState {
         self.stored_keys.is_none()
     }
 
-    /// Takes the newest keys from the embedding queue. Returns none until the catalog is loaded:
-    /// their files would look deleted, and lose their vectors.
-    pub(crate) fn take_keys_to_embed(&mut self, count: usize) -> Vec<Key> {
+    /// Takes the `awaited` keys from the embedding queue, or else the newest. Returns none until
+    /// the catalog is loaded: their files would look deleted, and lose their vectors.
+    pub(crate) fn take_keys_to_embed(&mut self, awaited: &RoaringBitmap, count: usize) -> Vec<Key> {
         if !self.has_catalog() {
             return Vec::new();
         }
-        let keys: Vec<Key> = self.vectors.queue.iter().rev().take(count).collect();
+        let source = if awaited.is_empty() { &self.vectors.queue } else { awaited };
+        let keys: Vec<Key> = source.iter().rev().take(count).collect();
         self.vectors.queue -= keys.iter().collect::<RoaringBitmap>();
         keys
     }

@@ -70,6 +70,8 @@ struct Embedding {
     backoffs: BTreeMap<ProviderId, Backoff>,
     /// Pending keys that wait for another node or for a provider.
     deferred: RoaringBitmap,
+    /// When the awaited ones among them were last queued again.
+    requeued_at: Instant,
     /// Whether the store may have indexes that the plan does not use.
     has_leftovers: bool,
 }
@@ -83,6 +85,7 @@ pub(crate) async fn run(engine: Arc<Engine>, tenant: Arc<Tenant>) -> SearchError
         routes: BTreeMap::new(),
         backoffs: BTreeMap::new(),
         deferred: RoaringBitmap::new(),
+        requeued_at: Instant::default(),
         has_leftovers: true,
     };
     let mut backoff = Backoff::default();
@@ -110,12 +113,24 @@ impl Embedding {
     /// Does one step of work, or waits for some.
     async fn round(&mut self) -> Result<(), SearchError> {
         let (ops, id) = (self.engine.shared.contents.ops.clone(), self.tenant.id);
+        let waiters = Arc::clone(&self.engine.waiters);
+        let planned_at = waiters.tick();
         let plan = ops.read_local(move |tables| vectorization::plan(tables, id)).await?;
         self.adopt(plan.as_ref()).await?;
         let (keys, is_settled) = {
             let state = &mut *self.tenant.state.write().await;
             let is_indexed = plan.is_none() || (state.has_catalog() && state.pending.is_empty());
-            (state.take_keys_to_embed(STEP_FILES), is_indexed && state.vectors.pending.is_empty())
+            waiters.update(id, state.progress(), Some(planned_at));
+            // The other deferred keys wait until the queue is empty.
+            if ops.world.now().since(self.requeued_at) >= CLAIMED_PAUSE {
+                let awaited = waiters.awaited(id, &self.deferred, STEP_FILES);
+                self.deferred -= &awaited;
+                state.vectors.queue |= awaited & &state.vectors.pending;
+                self.requeued_at = ops.world.now();
+            }
+            let awaited = waiters.awaited(id, &state.vectors.queue, STEP_FILES);
+            let keys = state.take_keys_to_embed(&awaited, STEP_FILES);
+            (keys, is_indexed && state.vectors.pending.is_empty())
         };
         let has_work = !keys.is_empty();
         if let Some(plan) = plan.filter(|_| has_work) {
@@ -362,7 +377,7 @@ impl Embedding {
 
     /// Ends the work on keys. Each belongs in the collection of one model, or in none.
     async fn finish(&self, keys: Vec<(Key, Outcome<Option<String>>)>) -> Result<(), SearchError> {
-        let tenant = Arc::clone(&self.tenant);
+        let (tenant, waiters) = (Arc::clone(&self.tenant), Arc::clone(&self.engine.waiters));
         let in_use = self.routes.values().map(|route| route.embedder.space().to_owned());
         let in_use: BTreeSet<String> = in_use.collect();
         let finish = move || {
@@ -391,9 +406,11 @@ impl Embedding {
             }
             drop(guard);
             removals.into_iter().try_for_each(|(index, key)| index.remove(key))?;
-            let vectors = &mut tenant.state.blocking_write().vectors;
+            let state = &mut *tenant.state.blocking_write();
+            let vectors = &mut state.vectors;
             vectors.pending -= keys.iter().map(|(key, _)| *key).collect::<RoaringBitmap>();
             vectors.pending |= &vectors.queue;
+            waiters.update(tenant.id, state.progress(), None);
             Ok(())
         };
         self.engine.shared.contents.ops.world.blocking(finish).await

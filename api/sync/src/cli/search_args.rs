@@ -1,6 +1,8 @@
 //! The arguments of `scaidrive search`.
 
 use api_types::Time;
+use api_types::v1::attribute::AttributeValue;
+use api_types::v1::search::{AttributeCondition, AttributeOperator, ConditionValue};
 use clap::Args;
 
 use crate::cli::input;
@@ -10,6 +12,8 @@ use crate::cli::input;
 Examples:
   scaidrive search quarterly budget
   scaidrive search --in Team:/finance --type pdf -- report -draft
+  scaidrive search --attribute tags=signed --attribute 'year>=2024' contract
+  scaidrive search --wait-for Team:/minutes.docx budget
   scaidrive search --semantic how do I reset my password
   scaidrive search --enable-semantic
 
@@ -18,7 +22,8 @@ must not. Put a query with quotes or * in single quotes. Parts of names, unfinis
 misspelled words also match.")]
 pub(crate) struct SearchArguments {
     /// Words to find in names and text
-    #[arg(value_name = "QUERY", required_unless_present_any = ["status", "enable_semantic"])]
+    #[arg(value_name = "QUERY")]
+    #[arg(required_unless_present_any = ["status", "enable_semantic", "attributes"])]
     pub(crate) words: Vec<String>,
     /// Find passages by meaning instead of by keyword
     #[arg(long, conflicts_with = "hybrid")]
@@ -45,6 +50,19 @@ pub(crate) struct SearchArguments {
     /// Only files of at most this size
     #[arg(long, value_name = "SIZE", value_parser = input::size)]
     pub(crate) max_size: Option<u64>,
+    /// Only items with this attribute: KEY, or KEY followed by one of = != < <= > >= and a value;
+    /// may be repeated
+    #[arg(long = "attribute", value_name = "CONDITION", value_parser = condition)]
+    pub(crate) attributes: Vec<AttributeCondition>,
+    /// Wait until everything that was saved so far is indexed
+    #[arg(long)]
+    pub(crate) wait: bool,
+    /// Wait until this file's latest version is indexed
+    #[arg(long, value_name = "SHARE:/PATH")]
+    pub(crate) wait_for: Option<String>,
+    /// Fail after waiting this long for the index, at most 60 [default: 10]
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(0..=60))]
+    pub(crate) wait_seconds: Option<u32>,
     /// Number of results, up to 100, or 50 with --semantic
     #[arg(long, value_name = "N", default_value_t = 20)]
     pub(crate) limit: u32,
@@ -73,7 +91,57 @@ fn media_types(text: &str) -> Result<String, String> {
     Ok(types.join(","))
 }
 
+/// Reads `KEY`, or a key, an operator and a value. A value that is not JSON is a string.
+fn condition(text: &str) -> Result<AttributeCondition, String> {
+    use AttributeOperator as Op;
+    let operators = [
+        ("!=", Op::Ne),
+        ("<=", Op::Lte),
+        (">=", Op::Gte),
+        ("=", Op::Eq),
+        ("<", Op::Lt),
+        (">", Op::Gt),
+    ];
+    let found = text.char_indices().find_map(|(at, _)| {
+        operators.iter().find_map(|(sign, op)| Some((at, *op, text[at..].strip_prefix(sign)?)))
+    });
+    let Some((at, op, value)) = found else {
+        return Ok(AttributeCondition { key: text.to_owned(), op: Op::Exists, value: None });
+    };
+    if at == 0 {
+        return Err("expected a key first, as in tags=draft or year>=2024".to_owned());
+    }
+    let value = serde_json::from_str(value)
+        .unwrap_or_else(|_| ConditionValue::One(AttributeValue::Text(value.to_owned())));
+    let op = if op == Op::Eq && matches!(value, ConditionValue::Many(_)) { Op::In } else { op };
+    Ok(AttributeCondition { key: text[..at].to_owned(), op, value: Some(value) })
+}
+
 fn time(text: &str) -> Result<Time, String> {
     let parsed = text.parse().or_else(|_| format!("{text}T00:00:00Z").parse());
     parsed.map(Time).map_err(|_| "expected 2026-01-31 or 2026-01-31T09:00:00+01:00".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::condition;
+
+    #[test]
+    fn a_condition_has_a_key_an_operator_and_a_typed_value() {
+        let cases = [
+            ("due", json!({ "key": "due", "op": "exists" })),
+            ("year>=2024", json!({ "key": "year", "op": "gte", "value": 2024 })),
+            ("year=\"2024\"", json!({ "key": "year", "op": "eq", "value": "2024" })),
+            ("fällig<2026-01-31", json!({ "key": "fällig", "op": "lt", "value": "2026-01-31" })),
+            ("done!=true", json!({ "key": "done", "op": "ne", "value": true })),
+            ("url=a<b=c", json!({ "key": "url", "op": "eq", "value": "a<b=c" })),
+            ("n=[1,\"a\"]", json!({ "key": "n", "op": "in", "value": [1, "a"] })),
+        ];
+        for (text, expected) in cases {
+            assert_eq!(json!(condition(text).unwrap()), expected, "{text}");
+        }
+        assert!(condition("=a").is_err());
+    }
 }

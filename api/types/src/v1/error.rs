@@ -34,6 +34,14 @@ pub const LOCKED: &str = "LOCKED";
 /// an [`ErrorCode`]; handle it as [`ErrorCode::Unavailable`].
 pub const KEY_UNAVAILABLE: &str = "KEY_UNAVAILABLE";
 
+/// The code of a 503 response: a search has waited as long as it may for the index. `dimension` is
+/// [`WAIT_DIMENSION`], and `limit` is that time. Like [`LOCKED`], it is not an [`ErrorCode`];
+/// handle it as [`ErrorCode::Unavailable`].
+pub const INDEX_BEHIND: &str = "INDEX_BEHIND";
+
+/// The `dimension` of an [`INDEX_BEHIND`] error.
+pub const WAIT_DIMENSION: &str = "wait_ms";
+
 /// Ends the message of a `QUOTA_EXCEEDED` error if another user has to make room. It is also in the
 /// errors of a batch's items, which have no other details.
 pub const ASK_QUOTA_OWNER: &str = "Ask them to free space, or an administrator to raise the quota.";
@@ -269,7 +277,7 @@ pub struct ErrorInfo {
     /// For `RATE_LIMITED`: what the limit counts. For `BUDGET_EXCEEDED`: the kind of budget.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dimension: Option<String>,
-    /// For `RATE_LIMITED`: the number allowed per window.
+    /// For `RATE_LIMITED`: the number allowed per window. For `INDEX_BEHIND`: the `wait_ms`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

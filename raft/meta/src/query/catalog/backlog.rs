@@ -137,7 +137,7 @@ impl Catalog {
         let next = if rows.len() == ROWS_PER_READ { rows.pop().map(|(at, _)| at.3) } else { None };
         for (_, child) in rows {
             if let Some(item) = table::get::<Items>(tables, &(self.tenant, child.item))? {
-                let key = self.put_item(update, scan.parent, child.item, &item);
+                let key = self.put_item(update, scan.parent, child.item, &item)?;
                 scan.missing.remove(key);
                 if item.body == Body::Folder {
                     update.note_current(Target::Item(child.item));

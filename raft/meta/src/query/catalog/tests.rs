@@ -1,5 +1,7 @@
 //! The catalog against the evaluator, under random changes to trees, ACLs and memberships.
 
+mod attributes;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

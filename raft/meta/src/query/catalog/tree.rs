@@ -5,7 +5,9 @@ use roaring::RoaringBitmap;
 
 use super::{Catalog, Entry, FileEntry, Key, Update, name_digest};
 use crate::table::acl::Target;
+use crate::table::attribute::Attributes;
 use crate::table::item::{Body, Item, ItemId};
+use crate::tables::TableError;
 
 impl Catalog {
     /// Returns the keys of everything below a share or folder.
@@ -54,14 +56,20 @@ impl Catalog {
         key
     }
 
-    /// Stores an item below a parent that is up to date.
+    /// Stores an item and its attributes below a parent that is up to date.
     pub(super) fn put_item(
         &mut self,
         update: &mut Update<'_>,
         parent: Key,
         id: ItemId,
         item: &Item,
-    ) -> Key {
+    ) -> Result<Key, TableError> {
+        let key = self.put_entry(update, parent, id, item);
+        self.put_attributes(update, key, id)?;
+        Ok(key)
+    }
+
+    fn put_entry(&mut self, update: &mut Update<'_>, parent: Key, id: ItemId, item: &Item) -> Key {
         let target = Target::Item(id);
         let known = self.keys.get(target);
         let key = known.unwrap_or_else(|| {
@@ -88,7 +96,7 @@ impl Catalog {
         let old = known.and_then(|key| self.unlink(key));
         self.link(key, entry);
         let Some(old) = old else {
-            self.changes.items.insert(key);
+            self.note_change(key);
             self.backlog.to_scan.extend(is_folder.then_some(key));
             if starts_domain {
                 self.invalidate_access(share);
@@ -97,7 +105,7 @@ impl Catalog {
         };
         let version = |entry: &Entry| entry.file.as_ref().map(|file| file.version);
         if old.name_digest != entry.name_digest || version(&old) != version(&entry) {
-            self.changes.items.insert(key);
+            self.note_change(key);
         }
         if old.name_digest != entry.name_digest || old.parent != entry.parent {
             self.changes.moved.insert(key);
@@ -132,9 +140,10 @@ impl Catalog {
     pub(super) fn remove(&mut self, key: Key) {
         let Some(entry) = self.unlink(key) else { return };
         self.keys.remove(entry.target);
+        self.attributes.set(key, &Attributes::default());
         match entry.target {
             Target::Share(_) => drop(self.share_epochs.remove(&key)),
-            Target::Item(_) => drop(self.changes.items.insert(key)),
+            Target::Item(_) => self.note_change(key),
         }
     }
 

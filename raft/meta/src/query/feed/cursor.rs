@@ -8,7 +8,7 @@
 //! in hex. The seal is a keyed BLAKE3 of what is before it, with a key that only the cluster has: a
 //! cursor that somebody made up, or that is of another share, is told from one that was given out.
 
-use node_base::TenantId;
+use node_base::{ShareId, TenantId};
 
 use super::Stream;
 use crate::outcome::{Expired, Invalid, Refusal};
@@ -109,6 +109,12 @@ pub(super) fn read(
         );
     }
     Ok(Ok(position))
+}
+
+/// Returns the share that a text names as its stream. The text is not verified.
+pub(super) fn claimed_share(text: &str) -> Option<ShareId> {
+    let bytes = unhex(text).filter(|bytes| bytes[1] == 0)?;
+    bytes[18..].first_chunk().copied().map(ShareId::from_bytes)
 }
 
 /// Compared as hashes are: in constant time.

@@ -1,0 +1,121 @@
+//! Makes a search wait until the index holds a write.
+
+use std::sync::Arc;
+
+use api_ops::meta::Refusal;
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::catalog::Filter;
+use api_ops::meta::query::feed::{self, CursorReach};
+use api_ops::meta::query::{Denied, item, vectorization};
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::item::ItemId;
+use api_ops::{Call, Consistency, OpError};
+use api_search::{Query, SearchError, Wait};
+use node_base::FileId;
+use roaring::RoaringBitmap;
+
+use crate::engine::Engine;
+use crate::query::Scope;
+use crate::tenant::TenantState;
+use crate::waiters::{Lacking, Ticket, stopped};
+
+impl Engine {
+    /// Returns when the keyword index, and the vectors if they are used, hold what the query waits
+    /// for. It holds no snapshot, lock or query slot meanwhile.
+    pub(crate) async fn wait(
+        self: &Arc<Self>,
+        call: &Call,
+        query: &Query,
+        uses_vectors: bool,
+    ) -> Result<(), SearchError> {
+        let Some(wait) = query.wait.clone() else { return Ok(()) };
+        // A stale snapshot may lack the write.
+        let call = Call { consistency: Consistency::Linearizable, ..call.clone() };
+        let (limit, filter) = (wait.limit, query.filter.clone());
+        let begin = move |scope: &Scope<'_>| scope.begin_wait(&wait, &filter, uses_vectors);
+        let ticket = self.scoped(&call, &query.filter.indexed_part(), begin).await?;
+        let Some(mut ticket) = ticket else { return Ok(()) };
+        let outcome = self.shared.contents.ops.world.within(limit, &mut ticket.done).await;
+        match outcome {
+            Ok(done) => done.map_err(|_| stopped()),
+            Err(_) => Err(SearchError::IndexBehind { limit, items: ticket.lacking().max(1) }),
+        }
+    }
+}
+
+fn search_error(denied: Denied) -> SearchError {
+    match denied {
+        Denied::Refused(Refusal::Invalid { reason, .. }) => {
+            OpError::Refused(Refusal::invalid("wait_for_cursor", reason)).into()
+        }
+        Denied::Refused(refusal) => OpError::Refused(refusal).into(),
+        Denied::Failed(error) => error.into(),
+    }
+}
+
+impl Scope<'_> {
+    fn begin_wait(
+        &self,
+        wait: &Wait,
+        filter: &Filter,
+        uses_vectors: bool,
+    ) -> Result<Option<Ticket>, SearchError> {
+        let file = wait.file.map(|file| self.awaited_file(file)).transpose()?.flatten();
+        let reach = wait.cursor.as_ref().map(|it| feed::cursor_reach(self.tables, self.viewer, it));
+        let reach = reach.transpose().map_err(search_error)?;
+        let plan = vectorization::plan(self.tables, self.tenant.id)?.filter(|_| uses_vectors);
+        let state = self.tenant.state.blocking_read();
+        let needs_plan = plan.is_some() && plan != state.vectors.plan;
+        let mut keys = match reach {
+            None => RoaringBitmap::new(),
+            Some(reach) if needs_plan => covered(&state, (*self.keys).clone(), reach, filter),
+            Some(reach) => {
+                let mut pending = &*self.keys & &state.pending;
+                if plan.is_some() {
+                    pending |= &*self.keys & &state.vectors.pending;
+                }
+                covered(&state, pending, reach, filter)
+            }
+        };
+        let file = file.and_then(|file| state.catalog.key(file));
+        keys.extend(file);
+        let vectors = if plan.is_some() { keys.clone() } else { RoaringBitmap::new() };
+        let lacking = Lacking { keywords: keys, vectors, file, needs_plan };
+        let caller = (self.tenant.id, self.viewer.user());
+        let ticket = self.engine.waiters.register(caller, lacking, state.progress())?;
+        if ticket.is_some() && plan.is_some() {
+            self.engine.wake_vectors(&self.tenant);
+        }
+        Ok(ticket)
+    }
+
+    /// Returns `None` for a file in the trash, which no search finds any more.
+    fn awaited_file(&self, file: FileId) -> Result<Option<Target>, SearchError> {
+        let id = ItemId::File(file);
+        match item::get(self.tables, self.viewer, id) {
+            Ok(_) => Ok(Some(Target::Item(id))),
+            Err(Denied::Refused(Refusal::Trashed)) => Ok(None),
+            Err(Denied::Refused(_)) => Err(OpError::Refused(Refusal::NotFound(Noun::File)).into()),
+            Err(Denied::Failed(error)) => Err(error.into()),
+        }
+    }
+}
+
+/// Returns those of `keys` that pass a filter, and whose work began with a change up to a cursor.
+fn covered(
+    state: &TenantState,
+    mut keys: RoaringBitmap,
+    reach: CursorReach,
+    filter: &Filter,
+) -> RoaringBitmap {
+    if let Some(share) = reach.share {
+        let share = state.catalog.key(Target::Share(share));
+        keys &= share.map(|share| state.catalog.descendants(share)).unwrap_or_default();
+    }
+    let (mut since, mut test) = (state.pending_since.cursor(), state.catalog.entry_test(filter));
+    let is_covered = |key: &u32| {
+        since(*key).is_none_or(|sequence| sequence <= reach.sequence)
+            && test.as_mut().is_none_or(|test| test(*key))
+    };
+    keys.iter().filter(is_covered).collect()
+}
