@@ -18,8 +18,8 @@ use api_ops::meta::table::conflict::Conflict;
 use api_ops::meta::table::deletion::DeletionRefusal;
 use api_ops::{OpError, Shortfall};
 use api_types::v1::error::{
-    ASK_QUOTA_OWNER, Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, KEY_UNAVAILABLE, LOCKED,
-    Level, Loc,
+    ASK_QUOTA_OWNER, Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, INDEX_BEHIND,
+    KEY_UNAVAILABLE, LOCKED, Level, Loc, WAIT_DIMENSION,
 };
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
@@ -95,9 +95,10 @@ impl ApiError {
         let json = if self.is_locked {
             let error = serde_json::json!({"code": LOCKED, "request_id": request_id});
             serde_json::to_vec(&serde_json::json!({"detail": body.detail, "error": error}))
-        } else if self.lacks_key {
+        } else if self.lacks_key || self.more.dimension.as_deref() == Some(WAIT_DIMENSION) {
             let mut body = serde_json::json!(body);
-            body["error"]["code"] = KEY_UNAVAILABLE.into();
+            let code = if self.lacks_key { KEY_UNAVAILABLE } else { INDEX_BEHIND };
+            body["error"]["code"] = code.into();
             serde_json::to_vec(&body)
         } else {
             serde_json::to_vec(&body)

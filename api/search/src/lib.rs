@@ -23,7 +23,7 @@ use api_ops::{Call, OpenContent, Ops};
 use api_search_types::preview::{PageContent, Preview};
 use node_base::{Duration, FileId, TenantId, Timestamp};
 
-pub use api_ops::meta::query::catalog::{Filter, Visible};
+pub use api_ops::meta::query::catalog::{Condition, Filter, Predicate, Scalar, Visible};
 pub use api_search_types::{Document, Highlight, QUERY_BYTES_MAX, Segment, Thumbnail, preview};
 pub use error::SearchError;
 pub use providers::{
@@ -31,7 +31,7 @@ pub use providers::{
 };
 pub use results::{
     Context, Health, IndexStatus, ItemHit, ItemHits, PassageHit, ProviderStatus, Query, Rendered,
-    SourceVersion, Stats, VersionText,
+    SourceVersion, Stats, VersionText, Wait,
 };
 pub use settings::{OcrImages, OcrSettings, SearchSettings, WeaviateSettings};
 pub use unreadable::{Cause, OcrState, Unreadable, UnreadableQuery};
@@ -41,7 +41,7 @@ pub type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T, SearchError>> + 
 
 /// Search on one node. Every result is limited to what the caller may read when the call begins.
 pub trait Search: Send + Sync {
-    /// Finds files and folders by name and text.
+    /// Finds files and folders by name and text. Without words, lists what passes the filter.
     fn keyword<'a>(&'a self, call: &'a Call, query: Query) -> Pending<'a, ItemHits>;
 
     /// Finds passages by meaning. The query's offset is ignored.

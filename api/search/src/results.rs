@@ -2,7 +2,7 @@
 
 use api_ops::meta::query::catalog::{Filter, Visible};
 use api_search_types::{Document, Highlight, Thumbnail};
-use node_base::{ProviderId, VersionId};
+use node_base::{Duration, FileId, ProviderId, VersionId};
 
 #[derive(Debug, Clone)]
 pub struct Query {
@@ -10,6 +10,17 @@ pub struct Query {
     pub filter: Filter,
     pub offset: usize,
     pub limit: usize,
+    pub wait: Option<Wait>,
+}
+
+/// What the index must hold before a query runs.
+#[derive(Debug, Clone)]
+pub struct Wait {
+    /// This file's latest write.
+    pub file: Option<FileId>,
+    /// All changes up to this cursor of a feed that the query could find.
+    pub cursor: Option<String>,
+    pub limit: Duration,
 }
 
 /// The version of a file that a text comes from.

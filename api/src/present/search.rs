@@ -6,22 +6,26 @@ use api_search::{
     Context, Health, Highlight, ItemHit, ItemHits, PassageHit, Query, Search, SearchError,
 };
 use api_types::Time;
-use api_types::v1::error::ErrorCode;
+use api_types::v1::error::{ErrorCode, WAIT_DIMENSION};
 use api_types::v1::files::File;
 use api_types::v1::search::{
     ContextPassage, HighlightedResult, ProviderHealth, SearchContext, SearchFailure, SearchHealth,
-    SearchPage, SearchResult, SemanticResult,
+    SearchPage, SearchResult, SemanticResult, WAIT_MS_MAX,
 };
 use api_types::v1::{Item, ItemType};
 use maud::html;
 use node_base::TenantId;
 
+use super::attribute::attributes;
 use super::item::{item_id, media_type, path};
 
 pub(crate) fn results(query: Query, found: ItemHits) -> SearchPage {
-    let highlighted = |hit: ItemHit| {
+    let highlighted = |mut hit: ItemHit| {
         let name = hit.name_highlight.as_ref().map(marked);
-        HighlightedResult::new(result(hit), name)
+        let own = attributes(std::mem::take(&mut hit.found.attributes));
+        let mut highlighted = HighlightedResult::new(result(hit), name);
+        highlighted.attributes = own;
+        highlighted
     };
     let mut page = SearchPage::default();
     page.has_more = query.offset + query.limit < found.total;
@@ -78,6 +82,7 @@ pub(crate) fn passage(hit: PassageHit) -> SemanticResult {
         path: path(&hit.found.path),
         chunk_content: hit.text,
         chunk_index: hit.index,
+        attributes: attributes(hit.found.attributes),
         page: hit.page,
         section: hit.section,
         version_id: hit.version.map(|it| it.id.to_string()),
@@ -98,6 +103,7 @@ pub(crate) fn context(context: Context) -> SearchContext {
             file_id: item_id(hit.found.id),
             share_id: hit.found.item.share.to_string(),
             path,
+            attributes: attributes(hit.found.attributes),
             page: hit.page,
             section: hit.section,
             version_id: hit.version.map(|it| it.id.to_string()),
@@ -213,5 +219,30 @@ pub(crate) fn search_error(error: SearchError) -> ApiError {
             error.more.missing_tool = Some(tool.to_owned());
             error
         }
+        SearchError::IndexBehind { limit, items } => {
+            let millis = limit.as_millis() as u64;
+            let message = format!(
+                "The search index has not caught up within {millis} ms (items left: {items}). \
+                 Retry, wait longer (at most {WAIT_MS_MAX} ms), or search without waiting."
+            );
+            limit_error(ErrorCode::Unavailable, message, WAIT_DIMENSION, millis)
+        }
+        SearchError::UserWaits { limit } => too_many_waits(ErrorCode::RateLimited, "user", limit),
+        SearchError::NodeWaits { limit } => too_many_waits(ErrorCode::Unavailable, "node", limit),
     }
+}
+
+fn too_many_waits(code: ErrorCode, unit: &str, limit: usize) -> ApiError {
+    let message = format!(
+        "At most {limit} searches per {unit} can wait for the index at once. Retry shortly, or \
+         search without waiting."
+    );
+    limit_error(code, message, &format!("waiting_searches_per_{unit}"), limit as u64)
+}
+
+fn limit_error(code: ErrorCode, message: String, dimension: &str, limit: u64) -> ApiError {
+    let mut error = ApiError::new(code, message);
+    error.more.dimension = Some(dimension.to_owned());
+    (error.more.limit, error.more.retry_after) = (Some(limit), Some(1));
+    error
 }

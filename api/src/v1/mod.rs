@@ -57,6 +57,7 @@ mod restrictions;
 mod retention;
 mod scaikey;
 pub(crate) mod search;
+mod search_options;
 mod second_factor;
 pub mod service;
 mod service_accounts;

@@ -29,7 +29,7 @@ impl Engine {
         call: &Call,
         query: Query,
     ) -> Result<Context, SearchError> {
-        let (vectors, filter) = (self.try_embed_query(call, &query).await?, query.filter.clone());
+        let (vectors, filter) = (self.prepare_hybrid(call, &query).await?, query.filter.clone());
         let select = move |scope: &Scope<'_>| {
             let (candidates, is_semantic) = scope.candidates(&query, &vectors)?;
             let budget = u32::try_from(query.limit).unwrap_or(u32::MAX);

@@ -14,6 +14,7 @@ mod file_text;
 mod follow;
 mod health;
 mod keywords;
+mod listing;
 mod media;
 mod ocr;
 mod ocr_lane;
@@ -32,6 +33,8 @@ mod text_source;
 mod text_version;
 mod thumbnail;
 mod vectors;
+mod wait;
+mod waiters;
 mod withheld;
 mod worker;
 

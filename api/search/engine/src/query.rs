@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api_ops::meta::Reader;
 use api_ops::meta::access::Viewer;
-use api_ops::meta::query::catalog::{self, Filter, Visible};
+use api_ops::meta::query::catalog::{self, Condition, Filter, Visible};
 use api_ops::meta::query::{Denied, vectorization};
 use api_ops::{Call, Consistency, OpError};
 use api_search::{Embedder, ItemHits, PassageHit, Query, SearchError};
@@ -35,6 +35,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) viewer: &'a Viewer,
     pub(crate) tenant: Arc<Tenant>,
     pub(crate) keys: Arc<RoaringBitmap>,
+    /// The filter's conditions on attributes, which each result is checked against again.
+    pub(crate) conditions: Vec<Condition>,
 }
 
 /// A query's vector for one model.
@@ -86,7 +88,8 @@ impl Engine {
         self.catch_up(tables, &tenant, &mut state)?;
         let Some(readable) = state.catalog.readable(tables, viewer)? else { return Ok(None) };
         let keys = state.downgrade().catalog.narrow(tables, viewer, filter, readable)?;
-        Ok(Some(Scope { engine: self, tables, viewer, tenant, keys }))
+        let conditions = filter.attributes.clone();
+        Ok(Some(Scope { engine: self, tables, viewer, tenant, keys, conditions }))
     }
 
     pub(crate) async fn keyword(
@@ -94,8 +97,13 @@ impl Engine {
         call: &Call,
         query: Query,
     ) -> Result<ItemHits, SearchError> {
+        self.wait(call, &query, false).await?;
+        if query.text.is_empty() {
+            let filter = query.filter.clone();
+            return self.scoped(call, &filter, move |scope| scope.list(&query)).await;
+        }
         // The other conditions read the catalog, so only matches are tested against them.
-        let filter = query.filter.location();
+        let filter = query.filter.indexed_part();
         self.scoped(call, &filter, move |scope| scope.rank(&query, &[], 0.0)).await
     }
 
@@ -104,7 +112,11 @@ impl Engine {
         call: &Call,
         query: Query,
     ) -> Result<Vec<PassageHit>, SearchError> {
-        let vectors = self.embed_query(call, &query).await?;
+        let mut vectors = self.embed_query(call, &query, Vec::new()).await?;
+        if query.wait.is_some() {
+            self.wait(call, &query, true).await?;
+            vectors = self.embed_query(call, &query, vectors).await?;
+        }
         let work = move |scope: &Scope<'_>| scope.passages(&scope.nearest(&vectors, query.limit)?);
         self.scoped(&again(call), &query.filter, work).await
     }
@@ -115,36 +127,44 @@ impl Engine {
         query: Query,
         alpha: f32,
     ) -> Result<ItemHits, SearchError> {
-        if alpha <= 0.0 {
+        if alpha <= 0.0 || query.text.is_empty() {
             return self.keyword(call, query).await;
         }
-        let (vectors, filter) = (self.try_embed_query(call, &query).await?, query.filter.clone());
+        let (vectors, filter) = (self.prepare_hybrid(call, &query).await?, query.filter.clone());
         self.scoped(&again(call), &filter, move |scope| scope.rank(&query, &vectors, alpha)).await
     }
 
-    /// Like [`Self::embed_query`], but returns no vectors if the provider or the budget fails.
-    pub(crate) async fn try_embed_query(
+    /// Embeds a query and waits for the index. If the provider or the budget fails, it returns no
+    /// vectors and waits only for the keyword index.
+    pub(crate) async fn prepare_hybrid(
         self: &Arc<Self>,
         call: &Call,
         query: &Query,
     ) -> Result<Vec<QueryVector>, SearchError> {
         use api_ops::meta::Refusal::BudgetExceeded;
-        match self.embed_query(call, query).await {
+        let vectors = match self.embed_query(call, query, Vec::new()).await {
             Err(
                 SearchError::SemanticOff
                 | SearchError::Provider(_)
                 | SearchError::Op(OpError::Refused(BudgetExceeded { .. })),
-            ) => Ok(Vec::new()),
-            embedded => embedded,
+            ) => Vec::new(),
+            embedded => embedded?,
+        };
+        self.wait(call, query, !vectors.is_empty()).await?;
+        if query.wait.is_none() || vectors.is_empty() {
+            return Ok(vectors);
         }
+        self.embed_query(call, query, vectors).await
     }
 
     /// Embeds a query with each model that has vectors in its scope, and with the default model.
     /// Models that are being replaced come first: they answer until their successor is complete.
+    /// `vectors` has those from before a wait, which may have brought another model into the scope.
     async fn embed_query(
         self: &Arc<Self>,
         call: &Call,
         query: &Query,
+        mut vectors: Vec<QueryVector>,
     ) -> Result<Vec<QueryVector>, SearchError> {
         let find = |scope: &Scope<'_>| {
             let plan = vectorization::plan(scope.tables, scope.tenant.id)?;
@@ -171,7 +191,6 @@ impl Engine {
                 && current.iter().all(|it| it.space() != embedder.space())
         });
         let former: Vec<Embedder> = former.map(|(_, embedder)| embedder).collect();
-        let mut vectors: Vec<QueryVector> = Vec::new();
         let (payer, tokens) = ((call.tenant(), Some(call.user())), estimate_tokens(&query.text));
         for embedder in former.iter().chain(&current) {
             let space = embedder.space().to_owned();
@@ -214,7 +233,10 @@ impl Scope<'_> {
         };
         let known: Vec<_> = items.iter().flatten().copied().collect();
         let mut checked = catalog::visible(self.tables, self.viewer, &known)?.into_iter();
-        Ok(items.into_iter().map(|item| item.and_then(|_| checked.next()).flatten()).collect())
+        // The catalog may be ahead of the snapshot.
+        let matches = |it: &Visible| self.conditions.iter().all(|rule| rule.holds(&it.attributes));
+        let check = |item: Option<_>| item.and_then(|_| checked.next()).flatten().filter(matches);
+        Ok(items.into_iter().map(check).collect())
     }
 
     /// Returns the closest passages. Each file is searched with only one of the models.
@@ -315,8 +337,7 @@ impl Scope<'_> {
         let is_large = vectors.is_empty() && self.keys.len() > LARGE_QUERY_KEYS;
         let _slot = is_large.then(|| self.engine.query_slots.acquire());
         let (mut matches, end) = (self.matches(&query.text)?, query.offset + query.limit);
-        if let Some(test) = self.tenant.state.blocking_read().catalog.attribute_test(&query.filter)
-        {
+        if let Some(test) = self.tenant.state.blocking_read().catalog.entry_test(&query.filter) {
             matches.retain(test);
         }
         let nearest = (!vectors.is_empty())

@@ -143,6 +143,7 @@ async fn run_engine(
     };
     shared.set_error(None);
     current.send_replace(Some(Arc::clone(&engine)));
+    let waiters = Arc::clone(&engine.waiters);
     let run = async move {
         tokio::select! {
             () = ops.stopping() => None,
@@ -151,7 +152,10 @@ async fn run_engine(
         }
     };
     let ended = || Some(SearchError::Unavailable("the indexing task has ended".to_owned()));
-    shared.contents.ops.world.spawn(run).await.unwrap_or_else(|_| ended())
+    let error = shared.contents.ops.world.spawn(run).await.unwrap_or_else(|_| ended());
+    // A waiting search holds the index open.
+    waiters.close();
+    error
 }
 
 impl Service {

@@ -16,7 +16,7 @@ use crate::text_record::TextRecord;
 /// The most versions of one file that are compared with a stamp.
 const VERSIONS_MAX: usize = 1_000;
 
-fn current_version(found: &Visible) -> Option<SourceVersion> {
+pub(crate) fn current_version(found: &Visible) -> Option<SourceVersion> {
     match &found.item.body {
         Body::File(file) => Some(SourceVersion { id: file.version_id, number: file.version }),
         Body::Folder => None,

@@ -4,14 +4,60 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::ItemType;
+use super::attribute::{AttributeValue, Attributes};
 use crate::Time;
+
+/// The longest wait of a search for the index, in milliseconds.
+pub const WAIT_MS_MAX: u32 = 60_000;
+
+/// How a condition tests an attribute. Strings compare by code point, and a value of another type
+/// never matches. A list matches if one of its elements does, and `ne` if none is equal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum AttributeOperator {
+    #[default]
+    Eq,
+    /// Also matches an item without the attribute.
+    Ne,
+    Lt,
+    Lte,
+    Gt,
+    Gte,
+    /// Equal to one of an array of values.
+    In,
+    /// With the value `false`, matches the items without the attribute.
+    Exists,
+}
+
+/// A string, a number or a boolean. For `in`, an array of up to 100 of them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(untagged)]
+#[serde(expecting = "must be a string, a number within ±2^53, a boolean or an array of them")]
+pub enum ConditionValue {
+    Many(Vec<AttributeValue>),
+    One(AttributeValue),
+}
+
+/// A condition on one attribute of files and folders.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AttributeCondition {
+    pub key: String,
+    #[serde(default)]
+    pub op: AttributeOperator,
+    /// Required, except for `exists`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<ConditionValue>,
+}
 
 /// A keyword search, as a query string or a JSON body.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct SearchRequest {
     /// Words to find; any of them may match. `"a phrase"` and both sides of `AND` must match;
-    /// `-word` and `NOT word` must not. Also accepted as `q`. One of the two is required.
+    /// `-word` and `NOT word` must not. Also accepted as `q`. Without words, `attributes` is
+    /// required, and its matches are listed with the most recently modified first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query: Option<String>,
     /// Short for `query`.
@@ -62,6 +108,23 @@ pub struct SearchRequest {
     #[param(ignore)]
     #[schema(minimum = 0, maximum = 1, default = 0.5)]
     pub alpha: Option<f32>,
+    /// Only items whose attributes meet all of these conditions, of which there may be 16. In a
+    /// query string it is JSON: `[{"key":"year","op":"gte","value":2024}]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[param(value_type = Option<String>)]
+    pub attributes: Vec<AttributeCondition>,
+    /// Wait until the index holds the latest write of the file with this id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_file: Option<String>,
+    /// Wait until the index holds all changes up to this cursor of `/sync/changes` that the search
+    /// could find.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_cursor: Option<String>,
+    /// The longest wait in milliseconds. After it, the search fails with `INDEX_BEHIND`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(maximum = 60_000, default = 10_000)]
+    #[schema(maximum = 60_000, default = 10_000)]
+    pub wait_ms: Option<u32>,
 }
 
 /// A file or folder that matches a search.
@@ -123,11 +186,14 @@ pub struct HighlightedResult {
     /// The name as HTML, in the format of `highlight`. Absent if the name does not match.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name_highlight: Option<String>,
+    /// The item's attributes. Absent if it has none.
+    #[serde(default, skip_serializing_if = "Attributes::is_empty")]
+    pub attributes: Attributes,
 }
 
 impl HighlightedResult {
     pub fn new(result: SearchResult, name_highlight: Option<String>) -> Self {
-        Self { result, name_highlight }
+        Self { result, name_highlight, attributes: Attributes::default() }
     }
 }
 
@@ -177,6 +243,20 @@ pub struct SemanticRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 50, default = 20)]
     pub limit: Option<u32>,
+    /// Only files whose attributes meet all of these conditions, of which there may be 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attributes: Vec<AttributeCondition>,
+    /// Wait until the index holds the latest write of the file with this id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_file: Option<String>,
+    /// Wait until the index holds all changes up to this cursor of `/sync/changes` that the search
+    /// could find.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_cursor: Option<String>,
+    /// The longest wait in milliseconds. After it, the search fails with `INDEX_BEHIND`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(maximum = 60_000, default = 10_000)]
+    pub wait_ms: Option<u32>,
 }
 
 /// A search by meaning, as a query string.
@@ -205,6 +285,21 @@ pub struct SemanticQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 1, maximum = 50, default = 20)]
     pub limit: Option<u32>,
+    /// Only files whose attributes meet all of these conditions, of which there may be 16, as JSON:
+    /// `[{"key":"year","op":"gte","value":2024}]`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attributes: Option<String>,
+    /// Wait until the index holds the latest write of the file with this id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_file: Option<String>,
+    /// Wait until the index holds all changes up to this cursor of `/sync/changes` that the search
+    /// could find.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_cursor: Option<String>,
+    /// The longest wait in milliseconds. After it, the search fails with `INDEX_BEHIND`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(maximum = 60_000, default = 10_000)]
+    pub wait_ms: Option<u32>,
 }
 
 /// A passage that is close in meaning to the query.
@@ -218,6 +313,9 @@ pub struct SemanticResult {
     pub chunk_content: String,
     /// The passage's position among those of the file, from 0.
     pub chunk_index: u32,
+    /// The file's attributes. Absent if it has none.
+    #[serde(default, skip_serializing_if = "Attributes::is_empty")]
+    pub attributes: Attributes,
     /// The page on which the passage starts, from 1, in documents that have pages.
     pub page: Option<u32>,
     /// The heading, sheet or slide that the passage belongs to.
@@ -263,6 +361,20 @@ pub struct ContextRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 100_000, default = 4000)]
     pub max_tokens: Option<u32>,
+    /// Only files whose attributes meet all of these conditions, of which there may be 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attributes: Vec<AttributeCondition>,
+    /// Wait until the index holds the latest write of the file with this id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_file: Option<String>,
+    /// Wait until the index holds all changes up to this cursor of `/sync/changes` that the search
+    /// could find.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_for_cursor: Option<String>,
+    /// The longest wait in milliseconds. After it, the search fails with `INDEX_BEHIND`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(maximum = 60_000, default = 10_000)]
+    pub wait_ms: Option<u32>,
 }
 
 /// A passage with its source.
@@ -272,6 +384,9 @@ pub struct ContextPassage {
     pub file_id: String,
     pub share_id: String,
     pub path: String,
+    /// The file's attributes. Absent if it has none.
+    #[serde(default, skip_serializing_if = "Attributes::is_empty")]
+    pub attributes: Attributes,
     pub page: Option<u32>,
     pub section: Option<String>,
     /// The version that the passage is from. It is an earlier version while the index lags. Null if

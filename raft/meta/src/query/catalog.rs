@@ -8,7 +8,9 @@
 //! A *domain* is a share's root, or an item with its own ACL, together with the descendants that
 //! only inherit from it. READ is evaluated once per domain, not once per item.
 
+mod attribute_index;
 mod backlog;
+mod condition;
 mod entry;
 mod filter;
 mod fixed;
@@ -24,6 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::{TenantId, UserId};
 use roaring::RoaringBitmap;
 
+pub use condition::{Condition, Predicate, Scalar};
 pub use entry::{Entry, FileEntry};
 pub use filter::Filter;
 pub use fixed::Fixed;
@@ -31,6 +34,7 @@ pub use paged_map::PagedMap;
 pub use pages::{Page, PageCache, PageFile};
 pub use readable::{Visible, visible};
 
+use self::attribute_index::AttributeIndex;
 use self::backlog::Backlog;
 use super::system_feed::{self, FeedEntry, FeedPosition};
 use crate::chain::Chain;
@@ -65,6 +69,9 @@ pub struct Changes {
     pub items: RoaringBitmap,
     /// Items that were moved or renamed, without their descendants.
     pub moved: RoaringBitmap,
+    /// For each of `items`, a number in the tenant's feed that is not above that of its first
+    /// change. The first catch-up leaves this empty.
+    pub sequences: Vec<(Key, u64)>,
 }
 
 /// The shares and live items of one tenant.
@@ -94,7 +101,10 @@ pub struct Catalog {
     owned: KeySets<UserId>,
     /// Numbered in the order of their first use.
     media_types: BTreeMap<String, u32>,
+    attributes: AttributeIndex,
     changes: Changes,
+    /// The number of the change that is being applied, or of the one that began the backlog.
+    sequence: u64,
     backlog: Backlog,
     readers: readable::Cache,
 }
@@ -146,6 +156,8 @@ struct Update<'a> {
     unsettled: RoaringBitmap,
     /// The entries that it may still visit for the backlog.
     rows_left: usize,
+    /// Whether any item of the tenant has attributes, once that has been read.
+    has_attributes: Option<bool>,
 }
 
 impl Update<'_> {
@@ -180,7 +192,9 @@ impl Catalog {
             domain_roots: KeySets::new(),
             owned: KeySets::new(),
             media_types: BTreeMap::new(),
+            attributes: AttributeIndex::new(cache),
             changes: Changes::default(),
+            sequence: 0,
             backlog: Backlog::default(),
             readers: readable::Cache::default(),
         }
@@ -238,6 +252,7 @@ impl Catalog {
             current: BTreeSet::new(),
             unsettled: self.backlog.shares.clone(),
             rows_left: if self.position.is_some() { ROWS_PER_SLICE } else { usize::MAX },
+            has_attributes: None,
         };
         let (epoch, queued) = (self.access_epoch, self.backlog.to_scan.len());
         if !self.follow_feed(&mut update)? {
@@ -276,6 +291,9 @@ impl Catalog {
 
     fn apply(&mut self, update: &mut Update<'_>, entry: &FeedEntry) -> Result<(), TableError> {
         let (target, kind) = (entry.change.target, entry.change.kind);
+        if !self.has_backlog() && self.backlog.to_scan.is_empty() {
+            self.sequence = entry.position.sequence;
+        }
         let key = match &entry.current {
             None => None,
             Some(system_feed::Record::Share { .. }) => self.ensure(update, target)?,
@@ -283,7 +301,8 @@ impl Catalog {
                 let folder = item.parent.map(|folder| Target::Item(ItemId::Folder(folder)));
                 let parent = self.ensure(update, folder.unwrap_or(Target::Share(item.share)))?;
                 let queued = self.backlog.to_scan.len();
-                let key = parent.map(|parent| self.put_item(update, parent, *id, item));
+                let key =
+                    parent.map(|parent| self.put_item(update, parent, *id, item)).transpose()?;
                 // The feed reports everything that enters a folder that was created empty.
                 if kind == ChangeKind::Created && !entry.change.subtree {
                     self.backlog.to_scan.truncate(queued);
@@ -312,6 +331,7 @@ impl Catalog {
     }
 
     fn reload(&mut self, update: &mut Update<'_>) -> Result<(), TableError> {
+        self.sequence = 0;
         for share in self.share_epochs.keys().copied().collect::<Vec<_>>() {
             self.suspect(share);
         }
@@ -337,11 +357,18 @@ impl Catalog {
             };
             let mut parent = self.put_share(update, chain.share_id);
             for (id, item) in chain.items.iter().rev() {
-                parent = self.put_item(update, parent, *id, item);
+                parent = self.put_item(update, parent, *id, item)?;
             }
             update.note_current(target);
         }
         Ok(self.keys.get(target))
+    }
+
+    /// Notes that an item was added or removed, or has another name or version.
+    fn note_change(&mut self, key: Key) {
+        if self.changes.items.insert(key) && self.position.is_some() {
+            self.changes.sequences.push((key, self.sequence));
+        }
     }
 
     /// Makes readers evaluate the domains of this share again.

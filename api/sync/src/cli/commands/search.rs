@@ -5,6 +5,7 @@ use api_types::v1::ItemType;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::search::{SearchHealth, SearchRequest, SemanticRequest};
 use api_types::v1::shared_items::SharedItem;
+use api_types::v1::sync::ChangesQuery;
 use api_types::v1::users::MyShare;
 use api_types::v1::vectorization::{CreateProvider, ProviderKind};
 
@@ -47,8 +48,18 @@ pub(crate) async fn run(desk: &Desk, arguments: SearchArguments) -> Result<(), F
         size_max: arguments.max_size,
         limit: Some(arguments.limit),
         offset: arguments.offset,
+        attributes: arguments.attributes,
+        wait_ms: arguments.wait_seconds.map(|seconds| seconds * 1_000),
         ..SearchRequest::default()
     };
+    if let Some(file) = &arguments.wait_for {
+        let place = Place::read(&client, file).await?;
+        request.wait_for_file = Some(Box::pin(place.find_file(&client)).await?.id);
+    }
+    if arguments.wait || (request.wait_ms.is_some() && request.wait_for_file.is_none()) {
+        let latest = ChangesQuery { cursor: Some("latest".to_owned()), ..ChangesQuery::default() };
+        request.wait_for_cursor = Some(client.changes(&latest).await?.cursor);
+    }
     if let Some(place) = &arguments.place {
         let place = Place::read(&client, place).await?;
         let folder_id = place.find_folder(&client).await?;
@@ -109,10 +120,20 @@ async fn search_passages(
     client: &Client,
     request: SearchRequest,
 ) -> Result<(), Failure> {
-    let SearchRequest { query, share_id, folder_id, path_prefix, file_type, limit, .. } = request;
-    let file_types = file_type.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
-    let request =
-        SemanticRequest { query, q: None, share_id, folder_id, file_types, path_prefix, limit };
+    let types = request.file_type.iter().flat_map(|list| list.split(','));
+    let request = SemanticRequest {
+        file_types: types.map(str::to_owned).collect(),
+        query: request.query,
+        q: None,
+        share_id: request.share_id,
+        folder_id: request.folder_id,
+        path_prefix: request.path_prefix,
+        limit: request.limit,
+        attributes: request.attributes,
+        wait_for_file: request.wait_for_file,
+        wait_for_cursor: request.wait_for_cursor,
+        wait_ms: request.wait_ms,
+    };
     let found = client.search_semantic(&request).await.map_err(|error| match error.code() {
         Some(ErrorCode::NotConfigured) => Failure::from(error).hint(ENABLE_HINT),
         _ => error.into(),

@@ -1,11 +1,13 @@
-//! Narrows a set of keys by location, media type, size and time.
+//! Narrows a set of keys by location, attributes, media type, size and time.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use node_base::{FolderId, ShareId, Timestamp};
 use roaring::RoaringBitmap;
 
-use super::{Catalog, Entry, Key};
+use super::{Catalog, Condition, Entry, Key};
 use crate::access::Viewer;
 use crate::outcome::Refusal;
 use crate::query::path::{self, Resolved};
@@ -35,14 +37,21 @@ pub struct Filter {
     pub modified_before: Option<Timestamp>,
     pub size_min: Option<u64>,
     pub size_max: Option<u64>,
+    /// All of them must hold.
+    pub attributes: Vec<Condition>,
 }
 
 impl Filter {
     /// Returns the filter without its conditions on type, size and time.
-    pub fn location(&self) -> Self {
-        let (share, path, children_only) = (self.share, self.path.clone(), self.children_only);
-        let (folder, shared_only) = (self.folder, self.shared_only);
-        Self { share, folder, shared_only, path, children_only, ..Self::default() }
+    pub fn indexed_part(&self) -> Self {
+        Self {
+            media_types: Vec::new(),
+            modified_after: None,
+            modified_before: None,
+            size_min: None,
+            size_max: None,
+            ..self.clone()
+        }
     }
 
     fn restricts_files(&self) -> bool {
@@ -109,7 +118,10 @@ impl Catalog {
             }
             keys = Arc::new(inside & &*keys);
         }
-        if let Some(mut matches) = self.attribute_test(filter) {
+        for condition in &filter.attributes {
+            keys = Arc::new(self.select(tables, condition, &keys)?);
+        }
+        if let Some(mut matches) = self.entry_test(filter) {
             keys = Arc::new(keys.iter().filter(|key| matches(*key)).collect());
         }
         Ok(keys)
@@ -117,7 +129,7 @@ impl Catalog {
 
     /// Returns a test of a filter's conditions on type, size and time, if it has any. The test is
     /// fastest for ascending keys.
-    pub fn attribute_test(&self, filter: &Filter) -> Option<impl FnMut(Key) -> bool> {
+    pub fn entry_test(&self, filter: &Filter) -> Option<impl FnMut(Key) -> bool> {
         let has_times = filter.modified_after.is_some() || filter.modified_before.is_some();
         if !has_times && !filter.restricts_files() {
             return None;
@@ -126,6 +138,18 @@ impl Catalog {
         let types: RoaringBitmap = types.map(|(_, number)| *number).collect();
         let mut entry = self.entries.cursor();
         Some(move |key| entry(key).is_some_and(|entry| filter.matches(&entry, &types)))
+    }
+
+    /// Returns the `count` most recently modified of these items. Equal times are ordered by id.
+    pub fn newest(&self, keys: &RoaringBitmap, count: usize) -> Vec<Key> {
+        let (mut entry, mut heap) = (self.entries.cursor(), BinaryHeap::new());
+        for key in keys {
+            heap.extend(entry(key).map(|entry| (Reverse(entry.modified_at), entry.target, key)));
+            if heap.len() > count {
+                heap.pop();
+            }
+        }
+        heap.into_sorted_vec().into_iter().map(|(.., key)| key).collect()
     }
 
     /// Returns the shares, or the one folder, from which a filter's path starts.

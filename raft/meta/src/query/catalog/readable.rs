@@ -12,9 +12,10 @@ use crate::actor::Actor;
 use crate::caller::Scope;
 use crate::outcome::Refusal;
 use crate::query::system_feed;
-use crate::query::{Denied, item, topic};
+use crate::query::{Denied, attribute, item, topic};
 use crate::table;
 use crate::table::acl::Target;
+use crate::table::attribute::Attributes;
 use crate::table::item::{Item, ItemId};
 use crate::table::people::Principal;
 use crate::table::share::{Members, PrincipalShares};
@@ -262,6 +263,7 @@ pub struct Visible {
     pub item: Item,
     /// Names from the share's root; `None` for a folder that the viewer may not read.
     pub path: Vec<Option<String>>,
+    pub attributes: Attributes,
 }
 
 /// Checks items with the evaluator, and returns `None` for those that are gone, trashed or not
@@ -301,7 +303,9 @@ pub fn visible(
         }
         path.push(Some(item.name.as_str().to_owned()));
         let item = item::within_limit(viewer, id, item);
-        Ok(verdict.mask().contains(Permission::Read).then_some(Visible { id, item, path }))
+        let attributes = attribute::of(tables, viewer.tenant(), id)?;
+        let visible = Visible { id, item, path, attributes };
+        Ok(verdict.mask().contains(Permission::Read).then_some(visible))
     };
     items.iter().copied().map(&mut check).collect()
 }

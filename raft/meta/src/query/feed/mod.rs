@@ -6,6 +6,7 @@
 
 mod cursor;
 mod limit;
+mod reach;
 mod sight;
 mod tell;
 #[cfg(test)]
@@ -31,6 +32,7 @@ use crate::tables::{Reader, TableError};
 
 use cursor::Position;
 pub(crate) use limit::was_inside;
+pub use reach::{CursorReach, cursor_reach};
 pub(crate) use sight::{Eyes, Sight};
 pub use tell::FeedEntry;
 
