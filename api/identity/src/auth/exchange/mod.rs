@@ -30,7 +30,7 @@ use node_base::{Duration, Timestamp, UserId};
 
 use self::error::TokenExchangeError as Error;
 use self::narrowing::{TokenAccess, narrow, permission_text};
-use self::token::{ExchangedToken, Source, delegated_caller};
+use self::token::{ExchangedToken, delegated_caller};
 use super::Authenticator;
 use super::credential::caller_of;
 use crate::issuer::scope_text;
@@ -43,7 +43,7 @@ const OUTER_ROOTS_MAX: usize = 8;
 /// An authenticated credential, with what an exchanged token inherits from it.
 struct ExchangeSource {
     caller: UserCaller,
-    source: Source,
+    source: String,
     outer_roots: Vec<Target>,
     expires_at: Option<Timestamp>,
 }
@@ -212,7 +212,7 @@ impl Authenticator {
         client: ClientInfo,
     ) -> Result<Tokens, Error> {
         let ExchangeSubject { secret: (parameter, secret), user, root } = parse_subject(request)?;
-        let source = Box::pin(self.authenticate_source(secret)).await;
+        let source = Box::pin(self.open_source(secret)).await;
         let source = source.map_err(|error| Error::of_token(parameter, error))?;
         // An exchange counts like any other request of its source.
         let call = Call::new(source.caller.clone());
@@ -244,7 +244,7 @@ impl Authenticator {
         })
     }
 
-    async fn authenticate_source(&self, secret: &str) -> Result<ExchangeSource, ApiError> {
+    async fn open_source(&self, secret: &str) -> Result<ExchangeSource, ApiError> {
         if secret.starts_with(EXCHANGED_PREFIX) {
             let (caller, token) = Box::pin(self.open_exchanged(secret)).await?;
             let ExchangedToken { source, outer_roots, expires_at, .. } = token;
@@ -256,15 +256,20 @@ impl Authenticator {
             });
         }
         let digest = node_base::sha256(secret.as_bytes());
-        let (caller, source, expires_at) = if credentials::is_secret(secret) {
+        let (caller, expires_at) = if credentials::is_secret(secret) {
             let found = Box::pin(self.credentials.resolve(digest)).await?;
-            (caller_of(&found), Source::Credential(digest), found.expires_at)
+            (caller_of(&found), found.expires_at)
         } else {
             let caller = Box::pin(self.authenticate_access_token(secret, digest)).await?;
             let expires_at = Box::pin(self.expiry_of(secret, digest)).await?;
-            (caller, Source::AccessToken(secret.to_owned()), Some(expires_at))
+            (caller, Some(expires_at))
         };
-        Ok(ExchangeSource { caller, source, outer_roots: Vec::new(), expires_at })
+        Ok(ExchangeSource {
+            caller,
+            source: secret.to_owned(),
+            outer_roots: Vec::new(),
+            expires_at,
+        })
     }
 
     /// A backend may exchange once for each request, so equal exchanges count once a minute.

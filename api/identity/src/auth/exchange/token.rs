@@ -5,6 +5,7 @@
 //! not know the prefix and reject the token.
 
 use api_http::error::ApiError;
+use api_ops::credentials;
 use api_ops::meta::query::credential::is_within;
 use api_ops::meta::query::people::admit_actor;
 use api_ops::meta::table::acl::Target;
@@ -12,7 +13,7 @@ use api_ops::meta::{Delegation, Reader, Refusal, Scopes, TableError, TokenLimit,
 use api_ops::secrets::UnsealError;
 use api_types::v1::error::ErrorCode;
 use node_base::limits::CLOCKS_DIFFER_MAX;
-use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+use node_base::{Duration, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::narrowing::LIFETIME_SECONDS_MAX;
@@ -23,19 +24,13 @@ use crate::sealed_text;
 pub(in crate::auth) const EXCHANGED_PREFIX: &str = "sdx.";
 const SEAL_PURPOSE: &str = "exchanged token";
 
-/// What the first exchange of a chain started from.
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) enum Source {
-    /// The digest of an API key or app password.
-    Credential(Sha256),
-    AccessToken(String),
-}
-
 /// A field that this release does not know could be a further limit, so it invalidates the token.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ExchangedToken {
-    pub(super) source: Source,
+    /// The access token, API key or app password with which the chain of exchanges began. A digest
+    /// would let anyone with a copy of the metadata forge a token.
+    pub(super) source: String,
     /// The user for whom the source's service account acts.
     pub(super) acts_for: Option<UserId>,
     pub(super) scopes: Scopes,
@@ -111,6 +106,15 @@ impl Authenticator {
         Ok(token)
     }
 
+    /// Authenticates any credential but an exchanged token.
+    async fn authenticate_source(&self, secret: &str) -> Result<UserCaller, ApiError> {
+        let digest = node_base::sha256(secret.as_bytes());
+        if credentials::is_secret(secret) {
+            return Ok(caller_of(&Box::pin(self.credentials.resolve(digest)).await?));
+        }
+        Box::pin(self.authenticate_access_token(secret, digest)).await
+    }
+
     /// Authenticates a token that starts with [`EXCHANGED_PREFIX`].
     pub(in crate::auth) async fn authenticate_exchanged(
         &self,
@@ -125,15 +129,7 @@ impl Authenticator {
         text: &str,
     ) -> Result<(UserCaller, ExchangedToken), ApiError> {
         let token = self.unseal_exchanged(text).await?;
-        let source = match &token.source {
-            Source::Credential(digest) => {
-                Box::pin(self.credentials.resolve(*digest)).await.map(|found| caller_of(&found))
-            }
-            Source::AccessToken(source) => {
-                let digest = node_base::sha256(source.as_bytes());
-                Box::pin(self.authenticate_access_token(source, digest)).await
-            }
-        };
+        let source = Box::pin(self.authenticate_source(&token.source)).await;
         let ended = "The key, app password or sign-in that this token was exchanged for has ended \
                      or lost a scope.";
         let source = source.map_err(|error| error.reword(ErrorCode::AuthTokenInvalid, ended))?;
