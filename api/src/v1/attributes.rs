@@ -76,7 +76,7 @@ async fn get_of_file(
 /// Change a file's attributes
 ///
 /// A value replaces the key's value, null removes the key, and other keys stay. Requires WRITE.
-/// `If-Match` takes the ETag of the file or of its attributes, which are the same.
+/// `If-Match` takes the ETag of the file or of its attributes.
 #[utoipa::path(
     patch, path = "/files/{id}/attributes", operation_id = "patch_file_attributes",
     tag = "files", params(("id" = String, Path)),

@@ -15,6 +15,7 @@ import { commentsText, commonText, detailsText, filesText, linkActionsText } fro
 import { LastAuthor, Visitor } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
 import { Activity } from './Activity';
+import { Attributes } from './Attributes';
 import type { Crumb } from './Breadcrumbs';
 import { Location } from './columns';
 import { Thumbnail } from './FileIcon';
@@ -63,6 +64,7 @@ function Facts({ item }: { item: Item }) {
         {item.sender && fact(linkActionsText.sentBy, <Visitor name={item.sender.name} />)}
         {fact(detailsText.created, formatDateTime(item.created_at))}
       </dl>
+      <Attributes item={item} />
     </div>
   );
 }

@@ -1,7 +1,7 @@
 import './search.css';
 
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
-import { FolderSearch, Search, SearchX } from 'lucide-react';
+import { FolderSearch, Search, SearchX, X } from 'lucide-react';
 import { Suspense } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
 
@@ -20,7 +20,7 @@ import { folderUrl } from '../files/paths';
 import { useMyShares } from '../files/queries';
 import { useSharedFolders, useSharedItems } from '../files/sharedItems';
 import { formatBytes } from '../format';
-import { commonText, filesText, searchText, shellText } from '../messages';
+import { commonText, detailsText, filesText, searchText, shellText } from '../messages';
 import { PREVIEW_PARAMS } from '../preview/viewers';
 import { useSetParams } from '../shell/params';
 import { searchFields, SHARED } from './filters';
@@ -90,6 +90,7 @@ function Filters({ hasMeaning }: { hasMeaning: boolean }) {
   const shares = useMyShares(useMe().id).data ?? [];
   const hasShared = !!useSharedItems().data?.length;
   const sharedFolders = useSharedFolders();
+  const tag = params.get('tag');
   const filter = (name: string, label: string, choices: Record<string, string>) => (
     <Select
       label={label}
@@ -113,6 +114,15 @@ function Filters({ hasMeaning }: { hasMeaning: boolean }) {
           sharedFolders.map(({ id, name }) => [id, `${shellText.sharedWithMe} / ${name}`]),
         ),
       })}
+      {tag && (
+        <Button
+          icon={X}
+          title={detailsText.removeTag(tag)}
+          onClick={() => setParams({ tag: undefined })}
+        >
+          <span className="truncate">{searchText.tag(tag)}</span>
+        </Button>
+      )}
     </div>
   );
 }
@@ -122,6 +132,7 @@ export default function SearchPage() {
   const preview = all.get('preview');
   const params = new URLSearchParams([...all].filter(([name]) => !PREVIEW_PARAMS.includes(name)));
   const query = params.get('q')?.trim();
+  const hasCriteria = !!query || !!params.get('tag');
   const health = useQuery({
     queryKey: ['search-health'],
     queryFn: () => unwrap(api.GET('/api/v1/search/health')),
@@ -130,11 +141,11 @@ export default function SearchPage() {
   });
   const hasMeaning = !!health.data?.provider;
   const isIndexing = !!health.data?.keyword_pending;
-  const isHybrid = hasMeaning && params.get('match') !== 'words';
+  const isHybrid = hasMeaning && !!query && params.get('match') !== 'words';
   const search = useInfiniteQuery({
     // The search runs again when the index has caught up.
     queryKey: ['search', params.toString(), isHybrid, isIndexing],
-    enabled: !!query && !health.isPending,
+    enabled: hasCriteria && !health.isPending,
     staleTime: 0,
     initialPageParam: 0,
     queryFn: ({ pageParam: offset }) => {
@@ -156,7 +167,7 @@ export default function SearchPage() {
       {first?.suggestion && (
         <p className="notice small">{searchText.corrected(first.suggestion)}</p>
       )}
-      {!query ? (
+      {!hasCriteria ? (
         <EmptyState icon={Search} title={searchText.start} hint={searchText.syntax} />
       ) : !first ? (
         search.error ? (

@@ -54,8 +54,10 @@ function locationFields(location: string | undefined) {
 /** Turns the parameters of the search page's address into the fields of a search request. */
 export function searchFields(params: URLSearchParams) {
   const days = DAYS.get(params.get('modified') ?? '');
+  const tag = params.get('tag');
   return {
-    query: params.get('q') ?? '',
+    query: params.get('q')?.trim() ? params.get('q') : undefined,
+    attributes: tag ? [{ key: 'tags', op: 'eq' as const, value: tag }] : undefined,
     ...locationFields(params.get('share') ?? undefined),
     file_type: TYPES.get(params.get('type') ?? '')?.join(','),
     modified_after:

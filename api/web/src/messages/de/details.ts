@@ -23,6 +23,10 @@ export const detailsText = {
   counts: (files: number, folders: number) =>
     `${plural(files, 'Datei', 'Dateien')}, ${plural(folders, 'Ordner', 'Ordner')}`,
   counting: 'Wird gezählt…',
+  attributes: 'Attribute',
+  tags: 'Tags',
+  addTag: 'Tag hinzufügen',
+  removeTag: (tag: string) => `Tag „${tag}“ entfernen`,
   noActivity: 'Keine Aktivität in letzter Zeit.',
   olderActivity: 'Ältere Aktivität anzeigen',
   automatic: 'Automatisch',

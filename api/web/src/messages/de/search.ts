@@ -26,6 +26,7 @@ export const searchText = {
     year: 'Letztes Jahr',
   },
   sizes: { '': 'Alle Größen', small: 'Bis 1 MiB', medium: '1 bis 100 MiB', large: 'Über 100 MiB' },
+  tag: (tag: string) => `Tag: ${tag}`,
   everywhere: 'Überall',
   start: 'Namen und Inhalte durchsuchen',
   syntax:

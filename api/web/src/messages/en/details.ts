@@ -22,6 +22,10 @@ export const detailsText = {
   counts: (files: number, folders: number) =>
     `${plural(files, 'file')}, ${plural(folders, 'folder')}`,
   counting: 'Counting…',
+  attributes: 'Attributes',
+  tags: 'Tags',
+  addTag: 'Add a tag',
+  removeTag: (tag: string) => `Remove tag “${tag}”`,
 
   noActivity: 'No recent activity.',
   olderActivity: 'Show older activity',

@@ -25,6 +25,7 @@ export const searchText = {
     year: 'Past year',
   },
   sizes: { '': 'Any size', small: 'Up to 1 MiB', medium: '1 to 100 MiB', large: 'Over 100 MiB' },
+  tag: (tag: string) => `Tag: ${tag}`,
   everywhere: 'Everywhere',
   start: 'Search names and contents',
   syntax: 'Put a phrase in "quotes". Use AND to require words, and NOT to exclude one.',

@@ -23,6 +23,10 @@ export const detailsText = {
   counts: (files: number, folders: number) =>
     `${plural(files, 'archivo', 'archivos')}, ${plural(folders, 'carpeta', 'carpetas')}`,
   counting: 'Contando…',
+  attributes: 'Atributos',
+  tags: 'Etiquetas',
+  addTag: 'Añadir una etiqueta',
+  removeTag: (tag: string) => `Quitar la etiqueta «${tag}»`,
 
   noActivity: 'No hay actividad reciente.',
   olderActivity: 'Ver actividad anterior',

@@ -31,6 +31,7 @@ export const searchText = {
     medium: 'De 1 a 100 MiB',
     large: 'Más de 100 MiB',
   },
+  tag: (tag: string) => `Etiqueta: ${tag}`,
   everywhere: 'En todas partes',
   start: 'Busca por nombre y contenido',
   syntax: 'Pon una frase entre "comillas". Usa AND para exigir palabras y NOT para excluir una.',

@@ -23,6 +23,10 @@ export const detailsText = {
   counts: (files: number, folders: number) =>
     `${plural(files, 'fichier', 'fichiers')}, ${plural(folders, 'dossier', 'dossiers')}`,
   counting: 'Calcul…',
+  attributes: 'Attributs',
+  tags: 'Étiquettes',
+  addTag: 'Ajouter une étiquette',
+  removeTag: (tag: string) => `Retirer l’étiquette «\u00a0${tag}\u00a0»`,
 
   noActivity: 'Aucune activité récente.',
   olderActivity: 'Voir l’activité antérieure',

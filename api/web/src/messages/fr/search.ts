@@ -31,6 +31,7 @@ export const searchText = {
     medium: 'De 1 à 100 MiB',
     large: 'Plus de 100 MiB',
   },
+  tag: (tag: string) => `Étiquette\u00a0: ${tag}`,
   everywhere: 'Partout',
   start: 'Rechercher par nom et contenu',
   syntax:

@@ -23,6 +23,10 @@ export const detailsText = {
   counts: (files: number, folders: number) =>
     `${plural(files, 'bestand', 'bestanden')}, ${plural(folders, 'map', 'mappen')}`,
   counting: 'Tellen…',
+  attributes: 'Kenmerken',
+  tags: 'Tags',
+  addTag: 'Tag toevoegen',
+  removeTag: (tag: string) => `Tag ‘${tag}’ verwijderen`,
   noActivity: 'Geen recente activiteit.',
   olderActivity: 'Oudere activiteit tonen',
   automatic: 'Automatisch',

@@ -31,6 +31,7 @@ export const searchText = {
     medium: '1 tot 100 MiB',
     large: 'Meer dan 100 MiB',
   },
+  tag: (tag: string) => `Tag: ${tag}`,
   everywhere: 'Overal',
   start: 'Zoek in namen en inhoud',
   syntax:
