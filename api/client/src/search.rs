@@ -3,6 +3,7 @@
 use api_types::v1::search::{
     SearchHealth, SearchPage, SearchRequest, SearchResults, SemanticRequest, SemanticResults,
 };
+use api_types::v1::text::{FileText, TextQuery};
 use api_types::v1::vectorization::{CreateProvider, Provider, ProviderList, ProviderTest};
 
 use crate::Client;
@@ -16,6 +17,14 @@ impl Client {
     /// As [`Client::ask`].
     pub async fn search(&self, request: &SearchRequest) -> Result<SearchResults, CallError> {
         self.ask(Call::post(&["search"]).unkeyed().json(request)?).await
+    }
+
+    /// Returns pages of the text that is extracted from a file.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn file_text(&self, id: &str, query: TextQuery) -> Result<FileText, CallError> {
+        self.ask(Call::get(&["files", id, "text"]).query(&query)).await
     }
 
     /// Searches by keyword and by meaning.

@@ -2,11 +2,15 @@ use axum::body::{Body, to_bytes};
 use http::Request;
 use serde_json::{Map, Value, json};
 
-use crate::{REQUEST_BYTES_MAX, Tool, ToolRunner, respond};
+use crate::{REQUEST_BYTES_MAX, Tool, ToolRunner, called_tool, respond};
 
 struct Echo;
 
 impl ToolRunner for Echo {
+    fn offers(&self, tool: Tool) -> bool {
+        !tool.writes()
+    }
+
     async fn run(&self, tool: Tool, arguments: Map<String, Value>) -> Result<Value, String> {
         tool.check_names(&arguments)?;
         Ok(json!({ "tool": tool.name(), "arguments": arguments }))
@@ -87,9 +91,29 @@ async fn bad_requests_are_rejected() {
     assert_eq!(typo["result"]["isError"], true);
     assert!(typo["result"]["content"][0]["text"].as_str().unwrap().contains("share_id"));
     assert_eq!(call("tools/call", json!({ "name": "delete_file" })).await["error"]["code"], -32602);
+    assert_eq!(call("tools/call", json!({ "name": "move_item" })).await["error"]["code"], -32602);
     assert_eq!(call("files/delete", json!({})).await["error"]["code"], -32601);
     let long = message("ping", json!({ "padding": "a".repeat(REQUEST_BYTES_MAX) }));
     for body in [String::new(), "{".into(), "[]".into(), "[".repeat(10_000), long] {
         assert!((400..500).contains(&post(&[], body).await.0));
     }
+}
+
+#[test]
+fn a_tool_says_whether_it_writes_and_is_recognised_in_a_request() {
+    for tool in Tool::ALL {
+        let definition = json!(tool.definition());
+        let hints = &definition["annotations"];
+        assert_eq!(hints["readOnlyHint"], !tool.writes());
+        let replaces = matches!(tool, Tool::UpdateFile | Tool::MoveItem);
+        assert_eq!(hints["destructiveHint"] == true, replaces);
+        let schema = &definition["inputSchema"];
+        for name in schema["required"].as_array().unwrap() {
+            assert!(schema["properties"][name.as_str().unwrap()].is_object(), "{definition}");
+        }
+        let request = |method| message(method, json!({ "name": tool.name() })).into_bytes();
+        assert_eq!(called_tool(&request("tools/call")), Some(tool));
+        assert_eq!(called_tool(&request("prompts/get")), None);
+    }
+    assert_eq!(called_tool(b"[7]"), None);
 }

@@ -7,8 +7,10 @@ use serde_json::{Map, Value, json};
 pub const READ_CHARACTERS_DEFAULT: usize = 20_000;
 /// The most text that one call of `read_file` returns.
 pub const READ_CHARACTERS_MAX: usize = 200_000;
+/// The largest file that the tools write, or read exactly.
+pub const TEXT_FILE_BYTES_MAX: usize = 1 << 20;
 
-/// A read-only tool.
+/// A tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {
     ListShares,
@@ -18,10 +20,14 @@ pub enum Tool {
     Search,
     SemanticSearch,
     GetContext,
+    CreateFile,
+    CreateFolder,
+    UpdateFile,
+    MoveItem,
 }
 
 impl Tool {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 11] = [
         Self::ListShares,
         Self::ListFolder,
         Self::GetFileInfo,
@@ -29,7 +35,20 @@ impl Tool {
         Self::Search,
         Self::SemanticSearch,
         Self::GetContext,
+        Self::CreateFile,
+        Self::CreateFolder,
+        Self::UpdateFile,
+        Self::MoveItem,
     ];
+
+    /// Returns whether the tool changes anything.
+    pub fn writes(self) -> bool {
+        matches!(self, Self::CreateFile | Self::CreateFolder | Self::UpdateFile | Self::MoveItem)
+    }
+
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|tool| tool.name() == name)
+    }
 
     /// Returns the name by which clients call the tool.
     pub fn name(self) -> &'static str {
@@ -41,6 +60,10 @@ impl Tool {
             Self::Search => "search",
             Self::SemanticSearch => "semantic_search",
             Self::GetContext => "get_context",
+            Self::CreateFile => "create_file",
+            Self::CreateFolder => "create_folder",
+            Self::UpdateFile => "update_file",
+            Self::MoveItem => "move_item",
         }
     }
 
@@ -58,9 +81,16 @@ impl Tool {
 
     pub(crate) fn definition(self) -> rmcp::model::Tool {
         let required: &[&str] = match self {
-            Self::ListShares | Self::GetFileInfo | Self::ReadFile => &[],
-            Self::ListFolder => &["share_id"],
-            Self::Search | Self::SemanticSearch | Self::GetContext => &["query"],
+            Self::ListShares
+            | Self::ListFolder
+            | Self::GetFileInfo
+            | Self::ReadFile
+            | Self::Search => &[],
+            Self::SemanticSearch | Self::GetContext => &["query"],
+            Self::CreateFile => &["name", "content"],
+            Self::CreateFolder => &["name"],
+            Self::UpdateFile => &["file_id", "base_version_id"],
+            Self::MoveItem => &["id"],
         };
         let schema = Map::from_iter([
             ("type".to_owned(), json!("object")),
@@ -68,7 +98,13 @@ impl Tool {
             ("required".to_owned(), json!(required)),
             ("additionalProperties".to_owned(), json!(false)),
         ]);
-        let hints = ToolAnnotations::new().read_only(true).open_world(false);
+        let mut hints = ToolAnnotations::new().read_only(!self.writes()).open_world(false);
+        if self.writes() {
+            // The protocol calls every change destructive that does not only add. A repeated call
+            // finds its name taken, its base outdated or its item moved, and changes nothing.
+            let replaces = matches!(self, Self::UpdateFile | Self::MoveItem);
+            hints = hints.destructive(replaces).idempotent(true);
+        }
         rmcp::model::Tool::new(self.name(), self.description(), schema).with_annotations(hints)
     }
 
@@ -80,8 +116,9 @@ impl Tool {
                  those and their contents by folder_id or file_id."
             }
             Self::ListFolder => {
-                "List the files and folders in a folder, by name. If the result has a next_cursor, \
-                 pass it as cursor for more."
+                "List the files and folders in a folder, by name. Without arguments, it lists the \
+                 folder to which this connection is limited. If the result has a next_cursor, pass \
+                 it as cursor for more."
             }
             Self::GetFileInfo => {
                 "Get a file's path, size, media type, version and times. Pass either file_id, or \
@@ -90,7 +127,7 @@ impl Tool {
             Self::ReadFile => {
                 "Read the text of a document, such as a PDF, an Office file, an e-mail or source \
                  code. Pass either file_id, or share_id and path. If the result has a next_offset, \
-                 pass it as offset to continue."
+                 pass it as offset to continue. missing_text says why a part was not read."
             }
             Self::Search => {
                 "Find files and folders by words in their names or text, best match first. Any \
@@ -106,6 +143,19 @@ impl Tool {
                 "Get the passages that best answer a question, with citations, within a token \
                  budget. Uses both keywords and meaning where available."
             }
+            Self::CreateFile => {
+                "Create a text file, such as Markdown, CSV or source code. Fails if the name is \
+                 taken."
+            }
+            Self::CreateFolder => "Create a folder. Fails if the name is taken.",
+            Self::UpdateFile => {
+                "Change a text file. The earlier version is kept. First call read_file with exact \
+                 set to true, and pass its version_id as base_version_id; the update fails if the \
+                 file has changed since. Pass either old_text and new_text, or the entire content."
+            }
+            Self::MoveItem => {
+                "Move a file or folder, rename it, or both. Fails if the new name is taken."
+            }
         }
     }
 
@@ -120,6 +170,10 @@ impl Tool {
             ("share_id", text("Search only this share (shr_...).")),
             ("folder_id", text("Search only below this folder (fld_...).")),
             ("path_prefix", text("Search only below this folder, such as /reports.")),
+            ("attributes", conditions()),
+            ("wait_for_file", text("Wait until the latest change of this file is indexed.")),
+            ("wait_for_cursor", text("Wait until this cursor of the change feed is indexed.")),
+            ("wait_ms", number("The longest wait. The default is 10000.", 0, 60_000)),
         ];
         let file_types = json!({
             "type": "array",
@@ -148,6 +202,8 @@ impl Tool {
                     ("offset", position("The character to start at, from 0.", 0)),
                     ("page", position("The page to start at, instead of offset.", 1)),
                     ("max_characters", number("The most text to return.", 1, READ_CHARACTERS_MAX)),
+                    ("version", position("A version's number. The default is the current.", 1)),
+                    ("exact", flag("Return a text file unchanged, with its markup, to edit it.")),
                 ],
             ),
             Self::Search => (
@@ -165,9 +221,62 @@ impl Tool {
                 let budget = number("The token budget. The default is 4000.", 1, 100_000);
                 (&scope, vec![("file_types", file_types), ("max_tokens", budget)])
             }
+            Self::CreateFile | Self::CreateFolder | Self::UpdateFile | Self::MoveItem => {
+                (&[], self.write_parameters())
+            }
         };
         [common, &own].concat()
     }
+
+    fn write_parameters(self) -> Vec<(&'static str, Value)> {
+        let name = ("name", text("The name, without a path."));
+        let content = ("content", text("The file's entire text, at most 1 MiB."));
+        let folder =
+            "The folder (fld_...). The default is the one that this connection may change.";
+        match self {
+            Self::CreateFile => vec![name, content, ("folder_id", text(folder))],
+            Self::CreateFolder => vec![name, ("folder_id", text(folder))],
+            Self::UpdateFile => vec![
+                ("file_id", text("The file's id (fil_...).")),
+                ("base_version_id", text("The version_id of the text that was read.")),
+                ("old_text", text("The text to replace. It must occur exactly once.")),
+                ("new_text", text("What replaces old_text.")),
+                content,
+            ],
+            Self::MoveItem => vec![
+                ("id", text("The id of the file (fil_...) or folder (fld_...).")),
+                ("folder_id", text("The new folder (fld_...), or root for the topmost one.")),
+                ("name", text("The new name, without a path.")),
+            ],
+            _ => Vec::new(),
+        }
+    }
+}
+
+fn conditions() -> Value {
+    let single = ["string", "number", "boolean"].map(|kind| json!({ "type": kind }));
+    let mut values = single.to_vec();
+    values.push(json!({ "type": "array", "items": { "anyOf": single } }));
+    let operators = ["eq", "ne", "lt", "lte", "gt", "gte", "in", "exists"];
+    json!({
+        "type": "array",
+        "description": "Only items whose attributes meet all of these conditions. The default op \
+                        is eq, which also finds an element of a list such as tags.",
+        "items": {
+            "type": "object",
+            "properties": {
+                "key": { "type": "string" },
+                "op": { "type": "string", "enum": operators },
+                "value": { "anyOf": values },
+            },
+            "required": ["key"],
+            "additionalProperties": false,
+        },
+    })
+}
+
+fn flag(description: &str) -> Value {
+    json!({ "type": "boolean", "description": description })
 }
 
 fn text(description: &str) -> Value {

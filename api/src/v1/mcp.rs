@@ -1,17 +1,23 @@
-//! `/mcp`: read-only tools for language models. Each tool calls the code behind a REST route, so it
-//! has the same permission checks and limits.
+//! `/mcp`: tools for language models. Each tool calls the code behind a REST route, so it has the
+//! same permission checks and limits.
+
+mod write;
 
 use api_http::error::ApiError;
 use api_http::extract::{Query, from_value, read_body};
 use api_identity::caller::Authenticated;
-use api_identity::mcp::McpCaller;
+use api_identity::mcp::{McpCaller, insufficient_scope};
 use api_mcp::{READ_CHARACTERS_DEFAULT, READ_CHARACTERS_MAX, Tool, ToolRunner};
-use api_ops::Call;
 use api_ops::meta::command::access::{self, TOOL_CALL_TEXT_MAX};
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::names;
+use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
+use api_ops::{Call, OpenContent};
+use api_search::{Document, SearchError, VersionText};
 use api_types::v1::Item;
 use api_types::v1::error::{Detail, ErrorCode, Loc};
-use api_types::v1::folders::ChildrenQuery;
+use api_types::v1::folders::{ChildrenQuery, ROOT};
 use api_types::v1::listing::{CursorQuery, NaturalQuery, PathQuery};
 use axum::body::Body;
 use axum::extract::{Path, Request, State};
@@ -27,8 +33,20 @@ use crate::present::seen;
 use crate::state::ApiState;
 
 /// Listings have only these fields, because every field costs the model tokens.
-const LISTED_FIELDS: [&str; 9] =
-    ["id", "type", "name", "description", "share_type", "path", "mime_type", "size", "modified_at"];
+const LISTED_FIELDS: [&str; 10] = [
+    "id",
+    "type",
+    "name",
+    "description",
+    "share_type",
+    "path",
+    "mime_type",
+    "size",
+    "modified_at",
+    "attributes",
+];
+/// The audit log holds no content of files.
+const UNRECORDED_ARGUMENTS: [&str; 3] = ["content", "old_text", "new_text"];
 /// Fewer search results than in the REST API, for the same reason.
 const RESULTS_DEFAULT: u32 = 10;
 
@@ -42,9 +60,15 @@ pub(crate) async fn serve(
     // A repeated idempotency key must not suppress an audit event.
     (call.remember, call.if_revision) = (None, None);
     let (parts, body) = request.into_parts();
-    let body = read_body(&parts.headers, body, api_mcp::REQUEST_BYTES_MAX).await?;
+    let tools = UserTools { state, call };
+    let body = read_body(&parts.headers, body, api_mcp::request_bytes_max(&tools)).await?;
+    if let Some(tool) = api_mcp::called_tool(&body).filter(|tool| !tools.offers(*tool)) {
+        let error = ApiError::new(ErrorCode::PermissionDenied, write::NOT_ALLOWED);
+        Box::pin(tools.record(tool, None, "{}".to_owned(), Some(error.code))).await?;
+        return Ok(insufficient_scope(tools.state.as_ref(), error));
+    }
     let request = Request::from_parts(parts, Body::from(body));
-    Ok(api_mcp::respond(UserTools { state, call }, request).await)
+    Ok(api_mcp::respond(tools, request).await)
 }
 
 /// The protocol requires this check against DNS rebinding, so `Host` proves nothing here.
@@ -60,7 +84,7 @@ fn check_origin(headers: &HeaderMap, public_url: &str) -> Result<(), ApiError> {
 
 #[derive(Deserialize)]
 struct FolderArguments {
-    share_id: String,
+    share_id: Option<String>,
     folder_id: Option<String>,
     path: Option<String>,
     cursor: Option<String>,
@@ -75,6 +99,8 @@ struct FileArguments {
     offset: Option<usize>,
     page: Option<u32>,
     max_characters: Option<usize>,
+    version: Option<u32>,
+    exact: Option<bool>,
 }
 
 struct UserTools {
@@ -83,23 +109,23 @@ struct UserTools {
 }
 
 impl ToolRunner for UserTools {
+    fn offers(&self, tool: Tool) -> bool {
+        !tool.writes() || write::is_allowed(&self.call, tool)
+    }
+
     async fn run(&self, tool: Tool, arguments: Map<String, Value>) -> Result<Value, String> {
-        let mut recorded = json!(arguments).to_string();
-        recorded.truncate(recorded.floor_char_boundary(TOOL_CALL_TEXT_MAX));
-        let mut resource = resource_in(&arguments);
+        let is_recorded = |name: &String| !UNRECORDED_ARGUMENTS.contains(&name.as_str());
+        let recorded = arguments.iter().filter(|(name, _)| is_recorded(name));
+        let recorded: Value = recorded.map(|(name, value)| (name.clone(), value.clone())).collect();
+        let named = resource_in(&arguments);
         let result = Box::pin(self.dispatch(tool, arguments)).await;
-        let outcome = match &result {
-            Ok(value) => {
-                resource = value.as_object().and_then(resource_in).or(resource);
-                "ok".to_owned()
-            }
-            Err(error) => json!(error.code).as_str().unwrap_or_default().to_owned(),
-        };
-        let tool = tool.name().to_owned();
-        let event = access::RecordToolCall { tool, resource, arguments: recorded, result: outcome };
-        // Nothing is returned unless the event is committed.
-        let audited = self.state.ops.propose(&self.call, event).await.map_err(ApiError::from);
-        audited.and(result).map_err(describe)
+        let returned = result.as_ref().ok().and_then(Value::as_object).and_then(resource_in);
+        let code = result.as_ref().err().map(|error| error.code);
+        let audited = self.record(tool, returned.or(named), recorded.to_string(), code).await;
+        // A change has its own event, and the model must learn that it was made. Nothing else is
+        // returned unless the event is committed.
+        let result = if tool.writes() && result.is_ok() { result } else { audited.and(result) };
+        result.map_err(describe)
     }
 }
 
@@ -135,6 +161,21 @@ fn summarize(mut page: Value, list: &str) -> Value {
 }
 
 impl UserTools {
+    /// Commits the audit event of a call.
+    async fn record(
+        &self,
+        tool: Tool,
+        resource: Option<String>,
+        mut arguments: String,
+        error: Option<ErrorCode>,
+    ) -> Result<(), ApiError> {
+        arguments.truncate(arguments.floor_char_boundary(TOOL_CALL_TEXT_MAX));
+        let result = json!(error).as_str().unwrap_or("ok").to_owned();
+        let tool = tool.name().to_owned();
+        let event = access::RecordToolCall { tool, resource, arguments, result };
+        Ok(self.state.ops.propose(&self.call, event).await?)
+    }
+
     async fn dispatch(&self, tool: Tool, mut given: Map<String, Value>) -> Result<Value, ApiError> {
         let (state, call) = (&self.state, &self.call);
         tool.check_names(&given)
@@ -161,6 +202,10 @@ impl UserTools {
             Tool::Search => json!(search::keyword(state, call, from_value(given)?).await?),
             Tool::SemanticSearch => json!(search::semantic(state, call, from_value(given)?).await?),
             Tool::GetContext => json!(search::context(state, call, from_value(given)?).await?),
+            Tool::CreateFile => Box::pin(self.create_file(from_value(given)?)).await?,
+            Tool::CreateFolder => Box::pin(self.create_folder(from_value(given)?)).await?,
+            Tool::UpdateFile => Box::pin(self.update_file(from_value(given)?)).await?,
+            Tool::MoveItem => Box::pin(self.move_item(from_value(given)?)).await?,
         })
     }
 
@@ -181,6 +226,21 @@ impl UserTools {
         Ok(result)
     }
 
+    /// Returns the given share, or else the one to which the token is limited.
+    async fn share_or_own(&self, given: Option<String>) -> Result<Option<String>, ApiError> {
+        match (given, self.call.actor.limit().and_then(|limit| limit.root)) {
+            (None, Some(root)) => Ok(Some(self.share_of(root).await?.to_string())),
+            (given, _) => Ok(given),
+        }
+    }
+
+    async fn share_of(&self, target: Target) -> Result<ShareId, ApiError> {
+        let found = self.state.ops.query(&self.call, move |tables, viewer| {
+            Ok(names::of_token_root(tables, viewer, target)?.0)
+        });
+        found.await?.ok_or_else(|| ApiError::not_found(Noun::Folder))
+    }
+
     async fn lookup(&self, share: &str, path: &str) -> Result<Item, ApiError> {
         let (state, caller) = (State(self.state.clone()), Authenticated(self.call.clone()));
         let query = PathQuery { path: format!("/{}", path.trim_matches('/')) };
@@ -189,10 +249,16 @@ impl UserTools {
 
     async fn list_folder(&self, arguments: FolderArguments) -> Result<Value, ApiError> {
         let FolderArguments { share_id, folder_id, path, cursor, limit } = arguments;
-        let folder = match (folder_id, path) {
-            (Some(_), Some(_)) => return Err(invalid("path", "cannot be combined with folder_id")),
-            (Some(id), None) => id,
-            (None, path) => match self.lookup(&share_id, &path.unwrap_or_default()).await? {
+        let share_id = self.share_or_own(share_id).await?;
+        let path = path.filter(|path| !path.trim_matches('/').is_empty());
+        let folder = match (folder_id, path, &share_id) {
+            (Some(_), Some(_), _) => {
+                return Err(invalid("path", "cannot be combined with folder_id"));
+            }
+            (Some(id), None, _) => id,
+            (None, _, None) => return Err(invalid("share_id", "is required; see list_shares")),
+            (None, None, Some(_)) => ROOT.to_owned(),
+            (None, Some(path), Some(share)) => match self.lookup(share, &path).await? {
                 Item::Folder(folder) => folder.id,
                 Item::File(_) => {
                     return Err(invalid("path", "is a file; use get_file_info or read_file"));
@@ -200,20 +266,39 @@ impl UserTools {
             },
         };
         let (state, caller) = (State(self.state.clone()), Authenticated(self.call.clone()));
-        let query = Query(ChildrenQuery { share_id: Some(share_id), limit, ..Default::default() });
+        let query = Query(ChildrenQuery { share_id, limit, ..Default::default() });
         let (cursor, order) = (Query(CursorQuery { cursor }), Query(NaturalQuery::default()));
         let page = listing::children(state, caller, Path(folder), query, cursor, order).await?;
         Ok(summarize(json!(page.0), "items"))
     }
 
     async fn find_file(&self, arguments: &FileArguments) -> Result<FileId, ApiError> {
-        match (&arguments.file_id, &arguments.share_id, &arguments.path) {
-            (Some(id), _, _) => files::file_id(id),
-            (None, Some(share), Some(path)) => match self.lookup(share, path).await? {
+        if let Some(id) = &arguments.file_id {
+            return files::file_id(id);
+        }
+        let share_id = self.share_or_own(arguments.share_id.clone()).await?;
+        match (&share_id, &arguments.path) {
+            (Some(share), Some(path)) => match self.lookup(share, path).await? {
                 Item::File(file) => files::file_id(&file.id),
                 Item::Folder(_) => Err(invalid("path", "is a folder; use list_folder")),
             },
             _ => Err(invalid("file_id", "is required unless share_id and path are given")),
+        }
+    }
+
+    /// Returns a version's extracted text, or with `is_exact` its bytes.
+    async fn text(&self, open: &OpenContent, is_exact: bool) -> Result<VersionText, ApiError> {
+        if is_exact {
+            let text = Box::pin(write::exact_text(open)).await?;
+            let document = Document { text, ..Document::default() };
+            return Ok(VersionText { document, ..VersionText::default() });
+        }
+        let found = self.state.search.text(&self.call, open).await.map_err(search_error)?;
+        match &found.gap {
+            Some(reason) if found.document.text.is_empty() => {
+                Err(search_error(SearchError::NoText(reason.clone())))
+            }
+            _ => Ok(found),
         }
     }
 
@@ -225,7 +310,10 @@ impl UserTools {
             return Err(invalid("max_characters", message));
         }
         let file = self.find_file(&arguments).await?;
-        let document = self.state.search.text(&self.call, file).await.map_err(search_error)?;
+        let which = files::which(arguments.version)?;
+        let open = self.state.ops.files(&self.call).open(file, which).await?;
+        let is_exact = arguments.exact.unwrap_or(false);
+        let VersionText { document, gap, .. } = Box::pin(self.text(&open, is_exact)).await?;
         let text = document.text.as_str();
         let mut pages: Vec<(u32, usize)> = Vec::new();
         let (mut bytes, mut characters) = (0, 0);
@@ -250,15 +338,20 @@ impl UserTools {
         let shown: Vec<Value> =
             shown.map(|(page, start)| json!({ "page": page, "offset": start })).collect();
         let part: String = text.chars().skip(offset).take(length).collect();
-        self.state.ops.limits().charge_egress(&self.call.actor, part.len()).await?;
+        if !is_exact {
+            Box::pin(open.count_rendition(part.len() as u64)).await?;
+        }
         Ok(json!({
             "file_id": file.to_string(),
+            "version_id": open.numbered.version.id.to_string(),
+            "version_number": open.numbered.number,
             "text": part,
             "offset": offset,
             "next_offset": (end < total).then_some(end),
             "total_characters": total,
             "pages": shown,
             "is_truncated": document.is_truncated,
+            "missing_text": gap,
         }))
     }
 }

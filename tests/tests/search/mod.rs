@@ -10,6 +10,7 @@ mod queries;
 mod recovery;
 mod refused_passages;
 mod scans;
+mod text;
 mod upgrade;
 
 use std::path::Path;

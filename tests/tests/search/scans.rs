@@ -85,6 +85,9 @@ async fn tesseract_on_one_node_reads_earlier_scans_for_all() {
         assert_eq!(link_status(&admin, &share, file).await, 201);
     }
 
+    let before = admin.get(&format!("/files/{}/text", files[0])).await;
+    assert_eq!((&before["status"], &before["page_count"]), (&json!("partial"), &json!(1)));
+
     let extractions = metric(&second, "search_extractions_total").await;
     let folders = std::env::var_os("PATH").expect("a PATH");
     let mut programs = std::env::split_paths(&folders).map(|folder| folder.join("tesseract"));
@@ -95,6 +98,8 @@ async fn tesseract_on_one_node_reads_earlier_scans_for_all() {
     assert_eq!(metric(&second, "search_extractions_total").await, extractions);
     for file in &files {
         assert_eq!(link_status(&admin, &share, file).await, 403);
+        let after = admin.get(&format!("/files/{file}/text")).await;
+        assert!(after["status"] == "complete" && after.to_string().contains("harvest"), "{after}");
     }
 }
 

@@ -4,19 +4,22 @@
 //! the digests of its redirect URIs. It needs no signature, since a forged id could be registered.
 //!
 //! A consent is an app password that has no secret. Tokens name it, so it is listed, audited and
-//! revoked like any other.
+//! revoked like any other. It may be limited to a folder, and only then may it allow writing.
 
 use api_ops::meta::command::audit::ClientInfo;
-use api_ops::meta::command::credential::{CreateAppPassword, NewCredential, RecordCredentialUse};
-use api_ops::meta::{Refusal, Scopes, UserCaller, query};
+use api_ops::meta::command::credential::{
+    CreateAppPassword, CreateLimitedAppPassword, NewCredential, RecordCredentialUse,
+};
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::{Refusal, Scopes, TokenLimit, UserCaller, query};
 use api_ops::{Call, OpError, Ops};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Uri;
-use node_base::{CredentialId, TenantId, UserId, sha256};
+use node_base::{CredentialId, Permission, PermissionSet, TenantId, UserId, sha256};
 
-/// All that the tools at `/mcp` need.
-pub(crate) const SCOPE: &str = "files:read";
+/// What a client requests. The user decides whether it gets the second.
+pub(crate) const SCOPE: &str = "files:read files:write";
 const PREFIX: &str = "mcp.";
 const NAME_BYTES_MAX: usize = 64;
 const REDIRECT_URIS_MAX: usize = 10;
@@ -81,6 +84,33 @@ impl Redirect {
     }
 }
 
+/// What a user allows a client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    ReadAll,
+    Read(Target),
+    Write(Target),
+}
+
+impl Access {
+    fn limit(self) -> Option<TokenLimit> {
+        // A move needs DELETE. The tokens work only at `/mcp`, where no tool deletes.
+        let writing = [Permission::Read, Permission::Write, Permission::Create, Permission::Delete];
+        match self {
+            Self::ReadAll => None,
+            Self::Read(root) => Some(TokenLimit { root: Some(root), mask: PermissionSet::READ }),
+            Self::Write(root) => {
+                Some(TokenLimit { root: Some(root), mask: writing.into_iter().collect() })
+            }
+        }
+    }
+}
+
+fn consent_scopes(limit: Option<TokenLimit>) -> Scopes {
+    let writes = limit.is_some_and(|limit| limit.mask.contains(Permission::Write));
+    if writes { Scopes::DEFAULT } else { Scopes::READ_ONLY }
+}
+
 /// A registered client.
 pub(crate) struct Assistant {
     pub(crate) id: String,
@@ -123,12 +153,18 @@ impl Assistant {
         &self,
         ops: &Ops,
         (tenant, user): (TenantId, UserId),
-        redirect: &Redirect,
+        (redirect, access): (&Redirect, Access),
         client: &ClientInfo,
     ) -> Result<CredentialId, OpError> {
         let name = format!("{} (MCP, {})", self.name, redirect.host.as_deref().unwrap_or("local"));
         // No secret contains a NUL, so none has this digest.
-        let digest = sha256(format!("consent\0{user}\0{}\0{name}", self.id).as_bytes());
+        let mut subject = format!("consent\0{user}\0{}\0{name}", self.id).into_bytes();
+        let limit = access.limit();
+        if let Some(limit) = limit {
+            subject.push(0);
+            subject.extend(serde_json::to_vec(&limit).expect("a limit is plain data"));
+        }
+        let digest = sha256(&subject);
         let known =
             ops.read_linearizable(move |tables| query::credential::by_digest(tables, digest));
         if let Some(known) = known.await? {
@@ -137,8 +173,12 @@ impl Assistant {
         let ClientInfo { ip, user_agent } = client.clone();
         let caller =
             UserCaller { ip, user_agent, ..UserCaller::new(tenant, user, Scopes::DEFAULT) };
-        let new = NewCredential { name, digest, scopes: Some(Scopes::READ_ONLY), expires_at: None };
-        ops.propose(&Call::new(caller), CreateAppPassword { new }).await
+        let (call, scopes) = (Call::new(caller), Some(consent_scopes(limit)));
+        let new = NewCredential { name, digest, scopes, expires_at: None };
+        match limit {
+            Some(limit) => ops.propose(&call, CreateLimitedAppPassword { new, limit }).await,
+            None => ops.propose(&call, CreateAppPassword { new }).await,
+        }
     }
 }
 
@@ -150,8 +190,11 @@ pub(crate) async fn admit(
     password_epoch: Option<u64>,
 ) -> Result<UserCaller, OpError> {
     let service_account = Some(consent.to_string());
-    let caller = UserCaller::new(tenant, user, Scopes::READ_ONLY);
-    let caller = UserCaller { service_account, password_epoch, ..caller };
+    let key = (tenant, user, consent);
+    let limit =
+        ops.read_linearizable(move |tables| query::credential::limit_of(tables, key)).await?;
+    let caller = UserCaller::new(tenant, user, consent_scopes(limit));
+    let caller = UserCaller { service_account, password_epoch, limit, ..caller };
     // Every query checks its caller's account and credential first.
     ops.query(&Call::new(caller.clone()), |_, _| Ok(())).await?;
     Ok(caller)

@@ -4,9 +4,9 @@ use api_http::error::ApiError;
 use api_http::extract::{FormError, Query, read_form};
 use api_http::language::{tr, tr_html, tr_with};
 use api_http::page::{alert, hidden};
-use api_ops::meta::Refusal;
 use api_ops::meta::command::audit::ClientInfo;
 use api_ops::meta::table::identity::GrantKind;
+use api_ops::meta::{Refusal, Scope, Scopes};
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
@@ -16,10 +16,11 @@ use node_base::{TenantId, UserId};
 use serde::Deserialize;
 
 use super::consent;
+use super::folder_list::FolderList;
 use super::form::{FormPage, SignInForm, Word, begin_session, own, session_of, wrong};
 use super::sign_in::{self, Progress, Submission};
 use crate::auth::DESKTOP_PATH_PREFIX;
-use crate::issuer::assistant::{Assistant, Redirect, is_own_resource};
+use crate::issuer::assistant::{Access, Assistant, Redirect, is_own_resource};
 use crate::issuer::{CALLBACK_PATH, CLIENT_ID, OwnIssuer, grant};
 use crate::sign_in_audit::Client;
 use crate::state::IdentityState;
@@ -60,8 +61,12 @@ pub(super) struct Answer {
     csrf: String,
     #[serde(flatten)]
     sign_in: Submission,
-    /// `continue` as the signed-in user, `other` or `deny`.
+    /// `continue` as the signed-in user, `write` to let an assistant write too, `other` or `deny`.
     choice: String,
+    /// The id of the share or folder to which an assistant is limited; empty for none.
+    folder: String,
+    /// The button of the folder list that was pressed.
+    open: String,
 }
 
 /// What is wrong with a request.
@@ -78,6 +83,11 @@ impl Request {
         let assistant = Assistant::parse(&self.client_id)?;
         let redirect = assistant.redirect(&self.redirect_uri)?;
         Some((assistant, redirect))
+    }
+
+    /// A client that names only `files:read` is offered nothing more.
+    fn allows_writing(&self) -> bool {
+        Scopes::parse(&self.scope).is_none_or(|scopes| scopes.contains(Scope::FilesWrite))
     }
 
     /// The web app keeps a session of its own. One at the issuer would outlive its sign-out.
@@ -250,7 +260,7 @@ pub(super) async fn ask(
     }
     match (signed_in, request.prompt.as_str()) {
         (Some(user), "" | "consent" | "select_account") => {
-            confirm_page(&state, issuer, &request, user).await
+            confirm_page(&state, issuer, &request, user, None).await
         }
         (_, "none") if request.client_id != CLIENT_ID => Ok(wrong(
             StatusCode::BAD_REQUEST,
@@ -299,17 +309,21 @@ fn sign_in_page(
     form_page(state, issuer, request, status, (&alert(form.error), &fields))
 }
 
+/// `open` is the position in an assistant's folder list, once the user has used it.
 async fn confirm_page(
     state: &IdentityState,
     issuer: &OwnIssuer,
     request: &Request,
-    user: (TenantId, UserId),
+    ids: (TenantId, UserId),
+    open: Option<&str>,
 ) -> Result<Response, ApiError> {
-    let Some(user) = grant::active_user(&state.ops, user).await? else {
+    let Some(user) = grant::active_user(&state.ops, ids).await? else {
         return Ok(sign_in_page(state, issuer, request, StatusCode::OK, &SignInForm::default()));
     };
     if let Some((assistant, redirect)) = request.assistant() {
-        let (above, fields) = consent::form(&assistant, &redirect, &user.email);
+        let folders = Box::pin(FolderList::load(&state.ops, ids, open)).await?;
+        let above = consent::introduction(&assistant, &redirect, &user.email);
+        let fields = consent::fields(&folders, request.allows_writing());
         return Ok(form_page(state, issuer, request, StatusCode::OK, (&above, &fields)));
     }
     let email = [("email", html! { b { (user.email) } })];
@@ -343,7 +357,7 @@ pub(super) async fn answer(
             ));
         }
     };
-    let request = answer.request;
+    let request = answer.request.clone();
     if let Err(flaw) = request.check(issuer) {
         return Ok(flawed(issuer, &request, &flaw));
     }
@@ -354,17 +368,9 @@ pub(super) async fn answer(
         return Ok(form_page(&state, issuer, &request, status, (&above, &fields)));
     }
     match answer.choice.as_str() {
-        "continue" => match user_of(&state, &request, &headers).await? {
-            Some(user) => {
-                let response = finish(&state, issuer, &request, user, &client).await?;
-                // A password reset in between has ended the session, but not the new code.
-                user_of(&state, &request, &headers).await?.ok_or(Refusal::PasswordChanged)?;
-                Ok(response)
-            }
-            None => {
-                Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default()))
-            }
-        },
+        choice if matches!(choice, "continue" | "write") || !answer.open.is_empty() => {
+            Box::pin(answer_as_user(&state, issuer, &answer, &headers, &client)).await
+        }
         "other" => {
             Ok(sign_in_page(&state, issuer, &request, StatusCode::OK, &SignInForm::default()))
         }
@@ -372,9 +378,9 @@ pub(super) async fn answer(
         _ => match sign_in::advance(&state, &client, &answer.sign_in).await? {
             Progress::SignedIn(known) => {
                 let mut response = if request.client_id == CLIENT_ID {
-                    finish(&state, issuer, &request, known.user, &client).await?
+                    finish(&state, issuer, &request, (known.user, Access::ReadAll), &client).await?
                 } else {
-                    confirm_page(&state, issuer, &request, known.user).await?
+                    confirm_page(&state, issuer, &request, known.user, None).await?
                 };
                 if !request.is_for_web_app() {
                     begin_session(&state, issuer, known.user, &mut response).await?;
@@ -389,11 +395,38 @@ pub(super) async fn answer(
     }
 }
 
+/// Handles the buttons that need a signed-in user.
+async fn answer_as_user(
+    state: &IdentityState,
+    issuer: &OwnIssuer,
+    answer: &Answer,
+    headers: &HeaderMap,
+    client: &ClientInfo,
+) -> Result<Response, ApiError> {
+    let request = &answer.request;
+    let Some(user) = user_of(state, request, headers).await? else {
+        return Ok(sign_in_page(state, issuer, request, StatusCode::OK, &SignInForm::default()));
+    };
+    if !answer.open.is_empty() {
+        return confirm_page(state, issuer, request, user, Some(&answer.open)).await;
+    }
+    let writes = answer.choice == "write";
+    let access = consent::access(&answer.folder, writes);
+    let Some(access) = access.filter(|_| !writes || request.allows_writing()) else {
+        let invalid = tr("The form is invalid. Reload the page and try again.");
+        return Ok(wrong(StatusCode::BAD_REQUEST, invalid));
+    };
+    let response = finish(state, issuer, request, (user, access), client).await?;
+    // A password reset in between has ended the session, but not the new code.
+    user_of(state, request, headers).await?.ok_or(Refusal::PasswordChanged)?;
+    Ok(response)
+}
+
 async fn finish(
     state: &IdentityState,
     issuer: &OwnIssuer,
     request: &Request,
-    user: (TenantId, UserId),
+    (user, access): ((TenantId, UserId), Access),
     client: &ClientInfo,
 ) -> Result<Response, ApiError> {
     let kind = GrantKind::Code {
@@ -403,7 +436,8 @@ async fn finish(
     };
     let scope = match request.assistant() {
         Some((assistant, redirect)) => {
-            Box::pin(assistant.consent(&state.ops, user, &redirect, client)).await?.to_string()
+            let consent = assistant.consent(&state.ops, user, (&redirect, access), client);
+            Box::pin(consent).await?.to_string()
         }
         None => request.scope.clone(),
     };

@@ -5,6 +5,7 @@ mod authorize;
 mod consent;
 mod device;
 mod endpoints;
+mod folder_list;
 mod form;
 mod register;
 mod sign_in;
