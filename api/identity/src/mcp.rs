@@ -72,7 +72,10 @@ async fn assistant_caller(
 /// Returns the issuer that assistants sign in with, and the scopes that they should request.
 fn authorization_server(state: &IdentityState) -> Option<(String, Vec<String>)> {
     if let Some(own) = state.identity.own() {
-        return Some((own.issuer().to_owned(), vec![assistant::SCOPE.to_owned()]));
+        return Some((
+            own.issuer().to_owned(),
+            assistant::SCOPE.split(' ').map(str::to_owned).collect(),
+        ));
     }
     let outside = state.identity.outside()?;
     // Providers reject scopes that they do not know, so only configured ones are offered.
@@ -90,18 +93,32 @@ fn challenge(state: &IdentityState, parts: &Parts, error: ApiError) -> Response 
     if response.status() == StatusCode::UNAUTHORIZED
         && let Some((_, scopes)) = authorization_server(state)
     {
-        let (url, scope) = (state.public_url.trim_end_matches('/'), scopes.join(" "));
         let has_token = parts.headers.contains_key(header::AUTHORIZATION);
         let error = if has_token { ", error=\"invalid_token\"" } else { "" };
-        let value = format!(
-            "Bearer resource_metadata=\"{url}/.well-known/oauth-protected-resource/mcp\", \
-             scope=\"{scope}\"{error}"
-        );
-        if let Ok(value) = HeaderValue::try_from(value) {
-            response.headers_mut().insert(header::WWW_AUTHENTICATE, value);
-        }
+        set_challenge(state, &mut response, &scopes.join(" "), error);
     }
     response
+}
+
+/// Rejects a call of a tool that writes, and has the client ask its user again (RFC 6750, 3.1).
+pub fn insufficient_scope(state: &IdentityState, error: ApiError) -> Response {
+    let mut response = error.into_response();
+    // Only the built-in issuer can ask for a folder.
+    if state.identity.own().is_some() {
+        set_challenge(state, &mut response, assistant::SCOPE, ", error=\"insufficient_scope\"");
+    }
+    response
+}
+
+fn set_challenge(state: &IdentityState, response: &mut Response, scope: &str, error: &str) {
+    let url = state.public_url.trim_end_matches('/');
+    let value = format!(
+        "Bearer resource_metadata=\"{url}/.well-known/oauth-protected-resource/mcp\", \
+         scope=\"{scope}\"{error}"
+    );
+    if let Ok(value) = HeaderValue::try_from(value) {
+        response.headers_mut().insert(header::WWW_AUTHENTICATE, value);
+    }
 }
 
 /// `GET /.well-known/oauth-protected-resource/mcp`.

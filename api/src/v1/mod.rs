@@ -69,6 +69,7 @@ pub mod sync;
 mod tenant_deletions;
 mod tenant_sign_in;
 mod tenants;
+mod text;
 mod thumbnails;
 mod transfer;
 mod transfers;
@@ -164,6 +165,7 @@ fn file_routes() -> OpenApiRouter<ApiState> {
         .merge(unreadable::routes())
         .merge(thumbnails::routes())
         .merge(renditions::routes())
+        .merge(text::routes())
         .merge(links::routes())
         .merge(crate::external::routes())
         .merge(realtime::routes())

@@ -10,6 +10,7 @@ mod devices;
 mod exchange;
 mod leavers;
 mod mcp;
+mod mcp_writes;
 mod office;
 mod pages;
 mod passwords;

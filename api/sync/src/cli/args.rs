@@ -372,6 +372,16 @@ Examples:
         #[arg(long, value_name = "N", conflicts_with = "recursive")]
         version: Option<u32>,
     },
+    /// Print the text of a document, such as a PDF or an Office file
+    #[command(after_help = "Example:\n  scaidrive text Team:/report.txt")]
+    Text {
+        /// File whose text to print
+        #[arg(value_name = "SHARE:/PATH")]
+        place: String,
+        /// Read this version instead of the current one
+        #[arg(long, value_name = "N")]
+        version: Option<u32>,
+    },
     /// List a file's versions
     #[command(after_help = "Example:\n  scaidrive versions Team:/report.txt")]
     Versions {

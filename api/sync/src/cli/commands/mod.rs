@@ -37,6 +37,7 @@ mod sign_in_policy;
 mod status;
 mod stay;
 mod sync;
+mod text;
 mod webhooks;
 mod wipe;
 
@@ -201,6 +202,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Get { place, target, recursive, version } => {
             Box::pin(get::get(desk, &place, target, recursive, version)).await
         }
+        Command::Text { place, version } => Box::pin(text::print(desk, &place, version)).await,
         Command::Versions { place } => Box::pin(history::versions(desk, &place)).await,
         Command::Restore { place, version } => {
             Box::pin(history::restore(desk, &place, version)).await
