@@ -192,6 +192,15 @@ fn the_api_guide_works() {
 }
 
 #[test]
+fn the_page_on_tokens_works() {
+    let sandbox = follow("deploy/manual/user/tokens.md", "# Tokens for one folder or one user", 74);
+    assert_eq!(
+        sandbox.output,
+        "[\"Inbox\",[\"READ\",\"CREATE\"]]\n/Inbox/scan.txt\nann@example.com\n"
+    );
+}
+
+#[test]
 fn a_stale_command_is_detected() {
     let markdown = "## A\n```sh\nscaidrive --version\n```\n```text\nexit 0\n```\n\
                     ```sh\nscaidrive no-such-command\ntrue\n```\n## B\n```sh\nexit 0\n```\n";

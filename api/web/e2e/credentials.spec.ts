@@ -1,7 +1,7 @@
 import type { Page } from '@playwright/test';
 
 import { checkScreen, expect, test } from './support/fixtures';
-import { button, choose, dialog, row, submit } from './support/forms';
+import { button, choose, dialog, fill, pick, row, submit } from './support/forms';
 
 /** Reads a new secret from its dialog, and closes the dialog. */
 async function takeSecret(page: Page, name: string, label: string): Promise<string> {
@@ -44,4 +44,42 @@ test('service accounts, API keys and app passwords', async ({ page, createUser }
   await button(page, 'Revoke Phone').click();
   await submit(dialog(page, /^Revoke/), 'Revoke');
   expect(await statusWith(password)).toBe(401);
+});
+
+test('an account that acts for a group, and a folder password', async ({ page, createUser }) => {
+  const admin = await createUser({ name: 'Folder Keeper', role: 'tenant_admin' });
+  const name = `Portal ${Date.now()}`;
+  const group = await admin.api('POST', '/admin/groups', { name: `Customers of ${name}` });
+  const share = await admin.createShare(`Scans of ${name}`);
+  const folder = await admin.api('POST', '/folders', { name: 'Inbox', share_id: share.id });
+  await admin.signIn(page, '/admin/service-accounts');
+
+  await button(page, 'Add service account').click();
+  const adding = dialog(page, 'Add service account');
+  await fill(adding, { Name: name, 'Act for users': true });
+  await pick(adding, 'Group', `Customers of ${name}`);
+  const saved = page.waitForResponse((response) => response.status() === 201);
+  await submit(adding, 'Add service account');
+  expect(await (await saved).json()).toMatchObject({
+    scopes: ['files:read', 'files:write', 'users:act'],
+    acts_for_group_id: group.id,
+  });
+  await choose(page, name, 'Edit');
+  await expect(page.getByRole('combobox', { name: 'Group' })).toHaveValue(`Customers of ${name}`);
+
+  await page.goto(new URL('/account', page.url()).href);
+  await button(page, 'Create app password').click();
+  const creating = dialog(page, 'Create app password');
+  await fill(creating, { Name: 'Scanner', Access: 'Read files', 'Limit to one folder': true });
+  await button(creating, 'Create app password').click();
+  await expect(creating).toContainText('Open the share or folder');
+  await button(creating, share.name).click();
+  await button(creating, 'Inbox').click();
+  await checkScreen(page, 'account-app-password-folder');
+  await submit(creating, 'Create app password');
+  const authorization = `Bearer ${await takeSecret(page, 'Scanner', 'App password')}`;
+  await expect(row(page, 'Only “Inbox”')).toContainText('Read files');
+  const me = await fetch(new URL('/api/v1/users/me', page.url()), { headers: { authorization } });
+  const limit = { resource_id: folder.id, permissions: ['READ'] };
+  expect(await me.json()).toMatchObject({ limit });
 });

@@ -1,8 +1,10 @@
 // Lists and dialogs for app passwords and API keys.
 
 import { KeyRound, Plus, Trash2 } from 'lucide-react';
+import type { ReactNode } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { UserError } from '../api/errors';
 import { Button, IconButton } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { formText, Select, TextField } from '../components/Field';
@@ -14,16 +16,30 @@ import { actionsColumn, type Dialogs, EditDialog, Section, useDialogs } from '..
 import { PagedTable } from '../forms/PagedTable';
 import { formDeadline } from '../forms/values';
 import { credentialsText as text, formsText } from '../messages';
+import { FolderField, formFolder } from './FolderField';
 
 type Credential = Schemas['Credential'];
 type Range = { limit: number; offset: number };
+
+export const ACT_FOR_USERS = 'users:act';
 
 const refreshes = ['credentials', 'service-accounts'];
 
 /** Describes scopes in words where they match a level that the forms offer. */
 export function accessLabel(scopes: string[]): string {
   const levels: Record<string, string> = text.levels;
-  return levels[scopes.join(' ')] ?? scopes.join(', ');
+  const own = scopes.filter((scope) => scope !== ACT_FOR_USERS);
+  const label = levels[own.join(' ')] ?? own.join(', ');
+  return own.length < scopes.length ? text.actingForUsers(label) : label;
+}
+
+function FolderLimit({ limit }: Pick<Credential, 'limit'>): ReactNode {
+  if (!limit?.resource_id) return null;
+  return (
+    <div className="small muted wrap-anywhere">
+      {limit.name ? text.folder.only(limit.name) : text.folder.gone}
+    </div>
+  );
 }
 
 function Expiry({ at }: { at: string | null | undefined }) {
@@ -63,10 +79,11 @@ export function CredentialTable<Page extends { total: number }>(props: Credentia
         columns={[
           {
             header: formsText.name,
-            cell: ({ name, scopes }) => (
+            cell: ({ name, scopes, limit }) => (
               <>
                 <div className="wrap-anywhere">{name}</div>
                 <div className="small muted">{accessLabel(scopes)}</div>
+                <FolderLimit limit={limit} />
               </>
             ),
           },
@@ -102,16 +119,21 @@ export function createCredential(
   words: { add: string; secret: string },
   levels: Record<string, string>,
   create: (body: Schemas['CreateCredential']) => Promise<{ data?: Schemas['CreatedCredential'] }>,
+  extraFields?: ReactNode,
 ): void {
   const submit = async (form: FormData) => {
     const scopes = formText(form, 'scopes');
+    const resource_id = formFolder(form);
     const created = await unwrap(
       create({
         name: formText(form, 'name'),
         scopes: scopes ? scopes.split(' ') : undefined,
         expires_at: formDeadline(form, 'expires_at') ?? undefined,
+        resource_id,
       }),
     );
+    // During an upgrade, a node of an earlier release ignores the folder.
+    if (resource_id && !created.limit) throw new UserError(text.folder.unsupported);
     dialogs.open((onClose) => (
       <Dialog
         title={created.name}
@@ -135,6 +157,7 @@ export function createCredential(
       <TextField name="name" label={formsText.name} required />
       <Select name="scopes" label={text.access} options={optionsOf(levels)} />
       <TextField type="date" name="expires_at" label={text.expires} hint={text.expiresHint} />
+      {extraFields}
     </EditDialog>
   ));
 }
@@ -147,7 +170,8 @@ export function AppPasswords() {
     'files:read files:write': text.levels['files:read files:write'],
     'files:read': text.levels['files:read'],
   };
-  const add = () => createCredential(dialogs, words, levels, (body) => api.POST(path, { body }));
+  const add = () =>
+    createCredential(dialogs, words, levels, (body) => api.POST(path, { body }), <FolderField />);
   return (
     <Section
       card

@@ -67,7 +67,11 @@ function EventDialog({ event, onClose }: { event: Event; onClose: () => void }) 
   const details = {
     [text.address]: event.ip,
     [text.client]: event.user_agent,
-    [text.serviceAccount]: service_account,
+    [text.serviceAccount]: service_account?.startsWith('usr_') ? (
+      <Name id={service_account} fallback={service_account} />
+    ) : (
+      service_account
+    ),
   };
   const payload = Object.entries(event.payload).map(([key, value]): [string, ReactNode] => [
     labelOf({}, key.replace(/_id$/, '')),

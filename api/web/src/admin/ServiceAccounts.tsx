@@ -1,10 +1,17 @@
 import { Bot, KeyRound, Pencil, Trash2 } from 'lucide-react';
+import { useMemo, useState } from 'react';
 
-import { accessLabel, createCredential, CredentialTable } from '../account/Credentials';
+import {
+  accessLabel,
+  ACT_FOR_USERS,
+  createCredential,
+  CredentialTable,
+} from '../account/Credentials';
 import { api, type Schemas } from '../api/client';
+import { useName } from '../api/names';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
-import { formText, Select, TextField } from '../components/Field';
+import { Checkbox, formText, Select, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState } from '../components/States';
 import { Time } from '../components/Time';
@@ -12,6 +19,7 @@ import { optionsOf } from '../forms/Fields';
 import { actionsColumn, EditDialog, RowMenu, useDialogs } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
+import { type Choice, Picker, requireChoice } from '../forms/Picker';
 import { formOptional } from '../forms/values';
 import { adminText, commonText, credentialsText, formsText } from '../messages';
 import { AddButton } from './parts';
@@ -24,13 +32,26 @@ const PATH = '/api/v1/admin/service-accounts/{id}';
 const refreshes = ['service-accounts', 'users', 'name'];
 
 function AccountDialog({ account, onClose }: { account?: Account; onClose: () => void }) {
-  const scopes = account?.scopes ?? ['files:read', 'files:write'];
+  const held = account?.scopes ?? ['files:read', 'files:write'];
+  const scopes = held.filter((scope) => scope !== ACT_FOR_USERS);
+  const [isActing, setActing] = useState(scopes.length < held.length);
+  const savedId = account?.acts_for_group_id;
+  const savedName = useName(savedId);
+  const saved = useMemo<Choice | null>(
+    () => (savedId && savedName ? { type: 'group', id: savedId, name: savedName } : null),
+    [savedId, savedName],
+  );
+  const [picked, setPicked] = useState<Choice | null>();
+  const group = picked === undefined ? saved : picked;
   const levels = { ...credentialsText.levels, [scopes.join(' ')]: accessLabel(scopes) };
   const save = (form: FormData) => {
     const issuer = formOptional(form, 'issuer');
+    const groupId = isActing ? requireChoice(group).id : null;
     const body = {
       name: formText(form, 'name'),
-      scopes: formText(form, 'scopes').split(' '),
+      scopes: `${formText(form, 'scopes')} ${isActing ? ACT_FOR_USERS : ''}`.trim().split(' '),
+      // A cluster that is being upgraded refuses the field, so it is sent only if it changes.
+      acts_for_group_id: groupId === (savedId ?? null) ? undefined : groupId,
       external_identity: issuer ? { issuer, subject: formText(form, 'subject').trim() } : null,
     };
     return account
@@ -51,6 +72,15 @@ function AccountDialog({ account, onClose }: { account?: Account; onClose: () =>
         defaultValue={scopes.join(' ')}
         options={optionsOf(levels)}
       />
+      <Checkbox
+        label={text.actForUsers}
+        hint={text.actForUsersHint}
+        checked={isActing}
+        onChange={(event) => setActing(event.target.checked)}
+      />
+      {isActing && (
+        <Picker label={formsText.group} only="group" value={group} onChange={setPicked} />
+      )}
       <TextField
         name="issuer"
         label={text.issuer}

@@ -14,6 +14,15 @@ export const credentialsText = {
     'tenant:admin': 'Nur Verwaltung',
     'tenant:provision': 'Nur SCIM-Bereitstellung',
   },
+  actingForUsers: (access: string) => `${access}, für die Benutzer einer Gruppe`,
+  folder: {
+    limit: 'Auf einen Ordner beschränken',
+    hint: 'Außerhalb dieses Ordners hat es dann keinen Zugriff.',
+    only: (name: string) => `Nur „${name}“`,
+    choose: 'Öffnen Sie den Bereich oder Ordner, für den es gelten soll.',
+    gone: 'Sein Ordner ist gelöscht oder nicht mehr zugänglich.',
+    unsupported: 'Der Server kann App-Passwörter noch nicht beschränken. Widerrufen Sie dieses.',
+  },
   accountAccess: 'Wie das Dienstkonto',
   username: 'Benutzername',
   shownOnce: 'Kopieren Sie den Wert jetzt. Er wird nicht erneut angezeigt.',
@@ -48,6 +57,9 @@ export const credentialsText = {
     noneHint: 'Legen Sie eines pro Integration an, etwa für Backups oder die SCIM-Bereitstellung.',
     keyCount: (count: number) => plural(count, 'Schlüssel', 'Schlüssel'),
     suspended: 'Deaktiviert',
+    actForUsers: 'Für Benutzer handeln',
+    actForUsersHint:
+      'Es erhält Tokens für die Benutzer einer Gruppe, aber nie für Administratoren.',
     issuer: 'Identitätsanbieter (optional)',
     issuerHint:
       'Seine Aussteller-URL. Tokens, die er für das Subject ausstellt, gelten für dieses ' +

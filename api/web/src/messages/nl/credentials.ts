@@ -14,6 +14,15 @@ export const credentialsText = {
     'tenant:admin': 'Alleen beheer',
     'tenant:provision': 'Alleen SCIM-provisioning',
   },
+  actingForUsers: (access: string) => `${access}, voor de gebruikers van een groep`,
+  folder: {
+    limit: 'Beperken tot één map',
+    hint: 'Het heeft dan geen toegang buiten die map.',
+    only: (name: string) => `Alleen ‘${name}’`,
+    choose: 'Open de ruimte of map waartoe het toegang mag hebben.',
+    gone: 'De map is verwijderd of niet meer toegankelijk.',
+    unsupported: 'De server kan app-wachtwoorden nog niet beperken. Trek dit wachtwoord in.',
+  },
   accountAccess: 'Zoals het serviceaccount',
   username: 'Gebruikersnaam',
   shownOnce: 'Kopieer dit nu. Je krijgt het niet opnieuw te zien.',
@@ -49,6 +58,9 @@ export const credentialsText = {
     noneHint: 'Maak er een per integratie, zoals een back-uptaak of SCIM-provisioning.',
     keyCount: (count: number) => plural(count, 'sleutel', 'sleutels'),
     suspended: 'Geblokkeerd',
+    actForUsers: 'Namens gebruikers handelen',
+    actForUsersHint:
+      'Het krijgt tokens voor de gebruikers van één groep, maar nooit voor een beheerder.',
     issuer: 'Identiteitsprovider (optioneel)',
     issuerHint:
       'De issuer-URL. Tokens die de provider voor het subject uitgeeft, gelden voor dit ' +
