@@ -202,6 +202,7 @@ export const auditEventsText = {
   'tenant.second_factor_set': 'Zweiter Faktor für Mandant festgelegt',
   'tenant.updated': 'Mandant geändert',
   'tenant.users_imported': 'Benutzer importiert',
+  'token.exchanged': 'Token getauscht',
   'trash.expired': 'Papierkorbfrist abgelaufen',
   'user.activated': 'Benutzer aktiviert',
   'user.address_conflict': 'Adresskonflikt eines Benutzers',

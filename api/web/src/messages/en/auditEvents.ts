@@ -202,6 +202,7 @@ export const auditEventsText = {
   'tenant.second_factor_set': 'Tenant second factor set',
   'tenant.updated': 'Tenant updated',
   'tenant.users_imported': 'Users imported',
+  'token.exchanged': 'Token exchanged',
   'trash.expired': 'Trash expired',
   'user.activated': 'User activated',
   'user.address_conflict': 'User address conflict',

@@ -202,6 +202,7 @@ export const auditEventsText = {
   'tenant.second_factor_set': 'Segundo factor de la organización definido',
   'tenant.updated': 'Organización actualizada',
   'tenant.users_imported': 'Usuarios importados',
+  'token.exchanged': 'Token intercambiado',
   'trash.expired': 'Contenido de la papelera vencido',
   'user.activated': 'Usuario activado',
   'user.address_conflict': 'Conflicto de dirección de usuario',

@@ -202,6 +202,7 @@ export const auditEventsText = {
   'tenant.second_factor_set': 'Second facteur de l’organisation défini',
   'tenant.updated': 'Organisation modifiée',
   'tenant.users_imported': 'Utilisateurs importés',
+  'token.exchanged': 'Jeton échangé',
   'trash.expired': 'Contenu de la corbeille expiré',
   'user.activated': 'Utilisateur activé',
   'user.address_conflict': 'Conflit d’adresse d’un utilisateur',

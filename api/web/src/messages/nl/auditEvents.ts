@@ -202,6 +202,7 @@ export const auditEventsText = {
   'tenant.second_factor_set': 'Tweede factor voor organisatie ingesteld',
   'tenant.updated': 'Organisatie gewijzigd',
   'tenant.users_imported': 'Gebruikers geïmporteerd',
+  'token.exchanged': 'Token ingewisseld',
   'trash.expired': 'Prullenbaktermijn verlopen',
   'user.activated': 'Gebruiker geactiveerd',
   'user.address_conflict': 'Adresconflict van gebruiker',
