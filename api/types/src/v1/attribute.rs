@@ -5,8 +5,8 @@ use std::fmt;
 
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::openapi::{Ref, RefOr};
 use utoipa::{IntoParams, PartialSchema, ToSchema};
 
 /// The largest magnitude of a number: 2^53. Above it, an `f64` cannot hold every integer.
@@ -37,7 +37,7 @@ impl Attributes {
 }
 
 /// Changes by key. A value replaces the key's value, and null removes the key. Other keys stay.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct AttributePatch(pub BTreeMap<String, Option<AttributeValue>>);
 
 impl AttributePatch {
@@ -81,6 +81,25 @@ impl PartialSchema for AttributeValue {
 }
 
 impl ToSchema for AttributeValue {}
+
+/// The derive macro cannot describe a map whose values may be null.
+impl PartialSchema for AttributePatch {
+    fn schema() -> RefOr<Schema> {
+        let value = OneOfBuilder::new()
+            .item(ObjectBuilder::new().schema_type(Type::Null))
+            .item(Ref::from_schema_name(AttributeValue::name()));
+        let schema = ObjectBuilder::new()
+            .additional_properties(Some(Schema::OneOf(value.build())))
+            .description(Some("Changes by key. Null removes a key, and other keys stay."));
+        RefOr::T(Schema::Object(schema.build()))
+    }
+}
+
+impl ToSchema for AttributePatch {
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        schemas.push((AttributeValue::name().into_owned(), AttributeValue::schema()));
+    }
+}
 
 impl Serialize for AttributeValue {
     #[allow(clippy::cast_possible_truncation, reason = "the number is an integer in range")]
