@@ -99,7 +99,8 @@ export function Activity({ id, shareId }: { id: string; shareId: string }) {
                   ) : (
                     detailsText.automatic
                   )}{' '}
-                  · <Time value={event.changed_at} />
+                  {event.assistant && <bdi>{detailsText.viaAssistant(event.assistant)} </bdi>}·{' '}
+                  <Time value={event.changed_at} />
                 </p>
               </div>
             </li>
