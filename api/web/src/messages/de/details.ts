@@ -30,6 +30,7 @@ export const detailsText = {
   noActivity: 'Keine Aktivität in letzter Zeit.',
   olderActivity: 'Ältere Aktivität anzeigen',
   automatic: 'Automatisch',
+  viaAssistant: (name: string) => `über ${name}`,
   events: {
     created: (name: string) => `„${name}“ hinzugefügt`,
     updated: (name: string) => `„${name}“ geändert`,

@@ -30,6 +30,7 @@ export const detailsText = {
   noActivity: 'No recent activity.',
   olderActivity: 'Show older activity',
   automatic: 'Automatic',
+  viaAssistant: (name: string) => `via ${name}`,
   events: {
     created: (name: string) => `Added “${name}”`,
     updated: (name: string) => `Changed “${name}”`,

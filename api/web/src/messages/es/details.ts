@@ -31,6 +31,7 @@ export const detailsText = {
   noActivity: 'No hay actividad reciente.',
   olderActivity: 'Ver actividad anterior',
   automatic: 'Automático',
+  viaAssistant: (name: string) => `mediante ${name}`,
   events: {
     created: (name: string) => `Se añadió «${name}»`,
     updated: (name: string) => `Se modificó «${name}»`,

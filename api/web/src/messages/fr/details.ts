@@ -31,6 +31,7 @@ export const detailsText = {
   noActivity: 'Aucune activité récente.',
   olderActivity: 'Voir l’activité antérieure',
   automatic: 'Automatique',
+  viaAssistant: (name: string) => `via ${name}`,
   events: {
     created: (name: string) => `Ajout de «\u00a0${name}\u00a0»`,
     updated: (name: string) => `Modification de «\u00a0${name}\u00a0»`,

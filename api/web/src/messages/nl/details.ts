@@ -30,6 +30,7 @@ export const detailsText = {
   noActivity: 'Geen recente activiteit.',
   olderActivity: 'Oudere activiteit tonen',
   automatic: 'Automatisch',
+  viaAssistant: (name: string) => `via ${name}`,
   events: {
     created: (name: string) => `‘${name}’ toegevoegd`,
     updated: (name: string) => `‘${name}’ gewijzigd`,
