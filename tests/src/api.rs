@@ -68,14 +68,28 @@ impl Api {
 
     /// Uploads small files, each a path and its content, in one request.
     pub async fn upload_batch(&self, share: &str, key: &str, files: &[(String, String)]) -> Sent {
+        let item = |(path, content): &(String, String)| {
+            (json!({ "client_ref": path, "path": path }), content.clone())
+        };
+        let (items, contents): (Vec<_>, Vec<_>) = files.iter().map(item).unzip();
+        self.upload_items(share, key, &items, &contents).await
+    }
+
+    /// The same with the JSON that describes each file.
+    pub async fn upload_items(
+        &self,
+        share: &str,
+        key: &str,
+        items: &[Value],
+        contents: &[String],
+    ) -> Sent {
         let boundary = "a-boundary-that-is-in-no-content";
         let part = |name: &str, content: &str| {
             let head = format!("content-disposition: form-data; name=\"{name}\"");
             format!("--{boundary}\r\n{head}\r\n\r\n{content}\r\n")
         };
-        let items = files.iter().map(|(path, _)| json!({ "client_ref": path, "path": path }));
-        let mut body = part("items", &items.collect::<Value>().to_string());
-        body.extend(files.iter().map(|(_, content)| part("content", content)));
+        let mut body = part("items", &json!(items).to_string());
+        body.extend(contents.iter().map(|content| part("content", content)));
         let request = self
             .request(Method::POST, &format!("/files/batch?share_id={share}"))
             .header("idempotency-key", key)

@@ -163,7 +163,7 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         });
     }
     let reported = if rows.is_empty() { Ok(()) } else { report(project, options, &rows) };
-    reported.and(search::run(project, options))
+    reported.and(search::run(project, options, &binaries))
 }
 
 fn report(project: &Project, options: &Options, rows: &[Row]) -> Result<(), Failure> {

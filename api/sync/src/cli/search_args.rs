@@ -50,8 +50,8 @@ pub(crate) struct SearchArguments {
     /// Only files of at most this size
     #[arg(long, value_name = "SIZE", value_parser = input::size)]
     pub(crate) max_size: Option<u64>,
-    /// Only items with this attribute: KEY, or KEY followed by one of = != < <= > >= and a value;
-    /// may be repeated
+    /// Only items with this attribute: KEY, or KEY followed by one of = != < <= > >= and a value,
+    /// or KEY:=JSON; may be repeated
     #[arg(long = "attribute", value_name = "CONDITION", value_parser = condition)]
     pub(crate) attributes: Vec<AttributeCondition>,
     /// Wait until everything that was saved so far is indexed
@@ -91,10 +91,11 @@ fn media_types(text: &str) -> Result<String, String> {
     Ok(types.join(","))
 }
 
-/// Reads `KEY`, or a key, an operator and a value. A value that is not JSON is a string.
+/// Reads `KEY`, or a key, an operator and a value.
 fn condition(text: &str) -> Result<AttributeCondition, String> {
     use AttributeOperator as Op;
     let operators = [
+        (":=", Op::Eq),
         ("!=", Op::Ne),
         ("<=", Op::Lte),
         (">=", Op::Gte),
@@ -103,18 +104,28 @@ fn condition(text: &str) -> Result<AttributeCondition, String> {
         (">", Op::Gt),
     ];
     let found = text.char_indices().find_map(|(at, _)| {
-        operators.iter().find_map(|(sign, op)| Some((at, *op, text[at..].strip_prefix(sign)?)))
+        operators
+            .iter()
+            .find_map(|&(sign, op)| Some((at, sign, op, text[at..].strip_prefix(sign)?)))
     });
-    let Some((at, op, value)) = found else {
+    let Some((at, sign, op, value)) = found else {
         return Ok(AttributeCondition { key: text.to_owned(), op: Op::Exists, value: None });
     };
-    if at == 0 {
-        return Err("expected a key first, as in tags=draft or year>=2024".to_owned());
-    }
-    let value = serde_json::from_str(value)
-        .unwrap_or_else(|_| ConditionValue::One(AttributeValue::Text(value.to_owned())));
-    let op = if op == Op::Eq && matches!(value, ConditionValue::Many(_)) { Op::In } else { op };
-    Ok(AttributeCondition { key: text[..at].to_owned(), op, value: Some(value) })
+    let (key, literal) = (&text[..at], AttributeValue::Text(value.to_owned()));
+    let (op, value) = match (sign, serde_json::from_str::<ConditionValue>(value)) {
+        _ if key.is_empty() => return Err("expected a key first, as in year>=2024".to_owned()),
+        (":=", Ok(many @ ConditionValue::Many(_))) => (Op::In, many),
+        (":=", Ok(one)) => (op, one),
+        (":=", Err(error)) => return Err(format!("the value after := is not valid: {error}")),
+        _ if key == "tags" => (op, ConditionValue::One(literal)),
+        // `attr set` stores `year=2026` as a string, and `year:=2026` as a number.
+        ("=", Ok(ConditionValue::One(typed))) => {
+            (Op::In, ConditionValue::Many(vec![literal, typed]))
+        }
+        (_, Ok(one @ ConditionValue::One(_))) => (op, one),
+        _ => (op, ConditionValue::One(literal)),
+    };
+    Ok(AttributeCondition { key: key.to_owned(), op, value: Some(value) })
 }
 
 fn time(text: &str) -> Result<Time, String> {
@@ -133,15 +144,17 @@ mod tests {
         let cases = [
             ("due", json!({ "key": "due", "op": "exists" })),
             ("year>=2024", json!({ "key": "year", "op": "gte", "value": 2024 })),
-            ("year=\"2024\"", json!({ "key": "year", "op": "eq", "value": "2024" })),
+            ("year=2024", json!({ "key": "year", "op": "in", "value": ["2024", 2024] })),
+            ("year:=2024", json!({ "key": "year", "op": "eq", "value": 2024 })),
+            ("tags!=2024", json!({ "key": "tags", "op": "ne", "value": "2024" })),
             ("fällig<2026-01-31", json!({ "key": "fällig", "op": "lt", "value": "2026-01-31" })),
             ("done!=true", json!({ "key": "done", "op": "ne", "value": true })),
             ("url=a<b=c", json!({ "key": "url", "op": "eq", "value": "a<b=c" })),
-            ("n=[1,\"a\"]", json!({ "key": "n", "op": "in", "value": [1, "a"] })),
+            ("n:=[1,\"a\"]", json!({ "key": "n", "op": "in", "value": [1, "a"] })),
         ];
         for (text, expected) in cases {
             assert_eq!(json!(condition(text).unwrap()), expected, "{text}");
         }
-        assert!(condition("=a").is_err());
+        assert!(condition("=a").is_err() && condition("a:=b").is_err());
     }
 }

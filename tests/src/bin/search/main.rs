@@ -8,6 +8,7 @@
     reason = "a benchmark starts processes, reads the clock and prints its figures"
 )]
 
+mod attributes;
 mod corpus;
 mod meilisearch;
 mod scale;
@@ -32,12 +33,16 @@ usage: bench-search SCENARIO [--size N | --shrink N] [--binaries DIR] [--meilise
   scale            indexing time and query latency against Meilisearch (100000 documents)
   sync             a sync with and without keyword indexing (10000 files)
   sync-semantic    the same while files are also embedded
-  freshness        time until an upload is found on another node (20 uploads)
+  freshness        time until an upload is found on another node, by a search that waits for
+                   it (1000 uploads) and by polling (one more for every 50)
+  attributes       a filter that keeps 1% of the files, against no filter (100000 files)
 
 Exits with 1 if a target is missed or cannot be measured.";
 const ADMIN: &str = "admin@example.com";
 const TIMEOUT: Duration = Duration::from_secs(300);
 const SYNC_ROUNDS: usize = 3;
+/// Polling takes far longer than waiting, so it gets one upload for this many.
+const WAITS_PER_POLL: usize = 50;
 
 struct Options {
     size: usize,
@@ -50,9 +55,9 @@ impl Options {
     fn parse(scenario: &str, flags: &[String]) -> Option<Self> {
         let mut size: usize = match scenario {
             "scifact" | "scifact-keyword" => 5_183,
-            "scale" => 100_000,
+            "scale" | "attributes" => 100_000,
             "sync" | "sync-semantic" => 10_000,
-            "freshness" => 20,
+            "freshness" => 1_000,
             _ => return None,
         };
         let (mut binaries, mut meilisearch) = (None, PathBuf::from("meilisearch"));
@@ -93,6 +98,7 @@ async fn main() -> ExitCode {
         "scifact" | "scifact-keyword" => {
             scifact(&options, home.path(), scenario == "scifact").await
         }
+        "attributes" => attributes::measure(&options, home.path()).await,
         "scale" => scale::measure(&options, home.path()).await,
         "sync" | "sync-semantic" => sync(&options, home.path(), scenario != "sync").await,
         _ => freshness(&options, home.path()).await,
@@ -180,8 +186,9 @@ async fn freshness(options: &Options, home: &Path) -> bool {
     let token = cluster.server(0).token(ADMIN);
     let nodes = [0, 1, 2].map(|node| Api::new(&cluster.server(node).url, &token, TIMEOUT));
     let share = nodes[0].make_share().await;
+    let is_always_found = find_by_waiting(&nodes, &share, options.size).await;
     let mut seconds = Vec::new();
-    for upload in 0..options.size {
+    for upload in 0..options.size.div_ceil(WAITS_PER_POLL) {
         let (writer, reader) = (&nodes[upload % 3], &nodes[(upload + 1) % 3]);
         let word = format!("marker{upload}x");
         let start = Instant::now();
@@ -193,8 +200,36 @@ async fn freshness(options: &Options, home: &Path) -> bool {
         seconds.push(start.elapsed().as_secs_f64());
     }
     let (median, longest) = (percentile(&mut seconds, 50), percentile(&mut seconds, 100));
-    let figure = format!("found on another node: median {median:.2} s, longest {longest:.2} s");
-    report(&figure, "at most 3 s", longest <= 3.0)
+    let figure = format!("found by polling: median {median:.2} s, longest {longest:.2} s");
+    report(&figure, "at most 3 s", longest <= 3.0) && is_always_found
+}
+
+/// Writes on one node and sends one search to another, which waits for that write. The delay runs
+/// from the response to the write until the response to the search.
+async fn find_by_waiting(nodes: &[Api; 3], share: &str, writes: usize) -> bool {
+    let (mut millis, mut found) = (Vec::new(), 0);
+    for write in 0..writes {
+        let (writer, reader) = (&nodes[write % 3], &nodes[(write + 1 + write / 3 % 2) % 3]);
+        // The word is only in the text, so a name alone is not enough.
+        let (name, word) = (format!("file{write}.txt"), format!("awaited{write}x"));
+        let sent = writer.upload(share, &name, &name, word.as_bytes()).await;
+        let (status, file) = sent.expect("a response");
+        assert_eq!(status, 201, "{file}");
+        let body = json!({ "query": format!("\"{word}\""), "wait_for_file": file["id"] });
+        let start = Instant::now();
+        let (_, page) = reader.send("POST", "/search", "", Some(body)).await.expect("a response");
+        millis.push(start.elapsed().as_secs_f64() * 1e3);
+        let best = &page["results"][0];
+        if best["id"] == file["id"] && best["highlight"].is_string() {
+            found += 1;
+        } else {
+            eprintln!("{name} is not found: {page}");
+        }
+    }
+    let (median, p99) = (percentile(&mut millis, 50), percentile(&mut millis, 99));
+    let figure =
+        format!("found by waiting: {found} of {writes}, median {median:.0} ms, p99 {p99:.0} ms");
+    report(&figure, "all", found == writes)
 }
 
 fn percentile(values: &mut [f64], percent: usize) -> f64 {

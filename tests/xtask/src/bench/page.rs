@@ -56,6 +56,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("search-sync", "Syncing 10,000 files while they are indexed."),
     ("search-sync-semantic", "Syncing files while semantic search is on."),
     ("search-freshness", "The time until an upload is found on another node."),
+    ("search-attributes", "A filter on attributes that keeps 1% of 100,000 files."),
     ("search-vectors", "Query time, recall and memory with 200,000 vectors."),
 ];
 

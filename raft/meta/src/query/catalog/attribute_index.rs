@@ -54,7 +54,7 @@ fn term_of(key: &str, value: Option<&Scalar>) -> Term {
         }
         Some(Scalar::Number(number)) => {
             // The addition turns -0 into 0. With these bits flipped, floats sort like integers.
-            let bits = (number + 0.0).to_bits();
+            let bits = (*number + 0.0).to_bits();
             let ordered = if bits >> 63 == 1 { !bits } else { bits | (1 << 63) };
             term[START..START + 8].copy_from_slice(&ordered.to_be_bytes());
             term[TYPE] = NUMBER;
