@@ -3,6 +3,7 @@
 mod bad_input;
 mod containers;
 mod encryption;
+mod filters_and_waits;
 mod office_and_media;
 mod permissions;
 pub(crate) mod provider;

@@ -88,7 +88,7 @@ async fn search_files(
     } else {
         client.search_page(request).await?
     };
-    if found.semantic == Some(false) {
+    if found.semantic == Some(false) && !found.query.is_empty() {
         desk.output.message("warning: semantic search is off or failing; ranking by keyword only");
     }
     if desk.output.json {
