@@ -252,8 +252,9 @@ fn check_all_shares(tree: &Tree, user: UserId) {
     let (mut eyes, mut expected) = (Eyes::new(tables, &viewer), Vec::new());
     for (_, (share, number)) in table::all::<TenantChanges>(tables, &(tenant,)).unwrap() {
         if let Some(change) = &table::get::<Changes>(tables, &(tenant, share, number)).unwrap() {
-            expected
-                .extend(tell::tell(&mut eyes, tell::Row { share, number, change }, None).unwrap());
+            let row = tell::Row { share, number, change };
+            let how = crate::query::feed::limit::report(&mut eyes, row).unwrap();
+            expected.extend(tell::tell(&mut eyes, row, how).unwrap());
         }
     }
     let page = changes(tables, &viewer, Stream::All, Since::Beginning, usize::MAX).unwrap();
