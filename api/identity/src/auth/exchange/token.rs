@@ -12,6 +12,7 @@ use api_ops::meta::table::acl::Target;
 use api_ops::meta::{Delegation, Reader, Refusal, Scopes, TableError, TokenLimit, UserCaller};
 use api_ops::secrets::UnsealError;
 use api_types::v1::error::ErrorCode;
+use futures_util::future::BoxFuture;
 use node_base::limits::CLOCKS_DIFFER_MAX;
 use node_base::{Duration, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -107,12 +108,17 @@ impl Authenticator {
     }
 
     /// Authenticates any credential but an exchanged token.
-    async fn authenticate_source(&self, secret: &str) -> Result<UserCaller, ApiError> {
-        let digest = node_base::sha256(secret.as_bytes());
-        if credentials::is_secret(secret) {
-            return Ok(caller_of(&Box::pin(self.credentials.resolve(digest)).await?));
-        }
-        Box::pin(self.authenticate_access_token(secret, digest)).await
+    fn authenticate_source<'a>(
+        &'a self,
+        secret: &'a str,
+    ) -> BoxFuture<'a, Result<UserCaller, ApiError>> {
+        Box::pin(async move {
+            let digest = node_base::sha256(secret.as_bytes());
+            if credentials::is_secret(secret) {
+                return Ok(caller_of(&self.credentials.resolve(digest).await?));
+            }
+            self.authenticate_access_token(secret, digest).await
+        })
     }
 
     /// Authenticates a token that starts with [`EXCHANGED_PREFIX`].
@@ -129,7 +135,7 @@ impl Authenticator {
         text: &str,
     ) -> Result<(UserCaller, ExchangedToken), ApiError> {
         let token = self.unseal_exchanged(text).await?;
-        let source = Box::pin(self.authenticate_source(&token.source)).await;
+        let source = self.authenticate_source(&token.source).await;
         let ended = "The key, app password or sign-in that this token was exchanged for has ended \
                      or lost a scope.";
         let source = source.map_err(|error| error.reword(ErrorCode::AuthTokenInvalid, ended))?;
