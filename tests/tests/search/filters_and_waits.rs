@@ -138,8 +138,7 @@ async fn attributes_filter_every_kind_of_search_on_every_node() {
         files.push(file);
     }
     let cursor = latest_cursor(&writer).await;
-    let wait = json!({ "query": "zebra", "wait_for_cursor": cursor, "wait_ms": WAIT_MS });
-    reader.post("/search/semantic", wait).await;
+    reader.post("/search/semantic", wait("wait_for_cursor", &cursor, WAIT_MS)).await;
     check_operators(&reader).await;
     check_bad_input(&reader).await;
     let any = json!([{ "key": "year", "op": "exists" }]);
@@ -157,6 +156,10 @@ async fn attributes_filter_every_kind_of_search_on_every_node() {
 /// Sends one search, and does not repeat it.
 async fn search_once(user: &User, route: &str, body: Value) -> (u16, Value) {
     user.0.send("POST", route, "", Some(body)).await.expect("a response")
+}
+
+fn wait(field: &str, value: &str, millis: u32) -> Value {
+    json!({ "query": "elephant", field: value, "wait_ms": millis })
 }
 
 async fn check_found_at_once(writer: &User, reader: &User, share: &str) {
@@ -196,7 +199,6 @@ async fn a_search_waits_for_its_own_write_and_for_no_other() {
     let share = writer.0.make_share().await;
     check_found_at_once(&writer, &reader, &share).await;
 
-    let wait = |field: &str, value: &str, millis: u32| json!({ "query": "elephant", field: value, "wait_ms": millis });
     let earlier = [latest_cursor(&writer).await, writer.0.latest_cursor(&share).await];
     reader.post("/search/semantic", wait("wait_for_cursor", &earlier[0], WAIT_MS)).await;
     provider.set(Mode::HoldAfter(0));

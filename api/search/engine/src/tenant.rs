@@ -125,8 +125,8 @@ pub(crate) struct TenantState {
     pub(crate) reread: RoaringBitmap,
     /// The keys whose committed records differ from the catalog.
     pub(crate) pending: RoaringBitmap,
-    /// For a key that is pending here or in `vectors`: the number in the tenant's feed of the change
-    /// that made it so. A key that was found at startup has none.
+    /// For a key that is pending here or in `vectors`: the number in the tenant's feed of the
+    /// change that made it so. A key that was found at startup has none.
     pub(crate) pending_since: PagedMap<Key, u64>,
     /// Pending files whose last extraction could not be carried out, and whose last two.
     retried: RoaringBitmap,
