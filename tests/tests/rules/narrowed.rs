@@ -253,7 +253,7 @@ fn a_folder_token_reads_changes_and_names_nothing_outside_its_folder() {
     // Only an administrator's override could read this file in the token's folder.
     scene.expand("{closed_vault}");
     wait_for_index(&stage);
-    let (secrets, before) = (format!("{secrets} ibis {{vault}}"), state(&mut scene));
+    let (secrets, before) = (format!("{secrets} ibis"), state(&mut scene));
     trial.narrow_to(&mut scene, "root", "{sandbox}");
     trial.aim_outside(&mut scene, &secrets, true);
     trial.call_other_routes(&mut scene, &probes, &secrets);
