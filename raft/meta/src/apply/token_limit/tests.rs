@@ -22,7 +22,7 @@ use crate::table::change::ChangeKind;
 use crate::table::item::ItemId;
 use crate::table::job::{JobFailure, JobState};
 
-/// `/above/root/inside.txt` and `/above/outside.txt`, with a token for `root`.
+/// `/above/top/inside.txt` and `/above/outside.txt`, with a token for `top`.
 struct Scene {
     tree: Tree,
     above: FolderId,
@@ -35,7 +35,7 @@ impl Scene {
     fn new(mask: PermissionSet) -> Self {
         let mut tree = Tree::new();
         let above = tree.folder(None, "above");
-        let root = tree.folder(Some(above), "root");
+        let root = tree.folder(Some(above), "top");
         let inside = tree.file(Some(root), "inside.txt", 1);
         let outside = tree.file(Some(above), "outside.txt", 2);
         tree.limit = Some(TokenLimit { root: Some(Target::Item(ItemId::Folder(root))), mask });
@@ -102,21 +102,18 @@ fn start_upload(destination: FileDestination) -> Command {
 fn paths_start_at_the_root_and_follow_it_until_it_is_trashed() {
     let mut scene = Scene::new(PermissionSet::READ);
     let (root, inside) = (ItemId::Folder(scene.root), ItemId::File(scene.inside));
-    assert_eq!(scene.path(root), Ok(vec![Some("root".to_owned())]));
+    assert_eq!(scene.path(root), Ok(vec![Some("top".to_owned())]));
     assert_eq!(scene.path(ItemId::File(scene.outside)), Err(Refusal::NotFound(Noun::File)));
     let (fixture, viewer) = (&scene.tree.fixture, scene.viewer());
     let ancestors = query::item::ancestors(&fixture.tables, &viewer, inside).unwrap();
-    assert_eq!(ancestors, [(Target::Item(root), "root".to_owned())]);
+    assert_eq!(ancestors, [(Target::Item(root), "top".to_owned())]);
     let find = |path| refusal(query::path::resolve(&fixture.tables, &viewer, fixture.share, path));
-    assert!(matches!(find("/root/inside.txt"), Ok(Resolved::Item(view)) if view.id == inside));
-    assert_eq!(find("/above/root/inside.txt"), Err(Refusal::NotFound(Noun::Path)));
+    assert!(matches!(find("/top/inside.txt"), Ok(Resolved::Item(view)) if view.id == inside));
+    assert_eq!(find("/above/top/inside.txt"), Err(Refusal::NotFound(Noun::Path)));
     let view = query::item::get(&fixture.tables, &viewer, root).unwrap();
     assert_eq!(view.item.unwrap().parent, None);
     scene.relocate(root, None);
-    assert_eq!(
-        scene.path(inside),
-        Ok(vec![Some("root".to_owned()), Some("inside.txt".to_owned())])
-    );
+    assert_eq!(scene.path(inside), Ok(vec![Some("top".to_owned()), Some("inside.txt".to_owned())]));
     scene.as_owner(ItemCommand::Delete { item: root });
     assert_eq!(scene.path(inside), Err(Refusal::NotFound(Noun::File)));
     let restore = Command::Item(ItemCommand::Restore { item: root });
@@ -240,7 +237,7 @@ fn the_feed_reports_moves_across_the_root_as_creations_and_deletions() {
     let changes = read(&scene, Since::Cursor(&cursor)).changes.into_iter();
     let changes: Vec<_> =
         changes.map(|it| (it.target, it.kind, it.old_path, it.new_path)).collect();
-    let path = Some(vec![Some("root".to_owned()), Some("new.txt".to_owned())]);
+    let path = Some(vec![Some("top".to_owned()), Some("new.txt".to_owned())]);
     let created = (Target::Item(outside), ChangeKind::Created, None, path);
     assert_eq!(changes, [created, (Target::Item(inside), ChangeKind::Deleted, None, None)]);
 }
