@@ -191,7 +191,8 @@ fn a_service_account_acts_for_the_users_of_one_group_on_every_node() {
     let (ann_id, bob_id) = (id_of(&ann), id_of(&first.token("bob@example.com")));
     let Folders { share, outer, .. } = Folders::create(first, &ann);
     let group = create(first, &admin, "/admin/groups", &json!({"name": "Customers"}));
-    let new = json!({"name": "Portal", "scopes": ["files:write", "users:act"], "acts_for_group_id": group});
+    let scopes = ["files:write", "users:act"];
+    let new = json!({"name": "Portal", "scopes": scopes, "acts_for_group_id": group});
     let account = create(first, &admin, "/admin/service-accounts", &new);
     let keys = format!("/admin/service-accounts/{account}/keys");
     let new_key = |body: Value, status| call(first, &admin, &format!("POST {keys}"), &body, status);
