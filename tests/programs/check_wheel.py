@@ -37,5 +37,6 @@ with Site(SCAIDRIVE_SEARCH_ENABLED="true") as site:
     }
     tests = sorted(PACKAGE.glob("tests/**/test_*.py"))
     options = ["-q", "-s", "--asyncio-mode=auto", "--basetemp", str(site.home / "pytest")]
+    options += ["-o", "asyncio_default_fixture_loop_scope=function"]
     command = [str(python), "-m", "pytest", *options, *map(str, tests)]
     sys.exit(subprocess.run(command, cwd=site.home, env=environment).returncode)
