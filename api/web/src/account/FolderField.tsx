@@ -23,7 +23,7 @@ export function FolderField(): ReactNode {
         onChange={(event) => setLimited(event.target.checked)}
       />
       {isLimited && (
-        <div>
+        <div className="picker-inline">
           <input type="hidden" name="resource_id" value={here ? resourceOf(here).id : ''} />
           <FolderBrowser trail={trail} onChange={setTrail} />
         </div>
