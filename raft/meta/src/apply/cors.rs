@@ -117,7 +117,7 @@ mod tests {
             for list in lists {
                 set(&mut fixture, root, list.iter().copied().map(origin).collect()).unwrap();
                 let listed: BTreeSet<u8> =
-                    (0..12).filter(|it| is_listed(&fixture.tables, &origin(*it)).unwrap()).collect();
+                    (0..12).filter(|n| is_listed(&fixture.tables, &origin(*n)).unwrap()).collect();
                 prop_assert_eq!(listed, BTreeSet::from_iter(list));
             }
         }
