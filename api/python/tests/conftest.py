@@ -76,3 +76,8 @@ def share(client: Client) -> str:
 @pytest.fixture
 def folder(client: Client, share: str) -> Folder:
     return client.create_folder("Project", share)
+
+
+@pytest.fixture
+def other_share(client: Client) -> str:
+    return client.request("POST", "/shares", {"name": secrets.token_hex(8)})["id"]

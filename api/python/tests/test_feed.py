@@ -1,6 +1,7 @@
 """Listings and the change feed."""
 
 from concurrent.futures import ThreadPoolExecutor
+from itertools import islice
 from threading import Event
 
 import httpx
@@ -65,3 +66,22 @@ def test_an_expired_feed_is_reset(client: Client, folder: Folder, wire: Wire) ->
     assert [item.id for item in feed.reset()] == [folder.id]
     client.rename(folder, "Renamed")
     assert [(change.change_type, change.name) for change in feed] == [("renamed", "Renamed")]
+
+
+def test_the_feed_of_a_folder_token_follows_its_folder(
+    client: Client, folder: Folder, other_share: str
+) -> None:
+    narrowed = client.narrow(folder)
+    feed = narrowed.changes(cursor="latest")
+    saved = feed.cursor
+    client.move(folder, other_share)
+    file = narrowed.upload(b"a", "a")
+    expected = [("deleted", folder.id), ("created", folder.id), ("created", file.id)]
+    for resumed in (narrowed.changes(cursor=saved, follow=True), feed):
+        assert [(it.change_type, it.resource_id) for it in islice(resumed, 3)] == expected
+    assert narrowed.search("absent", wait_for=saved, wait_seconds=60) == []
+    listing = feed.reset()
+    assert next(listing).id == folder.id
+    later = narrowed.create_folder("later")
+    assert file.id in [item.id for item in listing]
+    assert [change.resource_id for change in feed] == [later.id]

@@ -58,3 +58,10 @@ def test_text_continues_over_responses(client: Client, folder: Folder, wire: Wir
     assert (text.status, [page.page for page in text.pages]) == ("complete", [1, 2])
     assert "".join(page.text for page in text.pages).split() == words
     assert client.text(empty).status == "no_text"
+
+
+def test_passages_report_truncation(client: Client, folder: Folder) -> None:
+    file = client.upload(b"The harbour is open. " * 60, "a.txt", folder)
+    options = {"within": folder, "wait_for": file, "wait_seconds": 60}
+    assert client.passages("harbour", max_tokens=100, **options).truncated
+    assert not client.passages("harbour", **options).truncated

@@ -51,6 +51,46 @@ def test_permissions_are_narrowed(client: Client, folder: Folder) -> None:
         client.narrow(folder, expires_in=100_000)
 
 
+def test_a_token_without_read_creates_in_subfolders(client: Client, folder: Folder) -> None:
+    dropper = client.narrow(folder, permissions=["CREATE"])
+    inner = dropper.create_folder("inner")
+    for name, parent in [("object", inner), ("id", inner.id)]:
+        assert client.file(dropper.upload(b"a", name, parent)).path == f"/Project/inner/{name}"
+        assert client.folder(dropper.create_folder(f"{name}s", parent)).parent_id == inner.id
+    anywhere = client.narrow(permissions=["CREATE"])
+    assert client.read(anywhere.upload(b"b", "b", anywhere.create_folder("b", folder)).id) == b"b"
+
+
+def test_a_token_reports_that_its_folder_is_gone(client: Client, folder: Folder) -> None:
+    narrowed = client.narrow(folder)
+    feed = narrowed.changes(cursor="latest")
+    client.delete(folder)
+    for call in [
+        lambda: narrowed.upload(b"a", "a"),
+        lambda: narrowed.create_folder("a"),
+        lambda: narrowed.find("/Project"),
+        lambda: list(narrowed.children()),
+        lambda: list(narrowed.walk()),
+        lambda: list(feed.reset()),
+    ]:
+        with pytest.raises(scaidrive.NotFoundError, match="token's folder is gone") as raised:
+            call()
+        assert (raised.value.status, raised.value.code) == (404, "NOT_FOUND")
+    assert [change.change_type for change in narrowed.changes(cursor=feed.cursor)] == ["deleted"]
+
+
+@pytest.mark.parametrize("seconds", [3600, 601])
+def test_a_lifetime_is_shortened_to_that_of_the_source(
+    client: Client, folder: Folder, url: str, seconds: int
+) -> None:
+    renewable = client.narrow(expires_in=600)
+    with Client(url, renewable.token().access_token) as fixed:
+        for source in (renewable, fixed):
+            narrowed = source.narrow(folder, expires_in=seconds)
+            assert narrowed.token().expires_at.timestamp() <= time.time() + 600
+            assert narrowed.folder(folder).id == folder.id
+
+
 def test_tokens_are_renewed(
     client: Client, folder: Folder, wire: Wire, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -163,3 +163,18 @@ def test_a_failed_download_leaves_the_local_file(
     with pytest.raises(scaidrive.IntegrityError):
         client.download(file, local)
     assert local.read_bytes().startswith(b"mine") and list(tmp_path.iterdir()) == [local]
+
+
+def test_objects_stay_usable_after_a_move_to_another_share(
+    client: Client, folder: Folder, other_share: str
+) -> None:
+    file, loose = client.upload(b"a", "a", folder), client.upload(b"b", "b", folder.share_id)
+    client.move(folder, other_share)
+    file = client.update(file, b"lighthouse")
+    added = [client.upload(b"c", "c", folder), client.create_folder("d", folder)]
+    expected = {item.id for item in [file, client.move(loose, folder), *added]}
+    assert {item.id for item in client.walk(folder)} == expected
+    assert {item.id for item in client.children(folder)} == expected
+    options = {"within": folder, "wait_for": file, "wait_seconds": 60}
+    assert [result.id for result in client.search("lighthouse", **options)] == [file.id]
+    assert [passage.file_id for passage in client.passages("lighthouse", **options)] == [file.id]

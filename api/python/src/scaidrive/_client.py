@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 import httpx
 
 from ._download import RemoteVersion
-from ._errors import NotFoundError
+from ._errors import NotFoundError, PermissionDeniedError, token_resource_gone
 from ._feed import ChangeFeed, snapshot
 from ._http import RetryPolicy, Session, TokenSource, read_json, segment, without_none
 from ._models import (
@@ -21,6 +21,7 @@ from ._models import (
     Folder,
     Page,
     Passage,
+    Passages,
     SearchResult,
     Share,
     Token,
@@ -34,6 +35,7 @@ from ._upload import Source, upload
 Container = Share | Folder | str
 Item = File | Folder | str
 _Item = TypeVar("_Item", File, Folder)
+_Result = TypeVar("_Result")
 
 
 class Client:
@@ -104,7 +106,8 @@ class Client:
     ) -> "Client":
         """Returns a client that is limited to a resource and to permissions such as `READ`.
 
-        Each of its tokens lasts at most `expires_in` seconds, and it renews them as needed.
+        Each of its tokens lasts at most `expires_in` seconds, and never longer than this client's
+        token. It renews them as needed.
         """
         return self._exchange(None, resource, permissions, expires_in)
 
@@ -128,12 +131,12 @@ class Client:
 
     def find(self, path: str, share: Share | str | None = None) -> File | Folder:
         """Looks up a path. With a token for one folder, it starts with that folder's name."""
-        share_id, _ = self._locate(share)
+        share_id = self._current_share(self._or_default(share))
         return parse_item(self.request("GET", f"/shares/{segment(share_id)}/items", path=path))
 
     def children(self, folder: Container | None = None) -> Iterator[File | Folder]:
         """Yields the items in a folder or in the root of a share."""
-        share_id, folder_id = self._locate(folder)
+        share_id, folder_id = _split(self._or_default(folder))
         path, cursor = f"/folders/{segment(folder_id or 'root')}/children", None
         while True:
             page = self.request("GET", path, share_id=share_id, limit=1000, cursor=cursor)
@@ -143,7 +146,8 @@ class Client:
 
     def walk(self, folder: Container | None = None) -> Iterator[File | Folder]:
         """Yields everything below a folder or in a share, parents first."""
-        share_id, folder_id = self._locate(folder)
+        folder = self._or_default(folder)
+        share_id, folder_id = self._current_share(folder), _split(folder)[1]
         return (it for it in snapshot(self._session, share_id, folder_id) if it.id != folder_id)
 
     def create_folder(
@@ -154,11 +158,15 @@ class Client:
         attributes: Mapping[str, AttributeValue] | None = None,
     ) -> Folder:
         """Creates a folder, or raises `NameConflictError`."""
-        share_id, parent_id = self._locate(parent)
-        body: dict[str, Any] = {"share_id": share_id, "parent_id": parent_id, "name": name}
+        parent = self._or_default(parent)
+        body: dict[str, Any] = {"parent_id": _split(parent)[1], "name": name}
         if attributes:
             body["attributes"] = dict(attributes)
-        return parse(Folder, self.request("POST", "/folders", body))
+
+        def create(share: dict[str, str]) -> Folder:
+            return parse(Folder, share | self.request("POST", "/folders", body | share))
+
+        return self._in_share(parent, create)
 
     def rename(self, item: _Item, name: str) -> _Item:
         """Renames a file or folder."""
@@ -166,7 +174,7 @@ class Client:
 
     def move(self, item: _Item, folder: Container) -> _Item:
         """Moves a file or folder, which keeps its id."""
-        share_id, folder_id = self._locate(folder)
+        share_id, folder_id = _split(self._or_default(folder))
         target = {"target_share_id": share_id, "target_folder_id": folder_id or "root"}
         return parse(type(item), self.request("POST", f"{_route(item)}/move", target))
 
@@ -191,9 +199,11 @@ class Client:
         mime_type: str | None = None,
     ) -> File:
         """Creates a file from bytes, a path or a seekable binary file. It never replaces one."""
-        share_id, folder_id = self._locate(folder)
-        target = {"share_id": share_id, "folder_id": folder_id, "file_name": name}
-        return upload(self._session, source, target | {"mime_type": mime_type}, [], attributes)
+        folder = self._or_default(folder)
+        target = {"folder_id": _split(folder)[1], "file_name": name, "mime_type": mime_type}
+        return self._in_share(
+            folder, lambda share: upload(self._session, source, target | share, [], attributes)
+        )
 
     def update(
         self,
@@ -213,9 +223,11 @@ class Client:
         except NotFoundError:
             # The version may have been pruned. The upload then ends in a conflict.
             base = []
-        target = {"share_id": file.share_id, "file_name": file.name}
-        target |= {"replace_file_id": file.id, "base_version_id": file.version_id}
-        return upload(self._session, source, target, base, attributes)
+        target = {"file_name": file.name, "replace_file_id": file.id}
+        target["base_version_id"] = file.version_id
+        return self._in_share(
+            file, lambda share: upload(self._session, source, target | share, base, attributes)
+        )
 
     def download(self, file: File | str, path: str | os.PathLike[str]) -> File:
         """Replaces `path` with the current version, and fetches only the chunks that it lacks.
@@ -250,8 +262,11 @@ class Client:
         The cursor `"latest"` starts now. With `follow`, the iterator waits for changes and never
         ends.
         """
-        share_id = self._limit().get("share_id") if share is None else _id(share)
-        return ChangeFeed(self._session, share_id, cursor, follow)
+        if share is None and (limit := self._limit()).get("resource_type") == "share":
+            share = limit["resource_id"]
+        # A token's folder or file can move to another share, so it uses the feed of all shares.
+        share_id = None if share is None else _id(share)
+        return ChangeFeed(self._session, share_id, cursor, follow, self._token_share)
 
     def search(
         self,
@@ -282,11 +297,13 @@ class Client:
         wait_for: File | str | None = None,
         wait_seconds: float = 10,
         max_tokens: int = 4000,
-    ) -> list[Passage]:
+    ) -> Passages:
         """Returns the best passages that fit `max_tokens`. The options are those of `search`."""
         body = {"query": query, "max_tokens": max_tokens}
         found = self._search("context", body, within, where, wait_for, wait_seconds)
-        return [parse(Passage, passage) for passage in found["context"]]
+        passages = Passages(parse(Passage, passage) for passage in found["context"])
+        passages.truncated = found["truncated"]
+        return passages
 
     def _search(
         self,
@@ -298,7 +315,7 @@ class Client:
         wait_seconds: float,
     ) -> Any:
         if within is not None:
-            body["share_id"], body["folder_id"] = self._locate(within)
+            body["share_id"], body["folder_id"] = _split(within)
         if isinstance(where, Mapping):
             where = [Condition(key, "eq", value) for key, value in where.items()]
         if where:
@@ -325,29 +342,65 @@ class Client:
         limits: dict[str, object] = {
             "resource": None if resource is None else f"urn:scaidrive:{_id(resource)}",
             "permissions": permissions and " ".join(permissions),
-            "expires_in": expires_in,
         }
         client = copy.copy(self)
-        client._tokens = ExchangedTokens(self._session, self._tokens, user, limits)
+        client._tokens = ExchangedTokens(self._session, self._tokens, user, limits, expires_in)
         client._session, client._owns_http = replace(self._session, tokens=client._tokens), False
         return client
 
     def _limit(self) -> dict[str, Any]:
         return self.request("GET", "/users/me").get("limit") or {}
 
-    def _locate(self, container: Container | None) -> tuple[str, str | None]:
-        """Returns the ids of the share and, unless it is the share's root, of the folder."""
-        if container is None:
-            limit = self._limit()
-            if limit.get("resource_type") not in ("share", "folder"):
-                raise ValueError("name a share or folder, because the token is not limited to one")
-            is_folder = limit["resource_type"] == "folder"
-            return limit["share_id"], limit["resource_id"] if is_folder else None
-        if _id(container).startswith("shr_"):
-            return _id(container), None
-        if not (isinstance(container, Folder) and container.share_id):
-            container = self.folder(_id(container))
-        return container.share_id, container.id
+    def _live_limit(self) -> dict[str, Any]:
+        limit = self._limit()
+        if limit.get("resource_id") and not limit.get("share_id"):
+            raise token_resource_gone(limit["resource_type"])
+        return limit
+
+    def _token_share(self) -> str | None:
+        """Returns the id of the share that now holds the token's resource, if it has one."""
+        return self._live_limit().get("share_id")
+
+    def _or_default(self, container: Container | None) -> Container:
+        if container is not None:
+            return container
+        limit = self._live_limit()
+        if limit.get("resource_type") == "folder":
+            return Folder(id=limit["resource_id"], share_id=limit["share_id"])
+        if limit.get("resource_type") != "share":
+            raise ValueError("name a share or folder, because the token is not limited to one")
+        return str(limit["share_id"])
+
+    def _current_share(self, resource: Share | Item) -> str:
+        """Returns the id of the share that now holds the resource."""
+        if _id(resource).startswith("shr_"):
+            return _id(resource)
+        try:
+            return str(self.request("GET", _route(_id(resource)))["share_id"])
+        except PermissionDeniedError:
+            # Without READ, only the token's limit shows the share.
+            if share_id := self._token_share():
+                return share_id
+            raise
+
+    def _in_share(
+        self, resource: Share | Item, write: Callable[[dict[str, str]], _Result]
+    ) -> _Result:
+        """Calls `write` with the resource's `share_id`, and again if that was out of date."""
+        if not (isinstance(resource, File | Folder) and resource.share_id):
+            return write({"share_id": self._current_share(resource)})
+        try:
+            return write({"share_id": resource.share_id})
+        except NotFoundError:
+            if (share_id := self._current_share(resource)) == resource.share_id:
+                raise
+        return write({"share_id": share_id})
+
+
+def _split(container: Container) -> tuple[str | None, str | None]:
+    """Returns the id of a share or that of a folder, as the pair of both."""
+    identifier = _id(container)
+    return (identifier, None) if identifier.startswith("shr_") else (None, identifier)
 
 
 def _id(resource: Share | Item) -> str:

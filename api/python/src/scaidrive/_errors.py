@@ -137,6 +137,14 @@ def error_from_response(response: httpx.Response) -> ApiError:
     return error
 
 
+def token_resource_gone(resource_type: str) -> NotFoundError:
+    """Returns the error for a token whose share, folder or file is out of reach."""
+    message = f"The token's {resource_type} is gone: it was deleted, or the user lost access to it."
+    error = NotFoundError(f"{message} (NOT_FOUND)")
+    error.status, error.code, error.details = 404, "NOT_FOUND", {"code": "NOT_FOUND"}
+    return error
+
+
 def _describe(detail: Any) -> str:
     if not isinstance(detail, list):
         return str(detail)

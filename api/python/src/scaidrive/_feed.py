@@ -2,7 +2,7 @@
 
 import json
 from collections import deque
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import closing
 
 import httpx
@@ -21,9 +21,15 @@ class ChangeFeed(Iterator[Change]):
     """Store this after handling a change. Resuming from it may repeat changes, but skips none."""
 
     def __init__(
-        self, session: Session, share_id: str | None, cursor: str | None, follow: bool
+        self,
+        session: Session,
+        share_id: str | None,
+        cursor: str | None,
+        follow: bool,
+        token_share: Callable[[], str | None],
     ) -> None:
         self._session, self._share_id, self._follow = session, share_id, follow
+        self._token_share = token_share
         self._pending: deque[Change] = deque()
         self.cursor = self._page_cursor = cursor
         if cursor == "latest":
@@ -41,9 +47,15 @@ class ChangeFeed(Iterator[Change]):
 
     def reset(self) -> Iterator[File | Folder]:
         """Yields all current items, parents first. The feed then continues after that state."""
-        if self._share_id is None:
-            raise ValueError("only the feed of one share can be reset; pass `share` to `changes`")
-        self.cursor = yield from snapshot(self._session, self._share_id, None)
+        if self._share_id is not None:
+            self.cursor = yield from snapshot(self._session, self._share_id, None)
+        else:
+            # A snapshot's cursor belongs to one share. This earlier one skips nothing.
+            cursor = self._session.call("GET", "/sync/changes", cursor="latest")["cursor"]
+            if (share_id := self._token_share()) is None:
+                raise ValueError("only one share's feed can be reset; pass `share` to `changes`")
+            yield from snapshot(self._session, share_id, None)
+            self.cursor = cursor
         self._pending.clear()
 
     def _fetch(self, wait: int) -> bool:

@@ -30,7 +30,7 @@ class _Item:
 
 @dataclass(frozen=True, kw_only=True)
 class Folder(_Item):
-    """A folder. A caller who may write but not read it gets only `id`."""
+    """A folder. A caller who may write but not read it gets only `id` and `share_id`."""
 
     parent_id: str | None = None
 
@@ -114,6 +114,13 @@ class Passage:
     section: str | None = None
     version_id: str | None = None
     version_number: int | None = None
+
+
+class Passages(list[Passage]):
+    """A list of passages, best first."""
+
+    truncated: bool = False
+    """Whether `max_tokens` cut or excluded a passage."""
 
 
 @dataclass(frozen=True)

@@ -4,6 +4,7 @@ import threading
 import time
 from dataclasses import replace
 from datetime import datetime, timezone
+from typing import Any
 from urllib.parse import urlencode
 
 from ._errors import TokenExchangeError
@@ -14,16 +15,24 @@ GRANT_TYPE = "urn:ietf:params:oauth:grant-type:token-exchange"
 ACCESS_TOKEN_TYPE = "urn:ietf:params:oauth:token-type:access_token"
 USER_TYPE = "urn:scaidrive:token-type:user"
 RENEWAL_FRACTION = 0.8
+LIFETIME_SECONDS_MAX = 3600
 
 
 class ExchangedTokens:
     """A token source that exchanges the tokens of `source`, for `user` if there is one."""
 
     def __init__(
-        self, session: Session, source: TokenSource, user: str | None, limits: dict[str, object]
+        self,
+        session: Session,
+        source: TokenSource,
+        user: str | None,
+        limits: dict[str, object],
+        seconds: int | None,
     ) -> None:
         self._session, self._source = replace(session, tokens=None), source
-        self._user, self._limits = user, without_none(limits)
+        self._user, self._limits = user, limits
+        # The default is the maximum, which the server shortens to fit the source.
+        self._seconds = None if seconds == LIFETIME_SECONDS_MAX else seconds
         self._lock = threading.Lock()
         self._renew()
 
@@ -34,24 +43,39 @@ class ExchangedTokens:
             return self._token
 
     def _renew(self) -> None:
+        requested_at = time.time()
+        try:
+            issued = self._exchange_current()
+        except TokenExchangeError as error:
+            seconds = self._seconds or 0
+            if error.code != "invalid_request" or not 0 < seconds < LIFETIME_SECONDS_MAX:
+                raise
+            # The source may expire sooner. Without `expires_in`, the token ends with it.
+            issued = self._exchange(self._source(None).access_token, None)
+            if issued["expires_in"] > seconds:
+                raise
+        expires_at = datetime.fromtimestamp(requested_at + issued["expires_in"], timezone.utc)
+        self._token = Token(issued["access_token"], expires_at)
+        self._renew_at = requested_at + RENEWAL_FRACTION * issued["expires_in"]
+
+    def _exchange_current(self) -> Any:
         source = self._source(None).access_token
         try:
-            self._exchange(source)
+            return self._exchange(source, self._seconds)
         except TokenExchangeError as error:
             # The source may have ended early, and may be renewable itself.
             is_about_source = error.code in ("invalid_grant", "invalid_request")
             if not is_about_source or (renewed := self._source(source).access_token) == source:
                 raise
-            self._exchange(renewed)
+            return self._exchange(renewed, self._seconds)
 
-    def _exchange(self, source: str) -> None:
-        form = {"grant_type": GRANT_TYPE, **self._limits}
+    def _exchange(self, source: str, seconds: int | None) -> Any:
+        form = without_none({"grant_type": GRANT_TYPE, "expires_in": seconds, **self._limits})
         if self._user is None:
             form |= {"subject_token": source, "subject_token_type": ACCESS_TOKEN_TYPE}
         else:
             form |= {"subject_token": self._user, "subject_token_type": USER_TYPE}
             form |= {"actor_token": source, "actor_token_type": ACCESS_TOKEN_TYPE}
-        requested_at = time.time()
         response = self._session.send(
             "POST",
             "/auth/token",
@@ -59,7 +83,4 @@ class ExchangedTokens:
             headers={"Content-Type": "application/x-www-form-urlencoded"},
             is_repeatable=True,
         )
-        issued = read_json(response)
-        expires_at = datetime.fromtimestamp(requested_at + issued["expires_in"], timezone.utc)
-        self._token = Token(issued["access_token"], expires_at)
-        self._renew_at = requested_at + RENEWAL_FRACTION * issued["expires_in"]
+        return read_json(response)
