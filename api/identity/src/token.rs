@@ -61,6 +61,11 @@ pub enum TokenError {
     )]
     Audience { seen: String, expected: String },
     #[error(
+        "the access token was issued to an assistant and works only at /mcp. Use an app password \
+         for other routes"
+    )]
+    McpOnly,
+    #[error(
         "the access token was issued to the client {seen}, but this server accepts only \
          '{expected}'. Sign in with that client, or set 'audience' in identity.issuers"
     )]

@@ -280,8 +280,8 @@ impl Missing {
 /// What a survey found.
 #[derive(Default)]
 pub(super) struct Survey {
-    /// Chunks for this node to mend: how many more shards each can lose, and how many of its
-    /// shards count in `missing`.
+    /// Chunks that this node must repair, each with the number of further shard losses that it
+    /// tolerates and the number of its shards that are counted in `missing`.
     amiss: BTreeMap<ChunkKey, (usize, usize)>,
     missing: Missing,
     /// Shards to be brought home.
@@ -394,15 +394,15 @@ impl Inner {
             amiss.into_iter().map(|(key, (margin, missing))| (margin, key, missing)).collect();
         order.sort_unstable();
         let next = order.into_iter().take_while(|_| goes_on(self.world.now().since(begun)));
-        let mends =
+        let repairs =
             next.map(|(_, key, missing)| self.mend_and_tell(key).map(move |it| (it, missing)));
-        let mut mends = futures_util::stream::iter(mends).buffer_unordered(MENDED_TOGETHER);
+        let mut repairs = futures_util::stream::iter(repairs).buffer_unordered(MENDED_TOGETHER);
         let (mut done, mut obstacle) = (CareReport::default(), None);
-        while let Some((mended, missing)) = mends.next().await {
-            if matches!(mended, Ok(_) | Err(MendError::Unfinished)) {
+        while let Some((repaired, missing)) = repairs.next().await {
+            if matches!(repaired, Ok(_) | Err(MendError::Unfinished)) {
                 survey.missing.remove_chunk(missing);
             }
-            match mended {
+            match repaired {
                 Ok(Mended::Written(_)) => done.mended_chunks += 1,
                 Ok(Mended::Lost) => done.lost_chunks += 1,
                 Ok(Mended::Sound) => {}

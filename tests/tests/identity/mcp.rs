@@ -89,7 +89,8 @@ fn a_consent_allows_only_reading_at_the_endpoint_until_it_is_revoked() {
     let tokens = refresh(server, &client, &tokens);
     assert_eq!((&tokens["scope"], &tokens["id_token"]), (&json!("files:read"), &Value::Null));
     assert_eq!(ping(server, &tokens), 200);
-    get(server, &text(&tokens["access_token"]), "/users/me", 401);
+    let refusal = get(server, &text(&tokens["access_token"]), "/users/me", 401);
+    assert!(refusal.to_string().contains("works only at /mcp"), "{refusal}");
 
     page.submit(&[("choice", "continue")]);
     assert_eq!(consents()["total"], 1);

@@ -168,7 +168,8 @@ fn an_assistant_overwrites_nothing_and_its_changes_can_be_undone() {
     let second = writer.call("update_file", &edit(&first, "zebra"));
     assert!(text(&second["undo"]).contains("version 1"), "{second}");
     assert_eq!(read()["text"], "<p>okapi</p>\r\n");
-    let entire = json!({"file_id": id, "base_version_id": second["version_id"], "content": "new"});
+    let entire =
+        json!({"file_id": id, "base_version_id": second["version_id"], "content": "new\n"});
     let third = writer.call("update_file", &entire);
 
     let other = writer.call("create_file", &json!({"name": "b.txt", "content": ""}));
@@ -186,7 +187,7 @@ fn an_assistant_overwrites_nothing_and_its_changes_can_be_undone() {
     ] {
         writer.fails(tool, &arguments, reason);
     }
-    assert_eq!(read()["text"], "new");
+    assert_eq!(read()["text"], "new\r\n");
 
     let folder = writer.call("create_folder", &json!({"name": "Old"}));
     let moved = json!({"id": id, "folder_id": folder["id"], "name": "z.html"});

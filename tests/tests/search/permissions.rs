@@ -43,6 +43,9 @@ async fn check_results(user: &User, note: &str) {
     assert_eq!((&passage["file_name"], &passage["page"]), (&json!("plan.pdf"), &json!(2)));
     let small = user.post("/search/context", json!({ "query": "noon", "max_tokens": 8 })).await;
     assert!(small["tokens"].as_u64() <= Some(8) && small["truncated"] == true, "{small}");
+    assert!(small["context"].to_string().contains("noon"), "{small}");
+    let form = user.post("/search/context", json!({ "query": "roads", "max_tokens": 3 })).await;
+    assert!(form["context"].to_string().contains("the road at"), "{form}");
     assert_eq!(small["context"][0]["citation"], "[1] /note.txt");
     assert!(user.get(&format!("/files/{note}")).await["vectorized_at"].is_string());
 }

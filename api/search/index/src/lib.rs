@@ -20,7 +20,7 @@ pub use cipher::IndexCipher;
 pub use error::Result;
 pub use files::encrypted_directory;
 pub use fusion::fuse;
-pub use keyword::{KeywordIndex, Matches, StoredRecord, TERMS_VERSION, TextPart};
+pub use keyword::{KeywordIndex, Matches, StoredRecord, TERMS_VERSION, TextMatch, TextPart};
 pub use page_file::TemporaryPages;
 pub use vector::{
     LocalVectorStore, Stamp, VectorHit, VectorIndex, VectorStore, WeaviateSettings, WeaviateStore,

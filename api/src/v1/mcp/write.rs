@@ -108,6 +108,21 @@ fn replace_once(text: &str, old: &str, new: &str) -> Result<String, ApiError> {
     Ok(text.replacen(old, new, 1))
 }
 
+/// Converts the line ends of `text` to CRLF if `file` has only those.
+fn with_line_ends_of(file: &str, text: &str) -> String {
+    let count = file.matches("\r\n").count();
+    if count > 0 && count == file.matches('\n').count() {
+        text.replace("\r\n", "\n").replace('\n', "\r\n")
+    } else {
+        text.to_owned()
+    }
+}
+
+/// Replaces the only occurrence of `old`, and keeps the file's CRLF line ends.
+fn edit(file: &str, old: &str, new: &str) -> Result<String, ApiError> {
+    replace_once(file, &with_line_ends_of(file, old), &with_line_ends_of(file, new))
+}
+
 impl UserTools {
     pub(super) async fn create_file(&self, new: NewFile) -> Result<Value, ApiError> {
         check_content(&new.content)?;
@@ -137,8 +152,8 @@ impl UserTools {
         }
         let before = Box::pin(exact_text(&open)).await?;
         let text = match (update.content, update.old_text, update.new_text) {
-            (Some(content), None, None) => content,
-            (None, Some(old), Some(new)) => replace_once(&before, &old, &new)?,
+            (Some(content), None, None) => with_line_ends_of(&before, &content),
+            (None, Some(old), Some(new)) => edit(&before, &old, &new)?,
             _ => return Err(invalid("content", "pass either this, or old_text and new_text")),
         };
         check_content(&text)?;
@@ -216,7 +231,20 @@ impl UserTools {
 
 #[cfg(test)]
 mod tests {
-    use super::replace_once;
+    use super::{edit, replace_once};
+
+    #[test]
+    fn an_edit_keeps_consistent_crlf() {
+        for (file, old, new, expected) in [
+            ("one\r\ntwo\r\n", "one", "1\n1b", "1\r\n1b\r\ntwo\r\n"),
+            ("one\r\ntwo\r\n", "one\ntwo", "1\r\n2\n3", "1\r\n2\r\n3\r\n"),
+            ("one\r\ntwo\r\n", "\ntwo", "", "one\r\n"),
+            ("one\r\ntwo\n", "one", "1\n1b", "1\n1b\r\ntwo\n"),
+            ("one", "one", "1\n1b", "1\n1b"),
+        ] {
+            assert_eq!(edit(file, old, new).ok().as_deref(), Some(expected), "{file:?} {old:?}");
+        }
+    }
 
     #[test]
     fn an_edit_needs_exactly_one_match() {

@@ -28,6 +28,11 @@ impl RemovedSignIn {
         !access_token.is_empty() && refresh_token.is_none() && client_id.is_none()
     }
 
+    /// Whether the token came from a token exchange. Such a token cannot be revoked by itself.
+    pub(crate) fn is_exchanged_token(&self) -> bool {
+        self.saved.access_token.starts_with("sdx.")
+    }
+
     /// Ends the sign-in at the server. Returns `None` if there is none, or the user supplied its
     /// token.
     ///

@@ -36,7 +36,7 @@ use tantivy::schema::Schema;
 use tantivy::{Index, IndexReader, IndexSettings, ReloadPolicy, TantivyDocument};
 
 pub use schema::{TERMS_VERSION, TextPart};
-pub use score::Matches;
+pub use score::{Matches, TextMatch};
 pub use snapshot::StoredRecord;
 
 use crate::error::classify;

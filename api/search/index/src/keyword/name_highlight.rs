@@ -1,4 +1,4 @@
-//! Marks the matches in a name.
+//! Marks the matches in a name or another short text.
 
 use std::ops::Range;
 
@@ -67,21 +67,30 @@ fn fold_transcribed(word: &str) -> String {
     fold(transcribe(word).as_deref().unwrap_or(word))
 }
 
-pub(super) fn find(clauses: &[MatchedClause], key: Key, name: &str) -> Option<Highlight> {
+/// Returns the bytes that match, ordered by their start, each with the index of its clause. With a
+/// key, only the word forms that matched in that item count.
+pub(super) fn occurrences(
+    clauses: &[MatchedClause],
+    key: Option<Key>,
+    name: &str,
+) -> Vec<(Range<usize>, usize)> {
     let (mut ranges, mut stemmers) = (Vec::new(), Stemmers::new());
     let is_ascii = name.is_ascii() && clauses.iter().all(|it| it.clause.text.is_ascii());
     for spell in [fold, fold_transcribed].into_iter().take(if is_ascii { 1 } else { 2 }) {
-        let (letters, mut found) = (Letters::new(name, spell), Vec::new());
+        let letters = Letters::new(name, spell);
         let stems: Vec<_> =
             letters.words.iter().map(|it| stemmers.stem(&letters.text[it.clone()])).collect();
-        for matched in clauses {
+        let in_name =
+            |it: Range<usize>| letters.sources[it.start].start..letters.sources[it.end - 1].end;
+        for (clause, matched) in clauses.iter().enumerate() {
             let (text, pattern) = (&matched.clause.text, &matched.clause.pattern);
             let spelling: String =
                 Words::new(text, Split::Digits).map(|it| spell(&text[it])).collect();
-            found.extend(letters.find(matched, &spelling));
+            let mut found = letters.find(matched, &spelling);
             for (range, stem) in letters.words.iter().zip(&stems) {
                 let word = &letters.text[range.clone()];
-                let is_form = matched.expansions.words.get(word).is_some_and(|it| it.contains(key));
+                let keys = matched.expansions.words.get(word);
+                let is_form = keys.is_some_and(|keys| key.is_none_or(|key| keys.contains(key)));
                 let is_marked =
                     matched.clause.tolerance >= Tolerance::Unfinished && word.contains(&spelling);
                 let has_stem = pattern
@@ -90,12 +99,18 @@ pub(super) fn find(clauses: &[MatchedClause], key: Key, name: &str) -> Option<Hi
                     .any(|it| it.to - it.from == pattern.end && it.term == *stem);
                 found.extend((has_stem || (is_form && !is_marked)).then(|| range.clone()));
             }
+            let found = found.into_iter().filter(|it| !it.is_empty());
+            ranges.extend(found.map(|it| (in_name(it), clause)));
         }
-        let in_name =
-            |it: Range<usize>| letters.sources[it.start].start..letters.sources[it.end - 1].end;
-        ranges.extend(found.into_iter().filter(|it| !it.is_empty()).map(in_name));
     }
-    ranges.sort_by_key(|range| range.start);
+    ranges.sort_by_key(|(range, clause)| (range.start, *clause));
+    ranges.dedup();
+    ranges
+}
+
+pub(super) fn find(clauses: &[MatchedClause], key: Key, name: &str) -> Option<Highlight> {
+    let found = occurrences(clauses, Some(key), name);
+    let mut ranges: Vec<_> = found.into_iter().map(|(range, _)| range).collect();
     ranges.dedup_by(|next, last| {
         let touches = next.start <= last.end;
         if touches {

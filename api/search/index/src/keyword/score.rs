@@ -24,6 +24,16 @@ const CORRECTIONS_MAX: usize = 4;
 /// A corrected word is a guess, so it counts less than the words beside it.
 const CORRECTION_WEIGHT: f32 = 0.5;
 
+/// An occurrence of a query's word or phrase in a text.
+#[derive(Debug, Clone)]
+pub struct TextMatch {
+    pub range: Range<usize>,
+    /// Identifies the word or phrase within the query.
+    pub term: usize,
+    /// Positive, and higher for rarer terms.
+    pub weight: f32,
+}
+
 /// All items that match a query and pass its filter.
 pub struct Matches {
     snapshot: Arc<Snapshot>,
@@ -115,6 +125,13 @@ impl Matches {
     /// Returns the name of a match with what matches in it, or `None` if nothing does.
     pub fn highlight_name(&self, key: Key, name: &str) -> Option<Highlight> {
         self.contains(key).then(|| name_highlight::find(&self.clauses, key, name))?
+    }
+
+    /// Returns the occurrences of the query's terms in a passage, ordered by their start.
+    pub fn find_in(&self, passage: &str) -> Vec<TextMatch> {
+        let weight = |term: usize| self.clauses[term].idf.max(f32::EPSILON);
+        let found = name_highlight::occurrences(&self.clauses, None, passage).into_iter();
+        found.map(|(range, term)| TextMatch { range, term, weight: weight(term) }).collect()
     }
 
     /// Returns the best excerpt of a match, or `None` if its text does not match.

@@ -77,7 +77,12 @@ fn default_servers(desk: &Desk) -> Result<Vec<String>, Failure> {
 pub(crate) async fn logout(desk: &Desk) -> Result<(), Failure> {
     let removed = RemovedSignIn::take(wipe::wiper(desk)?)?;
     desk.output.message("signed out");
-    if removed.is_supplied_token() {
+    if removed.is_exchanged_token() {
+        desk.output.message(
+            "the token that you gave to login stays valid until it expires, within an hour; to end \
+             it sooner, revoke the source key, app password or sign-in that it was exchanged from",
+        );
+    } else if removed.is_supplied_token() {
         desk.output.message(
             "the token that you gave to login stays valid; end it with scaidrive devices revoke",
         );
