@@ -3,11 +3,11 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use tests::{Bench, Client, Server, Start};
+use tests::{Bench, Client, Ran, Server, Start};
 
 use super::credentials::open_stream;
 use super::tenants::Platform;
-use super::{HTTP, admin_token, call, get, send, sign_in_for_tokens, text};
+use super::{HTTP, Terminal, admin_token, call, get, send, sign_in_for_tokens, text};
 
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 const TOKEN_TYPE: &str = "urn:ietf:params:oauth:token-type:access_token";
@@ -74,6 +74,19 @@ impl Folders {
         let inner = folder("inner", &outer);
         Self { share, outer, inner, other }
     }
+}
+
+#[test]
+fn logout_says_how_an_exchanged_token_ends() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = &Start::at(home.path()).without_search().ready();
+    let token = exchange(server, &narrowing(&server.token(ANN), "scope=files:read"));
+    let terminal = Terminal(tempfile::tempdir().expect("a temporary folder"));
+    let login = Ran::of(&mut terminal.command(&["login", &server.url, "--token", &token]));
+    assert_eq!(login.code, Some(0), "{login:?}");
+    let logout = format!("{:?}", Ran::of(&mut terminal.command(&["logout"])));
+    assert!(logout.contains("until it expires") && logout.contains("source key"), "{logout}");
+    assert!(!logout.contains("devices revoke"), "{logout}");
 }
 
 #[test]

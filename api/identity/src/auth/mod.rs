@@ -383,7 +383,12 @@ impl Authenticator {
     ) -> Result<Believed, ApiError> {
         // A node whose clock is wrong gives out tokens all the same, as long as it is heard.
         let now = self.world.wall();
-        claims.check(now, CLOCKS_DIFFER_MAX, Some(own.audience())).map_err(refused)?;
+        let checked = claims.check(now, CLOCKS_DIFFER_MAX, Some(own.audience()));
+        checked.map_err(|error| match error {
+            // The only other audience of the built-in issuer's access tokens is the MCP endpoint.
+            TokenError::Audience { .. } => refused(TokenError::McpOnly),
+            other => refused(other),
+        })?;
         let user = claims.required("sub").map_err(refused)?.parse();
         let tenant = claims.required("tenant_id").map_err(refused)?.parse();
         let (Ok(user), Ok(tenant)) = (user, tenant) else {

@@ -1,16 +1,18 @@
 //! Selects passages for a language model's prompt, within a token budget.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use api_ops::Call;
 use api_ops::meta::query::catalog::Visible;
 use api_search::{Context, PassageHit, Query, SearchError};
 use api_search_embed::estimate_tokens;
-use api_search_index::{Hit, Matches};
+use api_search_index::{Hit, Matches, TextMatch};
 
 use crate::engine::Engine;
 use crate::query::{QueryVector, Scope, again};
+use crate::shorten::shorten;
 
 /// The tokens of a typical passage. The budget divided by it gives the number of candidates.
 const PASSAGE_TOKENS: usize = 100;
@@ -20,7 +22,7 @@ const CANDIDATES_MAX: usize = 400;
 const WINDOW_BYTES: usize = 1_000;
 /// The most such passages of one file.
 const WINDOWS_MAX: usize = 3;
-/// A passage that adds fewer bytes to those already selected is a duplicate.
+/// A passage that adds fewer bytes to those already selected, and no match, is a duplicate.
 const NEW_BYTES_MIN: usize = 80;
 
 impl Engine {
@@ -31,9 +33,10 @@ impl Engine {
     ) -> Result<Context, SearchError> {
         let (vectors, filter) = (self.prepare_hybrid(call, &query).await?, query.filter.clone());
         let select = move |scope: &Scope<'_>| {
-            let (candidates, is_semantic) = scope.candidates(&query, &vectors)?;
+            let matches = scope.matches(&query.text)?;
+            let (candidates, is_semantic) = scope.candidates(&query, &matches, &vectors)?;
             let budget = u32::try_from(query.limit).unwrap_or(u32::MAX);
-            Ok(Context { is_semantic, ..pack(candidates, budget) })
+            Ok(Context { is_semantic, ..pack(candidates, &matches, budget) })
         };
         self.scoped(&again(call), &filter, select).await
     }
@@ -45,15 +48,15 @@ impl Scope<'_> {
     fn candidates(
         &self,
         query: &Query,
+        matches: &Matches,
         vectors: &[QueryVector],
     ) -> Result<(Vec<PassageHit>, bool), SearchError> {
         let count = (query.limit / PASSAGE_TOKENS).clamp(CANDIDATES_MIN, CANDIDATES_MAX);
-        let matches = self.matches(&query.text)?;
-        let nearest = self.nearest_for(&matches, vectors, count);
+        let nearest = self.nearest_for(matches, vectors, count);
         let is_semantic = nearest.is_some();
         let mut passages = self.passages(&nearest.unwrap_or_default())?;
         let weight = if passages.is_empty() { 1.0 } else { 0.5 };
-        let top = self.top(&matches, count);
+        let top = self.top(matches, count);
         let relative = |score: f32, best: f32| (score / best.max(f32::EPSILON)).clamp(0.0, 1.0);
         let keys: Vec<_> = top.iter().map(|hit| hit.key).collect();
         let (mut file_scores, mut windows) = (BTreeMap::new(), Vec::new());
@@ -63,7 +66,7 @@ impl Scope<'_> {
             file_scores.insert(found.id, score);
             // A model takes one number for another, so an exact match needs no similarity.
             let score = if matches.exactness(hit.key) > 0 { score / weight } else { score };
-            windows.extend(self.windows(&matches, Hit { score, ..*hit }, &found)?);
+            windows.extend(self.windows(matches, Hit { score, ..*hit }, &found)?);
         }
         let best = passages.first().map_or(1.0, |passage| passage.score);
         for passage in &mut passages {
@@ -122,13 +125,16 @@ fn head(text: &str, bytes: usize) -> &str {
     ends.into_iter().flatten().find(|end| *end > bytes / 2).map_or(head, |end| &head[..end])
 }
 
-/// Takes passages in order while they fit. Text that is already selected is left out.
-fn pack(candidates: Vec<PassageHit>, budget: u32) -> Context {
+/// Takes passages in order while they fit. Text that is already selected is left out. If the first
+/// passage does not fit, it is shortened around its matches.
+fn pack(candidates: Vec<PassageHit>, matches: &Matches, budget: u32) -> Context {
     let mut context =
         Context { passages: Vec::new(), tokens: 0, is_truncated: false, is_semantic: false };
     let mut texts = BTreeSet::new();
     for mut passage in candidates {
-        if !texts.insert(passage.text.trim().to_owned()) || !trim(&mut passage, &context.passages) {
+        if !texts.insert(passage.text.trim().to_owned())
+            || !trim(&mut passage, &context.passages, matches)
+        {
             continue;
         }
         if estimate_tokens(&passage.text) > budget - context.tokens {
@@ -136,9 +142,8 @@ fn pack(candidates: Vec<PassageHit>, budget: u32) -> Context {
             if !context.passages.is_empty() {
                 continue;
             }
-            while estimate_tokens(&passage.text) > budget && !passage.text.is_empty() {
-                passage.text = head(&passage.text, passage.text.len() * 9 / 10).to_owned();
-            }
+            let kept = shorten(&passage.text, &matches.find_in(&passage.text), budget);
+            narrow(&mut passage, kept);
         }
         if !passage.text.trim().is_empty() {
             context.tokens += estimate_tokens(&passage.text);
@@ -148,21 +153,61 @@ fn pack(candidates: Vec<PassageHit>, budget: u32) -> Context {
     context
 }
 
+fn narrow(passage: &mut PassageHit, kept: Range<usize>) {
+    passage.start += kept.start;
+    passage.text = passage.text.get(kept).unwrap_or_default().to_owned();
+}
+
 /// Cuts off what overlaps selected passages of the same file. Returns whether enough is left.
-fn trim(passage: &mut PassageHit, selected: &[PassageHit]) -> bool {
-    let (mut start, mut end) = (passage.start, passage.start + passage.text.len());
-    for other in selected.iter().filter(|other| other.found.id == passage.found.id) {
-        let other_end = other.start + other.text.len();
-        if other.start <= start && start < other_end {
-            start = other_end.min(end);
-        } else if start < other.start && other.start < end {
-            end = other.start;
-        }
-    }
-    if end - start == passage.text.len() {
+fn trim(passage: &mut PassageHit, selected: &[PassageHit], matches: &Matches) -> bool {
+    let length = passage.text.len();
+    let offset = |at: usize| at.saturating_sub(passage.start).min(length);
+    let same_file = selected.iter().filter(|other| other.found.id == passage.found.id);
+    let overlaps = same_file.map(|it| offset(it.start)..offset(it.start + it.text.len()));
+    let overlaps: Vec<_> = overlaps.filter(|overlap| !overlap.is_empty()).collect();
+    if overlaps.is_empty() {
         return true;
     }
-    let rest = passage.text.get(start - passage.start..end - passage.start).unwrap_or_default();
-    (passage.text, passage.start) = (rest.to_owned(), start);
-    passage.text.len() >= NEW_BYTES_MIN
+    let Some(kept) = remainder(length, overlaps, &matches.find_in(&passage.text)) else {
+        return false;
+    };
+    narrow(passage, kept);
+    true
+}
+
+/// Chooses a stretch between the overlaps: the first with a term that they lack, or else the first
+/// that is long enough.
+fn remainder(
+    length: usize,
+    mut overlaps: Vec<Range<usize>>,
+    matches: &[TextMatch],
+) -> Option<Range<usize>> {
+    let has = |range: &Range<usize>, found: &TextMatch| range.contains(&found.range.start);
+    let shown = matches.iter().filter(|found| overlaps.iter().any(|range| has(range, found)));
+    let shown: BTreeSet<usize> = shown.map(|found| found.term).collect();
+    overlaps.sort_by_key(|overlap| overlap.start);
+    overlaps.push(length..length);
+    let (mut gaps, mut start) = (Vec::new(), 0);
+    for overlap in overlaps {
+        gaps.push(start..overlap.start);
+        start = start.max(overlap.end);
+    }
+    let adds_term =
+        |gap: &&Range<usize>| matches.iter().any(|it| has(gap, it) && !shown.contains(&it.term));
+    let long = gaps.iter().find(|gap| gap.len() >= NEW_BYTES_MIN);
+    gaps.iter().find(adds_term).or(long).cloned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{TextMatch, remainder};
+
+    #[test]
+    fn removing_an_overlap_keeps_a_new_match() {
+        let at = |start: usize| TextMatch { range: start..start + 5, term: 0, weight: 1.0 };
+        let kept = |matches: &[TextMatch]| remainder(320, vec![200..300, 100..200], matches);
+        assert_eq!(kept(&[at(310)]), Some(300..320));
+        assert_eq!(kept(&[at(150), at(310)]), Some(0..100));
+        assert_eq!(remainder(320, vec![0..200, 200..300], &[]), None);
+    }
 }

@@ -24,6 +24,7 @@ mod query;
 mod query_slots;
 mod resources;
 mod service;
+mod shorten;
 mod slow_queue;
 mod storage;
 mod tasks;
