@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 use tests::{Client, Ran, Server, Start, binary};
 
 use crate::cluster::{join, node, succeeded, three, wait};
+use crate::moving::integrations::Integrations;
 
 fn back_up(server: &Server, to: &Path) -> serde_json::Value {
     let to = to.display().to_string();
@@ -123,6 +124,8 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
     ann.json(&["share", "create", "Team"]);
     fs::write(ann.path("a.bin"), crate::random_bytes(300_000)).expect("writable");
     ann.json(&["put", "a.bin", "Team:/a.bin"]);
+    let admin = server.token("admin@scaidrive.local");
+    let integrations = Integrations::set_up(&server, &admin, ann.token());
     let foreign = server.try_command(&["backup", "--to", &home.path().display().to_string()]);
     assert_eq!(foreign.code, Some(5), "{}", foreign.errors);
     back_up(&server, &backups);
@@ -150,7 +153,9 @@ fn a_backup_that_is_damaged_or_none_is_refused_with_a_sentence() {
     bytes[1_000] ^= 1;
     fs::write(&pack, &bytes).expect("writable");
     succeeded(&restore(&start, &backups));
-    start.ready();
+    let restored = start.ready();
+    integrations.assert_unchanged(&restored, &restored.token("ann@example.com"));
+    drop(restored);
 
     bytes[1_000] ^= 1;
     fs::write(&pack, &bytes).expect("writable");

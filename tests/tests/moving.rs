@@ -2,6 +2,7 @@
 
 mod clients;
 mod damage;
+pub(crate) mod integrations;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,6 +12,7 @@ use node_base::crypto::SecretKey;
 use serde_json::{Value, json};
 use tests::{Client, Ran, Server, Start, wait};
 
+use self::integrations::Integrations;
 use crate::garage::Garage;
 use crate::identity::second_factor::{PASSWORD, enroll, sign_in_with_code};
 use crate::identity::{call, get, text};
@@ -263,6 +265,7 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind_needs_garage
     let (ann, share, factor) = old.add_blue();
     let (scene, large) = (populate(&old, &ann, &share), crate::random_bytes(1 << 20));
     put(&ann, "Team:/large.bin", &large);
+    let integrations = Integrations::set_up(&old.server, ann.token(), &old.token(USERS[1]));
     let sync = |client: &Client| client.json(&["sync", "work", "Team", "--once"]);
     fs::create_dir(ann.path("work")).expect("writable");
     sync(&ann);
@@ -300,6 +303,7 @@ fn a_tenant_moves_to_an_encrypted_cluster_and_leaves_nothing_behind_needs_garage
     get(server, &scene.app_password, &secret, 200);
     call(server, ann.token(), &format!("DELETE {secret}?permanent=true"), &Value::Null, 403);
     sign_in_with_code(server, USERS[0], &factor);
+    integrations.assert_unchanged(server, &new.token(USERS[1]));
     assert_eq!(get(server, "", &scene.link, 200), "the lighthouse plan");
     assert_eq!(fetch(&ann, "Team:/plan.txt", "1"), b"first plan.txt");
     assert!(fetch(&ann, "Team:/large.bin", "1") == large);
@@ -329,6 +333,8 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     let ((ann, _, factor), large) = (cluster.add_blue(), crate::random_bytes(300_000));
     put(&ann, "Team:/large.bin", &large);
     let (server, operator) = (&cluster.server, cluster.operator.token());
+    cluster.run(&format!("user add {} --tenant=blue", USERS[1]));
+    let integrations = Integrations::set_up(server, ann.token(), &cluster.token(USERS[1]));
     let keys = "/admin/tenant-export-keys";
     let api = tests::Api::new(&server.url, operator, std::time::Duration::from_secs(120));
     let response = tokio::runtime::Runtime::new().expect("a runtime").block_on(api.get(keys));
@@ -376,6 +382,7 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     let cluster = cluster.restart();
     assert!(fetch(&cluster.client(USERS[0]), "Team:/large.bin", "1") == large);
     sign_in_with_code(&cluster.server, USERS[0], &factor);
+    integrations.assert_unchanged(&cluster.server, &cluster.token(USERS[1]));
     let token = cluster.token(USERS[0]);
     cluster.run("tenant suspend blue");
     get(&cluster.server, &token, "/shares", 403);

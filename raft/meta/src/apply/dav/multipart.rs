@@ -81,11 +81,13 @@ pub(super) fn put_part(
 
 /// Ends the user's other uploads, longest idle first, until all parts fit into the free space.
 /// They could not all be completed, and abandoned parts must not block a file that fits.
+/// A narrowed token ends only uploads that were started under the same limit.
 fn make_room(step: &mut Step<'_>, keep: &UploadKey) -> Result<(), Stop> {
     let viewer = step.viewer()?;
     let mut uploads = table::all::<MultipartUploads>(step.reader(), &(keep.0, keep.1))?;
     let mut staged: u64 = uploads.iter().map(|(_, upload)| upload.bytes).sum();
-    uploads.retain(|(key, upload)| key != keep && upload.bytes > 0);
+    let prefix = step.user()?.stored_name("");
+    uploads.retain(|(key, upload)| key != keep && key.2.starts_with(&prefix) && upload.bytes > 0);
     uploads.sort_by_key(|(_, upload)| std::cmp::Reverse(upload.active_at));
     loop {
         let (key, upload) = match dav::check_space(step.reader(), &viewer, None, staged) {

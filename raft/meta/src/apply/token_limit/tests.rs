@@ -8,6 +8,7 @@ use proptest::sample::Index;
 use crate::access::{TOKEN_PERMISSIONS, Viewer};
 use crate::caller::{Caller, Delegation, Remember, TokenLimit, UserCaller};
 use crate::chain::Chain;
+use crate::command::dav::DavCommand;
 use crate::command::{
     Command, FileDestination, ItemCommand, JobCommand, JobLease, NewFile, People,
     PermissionCommand, SubtreeOperation, UploadCommand,
@@ -17,10 +18,13 @@ use crate::query::feed::tests::{Follower, Tree};
 use crate::query::feed::{self, Since, Stream};
 use crate::query::path::Resolved;
 use crate::query::{self, Denied};
+use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::ChangeKind;
+use crate::table::dav::MultipartUploads;
 use crate::table::item::ItemId;
 use crate::table::job::{JobFailure, JobState};
+use crate::table::quota::{Quota, QuotaTarget, Quotas};
 
 /// `/above/top/inside.txt` and `/above/outside.txt`, with a token for `top`.
 struct Scene {
@@ -240,6 +244,52 @@ fn the_feed_reports_moves_across_the_root_as_creations_and_deletions() {
     let path = Some(vec![Some("top".to_owned()), Some("new.txt".to_owned())]);
     let created = (Target::Item(outside), ChangeKind::Created, None, path);
     assert_eq!(changes, [created, (Target::Item(inside), ChangeKind::Deleted, None, None)]);
+}
+
+#[test]
+fn the_feed_reports_that_the_root_was_purged_alone_or_with_a_folder_above_it() {
+    for is_alone in [true, false] {
+        let mut scene = Scene::new(PermissionSet::READ);
+        let read = |scene: &Scene, since: Since<'_>| {
+            let tables = &scene.tree.fixture.tables;
+            refusal(feed::changes(tables, &scene.viewer(), Stream::All, since, 100))
+        };
+        let mut cursor = read(&scene, Since::Now).unwrap().cursor;
+        let item = ItemId::Folder(if is_alone { scene.root } else { scene.above });
+        scene.as_owner(ItemCommand::Purge { item });
+        if is_alone {
+            let page = read(&scene, Since::Cursor(&cursor)).unwrap();
+            let changes: Vec<_> = page.changes.iter().map(|it| (it.target, it.kind)).collect();
+            assert_eq!(changes, [(Target::Item(item), ChangeKind::Deleted)]);
+            cursor = page.cursor;
+        }
+        assert_eq!(read(&scene, Since::Cursor(&cursor)), Err(Refusal::NotFound(Noun::Folder)));
+    }
+}
+
+#[test]
+fn a_token_makes_room_only_by_ending_its_own_multipart_uploads() {
+    let mut scene = Scene::new(PermissionSet::ALL);
+    let (token, tree) = (scene.caller(), &mut scene.tree);
+    let owner = Caller::User(tree.fixture.caller(tree.fixture.ann));
+    let key = (QuotaTarget::Tenant(tree.fixture.tenant),);
+    table::put::<Quotas>(&mut tree.fixture.tables, &key, &Quota::hard(1.into(), 100)).unwrap();
+    // Returns whether the part was stored, and the sizes of the uploads that have parts.
+    let mut stage = |caller: &Caller, bytes: u8| {
+        let (upload, chunks) = (bytes.to_string(), tree.content(bytes - 1).chunks);
+        let start = DavCommand::StartMultipart { upload: upload.clone() };
+        tree.fixture.run_as(caller.clone(), Command::Dav(start)).unwrap();
+        let put = DavCommand::PutPart { upload, part: "1".to_owned(), chunks };
+        let is_stored = tree.fixture.run_as(caller.clone(), Command::Dav(put)).is_ok();
+        let uploads = table::all::<MultipartUploads>(&tree.fixture.tables, &()).unwrap();
+        let sizes = uploads.iter().map(|(_, upload)| upload.bytes).filter(|bytes| *bytes > 0);
+        (is_stored, sizes.collect::<Vec<_>>())
+    };
+    assert_eq!(stage(&owner, 50), (true, vec![50]));
+    assert_eq!(stage(&token, 30), (true, vec![50, 30]));
+    assert_eq!(stage(&token, 60), (false, vec![50, 30]));
+    assert_eq!(stage(&token, 40), (true, vec![50, 40]));
+    assert_eq!(stage(&owner, 90), (true, vec![90]));
 }
 
 /// The kind of a random change, its item and its folder.

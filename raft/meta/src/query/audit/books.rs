@@ -79,6 +79,8 @@ pub enum Subject {
     CommentText(FileId, node_base::CommentId),
     /// A future end of an ACL's entries, in the queue for maintenance.
     GrantExpiry(node_base::Timestamp, Target),
+    /// A CORS origin in the index that preflight requests read.
+    CorsOrigin(String),
     /// A row whose declared parent is gone, with its stored key in hexadecimal.
     Orphan {
         table: &'static str,

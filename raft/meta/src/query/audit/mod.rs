@@ -9,6 +9,7 @@ mod books;
 mod bytes;
 mod checksums;
 mod comments;
+mod cors;
 mod listing;
 mod names;
 mod people;
@@ -57,6 +58,7 @@ fn compare(tables: &dyn Reader, tenant: TenantId, mut books: Books) -> Result<Bo
     people::devices(tables, tenant, &mut books)?;
     names::rows(tables, tenant, &mut books)?;
     comments::rows(tables, tenant, &mut books)?;
+    cors::index(tables, tenant, &mut books)?;
     bytes::chunks(tables, tenant, &mut books)?;
     trees::usages(tables, tenant, &mut books)?;
     audit_chain(tables, tenant, &mut books)?;

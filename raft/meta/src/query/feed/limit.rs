@@ -9,8 +9,10 @@ use node_base::ShareId;
 
 use super::sight::Eyes;
 use super::tell::{self, How, Row};
-use crate::access::Viewer;
+use crate::access::{self, Viewer};
 use crate::chain::Chain;
+use crate::outcome::Refusal;
+use crate::query::denied::Denied;
 use crate::table;
 use crate::table::acl::Target;
 use crate::table::change::{Arrivals, ChangeKind, Turns};
@@ -45,6 +47,17 @@ pub(super) fn report(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<How>, T
         }
         (_, Target::Share(_)) => Ok(None),
         (_, Target::Item(id)) => report_other_item(eyes, row, id),
+    }
+}
+
+/// Refuses a token whose folder or file was purged. If it went with a folder above it, no change
+/// names it, and nothing shows any more which of the purged folders held it.
+pub(super) fn require_root(tables: &dyn Reader, viewer: &Viewer) -> Result<(), Denied> {
+    match viewer.root_item() {
+        Some(root) if Chain::of(tables, viewer.tenant(), root)?.is_none() => {
+            Err(Refusal::NotFound(access::noun(Target::Item(root))).into())
+        }
+        _ => Ok(()),
     }
 }
 
