@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 
 use api_ops::meta::Refusal;
+use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::feed::{ChangesPage, Stream};
 use api_ops::meta::table::device::Preference;
 use api_ops::{Call, FollowFrom, OpError};
@@ -237,10 +238,14 @@ impl Line {
             Err(OpError::Refused(Refusal::CredentialEnded | Refusal::SignedOut)) => {
                 Err(End::Close(super::CLOSE_BAD_TOKEN, "the token is not valid"))
             }
-            Err(OpError::Refused(_)) => {
+            Err(OpError::Refused(refusal)) => {
                 // It may be the caller who is refused, not the cursor.
                 self.who.check().await?;
-                self.cursor = Some(self.who.now().await);
+                self.cursor = match refusal {
+                    // The token's folder or file was purged, so no change can follow.
+                    Refusal::NotFound(Noun::Folder | Noun::File) => None,
+                    _ => Some(self.who.now().await),
+                };
                 if let Some(frame) = side.start_anew() {
                     self.send(frame).await?;
                 }

@@ -73,7 +73,10 @@ mod tests {
     use crate::command::cors::SetCorsOrigins;
     use crate::fixture::Fixture;
     use crate::outcome::{Outcome, Refusal};
+    use crate::query::audit::{Drift, Subject, recount};
     use crate::query::cors::is_listed;
+    use crate::table;
+    use crate::table::cors::TenantsByOrigin;
 
     fn set(fixture: &mut Fixture, user: UserId, origins: Vec<String>) -> Outcome {
         fixture.run(user, SetCorsOrigins { origins }.into_command())
@@ -101,6 +104,23 @@ mod tests {
 
         let refused = set(&mut Fixture::at_first_level(), root, vec![origin(1)]);
         assert!(matches!(refused, Err(Refusal::LevelTooLow { needed: 4, .. })), "{refused:?}");
+    }
+
+    #[test]
+    fn the_recount_finds_missing_and_stray_rows_of_the_index() {
+        let mut fixture = Fixture::new();
+        let (tenant, root) = (fixture.tenant, fixture.root);
+        set(&mut fixture, root, vec![origin(1), origin(2)]).unwrap();
+        let tables = &mut fixture.tables;
+        assert_eq!(recount(tables, tenant).unwrap(), []);
+        table::delete::<TenantsByOrigin>(tables, &(origin(1), tenant)).unwrap();
+        table::put::<TenantsByOrigin>(tables, &(origin(3), tenant), &()).unwrap();
+        let drifts = [(1, 0, 1), (3, 1, 0)].map(|(number, stored, counted)| Drift {
+            subject: Subject::CorsOrigin(origin(number)),
+            stored,
+            counted,
+        });
+        assert_eq!(recount(tables, tenant).unwrap(), drifts);
     }
 
     proptest! {

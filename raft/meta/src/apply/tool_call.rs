@@ -119,16 +119,17 @@ fn update_file(
 
 #[cfg(test)]
 mod tests {
-    use node_base::{FileId, FolderId, PermissionSet};
+    use node_base::{Duration, FileId, FolderId, PermissionSet, limits};
 
     use crate::caller::{Caller, Scopes, TokenLimit, UserCaller};
     use crate::command::access::{ChangeByTool, ToolChange};
-    use crate::command::{FileDestination, TypedCommand};
+    use crate::command::{Command, FileDestination, TypedCommand, Upkeep};
     use crate::outcome::{Outcome, Refusal};
     use crate::query::activity;
     use crate::query::feed::tests::Tree;
     use crate::table;
     use crate::table::acl::Target;
+    use crate::table::change::{ChangeAssistants, ShareFeeds};
     use crate::table::item::{ItemId, Versions};
     use crate::table::share::Shares;
 
@@ -178,6 +179,24 @@ mod tests {
         let events = page.unwrap().events;
         let names: Vec<_> = events.iter().map(|event| event.assistant.as_deref()).collect();
         assert_eq!(names, [None, Some("MCP client"), Some("MCP client"), None]);
+        tree.check();
+    }
+
+    #[test]
+    fn an_assistants_name_is_trimmed_with_its_change() {
+        let (mut tree, folder, file) = tree(5, 365);
+        let key = (tree.fixture.tenant, tree.fixture.share);
+        update(&mut tree, Some(folder), file, 1, 2).unwrap();
+        tree.fixture.pass(limits::CHANGES_KEPT + Duration::from_secs(3600));
+        update(&mut tree, Some(folder), file, 2, 3).unwrap();
+        let named = |tree: &Tree| table::all::<ChangeAssistants>(&tree.fixture.tables, &key);
+        let before = named(&tree).unwrap();
+        assert_eq!(before.len(), 2);
+        let mut feed = table::get::<ShareFeeds>(&tree.fixture.tables, &key).unwrap().unwrap();
+        feed.last += limits::CHANGES_KEPT_MIN;
+        table::put::<ShareFeeds>(&mut tree.fixture.tables, &key, &feed).unwrap();
+        tree.fixture.run_node(Command::Upkeep(Upkeep::Expire { limit: 1_000 })).unwrap();
+        assert_eq!(named(&tree).unwrap(), before[1..]);
         tree.check();
     }
 

@@ -79,8 +79,8 @@ pub struct ChangesPage {
 /// not be told of are passed over, a bounded number at a time.
 ///
 /// # Errors
-/// Refused for a cursor that is not of this stream, or too old, and for a share that the reader
-/// sees nothing of.
+/// Refused for a cursor that is not of this stream, or too old, for a share that the reader sees
+/// nothing of, and at the end of the stream if the token's folder or file was purged.
 pub fn changes(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -141,6 +141,9 @@ pub fn changes(
         && changes.is_empty()
     {
         require_sight(&mut eyes, share)?;
+    }
+    if changes.is_empty() && position == head.last {
+        limit::require_root(tables, viewer)?;
     }
     let at = Position { incarnation: head.incarnation, last: position };
     Ok(ChangesPage {
