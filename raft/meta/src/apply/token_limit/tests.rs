@@ -247,6 +247,25 @@ fn the_feed_reports_moves_across_the_root_as_creations_and_deletions() {
 }
 
 #[test]
+fn the_feed_names_a_deleted_file_only_while_it_is_inside() {
+    let mut scene = Scene::new(PermissionSet::READ);
+    let item = ItemId::File(scene.inside);
+    let read = |scene: &Scene, since: Since<'_>| {
+        feed::changes(&scene.tree.fixture.tables, &scene.viewer(), Stream::All, since, 100).unwrap()
+    };
+    let cursor = read(&scene, Since::Now).cursor;
+    let deletion = |scene: &Scene| {
+        let entry = read(scene, Since::Cursor(&cursor)).changes.remove(0);
+        (entry.kind, entry.name.is_some(), entry.old_path.is_some())
+    };
+    scene.as_owner(ItemCommand::Delete { item });
+    assert_eq!(deletion(&scene), (ChangeKind::Deleted, true, true));
+    scene.as_owner(ItemCommand::Restore { item });
+    scene.relocate(item, Some(scene.above));
+    assert_eq!(deletion(&scene), (ChangeKind::Deleted, false, false));
+}
+
+#[test]
 fn the_feed_reports_that_the_root_was_purged_alone_or_with_a_folder_above_it() {
     for is_alone in [true, false] {
         let mut scene = Scene::new(PermissionSet::READ);

@@ -24,6 +24,19 @@ pub(super) fn report(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<How>, T
     let Some(root) = eyes.viewer.limit().and_then(|limit| limit.root) else {
         return tell::report(eyes, row);
     };
+    let how = report_within(eyes, row, root)?;
+    let Some(How::Plain { kind: ChangeKind::Deleted, subtree }) = how else { return Ok(how) };
+    // The item may have been restored and moved out since, so it is named only while it is inside.
+    let chain = Chain::of_target(eyes.tables, eyes.viewer.tenant(), row.change.target)?;
+    let is_inside = chain.is_some_and(|chain| eyes.viewer.covers(&chain));
+    Ok(if is_inside { how } else { Some(How::Hidden { subtree }) })
+}
+
+fn report_within(
+    eyes: &mut Eyes<'_>,
+    row: Row<'_>,
+    root: Target,
+) -> Result<Option<How>, TableError> {
     let change = row.change;
     match (root, change.target) {
         (Target::Share(share), _) if share != row.share => Ok(None),
