@@ -384,9 +384,9 @@ impl Authenticator {
         // A node whose clock is wrong gives out tokens all the same, as long as it is heard.
         let now = self.world.wall();
         let checked = claims.check(now, CLOCKS_DIFFER_MAX, Some(own.audience()));
+        let is_for_mcp = || claims.text("aud").is_some_and(|audience| audience.ends_with("/mcp"));
         checked.map_err(|error| match error {
-            // The only other audience of the built-in issuer's access tokens is the MCP endpoint.
-            TokenError::Audience { .. } => refused(TokenError::McpOnly),
+            TokenError::Audience { .. } if is_for_mcp() => refused(TokenError::McpOnly),
             other => refused(other),
         })?;
         let user = claims.required("sub").map_err(refused)?.parse();
