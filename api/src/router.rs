@@ -12,7 +12,7 @@ use api_identity::{oidc, scim};
 use axum::Router;
 use axum::extract::FromRef;
 use axum::middleware::from_fn_with_state;
-use axum::routing::get;
+use axum::routing::{get, post};
 use http::header;
 use utoipa::openapi::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
@@ -33,7 +33,7 @@ pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
     let layer_state = LayerState { state: http, style: response_style };
     let dav = dav::routes(std::sync::Arc::clone(&state.search));
     app.attach(routes)
-        .route("/mcp", Cost::SEMANTIC.of(axum::routing::post(v1::mcp::serve)))
+        .route("/mcp", Cost::SEMANTIC.for_narrowed_tokens().of(post(v1::mcp::serve)))
         .merge(scim::routes().merge(oidc::routes()).merge(dav).with_state(identity))
         .merge(wopi::routes().with_state(WopiState::from_ref(&state)))
         .merge(link_page::routes())

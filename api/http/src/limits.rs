@@ -16,17 +16,30 @@ use crate::error::ApiError;
 use crate::proxy::ClientAddress;
 use crate::state::HttpState;
 
-/// The units that a route counts against rate limits and the `api_units` budget.
+/// The units that a route counts against rate limits and the `api_units` budget, and the narrowed
+/// tokens that it accepts.
 ///
-/// A route without a declared cost counts as [`Cost::METADATA`] for GET and HEAD, and otherwise as
-/// [`Cost::WRITE`].
+/// A route without a declaration has [`Cost::BY_METHOD`], and refuses narrowed tokens.
 #[derive(Clone, Copy)]
 pub struct Cost {
-    units: u64,
+    units: Option<u64>,
     is_for_visitors: bool,
+    narrowed_tokens: NarrowedTokens,
+}
+
+/// Which tokens with a limit or a delegation can use a route.
+#[derive(Clone, Copy)]
+pub enum NarrowedTokens {
+    Refused,
+    /// Those that are not limited to a share, folder or file.
+    WithoutRoot,
+    All,
 }
 
 impl Cost {
+    /// [`Cost::METADATA`] for GET and HEAD, and otherwise [`Cost::WRITE`].
+    pub const BY_METHOD: Self =
+        Self { units: None, is_for_visitors: false, narrowed_tokens: NarrowedTokens::Refused };
     pub const METADATA: Self = Self::new(RequestCost::METADATA);
     pub const LIST: Self = Self::new(RequestCost::LIST);
     pub const WRITE: Self = Self::new(RequestCost::WRITE);
@@ -35,13 +48,31 @@ impl Cost {
     pub const SEMANTIC: Self = Self::new(RequestCost::SEMANTIC);
 
     const fn new(units: u64) -> Self {
-        Self { units, is_for_visitors: false }
+        Self { units: Some(units), ..Self::BY_METHOD }
     }
 
     /// For the routes of links: also counts against the client's address, before the handler runs.
     #[must_use]
     pub const fn for_visitors(self) -> Self {
         Self { is_for_visitors: true, ..self }
+    }
+
+    /// Opens the route to every narrowed token. It must read and change only what the evaluator
+    /// allows the token, name nothing else, and create nothing that gives access after the token
+    /// has expired.
+    #[must_use]
+    pub const fn for_narrowed_tokens(self) -> Self {
+        Self { narrowed_tokens: NarrowedTokens::All, ..self }
+    }
+
+    /// Opens the route to narrowed tokens that are not limited to a share, folder or file.
+    #[must_use]
+    pub const fn for_tokens_without_root(self) -> Self {
+        Self { narrowed_tokens: NarrowedTokens::WithoutRoot, ..self }
+    }
+
+    pub const fn narrowed_tokens(&self) -> NarrowedTokens {
+        self.narrowed_tokens
     }
 
     /// Declares the cost of a route.
@@ -69,7 +100,8 @@ async fn admit_visitor(
     next: Next,
 ) -> Result<Response, ApiError> {
     if let Some(client) = ClientAddress::of(request.extensions()) {
-        limits.note(limits.state.ops.limits().admit_anonymous(client, cost.units).await?);
+        let units = cost.units.unwrap_or(limits.cost.units);
+        limits.note(limits.state.ops.limits().admit_anonymous(client, units).await?);
     }
     Ok(next.run(request).await)
 }
@@ -141,7 +173,7 @@ pub async fn admit_by_digest(
 ) -> Result<(), ApiError> {
     let Some(limits) = extensions.get::<RequestLimits>() else { return Ok(()) };
     let token = digest.and_then(|digest| digest.0.first_chunk().copied()).map(u128::from_le_bytes);
-    let units = extensions.get::<Cost>().map_or(limits.cost.units, |cost| cost.units);
+    let units = extensions.get::<Cost>().and_then(|cost| cost.units).unwrap_or(limits.cost.units);
     let cost = RequestCost { units, token, ..limits.cost };
     state.ops.limits().admit_and_report(call, cost, |status| limits.note(status)).await?;
     crate::cors::admit(extensions, &state.ops, &state.world, call.actor.tenant()).await

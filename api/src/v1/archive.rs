@@ -19,7 +19,8 @@ use crate::state::ApiState;
 const SELECTION_MAX: usize = 500;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(get_folder_content)))
+    OpenApiRouter::new()
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_folder_content)))
 }
 
 /// Download a folder as a ZIP archive

@@ -2,6 +2,7 @@
 
 use api_http::answer::Tagged;
 use api_http::error::ApiError;
+use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::outcome::ItemView;
@@ -21,8 +22,10 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(get_of_file, patch_of_file))
-        .routes(routes!(get_of_folder, patch_of_folder))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_of_file, patch_of_file)))
+        .routes(
+            Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_of_folder, patch_of_folder)),
+        )
 }
 
 type AttributesResponse = Tagged<Json<ItemAttributes>>;

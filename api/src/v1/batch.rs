@@ -35,7 +35,7 @@ use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(create)))
+    OpenApiRouter::new().routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(create)))
 }
 
 /// The multipart form of a batch upload.

@@ -26,7 +26,7 @@ use crate::state::ApiState;
 const ENTRY_BYTES: usize = 256;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(download_files)))
+    OpenApiRouter::new().routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(download_files)))
 }
 
 /// Download many small files

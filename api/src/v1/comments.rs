@@ -31,10 +31,12 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list_comments)))
-        .routes(routes!(add_comment))
-        .routes(routes!(edit_comment, delete_comment))
-        .routes(routes!(resolve_thread, reopen_thread))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_comments)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(add_comment)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(edit_comment, delete_comment)))
+        .routes(
+            Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(resolve_thread, reopen_thread)),
+        )
         .routes(Cost::LIST.of_api(routes!(suggest_mentions)))
         .routes(routes!(erase_user_comments))
 }

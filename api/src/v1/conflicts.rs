@@ -25,9 +25,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list)))
-        .routes(Cost::CONTENT.of_api(routes!(content)))
-        .routes(routes!(resolve))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(content)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(resolve)))
 }
 
 /// List conflicts

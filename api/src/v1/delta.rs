@@ -25,9 +25,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(declare))
-        .routes(Cost::CONTENT.of_api(routes!(signatures)))
-        .routes(Cost::CONTENT.of_api(routes!(put_delta)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(declare)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(signatures)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(put_delta)))
 }
 
 /// Declare chunks by their position in the base version

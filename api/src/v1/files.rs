@@ -32,10 +32,14 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::CONTENT.of_api(routes!(upload_form::create)))
-        .routes(routes!(get, patch, delete))
-        .routes(Cost::CONTENT.of_api(routes!(content::get_content, upload_form::put_content)))
-        .routes(routes!(manifest))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(upload_form::create)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get, patch, delete)))
+        .routes(
+            Cost::CONTENT
+                .for_narrowed_tokens()
+                .of_api(routes!(content::get_content, upload_form::put_content)),
+        )
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(manifest)))
         .merge(attributes::routes())
 }
 

@@ -3,6 +3,7 @@
 use api_http::answer::{CreatedAs, Done, Tagged};
 use api_http::error::ApiError;
 use api_http::extract::{Query, id, not_null, path_id};
+use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::files::ItemUpdate;
@@ -32,9 +33,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(create))
-        .routes(routes!(get, patch, delete))
-        .routes(routes!(ancestors))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(create)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get, patch, delete)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(ancestors)))
 }
 
 pub(super) fn folder_id(text: &str) -> Result<ItemId, ApiError> {

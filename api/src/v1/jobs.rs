@@ -27,9 +27,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list)))
-        .routes(routes!(get))
-        .routes(routes!(cancel))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(cancel)))
 }
 
 /// Whether the request has `Prefer: respond-async` (RFC 7240). Other preferences are ignored.

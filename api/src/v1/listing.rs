@@ -35,9 +35,9 @@ const SIZES_MAX: usize = 100;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(children)))
-        .routes(Cost::LIST.of_api(routes!(lookup)))
-        .routes(Cost::LIST.of_api(routes!(get_folder_sizes)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(children)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(lookup)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(get_folder_sizes)))
 }
 
 /// Parses the id of a folder or a share.

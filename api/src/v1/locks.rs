@@ -31,12 +31,12 @@ const NOTE_MAX: usize = 1_000;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list_file_locks)))
-        .routes(routes!(lock_file))
-        .routes(Cost::LIST.of_api(routes!(list_folder_locks)))
-        .routes(routes!(lock_folder))
-        .routes(Cost::LIST.of_api(routes!(list_share_locks)))
-        .routes(routes!(remove_lock))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_file_locks)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(lock_file)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_folder_locks)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(lock_folder)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_share_locks)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(remove_lock)))
 }
 
 fn file(text: &str) -> Result<Target, ApiError> {

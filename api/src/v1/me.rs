@@ -35,12 +35,12 @@ const INCLUDED_MAX: usize = 50;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(get_me))
-        .routes(Cost::LIST.of_api(routes!(list_my_shares)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_me)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_my_shares)))
         .merge(super::shared_items::routes())
-        .routes(routes!(get_my_quota))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_my_quota)))
         .routes(Cost::LIST.of_api(routes!(get_my_stats)))
-        .routes(Cost::LIST.of_api(routes!(list_my_recent)))
+        .routes(Cost::LIST.for_tokens_without_root().of_api(routes!(list_my_recent)))
         .routes(Cost::LIST.of_api(routes!(list_my_favorites)))
         .routes(routes!(add_my_favorite, remove_my_favorite))
         .routes(Cost::LIST.of_api(routes!(list_my_invitations)))

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
+use api_http::limits::Cost;
 use api_identity::caller::Authenticated;
 use api_ops::meta::query::names;
 use api_types::v1::console::{Names, NamesRequest};
@@ -17,7 +18,8 @@ use crate::state::ApiState;
 const IDS_MAX: usize = 100;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(routes!(get_names))
+    OpenApiRouter::new()
+        .routes(Cost::BY_METHOD.for_tokens_without_root().of_api(routes!(get_names)))
 }
 
 /// Get the names of users, groups, shares and items

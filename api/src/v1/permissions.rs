@@ -3,6 +3,7 @@
 use api_http::answer::{CreatedAs, Done};
 use api_http::error::ApiError;
 use api_http::extract::{Query, id as text_id};
+use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::{self, EntryFilter};
 use api_ops::meta::query::permission::{self, EntryView};
@@ -30,8 +31,12 @@ const CHECKS_MAX: usize = 100;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(check_permission, post_check_permission))
-        .routes(routes!(check_permissions))
+        .routes(
+            Cost::BY_METHOD
+                .for_narrowed_tokens()
+                .of_api(routes!(check_permission, post_check_permission)),
+        )
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(check_permissions)))
         .routes(routes!(get_effective_permissions))
         .routes(routes!(get_acl, add_acl_entry, remove_acl_entries))
         .routes(routes!(set_inheritance))

@@ -2,6 +2,7 @@
 
 use api_http::error::ApiError;
 use api_http::extract::id;
+use api_http::limits::Cost;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::save::{Declaration, DeclarationStatus};
 use api_ops::meta::query::permission;
@@ -20,7 +21,7 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(declare_predecessors))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(declare_predecessors)))
         .routes(routes!(get_restriction_origin))
 }
 

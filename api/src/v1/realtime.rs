@@ -33,9 +33,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(device_socket))
-        .routes(Cost::LIST.of_api(routes!(viewer_socket)))
-        .routes(Cost::LIST.of_api(routes!(events::events)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(device_socket)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(viewer_socket)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(events::events)))
 }
 
 /// How long the token and the user are believed before both are looked at again.

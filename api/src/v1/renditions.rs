@@ -22,8 +22,8 @@ const CONVERSION_WAIT: Duration = Duration::from_secs(45);
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::CONTENT.of_api(routes!(get_file_rendition)))
-        .routes(Cost::CONTENT.of_api(routes!(get_file_rendition_pages)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_file_rendition)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_file_rendition_pages)))
 }
 
 /// Get a file's rendition

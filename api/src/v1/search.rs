@@ -33,10 +33,10 @@ const ALPHA_DEFAULT: f32 = 0.5;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::SEARCH.of_api(routes!(get_keyword, post_keyword)))
-        .routes(Cost::SEMANTIC.of_api(routes!(get_semantic, post_semantic)))
-        .routes(routes!(post_hybrid))
-        .routes(Cost::SEMANTIC.of_api(routes!(post_context)))
+        .routes(Cost::SEARCH.for_narrowed_tokens().of_api(routes!(get_keyword, post_keyword)))
+        .routes(Cost::SEMANTIC.for_narrowed_tokens().of_api(routes!(get_semantic, post_semantic)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(post_hybrid)))
+        .routes(Cost::SEMANTIC.for_narrowed_tokens().of_api(routes!(post_context)))
         .routes(routes!(get_search_health))
 }
 

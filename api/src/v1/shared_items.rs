@@ -21,8 +21,8 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list_my_shared_items)))
-        .routes(Cost::LIST.of_api(routes!(list_my_shared_trash)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_my_shared_items)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_my_shared_trash)))
 }
 
 fn shared_item(tenant: TenantId, shared: SharedItemView) -> Option<SharedItem> {

@@ -43,10 +43,11 @@ const CENTRAL_NEEDS_ADMIN: &str = "Only administrators can create central shares
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list_shares)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_shares)))
         .routes(routes!(create_share))
         .routes(Cost::LIST.of_api(routes!(search_principals)))
-        .routes(routes!(get_share, update_share, delete_share))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_share)))
+        .routes(routes!(update_share, delete_share))
         .routes(routes!(restore_share))
         .routes(Cost::LIST.of_api(routes!(list_members)))
         .routes(routes!(add_member))

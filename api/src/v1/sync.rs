@@ -39,12 +39,12 @@ use crate::state::ApiState;
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(status))
-        .routes(Cost::LIST.of_api(routes!(super::restrictions::list)))
-        .routes(Cost::LIST.of_api(routes!(changes)))
-        .routes(Cost::LIST.of_api(routes!(snapshot)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(super::restrictions::list)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(changes)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(snapshot)))
         .routes(routes!(acknowledge))
-        .routes(routes!(super::apply::apply))
-        .routes(Cost::CONTENT.of_api(routes!(download)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(super::apply::apply)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(download)))
 }
 
 /// A stream as a query names it.

@@ -23,7 +23,7 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const PLAIN_PAGE_BYTES_MAX: usize = 100_000;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(Cost::CONTENT.of_api(routes!(get_file_text)))
+    OpenApiRouter::new().routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_file_text)))
 }
 
 /// Get a file's text

@@ -22,8 +22,8 @@ const PREVIEW_SIZE: u32 = 1_600;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::CONTENT.of_api(routes!(get_thumbnail)))
-        .routes(Cost::CONTENT.of_api(routes!(get_preview)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_thumbnail)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_preview)))
 }
 
 fn respond(Rendered { version, thumbnail }: Rendered, size: u32, page: u32) -> Response {

@@ -3,6 +3,7 @@
 use api_http::answer::CreatedAs;
 use api_http::error::ApiError;
 use api_http::extract::id;
+use api_http::limits::Cost;
 use api_identity::caller::AuthenticatedJson;
 use api_ops::files::{Destination, Files};
 use api_ops::jobs::Execution;
@@ -24,10 +25,10 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(copy_file))
-        .routes(routes!(move_file))
-        .routes(routes!(copy_folder))
-        .routes(routes!(move_folder))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(copy_file)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(move_file)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(copy_folder)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(move_folder)))
 }
 
 pub(super) fn destination(root: Parent, target: Target) -> Result<Destination, ApiError> {

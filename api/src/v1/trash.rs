@@ -23,9 +23,9 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(Cost::LIST.of_api(routes!(list)))
-        .routes(routes!(restore))
-        .routes(routes!(delete))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(restore)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(delete)))
 }
 
 fn item_id(kind: &str, text: &str) -> Result<ItemId, ApiError> {

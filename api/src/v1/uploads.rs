@@ -39,12 +39,12 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
-        .routes(routes!(create))
-        .routes(routes!(state, abort))
-        .routes(routes!(declare))
-        .routes(Cost::CONTENT.of_api(routes!(put_chunk)))
-        .routes(Cost::CONTENT.of_api(routes!(put_batch)))
-        .routes(routes!(complete))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(create)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(state, abort)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(declare)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(put_chunk)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(put_batch)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(complete)))
 }
 
 /// Missing chunks that one answer lists.

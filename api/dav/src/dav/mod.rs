@@ -78,7 +78,7 @@ fn options(path: &str) -> Response {
 
 async fn serve(State(state): State<IdentityState>, request: Request) -> Response {
     let (mut parts, mut body) = request.into_parts();
-    parts.extensions.insert(cost(&parts.method));
+    parts.extensions.insert(cost(&parts.method).for_narrowed_tokens());
     if parts.method == Method::OPTIONS {
         return options(parts.uri.path());
     }

@@ -22,7 +22,8 @@ use crate::state::ApiState;
 const IDS_MAX: usize = 100;
 
 pub(super) fn routes() -> OpenApiRouter<ApiState> {
-    OpenApiRouter::new().routes(Cost::LIST.of_api(routes!(list_affected_sources)))
+    OpenApiRouter::new()
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_affected_sources)))
 }
 
 fn container(id: &str) -> Option<Target> {

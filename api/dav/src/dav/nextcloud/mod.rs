@@ -47,9 +47,15 @@ pub(super) fn routes(search: Arc<SearchSlot>) -> Router<IdentityState> {
         .route("/index.php/204", get(async || StatusCode::NO_CONTENT));
     for ocs in ["/ocs/v1.php", "/ocs/v2.php"] {
         routes = routes
-            .route(&format!("{ocs}/cloud/capabilities"), get(capabilities::capabilities))
-            .route(&format!("{ocs}/cloud/user"), get(user))
-            .route(&format!("{ocs}/cloud/users/{{id}}"), get(user))
+            .route(
+                &format!("{ocs}/cloud/capabilities"),
+                Cost::METADATA.for_narrowed_tokens().of(get(capabilities::capabilities)),
+            )
+            .route(&format!("{ocs}/cloud/user"), Cost::METADATA.for_narrowed_tokens().of(get(user)))
+            .route(
+                &format!("{ocs}/cloud/users/{{id}}"),
+                Cost::METADATA.for_narrowed_tokens().of(get(user)),
+            )
             .route(&format!("{ocs}/core/apppassword"), delete(login::revoke));
     }
     routes
@@ -57,21 +63,30 @@ pub(super) fn routes(search: Arc<SearchSlot>) -> Router<IdentityState> {
 
 fn file_routes() -> Router<IdentityState> {
     Router::new()
-        .route("/index.php/core/preview", Cost::CONTENT.of(get(media::preview)))
-        .route("/index.php/core/preview.png", Cost::CONTENT.of(get(media::preview)))
+        .route(
+            "/index.php/core/preview",
+            Cost::CONTENT.for_narrowed_tokens().of(get(media::preview)),
+        )
+        .route(
+            "/index.php/core/preview.png",
+            Cost::CONTENT.for_narrowed_tokens().of(get(media::preview)),
+        )
         .route(
             "/index.php/apps/files/api/v1/thumbnail/{x}/{y}/{*path}",
-            Cost::CONTENT.of(get(media::thumbnail)),
+            Cost::CONTENT.for_narrowed_tokens().of(get(media::thumbnail)),
         )
         .route(
             "/ocs/v2.php/apps/dav/api/v1/direct",
             Cost::METADATA.of(post(media::create_direct_url)),
         )
         .route("/remote.php/direct/{token}", Cost::CONTENT.of(get(media::stream)))
-        .route("/ocs/v2.php/search/providers", get(unified_search::providers))
+        .route(
+            "/ocs/v2.php/search/providers",
+            Cost::METADATA.for_narrowed_tokens().of(get(unified_search::providers)),
+        )
         .route(
             "/ocs/v2.php/search/providers/files/search",
-            Cost::SEARCH.of(get(unified_search::search)),
+            Cost::SEARCH.for_narrowed_tokens().of(get(unified_search::search)),
         )
         .route(&format!("{SHARING}/sharees"), get(sharing::recipients))
         .route(
