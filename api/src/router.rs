@@ -1,25 +1,32 @@
-//! The whole surface, put together: every route with its specification.
+//! Joins the routes of all protocols, and adds the layers that every request passes.
 
 use std::sync::LazyLock;
 
 use api_dav::dav;
 use api_dav::wopi::{self, WopiState};
+use api_files::state::FileState;
 use api_http::cors::CorsScope;
 use api_http::layer::{self, LayerState, ResponseStyle};
-use api_http::limits::Cost;
+use api_http::routing::Routes;
 use api_identity::state::IdentityState;
 use api_identity::{oidc, scim};
+use api_manage::state::ApiState;
+use api_manage::{link_page, unsubscribe_page, v1};
 use axum::Router;
 use axum::extract::FromRef;
 use axum::middleware::from_fn_with_state;
-use axum::routing::{get, post};
+use axum::routing::get;
 use http::header;
-use utoipa::openapi::OpenApi;
-use utoipa_axum::router::OpenApiRouter;
 
-use crate::state::ApiState;
 use crate::web::WebApp;
-use crate::{link_page, openapi, unsubscribe_page, v1};
+
+/// A test checks that this file matches the routes.
+pub static OPENAPI_DOCUMENT: &str = include_str!("../../deploy/openapi.json");
+
+// Built once per process, because the simulator starts thousands of nodes in one.
+static FILE_ROUTER: LazyLock<Router<FileState>> = LazyLock::new(|| file_routes().into_router());
+static MANAGEMENT_ROUTER: LazyLock<Router<ApiState>> =
+    LazyLock::new(|| management_routes().into_router());
 
 /// The public routes, without the web app.
 pub fn router(state: ApiState) -> Router {
@@ -28,12 +35,13 @@ pub fn router(state: ApiState) -> Router {
 
 /// Everything that the public listener serves.
 pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
-    let routes = ROUTES.clone().route("/api/v1/openapi.json", get(openapi_json));
+    let routes = MANAGEMENT_ROUTER.clone().route("/api/v1/openapi.json", get(openapi_json));
     let (identity, http) = (IdentityState::from_ref(&state), state.http.clone());
     let layer_state = LayerState { state: http, style: response_style };
     let dav = dav::routes(std::sync::Arc::clone(&state.search));
     app.attach(routes)
-        .route("/mcp", Cost::SEMANTIC.for_narrowed_tokens().of(post(v1::mcp::serve)))
+        .merge(v1::mcp::routes())
+        .merge(FILE_ROUTER.clone().with_state(FileState::from_ref(&state)))
         .merge(scim::routes().merge(oidc::routes()).merge(dav).with_state(identity))
         .merge(wopi::routes().with_state(WopiState::from_ref(&state)))
         .merge(link_page::routes())
@@ -42,29 +50,18 @@ pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
         .with_state(state)
 }
 
-/// Made once a process: the simulator starts thousands of nodes in one.
-static ROUTES: LazyLock<Router<ApiState>> = LazyLock::new(|| specified_routes().0);
+/// The REST routes of `api-files`.
+pub fn file_routes() -> Routes<FileState> {
+    api_files::v1::routes().below("/api/v1")
+}
 
-/// Returns the routes and their specification, which takes megabytes and is therefore not kept.
-fn specified_routes() -> (Router<ApiState>, OpenApi) {
-    OpenApiRouter::with_openapi(openapi::head())
-        .merge(v1::service::root_routes())
-        .nest("/api/v1", v1::routes())
-        .split_for_parts()
+/// All other routes of the OpenAPI document.
+pub fn management_routes() -> Routes<ApiState> {
+    v1::service::root_routes().merge(v1::routes().below("/api/v1"))
 }
 
 async fn openapi_json() -> impl axum::response::IntoResponse {
-    ([(header::CONTENT_TYPE, "application/json")], openapi_text())
-}
-
-/// The specification of the routes, without the issuer's, which OpenID Connect specifies.
-pub(crate) fn openapi_text() -> &'static str {
-    static TEXT: LazyLock<String> = LazyLock::new(|| {
-        let (_, mut document) = specified_routes();
-        openapi::complete(&mut document);
-        openapi::text(&document)
-    });
-    &TEXT
+    ([(header::CONTENT_TYPE, "application/json")], OPENAPI_DOCUMENT)
 }
 
 fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {

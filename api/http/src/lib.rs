@@ -24,5 +24,6 @@ pub mod preview;
 pub mod proxy;
 pub mod repeat;
 pub mod request;
+pub mod routing;
 pub mod serve;
 pub mod state;

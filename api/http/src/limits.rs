@@ -10,10 +10,10 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::MethodRouter;
 use http::{Extensions, HeaderName, Method};
-use utoipa_axum::router::UtoipaMethodRouter;
 
 use crate::error::ApiError;
 use crate::proxy::ClientAddress;
+use crate::routing::PathRoutes;
 use crate::state::HttpState;
 
 /// The units that a route counts against rate limits and the `api_units` budget, and the narrowed
@@ -85,11 +85,8 @@ impl Cost {
     }
 
     /// Declares the cost of a route of the OpenAPI document.
-    pub fn of_api<S: Clone + Send + Sync + 'static>(
-        self,
-        (schemas, paths, route): UtoipaMethodRouter<S>,
-    ) -> UtoipaMethodRouter<S> {
-        (schemas, paths, self.of(route))
+    pub fn of_api<S: Clone + Send + Sync + 'static>(self, routes: PathRoutes<S>) -> PathRoutes<S> {
+        PathRoutes { handlers: self.of(routes.handlers), ..routes }
     }
 }
 

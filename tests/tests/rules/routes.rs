@@ -13,7 +13,8 @@ use super::table::{Row, lines};
 
 const METHODS: [&str; 8] = ["get", "head", "post", "put", "patch", "delete", "options", "any"];
 /// The folders below `api` that can define routes.
-const SOURCES: [&str; 4] = ["src", "dav/src", "http/src", "identity/src"];
+const SOURCES: [&str; 6] =
+    ["src", "dav/src", "files/src", "http/src", "identity/src", "manage/src"];
 /// The code that serves several operations on one route, selected by a name in capitals.
 const DISPATCHERS: [(&str, &str); 3] =
     [("dav/mod.rs", "dav"), ("dav/nextcloud/", "nextcloud"), ("wopi/", "wopi")];
@@ -101,10 +102,13 @@ fn arguments(text: &str) -> &str {
     &text[..end.expect("balanced parentheses")]
 }
 
-/// Leaves out tests, and the operator's private socket.
+/// Leaves out tests, the operator's private socket, and the code that registers REST routes.
 fn product_files(path: &Path) -> Vec<PathBuf> {
+    let skipped = ["tests", "socket", "routing"];
     match std::fs::read_dir(path) {
-        _ if path.file_stem().is_some_and(|stem| stem == "tests" || stem == "socket") => Vec::new(),
+        _ if path.file_stem().is_some_and(|stem| skipped.iter().any(|it| stem == *it)) => {
+            Vec::new()
+        }
         Ok(entries) => entries.flatten().flat_map(|entry| product_files(&entry.path())).collect(),
         Err(_) => Vec::from_iter(path.extension().filter(|it| *it == "rs").map(|_| path.into())),
     }

@@ -6,12 +6,14 @@ use crate::finding::{Finding, demand_none, demand_places};
 use crate::source;
 use crate::tree::{self, TextFile};
 
-const PACKAGES: [&str; 8] = [
+const PACKAGES: [&str; 10] = [
     "api",
     "api/dav",
     "api/desktop",
+    "api/files",
     "api/http",
     "api/identity",
+    "api/manage",
     "api/ops",
     "api/search",
     "api/search/engine",

@@ -13,10 +13,15 @@ const TABLE_READS: [&str; 7] = ["get", "has", "all", "scan", "scan_back", "scan_
 const READER_CALLS: [&str; 3] = ["tables.get(", "tables.scan(", "tables.scan_back("];
 
 fn is_handler_code(file: &TextFile) -> bool {
-    let is_test = file.path.contains("/tests/")
-        || file.path.ends_with("/tests.rs")
-        || file.path == "api/src/fixture.rs";
-    let folders = ["api/src/", "api/dav/src/", "api/http/src/", "api/identity/src/"];
+    let is_test = file.path.contains("/tests/") || file.path.ends_with("/tests.rs");
+    let folders = [
+        "api/src/",
+        "api/dav/src/",
+        "api/files/src/",
+        "api/http/src/",
+        "api/identity/src/",
+        "api/manage/src/",
+    ];
     file.is_rust() && folders.iter().any(|folder| file.path.starts_with(folder)) && !is_test
 }
 
@@ -74,7 +79,7 @@ fn a_handler_that_bypasses_operations_is_found() {
         "let rows = all::<Nodes>(tables, &())?;",
         "tables.get(&key)?;",
     ] {
-        demand_places(&check("api/src/v1/a.rs", bypass), &["api/src/v1/a.rs:1"]);
+        demand_places(&check("api/manage/src/v1/a.rs", bypass), &["api/manage/src/v1/a.rs:1"]);
         demand_none(check("api/src/tests/a.rs", bypass));
         demand_none(check("api/ops/src/a.rs", bypass));
     }
@@ -85,6 +90,6 @@ fn a_handler_that_bypasses_operations_is_found() {
         "// table::get",
         "#[cfg(test)]\nmod tests {\n    table::get::<Items>(tables, &key);\n}\n",
     ] {
-        demand_none(check("api/src/v1/a.rs", allowed));
+        demand_none(check("api/manage/src/v1/a.rs", allowed));
     }
 }

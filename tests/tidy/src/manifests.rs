@@ -40,6 +40,19 @@ fn check_member(file: &TextFile) -> Vec<Finding> {
     findings
 }
 
+/// Cargo does not run the unit tests of a library that has `test = false`.
+fn check_unit_tests(manifest: &TextFile, files: &[TextFile]) -> Vec<Finding> {
+    let is_tested = parse(manifest).get("lib").and_then(|lib| lib.get("test")?.as_bool());
+    if is_tested != Some(false) {
+        return Vec::new();
+    }
+    let folder = manifest.path.replace("Cargo.toml", "src/");
+    let (rule, instead) = ("this package runs no unit tests", "write an integration test");
+    let sources = files.iter().filter(|file| file.path.starts_with(&folder));
+    let tests = sources.filter(|file| file.text.contains("#[test]"));
+    tests.map(|file| Finding::new(&file.path, rule, instead)).collect()
+}
+
 fn check_table(root: &TextFile, members: &[TextFile]) -> Vec<Finding> {
     let used: BTreeSet<String> = members
         .iter()
@@ -93,6 +106,19 @@ fn members_inherit_what_is_shared() {
 #[test]
 fn the_workspace_names_what_is_used() {
     demand_none(check_table(&tree::file("Cargo.toml"), &members()));
+}
+
+#[test]
+fn every_unit_test_runs() {
+    demand_none(members().iter().flat_map(|it| check_unit_tests(it, tree::files())).collect());
+}
+
+#[test]
+fn a_unit_test_that_does_not_run_is_found() {
+    let files = ["p/src/a.rs", "p/tests/a.rs"].map(|path| TextFile::planted(path, "#[test]"));
+    let check = |text| check_unit_tests(&TextFile::planted("p/Cargo.toml", text), &files);
+    demand_places(&check("lib.test = false"), &["p/src/a.rs"]);
+    demand_none(check("lib.doctest = false"));
 }
 
 const GOOD: &str = "package = { version.workspace = true, edition.workspace = true, \

@@ -3,6 +3,7 @@
 use api_http::error::ApiError;
 use api_http::extract::path_id;
 use api_http::limits::Cost;
+use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
 use api_identity::state::IdentityState;
 use api_ops::Call;
@@ -15,8 +16,6 @@ use axum::extract::{FromRef, Path, State};
 use axum::response::{IntoResponse, Response};
 use http::header;
 use node_base::{Duration, FileId};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use super::WopiState;
 use super::discovery::AGE_MAX;
@@ -24,12 +23,12 @@ use super::discovery::AGE_MAX;
 /// Editors cannot renew a token, so it lasts a working day.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(10 * 3_600);
 
-pub fn api_routes<S>() -> OpenApiRouter<S>
+pub fn api_routes<S>() -> Routes<S>
 where
     S: AsRef<IdentityState> + Clone + Send + Sync + 'static,
     WopiState: FromRef<S>,
 {
-    OpenApiRouter::new()
+    Routes::default()
         .routes(Cost::LIST.of_api(routes!(get_editor_formats)))
         .routes(routes!(open_in_editor))
 }
@@ -44,7 +43,7 @@ pub(super) fn host_page_url(state: &WopiState, file: FileId) -> String {
 }
 
 /// List the file types of the office editor
-#[utoipa::path(get, path = "/editor/formats", tag = "editor",
+#[route(get, path = "/editor/formats", tag = "editor",
     responses((status = 200, description = "The file types.", body = EditorFormats)))]
 async fn get_editor_formats(
     State(state): State<WopiState>,
@@ -63,7 +62,7 @@ async fn get_editor_formats(
 ///
 /// Requires READ. The editor is read-only without WRITE, or while the file is locked outside the
 /// editor. Responds with 409 if no editor is set up, and 422 if it does not open the file's type.
-#[utoipa::path(post, path = "/files/{id}/editor", tag = "editor",
+#[route(post, path = "/files/{id}/editor", tag = "editor",
     responses((status = 200, description = "The editor session.", body = EditorSession)))]
 async fn open_in_editor(
     State(state): State<WopiState>,

@@ -7,6 +7,7 @@
 
 use api_http::error::ApiError;
 use api_http::extract::Query;
+use api_http::routing::route;
 use api_ops::meta::query::guest;
 use api_types::v1::auth::{AuthConfig, CallbackQuery, TokenRequest};
 use api_types::v1::error::ErrorCode;
@@ -124,7 +125,7 @@ pub(super) async fn authorize(
 /// Finish signing in
 ///
 /// The redirect URI of the web app. Register it with an external identity provider.
-#[utoipa::path(get, path = "/auth/session/callback", tag = "sign-in", security(()),
+#[route(get, path = "/auth/session/callback", tag = "sign-in", security(()),
     params(CallbackQuery),
     responses(
         (status = 303, description = "A redirect to the app, with the session cookies."),
@@ -144,7 +145,7 @@ pub(super) async fn finish_session(
 /// Finish signing in at a tenant's provider
 ///
 /// The redirect URI of the web app for one tenant. Register it with the tenant's identity provider.
-#[utoipa::path(get, path = "/auth/tenants/{id}/callback", tag = "sign-in", security(()),
+#[route(get, path = "/auth/tenants/{id}/callback", tag = "sign-in", security(()),
     params(("id" = String, Path), CallbackQuery),
     responses(
         (status = 303, description = "A redirect to the app, with the session cookies."),

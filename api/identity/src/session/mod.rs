@@ -11,6 +11,7 @@ mod pages;
 
 use api_http::error::ApiError;
 use api_http::extract::Query;
+use api_http::routing::{Routes, route, routes};
 use api_ops::meta::command::audit::ClientInfo;
 use api_types::v1::auth::{TokenRequest, Tokens};
 use api_types::v1::error::ErrorCode;
@@ -21,8 +22,6 @@ use axum::extract::{FromRef, FromRequestParts, State};
 use axum::response::{IntoResponse, Response};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::auth::{RefreshToken, SignInMethod};
 use crate::issuer::{self, ExchangeError};
@@ -35,12 +34,12 @@ pub use cookies::SessionCookies;
 /// built-in issuer would otherwise treat the second use as theft and end the session.
 const RENEWAL_KEY: &str = "browser session";
 
-pub fn routes<S>() -> OpenApiRouter<S>
+pub fn routes<S>() -> Routes<S>
 where
     S: AsRef<IdentityState> + Clone + Send + Sync + 'static,
     IdentityState: FromRef<S>,
 {
-    OpenApiRouter::new()
+    Routes::default()
         .routes(routes!(get_session, end_session))
         .routes(routes!(start_session))
         .routes(routes!(flow::finish_session))
@@ -142,7 +141,7 @@ async fn is_accepted(state: &IdentityState, token: &str) -> Result<bool, ApiErro
 ///
 /// Says whether the request's cookies belong to a signed-in user, and renews them if the access
 /// token has expired.
-#[utoipa::path(get, path = "/auth/session", tag = "sign-in", security(()),
+#[route(get, path = "/auth/session", tag = "sign-in", security(()),
     responses((status = 200, description = "The session's status.", body = SessionStatus)))]
 async fn get_session(
     State(state): State<IdentityState>,
@@ -176,7 +175,7 @@ async fn get_session(
 /// Redirects the browser to the identity provider. After sign-in, it returns to `return_to` with
 /// session cookies, which authenticate requests that have no `Authorization` header. With cookies,
 /// requests other than GET and HEAD need the header `X-Requested-With: ScaiDrive`.
-#[utoipa::path(get, path = "/auth/session/start", tag = "sign-in", security(()),
+#[route(get, path = "/auth/session/start", tag = "sign-in", security(()),
     params(StartSessionQuery, SignInChoice),
     responses(
         (status = 303, description = "A redirect to the sign-in page."),
@@ -194,7 +193,7 @@ async fn start_session(
 }
 
 /// Renew the browser session
-#[utoipa::path(post, path = "/auth/session/refresh", tag = "sign-in", security(()),
+#[route(post, path = "/auth/session/refresh", tag = "sign-in", security(()),
     responses((status = 204, description = "The cookies were renewed.")))]
 async fn refresh_session(
     State(state): State<IdentityState>,
@@ -232,7 +231,7 @@ async fn sign_out(state: &IdentityState, headers: &HeaderMap) -> Result<Option<S
 ///
 /// Removes the cookies and revokes their tokens. If the response has a `Location` header, open
 /// that page to end the session at the identity provider too.
-#[utoipa::path(delete, path = "/auth/session", tag = "sign-in", security(()),
+#[route(delete, path = "/auth/session", tag = "sign-in", security(()),
     responses((status = 204, description = "The browser is signed out.")))]
 async fn end_session(
     State(state): State<IdentityState>,

@@ -1,0 +1,194 @@
+//! The form that a visitor sends to a drop zone.
+
+use std::ops::RangeInclusive;
+
+use api_http::error::ApiError;
+use api_http::form::{Form, Part};
+use api_ops::links::DropZone;
+use api_ops::meta::table::link::Action;
+use api_types::v1::error::{Detail, ErrorCode};
+use api_types::v1::links::{LinkUploadResult, LinkUploadedFile};
+use futures_util::future::BoxFuture;
+
+use super::{Visitor, visit, visitor_error};
+use crate::state::FileState;
+
+/// Parts of one upload form, files and other fields together.
+const FORM_PARTS_MAX: usize = 1_000;
+/// The length of a batch's key. A short one could be guessed by another visitor.
+const BATCH_BYTES: RangeInclusive<usize> = 16..=128;
+
+/// The names that file managers and office programs create for their own use, in lower case. `*`
+/// stands for any text.
+pub const SYSTEM_NAMES: [&str; 13] = [
+    ".ds_store",
+    "._*",
+    ".spotlight-v100",
+    ".temporaryitems",
+    ".trashes",
+    ".fseventsd",
+    ".directory",
+    ".~lock.*#",
+    "~$*",
+    "thumbs.db",
+    "desktop.ini",
+    "$recycle.bin",
+    "system volume information",
+];
+
+fn is_system_name(name: &str) -> bool {
+    let name = name.to_lowercase();
+    SYSTEM_NAMES.iter().any(|pattern| match pattern.split_once('*') {
+        Some((start, end)) => name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
+        None => name == *pattern,
+    })
+}
+
+/// Splits a path into its names, up to the first system name inside a folder. Also returns whether
+/// there was none.
+fn split_path(path: &str) -> (Vec<String>, bool) {
+    let names = path.split('/').filter(|name| !name.is_empty());
+    let kept = names.clone().enumerate().take_while(|(at, name)| *at == 0 || !is_system_name(name));
+    let kept: Vec<String> = kept.map(|(_, name)| name.to_owned()).collect();
+    let is_complete = kept.len() == names.count();
+    (kept, is_complete)
+}
+
+/// Stores the files and folders of a form in a drop zone, one after the other. Those before a
+/// refused one stay stored, and the error says so.
+///
+/// Boxed, so that it is compiled in this package, which is optimised, and not in the link page's.
+#[inline(never)]
+pub fn upload<'a>(
+    state: &'a FileState,
+    visitor: &'a Visitor,
+    key: &'a str,
+    idempotency_key: Option<&'a str>,
+    form: Form,
+) -> BoxFuture<'a, Result<LinkUploadResult, ApiError>> {
+    Box::pin(async move {
+        let visit = visit(state, visitor, key, Action::Upload, None).await?;
+        let mut zone = DropZone::open(visit).map_err(|error| visitor_error(state, error))?;
+        // Visitors share a link's keys, so a short one could also be another visitor's.
+        if let Some(retry_key) = idempotency_key.filter(|it| it.len() >= *BATCH_BYTES.start()) {
+            zone.set_idempotency_key(retry_key)
+                .await
+                .map_err(|error| visitor_error(state, error))?;
+        }
+        let mut receiver = Receiver { state, zone, files: Vec::new(), has_folders: false };
+        match Box::pin(receiver.receive(form)).await {
+            Ok(()) if receiver.files.is_empty() && !receiver.has_folders => {
+                Err(ApiError::invalid("body", &["file"], "is required"))
+            }
+            Ok(()) => Ok(LinkUploadResult { files: receiver.files }),
+            Err(error) => Err(mention_received(error, &receiver.files)),
+        }
+    })
+}
+
+struct Receiver<'a> {
+    state: &'a FileState,
+    zone: DropZone,
+    files: Vec<LinkUploadedFile>,
+    has_folders: bool,
+}
+
+impl Receiver<'_> {
+    async fn receive(&mut self, mut form: Form) -> Result<(), ApiError> {
+        for _ in 0..=FORM_PARTS_MAX {
+            let Some(part) = form.next().await? else { return Ok(()) };
+            let (field, file_name) = (part.name().to_owned(), part.file_name().map(str::to_owned));
+            match (field.as_str(), file_name) {
+                ("sender_name", None) => {
+                    let name = part.text().await?;
+                    self.zone.set_sender(&name).map_err(|it| visitor_error(self.state, it))?;
+                }
+                ("batch", None) => self.set_batch(part.text().await?)?,
+                ("folder", None) => self.add_folder(split_path(&part.text().await?).0).await?,
+                ("nested_file", Some(path)) => match split_path(&path) {
+                    (names, true) => Box::pin(self.add_file(names, part)).await?,
+                    (folders, false) => self.add_folder(folders).await?,
+                },
+                // Some browsers send the whole path of a file that was chosen by itself.
+                (_, Some(path)) => {
+                    let name = path.rsplit(['/', '\\']).next().filter(|name| !name.is_empty());
+                    Box::pin(self.add_file(Vec::from_iter(name.map(str::to_owned)), part)).await?;
+                }
+                (_, None) => {}
+            }
+        }
+        let message = format!("The form exceeds the limit of {FORM_PARTS_MAX} parts.");
+        Err(ApiError::new(ErrorCode::PayloadTooLarge, message))
+    }
+
+    fn set_batch(&mut self, key: String) -> Result<(), ApiError> {
+        if !BATCH_BYTES.contains(&key.len()) {
+            let rule = format!("must have {} to {} bytes", BATCH_BYTES.start(), BATCH_BYTES.end());
+            return Err(ApiError::invalid("body", &["batch"], rule));
+        }
+        self.zone.set_batch(key);
+        Ok(())
+    }
+
+    async fn add_folder(&mut self, names: Vec<String>) -> Result<(), ApiError> {
+        if !names.is_empty() {
+            self.zone.add_folder(names).await.map_err(|error| visitor_error(self.state, error))?;
+            self.has_folders = true;
+        }
+        Ok(())
+    }
+
+    /// An empty file input sends a part without a name, which is skipped.
+    async fn add_file(
+        &mut self,
+        mut names: Vec<String>,
+        mut part: Part<'_>,
+    ) -> Result<(), ApiError> {
+        let (state, path) = (self.state, names.join("/"));
+        let refuse = |error| visitor_error(state, error);
+        let Some(name) = names.pop() else { return Ok(()) };
+        let mut upload = self.zone.upload(names, &name).await.map_err(refuse)?;
+        while let Some(bytes) = part.chunk().await? {
+            upload.push(&bytes).await.map_err(refuse)?;
+        }
+        let size = upload.commit().await.map_err(refuse)?;
+        self.files.push(LinkUploadedFile { name: path, size });
+        Ok(())
+    }
+}
+
+fn mention_received(error: ApiError, files: &[LinkUploadedFile]) -> ApiError {
+    let Some(last) = files.last() else { return error };
+    let received = format!("files up to and including \"{}\" were received", last.name);
+    let (code, message) = match &error.detail {
+        Detail::Sentence(text) => (error.code, format!("{text} The {received}.")),
+        Detail::Fields(fields) => {
+            let text = fields.first().map_or("", |field| field.msg.as_str());
+            (error.code, format!("{text}; the {received}"))
+        }
+    };
+    error.reword(code, message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::split_path;
+
+    #[test]
+    fn a_path_ends_before_a_system_name_inside_a_folder() {
+        for (path, kept, is_complete) in [
+            ("a/b/c.txt", "a/b/c.txt", true),
+            ("/a//b/", "a/b", true),
+            ("Thumbs.db", "Thumbs.db", true),
+            ("a/THUMBS.DB", "a", false),
+            ("a/b/~$letter.docx", "a/b", false),
+            ("a/.Trashes/501/x.txt", "a", false),
+            ("a/.~lock.x.odt#", "a", false),
+            ("a/.~lock.x.odt", "a/.~lock.x.odt", true),
+            ("", "", true),
+        ] {
+            let (names, complete) = split_path(path);
+            assert_eq!((names.join("/").as_str(), complete), (kept, is_complete), "{path}");
+        }
+    }
+}

@@ -1,0 +1,342 @@
+//! Reads a CSV file of users and groups, as spreadsheets and other systems export it.
+
+use std::collections::BTreeMap;
+
+use api_ops::meta::command::account::{ImportRow, ROW_GROUPS_MAX};
+use node_base::limits;
+
+use super::columns::{Column, simplify, truth};
+
+/// The rows of one file.
+pub const ROWS_MAX: usize = 20_000;
+const COLUMNS_MAX: usize = 1_000;
+/// The rows that may precede the header, such as a title or Excel's `sep=;`.
+const PREAMBLE_ROWS_MAX: usize = 20;
+/// The characters of a value that a message repeats.
+const QUOTED_MAX: usize = 80;
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct UserFile {
+    pub ignored_columns: Vec<String>,
+    pub rows: Vec<FileRow>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct FileRow {
+    pub line: u64,
+    pub email: Option<String>,
+    pub content: RowContent,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum RowContent {
+    Import(ImportRow),
+    /// Into the row on this line.
+    Merged(u64),
+    Skipped(String),
+    Invalid(String),
+}
+
+/// A row of the file that is not blank.
+struct Record {
+    line: u64,
+    cells: Vec<String>,
+    /// The last line that a quotation mark without its partner has drawn into the row.
+    runs_to: Option<u64>,
+}
+
+/// Returns the rows, or why the file cannot be read at all.
+pub fn parse(content: &[u8]) -> Result<UserFile, String> {
+    let is_workbook =
+        content.starts_with(b"PK\x03\x04") || content.starts_with(b"\xd0\xcf\x11\xe0");
+    let text = api_charset::decode(content, None).filter(|_| !is_workbook);
+    let text = text.ok_or("The file is not text. In your spreadsheet, save it as CSV.")?;
+    let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\x1a']);
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
+    // Of equally good separators, the last one wins.
+    let headers = [b'|', b'\t', b';', b','].into_iter().filter_map(|it| find_header(&text, it));
+    let header = headers.max_by_key(|(_, _, header)| {
+        header.cells.iter().filter_map(|cell| Column::of_heading(cell)).count()
+    });
+    let (separator, position, header) = header.ok_or(
+        "The file has no header line with a column for the e-mail address. Start it with a line \
+         such as: email,name,groups",
+    )?;
+    if header.cells.len() > COLUMNS_MAX || header.runs_to.is_some() {
+        return Err(format!(
+            "The header on line {} has an unclosed quotation mark or more than {COLUMNS_MAX} \
+             columns.",
+            header.line
+        ));
+    }
+    let columns: Vec<_> = header.cells.iter().map(|cell| Column::of_heading(cell)).collect();
+    let (mut rows, mut by_address) = (Vec::new(), BTreeMap::new());
+    for record in records(&text, separator).skip(position + 1) {
+        // Joined exports repeat their header.
+        if record.cells == header.cells {
+            continue;
+        }
+        if rows.len() == ROWS_MAX {
+            return Err(format!("The file has more than {ROWS_MAX} rows. Import it in parts."));
+        }
+        let row = Cells { columns: &columns, record: &record }.read();
+        push(&mut rows, &mut by_address, row);
+    }
+    if rows.is_empty() {
+        return Err(format!("The file has no rows below its header on line {}.", header.line));
+    }
+    let ignored = header.cells.iter().zip(&columns);
+    let ignored = ignored.filter(|(heading, column)| column.is_none() && !heading.is_empty());
+    Ok(UserFile { ignored_columns: ignored.map(|(heading, _)| shorten(heading)).collect(), rows })
+}
+
+/// Returns the separator, the header's position among the records, and the header.
+fn find_header(text: &str, separator: u8) -> Option<(u8, usize, Record)> {
+    let has_address = |record: &Record| record.cells.iter().any(|cell| cell.contains('@'));
+    let mut best: Option<(usize, usize, Record)> = None;
+    for (position, record) in records(text, separator).enumerate().take(PREAMBLE_ROWS_MAX + 1) {
+        let known = record.cells.iter().filter_map(|cell| Column::of_heading(cell));
+        let known: Vec<Column> = known.collect();
+        if has_address(&record) {
+            // A title may name its author, but below the header an address is data.
+            if best.is_some() {
+                break;
+            }
+        } else if known.iter().any(|column| column.is_key())
+            // A title can be a heading too, as "Groups" is.
+            && best.as_ref().is_none_or(|(most, ..)| known.len() > *most)
+        {
+            best = Some((known.len(), position, record));
+        }
+    }
+    best.map(|(_, position, record)| (separator, position, record))
+}
+
+fn records(text: &str, separator: u8) -> impl Iterator<Item = Record> {
+    let mut builder = csv::ReaderBuilder::new();
+    let mut reader =
+        builder.delimiter(separator).has_headers(false).flexible(true).from_reader(text.as_bytes());
+    let (mut record, mut start, mut line) = (csv::StringRecord::new(), 0, 1);
+    let all = std::iter::from_fn(move || {
+        // Text in memory has neither read errors nor invalid UTF-8.
+        reader.read_record(&mut record).ok().filter(|is_read| *is_read)?;
+        let end = usize::try_from(reader.position().byte()).ok()?;
+        let raw = text.get(start..end)?;
+        let lines = |text: &str| text.matches('\n').count() as u64;
+        // The reader skips empty lines without counting them as a record.
+        let first = line + lines(raw) - lines(raw.trim_start_matches('\n'));
+        let last = first + lines(raw.trim_matches('\n'));
+        let runs_to = (last > first && raw.matches('"').count() % 2 == 1).then_some(last);
+        (start, line) = (end, line + lines(raw));
+        let cells = record.iter().take(COLUMNS_MAX + 1).map(clean).collect();
+        Some(Record { line: first, cells, runs_to })
+    });
+    all.filter(|record| record.cells.iter().any(|cell| !cell.is_empty()))
+}
+
+/// Removes invisible characters, and the quotes that follow a space or make Excel keep a text.
+fn clean(cell: &str) -> String {
+    let cell = cell.replace(['\u{200b}', '\u{200e}', '\u{200f}', '\u{feff}', '\u{ad}'], "");
+    let cell = cell.trim();
+    let inner = cell.strip_prefix("=\"").or(cell.strip_prefix('"'));
+    let inner = inner.and_then(|inner| inner.strip_suffix('"')).filter(|it| !it.contains('"'));
+    inner.unwrap_or(cell).trim().to_owned()
+}
+
+fn shorten(text: &str) -> String {
+    one_line(text).chars().take(QUOTED_MAX).collect()
+}
+
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Adds a row. A list of memberships has one row per group, so rows with one address are merged.
+fn push(rows: &mut Vec<FileRow>, by_address: &mut BTreeMap<String, usize>, mut row: FileRow) {
+    if let (RowContent::Import(new), Some(email)) = (&row.content, &row.email) {
+        let position = *by_address.entry(email.to_lowercase()).or_insert(rows.len());
+        if let Some(FileRow { line, content: RowContent::Import(first), .. }) =
+            rows.get_mut(position)
+        {
+            row.content = match (&first.name, &new.name) {
+                (Some(old), Some(name)) if old != name => RowContent::Invalid(format!(
+                    "line {line} has the same address with another name; correct one of them"
+                )),
+                _ => {
+                    first.name = first.name.take().or_else(|| new.name.clone());
+                    first.is_administrator |= new.is_administrator;
+                    add_groups(&mut first.groups, new.groups.iter().map(String::as_str));
+                    RowContent::Merged(*line)
+                }
+            };
+        }
+    }
+    rows.push(row);
+}
+
+/// Keeps one group beyond the limit, so that the row is refused and not cut short.
+fn add_groups<'a>(groups: &mut Vec<String>, names: impl Iterator<Item = &'a str>) {
+    for name in names.map(one_line).filter(|name| !name.is_empty()) {
+        let folded = name.to_lowercase();
+        if groups.len() <= ROW_GROUPS_MAX && groups.iter().all(|it| it.to_lowercase() != folded) {
+            groups.push(name);
+        }
+    }
+}
+
+/// A record with the meaning of its cells.
+struct Cells<'a> {
+    columns: &'a [Option<Column>],
+    record: &'a Record,
+}
+
+impl Cells<'_> {
+    /// Returns the cells of a kind that are not empty.
+    fn all(&self, wanted: Column) -> impl Iterator<Item = &str> {
+        let cells = self.columns.iter().zip(&self.record.cells);
+        cells
+            .filter(move |(column, cell)| **column == Some(wanted) && !cell.is_empty())
+            .map(|(_, cell)| cell.as_str())
+    }
+
+    /// Returns the value of a kind, on which all its columns must agree.
+    fn one(&self, wanted: Column) -> Result<Option<&str>, String> {
+        let first = self.all(wanted).next();
+        let other =
+            self.all(wanted).find(|it| Some(it.to_lowercase()) != first.map(str::to_lowercase));
+        match first.zip(other) {
+            Some((first, other)) => Err(format!(
+                "two columns of one kind have \"{}\" and \"{}\"; remove one of the columns",
+                shorten(first),
+                shorten(other)
+            )),
+            None => Ok(first),
+        }
+    }
+
+    fn read(&self) -> FileRow {
+        let content = self.content().unwrap_or_else(RowContent::Invalid);
+        let email = match &content {
+            RowContent::Import(row) => row.email.clone(),
+            _ => self.all(Column::Email).chain(self.all(Column::UserName)).next().map(shorten),
+        };
+        FileRow { line: self.record.line, email, content }
+    }
+
+    fn content(&self) -> Result<RowContent, String> {
+        self.check_shape()?;
+        if let Some(reason) = self.reason_to_skip()? {
+            return Ok(RowContent::Skipped(reason));
+        }
+        let email = match self.one(Column::Email)? {
+            Some(email) => Some(email),
+            None => self.one(Column::UserName)?,
+        };
+        let mut row = ImportRow {
+            email: email.map(address).transpose()?,
+            name: self.name()?,
+            is_administrator: self.is_administrator()?,
+            ..ImportRow::default()
+        };
+        add_groups(&mut row.groups, self.all(Column::Group));
+        for list in self.all(Column::Groups) {
+            // A list with another separator keeps the commas in its names.
+            let signs: &[char] =
+                if list.contains([';', '|', '\n']) { &[';', '|', '\n'] } else { &[','] };
+            add_groups(&mut row.groups, list.split(signs));
+        }
+        if row.email.is_none()
+            && (row.groups.is_empty() || row.name.is_some() || row.is_administrator)
+        {
+            return Err("the e-mail address is missing".to_owned());
+        }
+        for text in row.name.iter().chain(&row.email).chain(&row.groups) {
+            if text.contains(char::REPLACEMENT_CHARACTER) {
+                let text = shorten(text);
+                return Err(format!("\"{text}\" has a damaged character; save the file as UTF-8"));
+            }
+            if text.len() > limits::DISPLAY_NAME_MAX {
+                let (text, max) = (shorten(text), limits::DISPLAY_NAME_MAX);
+                return Err(format!("\"{text}…\" is longer than {max} bytes"));
+            }
+        }
+        Ok(RowContent::Import(row))
+    }
+
+    fn check_shape(&self) -> Result<(), String> {
+        if let Some(last) = self.record.runs_to {
+            return Err(format!(
+                "a quotation mark is not closed, so the lines up to {last} were not read"
+            ));
+        }
+        let mut surplus = self.record.cells.iter().skip(self.columns.len());
+        match surplus.find(|cell| !cell.is_empty()) {
+            Some(cell) => Err(format!(
+                "\"{}\" is beyond the last column; put quotation marks around a value that \
+                 contains the separator",
+                shorten(cell)
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// An export lists former colleagues and outsiders too, who must not become users.
+    fn reason_to_skip(&self) -> Result<Option<String>, String> {
+        let mut names = self.all(Column::UserName).chain(self.all(Column::Email));
+        if names.any(|name| name.to_uppercase().contains("#EXT#"))
+            || self.all(Column::UserType).any(|kind| simplify(kind) == "guest")
+        {
+            return Ok(Some("an external account; share a folder to invite a guest".to_owned()));
+        }
+        if let Some(status) = self.all(Column::Status).find(|it| truth(it) != Some(true)) {
+            return Ok(Some(format!("the status is \"{}\", not active", shorten(status))));
+        }
+        for (column, disables) in [(Column::IsEnabled, false), (Column::IsBlocked, true)] {
+            for cell in self.all(column) {
+                let unclear = || format!("\"{}\" must be true or false", shorten(cell));
+                if truth(cell).ok_or_else(unclear)? == disables {
+                    return Ok(Some("the account is disabled".to_owned()));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn name(&self) -> Result<Option<String>, String> {
+        if let Some(name) = self.one(Column::DisplayName)? {
+            return Ok(Some(one_line(name)));
+        }
+        let (first, last) = (self.one(Column::FirstName)?, self.one(Column::LastName)?);
+        let parts = match (first, self.one(Column::Name)?, last) {
+            (Some(first), Some(name), None) if !name.contains(first) => [Some(first), Some(name)],
+            (None, Some(name), Some(last)) if !name.contains(last) => [Some(name), Some(last)],
+            (_, Some(name), _) => [Some(name), None],
+            (first, None, last) => [first, last],
+        };
+        let name = one_line(&parts.into_iter().flatten().collect::<Vec<_>>().join(" "));
+        Ok((!name.is_empty()).then_some(name))
+    }
+
+    fn is_administrator(&self) -> Result<bool, String> {
+        let role = self.one(Column::AdminRole)?.unwrap_or_default();
+        match simplify(role).as_str() {
+            "tenantadmin" => Ok(true),
+            "" | "none" | "user" => Ok(false),
+            _ => Err(format!("admin_role is \"{}\"; use tenant_admin or nothing", shorten(role))),
+        }
+    }
+}
+
+/// Also reads an address as mail programs copy it: `Name <address>` or `mailto:address`.
+fn address(cell: &str) -> Result<String, String> {
+    let inner = cell.strip_suffix('>').and_then(|rest| rest.split_once('<'));
+    let text = inner.map_or(cell, |(_, address)| address.trim());
+    let text = text.strip_prefix("mailto:").unwrap_or(text).trim_start_matches('\'');
+    let is_odd =
+        |sign: char| sign.is_whitespace() || sign.is_control() || "@,;:<>()[]\"\\".contains(sign);
+    let is_plain = |part: &str| !part.contains(is_odd) && part.split('.').all(|it| !it.is_empty());
+    match text.split_once('@') {
+        Some((local, domain)) if is_plain(local) && is_plain(domain) => Ok(text.to_owned()),
+        _ => Err(format!("\"{}\" is not an e-mail address", shorten(cell))),
+    }
+}

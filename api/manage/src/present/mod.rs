@@ -1,0 +1,24 @@
+//! Rows as the contract shows them. Converters only: what a caller may see is decided before.
+
+pub(crate) mod access;
+pub mod audit;
+pub(crate) mod backup;
+pub(crate) mod backup_restore;
+pub(crate) mod budget;
+pub mod cluster;
+pub(crate) mod directory_sync;
+pub mod encryption;
+pub(crate) mod guest;
+pub(crate) mod notice;
+pub mod people;
+pub mod quota;
+pub mod share;
+pub mod sharing;
+
+pub use api_files::present::{change, job, link, permission, rendition, search, seen, sender};
+pub use api_http::present::{attribute, conflict, item};
+
+/// A text that is empty where nobody wrote one.
+pub(crate) fn filled(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.to_owned())
+}

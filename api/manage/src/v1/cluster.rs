@@ -1,0 +1,408 @@
+//! Cluster administration, for super administrators.
+//!
+//! These routes use the same operations as the private socket. A node is not created here: it joins
+//! by itself, with a token from here.
+
+use api_http::answer::{CreatedAs, Done};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, part};
+use api_http::limits::Cost;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::{directory, people, restore};
+use api_ops::meta::table::cluster::Seat;
+use api_ops::meta::{Reader, Refusal, command};
+use api_ops::{Authority, Call, ClusterStatus as Told, OpError};
+use api_types::v1::PageQuery;
+use api_types::v1::cluster::{
+    AdmitNodes, ClusterHealth, ClusterLayout, ClusterStatus, GarbageStatus, JoinTicket, Node,
+    NodeList, NodeState, OpenJoinTokenList, PatchRepair, RemoveNodeQuery, RepairStatus,
+    ScrubStatus,
+};
+use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
+use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
+use axum::Json;
+use axum::extract::{Path, State};
+use node_base::{NodeId, limits};
+
+use crate::admin::cluster::{SECONDS, USES, explain_seat_error, open_join_tokens};
+use crate::admin::health::{HealthReport, assess, blocks_restart};
+use crate::admin::{lost_files, resume};
+use crate::present::cluster as present;
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(routes!(get_status))
+        .routes(Cost::LIST.of_api(routes!(list_nodes)))
+        .routes(routes!(admit_nodes))
+        .routes(Cost::LIST.of_api(routes!(list_join_tokens)))
+        .routes(routes!(revoke_join_token))
+        .routes(routes!(remove_node))
+        .routes(routes!(drain_node))
+        .routes(routes!(promote_node))
+        .routes(routes!(get_health))
+        .routes(routes!(get_layout))
+        .routes(routes!(get_repair, patch_repair))
+        .routes(routes!(get_scrub))
+        .routes(Cost::LIST.of_api(routes!(list_lost_files)))
+        .routes(routes!(get_garbage))
+        .routes(routes!(get_paused))
+        .routes(routes!(resume_integrations))
+}
+
+async fn require_super_admin(state: &ApiState, call: &Call) -> Result<(), OpError> {
+    let judged = state.ops.query(call, |tables, viewer| {
+        people::require_partner_admin(tables, viewer, None)??;
+        Ok(())
+    });
+    judged.await
+}
+
+/// The cluster, for who may see it.
+async fn look(state: &ApiState, call: &Call) -> Result<Told, OpError> {
+    require_super_admin(state, call).await?;
+    state.ops.cluster().cluster_status().await
+}
+
+fn nodes(state: &ApiState, told: &Told) -> Vec<Node> {
+    let last = state.ops.raft_status().last_entry;
+    present::members(told).map(|node| present::node(node, last)).collect()
+}
+
+fn node_id(text: &str) -> Result<NodeId, ApiError> {
+    text.parse().map(NodeId).map_err(|_| ApiError::not_found(Noun::Node))
+}
+
+/// What is refused of a field is said by the name that it has in the body.
+fn of_body(error: OpError, [inner, outer]: [&str; 2]) -> ApiError {
+    match error {
+        OpError::Refused(Refusal::Invalid { field, reason }) if field == [inner] => {
+            ApiError::invalid("body", &[outer], reason.to_string())
+        }
+        error => error.into(),
+    }
+}
+
+/// Reports a rejected change to a node as an error in the path, which named the node.
+async fn check_seat_change(
+    state: &ApiState,
+    node: NodeId,
+    result: Result<(), OpError>,
+) -> Result<(), ApiError> {
+    let Err(error) = result else { return Ok(()) };
+    Err(ApiError::invalid("path", &["id"], explain_seat_error(state, node, error).await?))
+}
+
+/// Get the cluster's status
+///
+/// Returns the view of the node that serves the request. With `consistency=stale` it also responds
+/// without a quorum. `status` is `degraded` while a repair scan is pending. It covers nodes, keys
+/// and data, so a rolling restart can wait for it. `/cluster/health` covers everything.
+#[route(get, path = "/cluster/status", operation_id = "get_cluster_status", tag = "cluster",
+    responses((status = 200, description = "The cluster's status.", body = ClusterStatus)))]
+async fn get_status(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<ClusterStatus>, ApiError> {
+    let told = look(&state, &call).await?;
+    let committed = state.ops.committed_entry().await;
+    let raft = state.ops.raft_status();
+    let nodes = nodes(&state, &told);
+    let up = nodes.iter().filter(|node| node.state == NodeState::Up).count();
+    let repair = present::repair(&told);
+    let sum = |of: fn(&api_types::v1::cluster::NodeDrives) -> u64| {
+        nodes.iter().filter_map(|node| node.drives.as_ref()).map(of).sum()
+    };
+    let is_whole = up == nodes.len()
+        && repair.silent_node_ids.is_empty()
+        && !repair.nodes.iter().any(|node| node.is_survey_wanted)
+        && [repair.shards_to_repair, repair.lost_chunks, repair.chunks_to_recode] == [0; 3]
+        && !blocks_restart(&health(&state).await?.problems);
+    Ok(Json(ClusterStatus {
+        status: match (raft.leader, is_whole) {
+            (None, _) => ClusterHealth::Unavailable,
+            (_, true) => ClusterHealth::Healthy,
+            (_, false) => ClusterHealth::Degraded,
+        },
+        node_id: raft.node.0,
+        version: state.release.version.clone(),
+        level: told.level,
+        leader_id: raft.leader.map(|leader| leader.0),
+        term: raft.term,
+        commit_index: committed,
+        apply_index: raft.applied_entry,
+        log_bytes: raft.log_bytes,
+        nodes: nodes.len() as u64,
+        nodes_up: up as u64,
+        voters: raft.voters.all().len() as u64,
+        epoch: told.epoch(),
+        layouts: told.maps.len() as u64,
+        profile: told.profile.map(|profile| profile.to_string()),
+        total_bytes: sum(|drives| drives.total_bytes),
+        free_bytes: sum(|drives| drives.free_bytes),
+        live_bytes: sum(|drives| drives.live_bytes),
+        shards_to_repair: repair.shards_to_repair,
+        lost_chunks: repair.lost_chunks,
+    }))
+}
+
+/// List nodes
+///
+/// Removed nodes are not listed.
+#[route(get, path = "/cluster/nodes", operation_id = "list_nodes", tag = "cluster",
+    params(PageQuery),
+    responses((status = 200, description = "A page of nodes.", body = NodeList)))]
+async fn list_nodes(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<PageQuery>,
+) -> Result<Json<NodeList>, ApiError> {
+    let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
+    let told = look(&state, &call).await?;
+    let (nodes, total) = part(nodes(&state, &told), bounds);
+    Ok(Json(NodeList { nodes, total }))
+}
+
+/// Create a join token
+///
+/// Returns a token and the addresses to use it with: run `scaidrived join --via ADDRESS --token
+/// TOKEN` on the new machine. The cluster stores only the token's hash.
+#[route(post, path = "/cluster/nodes", operation_id = "admit_nodes", tag = "cluster",
+    request_body = AdmitNodes,
+    responses((status = 201, description = "The join token and addresses.", body = JoinTicket)))]
+async fn admit_nodes(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, wish): AuthenticatedJson<AdmitNodes>,
+) -> Result<CreatedAs<Json<JoinTicket>>, ApiError> {
+    let (seconds, uses) = (wish.expires_in_seconds.unwrap_or(SECONDS), wish.uses.unwrap_or(USES));
+    let token = state.ops.cluster().invite(Authority::User(&call), seconds, uses).await;
+    let token = token.map_err(|error| of_body(error, ["seconds", "expires_in_seconds"]))?;
+    let via = state.ops.cluster().addresses().await?;
+    Ok(CreatedAs(Json(JoinTicket { token, expires_in_seconds: seconds, uses, via })))
+}
+
+/// List the open join tokens
+#[route(get, path = "/cluster/join-tokens", tag = "cluster",
+    responses((status = 200, description = "The join tokens.", body = OpenJoinTokenList)))]
+async fn list_join_tokens(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<OpenJoinTokenList>, ApiError> {
+    require_super_admin(&state, &call).await?;
+    Ok(Json(open_join_tokens(&state).await?))
+}
+
+/// Revoke a join token
+///
+/// Nodes that have joined with it stay in the cluster.
+#[route(delete, path = "/cluster/join-tokens/{id}", tag = "cluster",
+    params(("id" = String, Path)),
+    responses((status = 204, description = "The join token was revoked.")))]
+async fn revoke_join_token(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    state.ops.propose(&call, command::cluster::RevokeJoinToken { id }).await?;
+    Ok(Done)
+}
+
+/// Drain a node
+///
+/// Moves the node's data to the other nodes. It can be removed once `is_needed` is false.
+#[route(post, path = "/cluster/nodes/{id}/drain", operation_id = "drain_node",
+    tag = "cluster", params(("id" = u64, Path)),
+    responses((status = 200, description = "The draining node.", body = Node)))]
+async fn drain_node(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<Node>, ApiError> {
+    set_seat(&state, &call, node_id(&id)?, Seat::Drains).await
+}
+
+/// Promote a node
+///
+/// Lets the node vote and store data again, which cancels a drain.
+#[route(post, path = "/cluster/nodes/{id}/promote", operation_id = "promote_node",
+    tag = "cluster", params(("id" = u64, Path)),
+    responses((status = 200, description = "The promoted node.", body = Node)))]
+async fn promote_node(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<Node>, ApiError> {
+    set_seat(&state, &call, node_id(&id)?, Seat::MayVote).await
+}
+
+/// Get the cluster's health
+///
+/// Returns a verdict, the failures that the cluster still tolerates, and what to do next. With
+/// `consistency=stale` it also responds without a quorum.
+#[route(get, path = "/cluster/health", operation_id = "get_cluster_health", tag = "cluster",
+    responses((status = 200, description = "The cluster's health.", body = HealthReport)))]
+async fn get_health(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<HealthReport>, ApiError> {
+    require_super_admin(&state, &call).await?;
+    health(&state).await.map(Json)
+}
+
+async fn health(state: &ApiState) -> Result<HealthReport, ApiError> {
+    let Json(status) = Box::pin(crate::admin::status::status(state)).await?;
+    Ok(assess(&status, ""))
+}
+
+async fn set_seat(
+    state: &ApiState,
+    call: &Call,
+    node: NodeId,
+    seat: Seat,
+) -> Result<Json<Node>, ApiError> {
+    let command = command::cluster::SetSeat { node, seat };
+    check_seat_change(state, node, state.ops.propose(call, command).await).await?;
+    let told = look(state, call).await?;
+    let mut nodes = nodes(state, &told).into_iter();
+    let node = nodes.find(|shown| shown.id == node.0);
+    Ok(Json(node.ok_or_else(|| ApiError::not_found(Noun::Node))?))
+}
+
+/// Remove a node
+///
+/// Removal is permanent: the other nodes reject the node, and its number is never reused. Responds
+/// with 422 while the node still holds needed data, unless `force` is set.
+#[route(delete, path = "/cluster/nodes/{id}", operation_id = "remove_node",
+    tag = "cluster", params(("id" = u64, Path), RemoveNodeQuery),
+    responses((status = 204, description = "The node was removed.")))]
+async fn remove_node(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<RemoveNodeQuery>,
+) -> Result<Done, ApiError> {
+    let node = node_id(&id)?;
+    let removed = if query.force {
+        state.ops.propose(&call, command::cluster::SetSeat { node, seat: Seat::Removed }).await
+    } else {
+        state.ops.propose(&call, command::cluster::RemoveDrained { node }).await
+    };
+    check_seat_change(&state, node, removed).await?;
+    state.ops.cluster().wait_until_unseated(node).await?;
+    Ok(Done)
+}
+
+/// Get the drive layout
+///
+/// Lists the drives of every active layout. Several are active while rebalancing.
+#[route(get, path = "/cluster/layout", operation_id = "get_layout", tag = "cluster",
+    responses((status = 200, description = "The active layouts.", body = ClusterLayout)))]
+async fn get_layout(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<ClusterLayout>, ApiError> {
+    let asked = state.ops.query(&call, |tables: &dyn Reader, viewer| {
+        people::require_partner_admin(tables, viewer, None)??;
+        Ok(directory::layouts(tables)?)
+    });
+    let maps = asked.await?;
+    let layouts: Vec<_> = maps.iter().rev().map(present::layout).collect();
+    let epoch = layouts.first().map_or(0, |newest| newest.epoch);
+    Ok(Json(ClusterLayout { epoch, layouts }))
+}
+
+/// Get the repair status
+#[route(get, path = "/cluster/repair", operation_id = "get_repair", tag = "cluster",
+    responses((status = 200, description = "The repair status.", body = RepairStatus)))]
+async fn get_repair(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<RepairStatus>, ApiError> {
+    Ok(Json(present::repair(&look(&state, &call).await?)))
+}
+
+/// Set the repair rate limit
+///
+/// Takes effect on every node within seconds, also for running work. The limit covers rebuilding,
+/// rebalancing and re-encoding.
+#[route(patch, path = "/cluster/repair", operation_id = "patch_repair", tag = "cluster",
+    request_body = PatchRepair,
+    responses((status = 200, description = "The repair status.", body = RepairStatus)))]
+async fn patch_repair(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, wish): AuthenticatedJson<PatchRepair>,
+) -> Result<Json<RepairStatus>, ApiError> {
+    if let Some(bytes_per_second) = wish.bytes_per_second_max.into_option() {
+        let set = command::cluster::SetRepairRate { bytes_per_second };
+        let agreed = state.ops.propose(&call, set).await;
+        agreed.map_err(|error| of_body(error, ["bytes_per_second", "bytes_per_second_max"]))?;
+    }
+    Ok(Json(present::repair(&look(&state, &call).await?)))
+}
+
+/// Get the scrub status
+#[route(get, path = "/cluster/scrub", operation_id = "get_scrub", tag = "cluster",
+    responses((status = 200, description = "The scrub status.", body = ScrubStatus)))]
+async fn get_scrub(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<ScrubStatus>, ApiError> {
+    Ok(Json(present::scrub(&look(&state, &call).await?)))
+}
+
+/// Get the garbage collection status
+#[route(get, path = "/cluster/gc", operation_id = "get_garbage", tag = "cluster",
+    responses((status = 200, description = "The garbage figures.", body = GarbageStatus)))]
+async fn get_garbage(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<GarbageStatus>, ApiError> {
+    Ok(Json(present::garbage(&look(&state, &call).await?)))
+}
+
+/// List paused integrations
+///
+/// A cluster that was restored from a backup contacts no file server, webhook, SIEM sink or mail
+/// server, and deletes nothing by age, until it is resumed. Tenant administrators can read this.
+#[route(get, path = "/admin/paused-integrations", operation_id = "get_paused_integrations",
+    tag = "cluster",
+    responses((status = 200, description = "What is paused.", body = PausedIntegrations)))]
+async fn get_paused(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<PausedIntegrations>, ApiError> {
+    let paused = state.ops.query(&call, restore::paused_for).await?;
+    Ok(Json(PausedIntegrations { paused: resume::names(&paused), backup_warning: None }))
+}
+
+/// Resume integrations after a restore
+///
+/// Applies to all tenants and cannot be undone. Do not resume a test copy of a running cluster.
+#[route(post, path = "/cluster/resume", operation_id = "resume_integrations",
+    tag = "cluster", request_body = ResumeIntegrations,
+    responses((status = 200, description = "What is still paused.", body = PausedIntegrations)))]
+async fn resume_integrations(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, request): AuthenticatedJson<ResumeIntegrations>,
+) -> Result<Json<PausedIntegrations>, ApiError> {
+    require_super_admin(&state, &call).await?;
+    resume::resume_as(&state, Authority::User(&call), &request).await
+}
+
+/// List lost files
+///
+/// Returns the file versions of all tenants that contain a lost chunk, including old versions,
+/// trash and unresolved conflicts. Follow `next_cursor` until it is null.
+#[route(get, path = "/cluster/lost-files", operation_id = "list_lost_files", tag = "cluster",
+    params(LostFilesQuery),
+    responses((status = 200, description = "A page of lost files.", body = LostFileList)))]
+async fn list_lost_files(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<LostFilesQuery>,
+) -> Result<Json<LostFileList>, ApiError> {
+    require_super_admin(&state, &call).await?;
+    lost_files::list(&state, query).await
+}

@@ -1,0 +1,112 @@
+//! Handlers for sync conflicts.
+
+use api_http::answer::Tagged;
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, device, id, path_id};
+use api_http::limits::Cost;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::Authenticated;
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::sync::{self, ConflictFilter};
+use api_ops::meta::table::conflict::Conflicts;
+use api_ops::meta::{command, table};
+use api_types::v1::conflicts::{Conflict, ConflictList, ConflictsQuery, ResolveQuery};
+use api_types::v1::download::DispositionQuery;
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::response::Response;
+use http::{HeaderMap, Method};
+use node_base::{ConflictId, limits};
+
+use crate::present;
+use crate::present::conflict::strategy_row;
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(content)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(resolve)))
+}
+
+/// List conflicts
+///
+/// Returns the conflicts of one share, or of all shares that the caller can see, newest first.
+#[route(
+    get, path = "/sync/conflicts", operation_id = "list_conflicts", tag = "sync",
+    params(ConflictsQuery),
+    responses((status = 200, description = "A page of conflicts.", body = ConflictList)),
+)]
+async fn list(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(asked): Query<ConflictsQuery>,
+) -> Result<Json<ConflictList>, ApiError> {
+    let share = asked.share_id.as_deref();
+    let share = share.map(|share| id("query", "share_id", share)).transpose()?;
+    let device = asked.device_id.as_deref();
+    let device = device.map(|text| self::device("query", text)).transpose()?;
+    let (offset, limit) = bounds(asked.limit, asked.offset, limits::PAGE_MAX)?;
+    let include_resolved = asked.include_resolved;
+    let page = state
+        .ops
+        .query(&call, move |tables, viewer| {
+            let device = device.as_ref();
+            let which = ConflictFilter { device, include_resolved, offset, limit };
+            sync::conflicts(tables, viewer, share, &which)
+        })
+        .await?;
+    let tenant = call.tenant();
+    let conflicts = page.items.iter().map(|(id, row)| present::conflict(tenant, *id, row));
+    Ok(Json(ConflictList { conflicts: conflicts.collect(), total: page.total }))
+}
+
+/// Download the client's side of a conflict
+///
+/// Responds with 404 if the conflict holds no content, as after it is resolved.
+#[route(
+    get, path = "/sync/conflicts/{id}/content", operation_id = "get_conflict_content", tag = "sync",
+    params(("id" = String, Path), DispositionQuery),
+    responses(
+        (status = 200, content_type = "application/octet-stream", description = "The content."),
+        (status = 206, content_type = "application/octet-stream", description = "The ranges.")),
+)]
+async fn content(
+    State(state): State<ApiState>,
+    method: Method,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+    Query(DispositionQuery { disposition }): Query<DispositionQuery>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    let open = state.ops.files(&call).open_conflict(path_id(&text, Noun::Conflict)?).await?;
+    api_http::download::serve(&state, &open, &method, &headers, disposition).await
+}
+
+/// Resolve a conflict
+#[route(
+    post, path = "/sync/conflicts/{id}/resolve", operation_id = "resolve_conflict", tag = "sync",
+    params(("id" = String, Path), ResolveQuery),
+    responses((status = 200, description = "The resolved conflict.", body = Conflict)),
+)]
+async fn resolve(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+    Query(asked): Query<ResolveQuery>,
+) -> Result<Tagged<Json<Conflict>>, ApiError> {
+    let conflict = path_id(&text, Noun::Conflict)?;
+    let strategy = strategy_row(asked.resolution);
+    let command = command::sync::ResolveConflict { conflict, strategy };
+    let resolved = ApiError::if_exists("The conflict was already resolved with another strategy.");
+    let id: ConflictId = state.ops.propose(&call, command).await.map_err(resolved)?;
+    let (row, mark) = state
+        .ops
+        .query(&call, move |tables, viewer| {
+            let row = sync::conflict(tables, viewer, id)?;
+            let mark = table::mark::<Conflicts>(&row)?;
+            Ok((row, mark))
+        })
+        .await?;
+    Ok(Tagged(mark, Json(present::conflict(call.tenant(), id, &row))))
+}

@@ -1,0 +1,106 @@
+//! Handlers for the sync from Active Directory or LDAP.
+
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::Call;
+use api_ops::meta::command::directory_sync::{Remove, Request};
+use api_ops::meta::query::directory_sync as query;
+use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, SyncMode};
+use api_types::v1::directory_sync::{
+    DirectorySync, DirectorySyncMode, DirectorySyncSettings, DirectoryType, StartDirectorySync,
+};
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+
+use crate::present;
+use crate::state::ApiState;
+
+const INTERVAL_MINUTES_DEFAULT: u32 = 60;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(routes!(get_directory, set_directory, remove_directory))
+        .routes(routes!(sync_directory))
+}
+
+async fn show(state: &ApiState, call: &Call) -> Result<Tagged<Json<DirectorySync>>, ApiError> {
+    let view = state.ops.query(call, query::get).await?;
+    Ok(Tagged(view.mark, Json(present::directory_sync::directory(*view, state.world.wall()))))
+}
+
+/// Get the directory and the state of its sync
+#[route(get, path = "/admin/directory", tag = "people",
+    responses((status = 200, description = "The directory.", body = DirectorySync)))]
+async fn get_directory(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Tagged<Json<DirectorySync>>, ApiError> {
+    show(&state, &call).await
+}
+
+/// Connect a directory, or replace its settings
+///
+/// A sync starts at once, unless `sync_interval_minutes` is 0. The server must have a public
+/// address, or one that the operator has allowed.
+#[route(put, path = "/admin/directory", tag = "people", request_body = DirectorySyncSettings,
+    responses((status = 200, description = "The directory.", body = DirectorySync)))]
+async fn set_directory(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, new): AuthenticatedJson<DirectorySyncSettings>,
+) -> Result<Tagged<Json<DirectorySync>>, ApiError> {
+    let settings = Box::new(DirectorySettings {
+        kind: match new.kind {
+            DirectoryType::ActiveDirectory => DirectoryKind::ActiveDirectory,
+            DirectoryType::Ldap => DirectoryKind::Ldap,
+        },
+        url: new.url,
+        ca_certificate: new.ca_certificate,
+        bind_dn: new.bind_dn,
+        base_dn: new.base_dn,
+        user_base_dn: new.user_base_dn,
+        user_filter: new.user_filter,
+        group_base_dn: new.group_base_dn,
+        group_filter: new.group_filter,
+        email_attribute: new.email_attribute,
+        link_existing_groups: new.link_existing_groups,
+        interval_minutes: new.sync_interval_minutes.unwrap_or(INTERVAL_MINUTES_DEFAULT),
+    });
+    let password = new.password.map(|password| password.0);
+    Box::pin(state.directory.configure(&call, settings, password)).await?;
+    show(&state, &call).await
+}
+
+/// Disconnect the directory
+///
+/// Users and groups stay as they are. Connectors no longer find them by SID.
+#[route(delete, path = "/admin/directory", tag = "people",
+    responses((status = 204, description = "No directory is connected.")))]
+async fn remove_directory(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    state.ops.propose(&call, Remove {}).await?;
+    Ok(Done)
+}
+
+/// Start a directory sync
+///
+/// The result is in the directory's `last_run` once its status is no longer `syncing`.
+#[route(post, path = "/admin/directory/sync", tag = "people",
+    request_body = StartDirectorySync,
+    responses((status = 202, description = "The directory.", body = DirectorySync)))]
+async fn sync_directory(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, start): AuthenticatedJson<StartDirectorySync>,
+) -> Result<(StatusCode, Json<DirectorySync>), ApiError> {
+    let mode = match start.mode {
+        DirectorySyncMode::Normal => SyncMode::Normal,
+        DirectorySyncMode::DryRun => SyncMode::DryRun,
+        DirectorySyncMode::ConfirmRemovals => SyncMode::ConfirmRemovals,
+    };
+    state.ops.propose(&call, Request { mode }).await?;
+    Ok((StatusCode::ACCEPTED, show(&state, &call).await?.1))
+}

@@ -1,0 +1,162 @@
+//! Handlers with which administrators manage guests.
+
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, path_id};
+use api_http::limits::Cost;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command::guest::{ConvertGuest, SetGuestPolicy, SetSponsor};
+use api_ops::meta::command::people::DeleteUser;
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::credential::require_admin;
+use api_ops::meta::query::guest::{self, GuestFilter, GuestView};
+use api_ops::meta::table::guest::GuestPolicy as PolicyRow;
+use api_ops::{Call, OpError};
+use api_types::v1::admin::User;
+use api_types::v1::guests::{Guest, GuestList, GuestPolicy, GuestsQuery, PatchGuest};
+use axum::Json;
+use axum::extract::{Path, State};
+use node_base::{UserId, limits};
+
+use crate::present;
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(Cost::LIST.of_api(routes!(list_guests)))
+        .routes(routes!(get_guest, update_guest, delete_guest))
+        .routes(routes!(convert_guest))
+        .routes(routes!(get_guest_policy, set_guest_policy))
+}
+
+fn sponsor_id(place: &str, text: &str) -> Result<UserId, ApiError> {
+    text.parse().map_err(|_| ApiError::invalid(place, &["sponsor_id"], "must be the id of a user"))
+}
+
+async fn find(state: &ApiState, call: &Call, id: UserId) -> Result<Box<GuestView>, OpError> {
+    let found = state.ops.query(call, move |tables, viewer| {
+        require_admin(viewer)?;
+        Ok(Box::new(guest::get(tables, viewer.now(), (viewer.tenant(), id))?))
+    });
+    found.await
+}
+
+/// List guests
+#[route(get, path = "/admin/guests", tag = "people", params(GuestsQuery),
+    responses((status = 200, description = "A page of guests.", body = GuestList)))]
+async fn list_guests(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<GuestsQuery>,
+) -> Result<Json<GuestList>, ApiError> {
+    let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
+    let filter = GuestFilter {
+        search: query.search,
+        sponsor: query.sponsor_id.map(|id| sponsor_id("query", &id)).transpose()?,
+        status: query.status.map(present::guest::status_row),
+    };
+    let page = state.ops.query(&call, move |tables, viewer| {
+        require_admin(viewer)?;
+        guest::list(tables, viewer.now(), viewer.tenant(), &filter, bounds)
+    });
+    let page = page.await?;
+    let guests = page.items.into_iter().map(present::guest::guest).collect();
+    Ok(Json(GuestList { guests, total: page.total }))
+}
+
+/// Get a guest
+#[route(get, path = "/admin/guests/{id}", tag = "people",
+    responses((status = 200, description = "The guest.", body = Guest)))]
+async fn get_guest(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<Guest>, ApiError> {
+    Ok(Json(present::guest::guest(*find(&state, &call, path_id(&id, Noun::Guest)?).await?)))
+}
+
+/// Change a guest's sponsor
+///
+/// The files that the guest owns count against the new sponsor's quota, even if they exceed it.
+#[route(patch, path = "/admin/guests/{id}", tag = "people", request_body = PatchGuest,
+    responses((status = 200, description = "The updated guest.", body = Guest)))]
+async fn update_guest(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchGuest>,
+) -> Result<Json<Guest>, ApiError> {
+    let (guest, sponsor) = (path_id(&id, Noun::Guest)?, sponsor_id("body", &patch.sponsor_id)?);
+    state.ops.propose(&call, SetSponsor { guest, sponsor }).await?;
+    Ok(Json(present::guest::guest(*find(&state, &call, guest).await?)))
+}
+
+/// Remove a guest
+///
+/// Its access ends at once. Its files and comments are kept. A later invitation of the address
+/// creates a new guest.
+#[route(delete, path = "/admin/guests/{id}", tag = "people",
+    responses((status = 204, description = "The guest was removed.")))]
+async fn delete_guest(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(mut call): Authenticated,
+) -> Result<Done, ApiError> {
+    let user = path_id(&id, Noun::Guest)?;
+    match find(&state, &Call::new(call.actor.clone()), user).await {
+        Ok(view) => {
+            // A guest that is converted meanwhile must not be deleted.
+            call.if_revision.get_or_insert_with(|| vec![view.user.revision]);
+            state.ops.propose(&call, DeleteUser { user }).await?;
+        }
+        Err(error) => state.ops.answered_before::<(), _>(&call, error).await?,
+    }
+    Ok(Done)
+}
+
+/// Convert a guest to a full user
+///
+/// The user keeps the id and the grants, gets a personal share, and is part of `everyone`. Its
+/// sessions, password and app passwords end.
+#[route(post, path = "/admin/guests/{id}/convert", tag = "people",
+    responses((status = 200, description = "The user.", body = User)))]
+async fn convert_guest(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Tagged<Json<User>>, ApiError> {
+    let guest = path_id(&id, Noun::Guest)?;
+    state.ops.propose(&call, ConvertGuest { guest }).await?;
+    Ok(super::users::shown(&state, &call, guest).await?)
+}
+
+/// Get the tenant's limits for guests
+#[route(get, path = "/admin/tenant/guest-policy", tag = "people",
+    responses((status = 200, description = "The limits.", body = GuestPolicy)))]
+async fn get_guest_policy(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<GuestPolicy>, ApiError> {
+    let policy = state.ops.query(&call, |tables, viewer| {
+        require_admin(viewer)?;
+        Ok(guest::policy(tables, viewer.tenant())?)
+    });
+    let PolicyRow { idle_days, invitations_per_sponsor, invitations_per_tenant } = policy.await?;
+    Ok(Json(GuestPolicy { idle_days, invitations_per_sponsor, invitations_per_tenant }))
+}
+
+/// Set the tenant's limits for guests
+///
+/// A shorter idle period also applies to existing guests, within about an hour.
+#[route(put, path = "/admin/tenant/guest-policy", tag = "people",
+    request_body = GuestPolicy,
+    responses((status = 200, description = "The saved limits.", body = GuestPolicy)))]
+async fn set_guest_policy(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, body): AuthenticatedJson<GuestPolicy>,
+) -> Result<Json<GuestPolicy>, ApiError> {
+    let GuestPolicy { idle_days, invitations_per_sponsor, invitations_per_tenant } = body;
+    let policy = PolicyRow { idle_days, invitations_per_sponsor, invitations_per_tenant };
+    state.ops.propose(&call, SetGuestPolicy { policy }).await?;
+    Ok(Json(body))
+}

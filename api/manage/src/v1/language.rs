@@ -1,0 +1,56 @@
+//! Handlers for the signed-in user's language.
+
+use api_http::error::ApiError;
+use api_http::language::Language;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command;
+use api_ops::meta::query::second_factor::require_holder;
+use api_ops::meta::query::{level, people};
+use api_types::v1::language::{MyLanguage, SetLanguage};
+use axum::Json;
+use axum::extract::State;
+
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default().routes(routes!(get_my_language, set_my_language))
+}
+
+/// Get the caller's language
+#[route(get, path = "/users/me/language", tag = "users",
+    responses((status = 200, description = "The saved language.", body = MyLanguage)))]
+async fn get_my_language(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<MyLanguage>, ApiError> {
+    let (tenant, user) = (call.tenant(), call.user());
+    let read = state.ops.query(&call, move |tables, viewer| {
+        let row = people::language(tables, tenant, user)?;
+        let can_change = require_holder(viewer).is_ok() && level::agreed(tables)? >= 3;
+        Ok(MyLanguage { language: row.chosen, browser_language: row.browser, can_change })
+    });
+    Ok(Json(read.await?))
+}
+
+/// Set the caller's language
+///
+/// The web app and mail follow it. The messages of this API are always in English.
+#[route(put, path = "/users/me/language", tag = "users", request_body = SetLanguage,
+    responses((status = 200, description = "The saved language.", body = MyLanguage)))]
+async fn set_my_language(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, body): AuthenticatedJson<SetLanguage>,
+) -> Result<Json<MyLanguage>, ApiError> {
+    let SetLanguage { language, browser_language } = body;
+    let tags = Language::CHOICES.map(Language::tag);
+    for (field, tag) in [("language", &language), ("browser_language", &browser_language)] {
+        if tag.as_deref().is_some_and(|tag| !tags.contains(&tag)) {
+            let message = format!("must be null or one of {}", tags.join(", "));
+            return Err(ApiError::invalid("body", &[field], message));
+        }
+    }
+    let (chosen, browser) = (language.clone(), browser_language.clone());
+    state.ops.propose(&call, command::people::SetLanguage { chosen, browser }).await?;
+    Ok(Json(MyLanguage { language, browser_language, can_change: true }))
+}

@@ -1,0 +1,139 @@
+//! Version 1 of the API: one module per topic, each with its routes.
+
+mod access;
+mod account_links;
+mod accounts;
+mod activity;
+mod admin;
+mod app_passwords;
+mod attributes;
+mod audit;
+mod auth;
+mod backup_restores;
+mod backups;
+mod budgets;
+mod cluster;
+mod comments;
+mod conflicts;
+mod connectors;
+mod content_rules;
+mod cors;
+mod devices;
+mod directory_sync;
+mod encryption;
+mod groups;
+mod guests;
+mod invitations;
+mod jobs;
+mod language;
+mod legal_holds;
+mod links;
+mod locks;
+pub mod mcp;
+mod me;
+mod names;
+mod notices;
+mod offboarding;
+mod passwords;
+mod permissions;
+mod predecessors;
+mod providers;
+mod quotas;
+mod renditions;
+mod restores;
+mod retention;
+mod scaikey;
+mod second_factor;
+pub mod service;
+mod service_accounts;
+mod shared_items;
+mod shares;
+mod sharing;
+mod signed_in_devices;
+mod tenant_deletions;
+mod tenant_sign_in;
+mod tenants;
+mod transfer;
+mod transfers;
+mod trash;
+mod unreadable;
+mod users;
+mod vector_policies;
+mod versions;
+mod webhooks;
+
+use api_http::routing::Routes;
+
+use crate::state::ApiState;
+
+/// This package's routes, relative to `/api/v1`.
+pub fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .merge(service::routes())
+        .merge(cluster::routes())
+        .merge(backup_restores::routes())
+        .merge(backups::routes())
+        .merge(encryption::routes())
+        .merge(auth::routes())
+        .merge(api_identity::session::routes())
+        .merge(passwords::routes())
+        .merge(second_factor::routes())
+        .merge(language::routes())
+        .merge(app_passwords::routes())
+        .merge(service_accounts::routes())
+        .merge(names::routes())
+        .merge(me::routes())
+        .merge(notices::routes())
+        .merge(admin::routes())
+        .merge(tenants::routes())
+        .merge(tenant_deletions::routes())
+        .merge(scaikey::routes())
+        .merge(users::routes())
+        .merge(account_links::routes())
+        .merge(accounts::routes())
+        .merge(groups::routes())
+        .merge(guests::routes())
+        .merge(shares::routes())
+        .merge(invitations::routes())
+        .merge(sharing::routes())
+        .merge(permissions::routes())
+        .merge(access::routes())
+        .merge(quotas::routes())
+        .merge(budgets::routes())
+        .merge(providers::routes())
+        .merge(vector_policies::routes())
+        .merge(audit::routes())
+        .merge(webhooks::routes())
+        .merge(directory_sync::routes())
+        .merge(content_rules::routes())
+        .merge(tenant_sign_in::routes())
+        .merge(cors::routes())
+        .merge(legal_holds::routes())
+        .merge(retention::routes())
+        .merge(offboarding::routes())
+        .merge(signed_in_devices::routes())
+        .merge(transfers::routes())
+        .merge(restores::routes())
+        .merge(file_routes())
+}
+
+/// The routes that work on files and folders.
+fn file_routes() -> Routes<ApiState> {
+    Routes::default()
+        .merge(activity::routes())
+        .merge(attributes::routes())
+        .merge(transfer::routes())
+        .merge(versions::routes())
+        .merge(locks::routes())
+        .merge(comments::routes())
+        .merge(api_dav::wopi::api_routes())
+        .merge(trash::routes())
+        .merge(devices::routes())
+        .merge(predecessors::routes())
+        .merge(conflicts::routes())
+        .merge(jobs::routes())
+        .merge(connectors::routes())
+        .merge(unreadable::routes())
+        .merge(renditions::routes())
+        .merge(links::routes())
+}

@@ -1,0 +1,157 @@
+//! Handlers that set passwords of the built-in identity provider.
+
+use api_http::error::ApiError;
+use api_http::extract::{JsonBody, path_id};
+use api_http::routing::{Routes, route, routes};
+use api_identity::auth::SignInMethod;
+use api_identity::caller::Authenticated;
+use api_identity::issuer::password::{KnownPassword, generate};
+use api_identity::issuer::second_factor::SecondFactors;
+use api_identity::issuer::{self, OwnIssuer};
+use api_identity::session::SessionCookies;
+use api_identity::sign_in_audit::Client;
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::people;
+use api_ops::meta::table::people::AdminRole;
+use api_ops::meta::{Refusal, Scope, command};
+use api_ops::{Call, OpError};
+use api_types::v1::console::{CreateAdministrator, CreatedAdministrator};
+use api_types::v1::error::ErrorCode;
+use api_types::v1::second_factor::{ChangePasswordWithCode, SecondFactorProof};
+use api_types::v1::session::{GeneratedPassword, ResetPassword};
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use http::{HeaderMap, StatusCode, header};
+
+use crate::present;
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(routes!(change_password))
+        .routes(routes!(reset_password))
+        .routes(routes!(create_administrator))
+}
+
+pub(super) fn built_in_issuer(state: &ApiState) -> Result<&OwnIssuer, ApiError> {
+    let message = "This server stores no passwords. Change the password at your identity provider.";
+    state.identity.own().ok_or_else(|| ApiError::new(ErrorCode::NotConfigured, message))
+}
+
+async fn hash(state: &ApiState, field: &str, password: &str) -> Result<String, ApiError> {
+    let hashed = built_in_issuer(state)?.hash_chosen(&state.ops, password).await;
+    hashed.map_err(|error| ApiError::invalid("body", &[field], error.to_string()))
+}
+
+/// Change the caller's password
+///
+/// Ends the user's access, refresh and editor tokens, so other browsers and devices must sign in
+/// again. App passwords stay valid, and the browser session that makes the request stays signed in.
+#[route(post, path = "/users/me/password", tag = "sign-in",
+    request_body = ChangePasswordWithCode,
+    responses((status = 204, description = "The password was changed.")))]
+async fn change_password(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Client(client): Client,
+    headers: HeaderMap,
+    JsonBody(change): JsonBody<ChangePasswordWithCode>,
+) -> Result<Response, ApiError> {
+    let issuer = built_in_issuer(&state)?;
+    let phc = hash(&state, "new_password", &change.new_password).await?;
+    let (tenant, user) = (call.tenant(), call.user());
+    let proof = SecondFactorProof { password: change.current_password, code: change.code };
+    let factors = SecondFactors { issuer, ops: &state.ops, client: &client };
+    factors.confirm(&call, "current_password", &proof).await?;
+    let known = KnownPassword { user: (tenant, user), phc: phc.clone() };
+    let change = command::identity::ChangePassword { phc: phc.clone() };
+    match state.ops.propose(&Call::new(call.actor), change).await {
+        Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
+            state.ops.propose_as_node(command::identity::SetPassword { tenant, user, phc }).await?;
+        }
+        changed => changed?,
+    }
+    let mut response = StatusCode::NO_CONTENT.into_response();
+    let cookies = SessionCookies::new(&state);
+    if !headers.contains_key(header::AUTHORIZATION) && cookies.refresh(&headers).is_some() {
+        let scope = api_identity::config::OWN_SCOPE;
+        // The password is changed either way. Without new tokens, the user signs in again.
+        if let Ok(tokens) = issuer::issue_tokens(issuer, &state.ops, (tenant, user), scope).await
+            && known.require_current(&state.ops).await.is_ok()
+        {
+            let tokens =
+                Box::pin(state.identity.bind_tokens(&SignInMethod::Password, tokens, None, client))
+                    .await?;
+            cookies.store(&tokens, &headers, &mut response)?;
+        }
+    }
+    Ok(response)
+}
+
+/// Set a user's password
+///
+/// Ends the user's sessions, tokens and app passwords at once. Also requires `files:write`.
+/// Administrators cannot reset their own password, that of a user with a higher role, or that of a
+/// service account. `Idempotency-Key` is ignored, because the password is never stored.
+#[route(post, path = "/admin/users/{id}/password", tag = "people",
+    params(("id" = String, Path)), request_body = ResetPassword,
+    responses((status = 200, description = "The password was set.", body = GeneratedPassword)))]
+async fn reset_password(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+    JsonBody(reset): JsonBody<ResetPassword>,
+) -> Result<Response, ApiError> {
+    let call = Call { remember: None, ..call };
+    // Hashing is expensive, so the role is checked first. The command checks it again.
+    let is_allowed = state.ops.query(&call, |_, viewer| {
+        Ok(viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?)
+    });
+    is_allowed.await?;
+    let user = path_id(&id, Noun::User)?;
+    let generated = reset.password.is_none().then(|| generate(&state.ops));
+    let password = reset.password.as_deref().or(generated.as_deref()).unwrap_or_default();
+    let phc = hash(&state, "password", password).await?;
+    state.ops.propose(&call, command::people::ResetPassword { user, phc }).await?;
+    let body = Json(GeneratedPassword { password: generated });
+    Ok(([(header::CACHE_CONTROL, "no-store")], body).into_response())
+}
+
+/// Create a tenant's first administrator
+///
+/// Requires an administrator of the tenant's partner, and is refused while the tenant has an active
+/// administrator. `Idempotency-Key` is ignored, because the password is never stored.
+#[route(post, path = "/admin/tenants/{id}/administrators", tag = "people",
+    params(("id" = String, Path)), request_body = CreateAdministrator,
+    responses((status = 201, description = "The new user.", body = CreatedAdministrator)))]
+async fn create_administrator(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+    JsonBody(new): JsonBody<CreateAdministrator>,
+) -> Result<Response, ApiError> {
+    let call = Call { remember: None, ..call };
+    // Hashing is expensive, so the role is checked first. The command checks it again.
+    let is_allowed = state.ops.query(&call, |_, viewer| {
+        let all = viewer.require_role(Scope::AdminAll, AdminRole::SuperAdmin);
+        Ok(all.or_else(|_| viewer.require_role(Scope::PartnerAdmin, AdminRole::PartnerAdmin))?)
+    });
+    is_allowed.await?;
+    let tenant = path_id(&id, Noun::Tenant)?;
+    let password = state.identity.own().map(|_| generate(&state.ops));
+    let phc = match &password {
+        Some(password) => Some(hash(&state, "password", password).await?),
+        None => None,
+    };
+    let email = new.email.trim().to_owned();
+    let exists = ApiError::if_exists(format!("The user {email} already exists."));
+    let display_name = new.display_name.unwrap_or_else(|| email.clone());
+    let command = command::people::CreateAdministrator { tenant, email, display_name, phc };
+    let user = state.ops.propose(&call, command).await.map_err(exists)?;
+    let row = state.ops.read_linearizable(move |tables| people::user(tables, tenant, user)).await?;
+    let row = row.ok_or_else(|| ApiError::not_found(Noun::User))?;
+    let user = present::people::user(tenant, user, &row, None);
+    let body = Json(CreatedAdministrator { user, password });
+    Ok((StatusCode::CREATED, [(header::CACHE_CONTROL, "no-store")], body).into_response())
+}

@@ -1,0 +1,152 @@
+//! Handlers that restore a folder or share to a point in time.
+
+use api_http::error::ApiError;
+use api_http::extract::{Query, path_id};
+use api_http::limits::Cost;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_ops::meta::command::compliance::{StartRestore, UndoRestore};
+use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::compliance::restore as query;
+use api_ops::meta::query::compliance::restore::PlannedChange;
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::compliance as rows;
+use api_ops::meta::table::compliance::RestoreSource;
+use api_ops::meta::table::item::ItemId;
+use api_ops::{Call, OpError};
+use api_types::Time;
+use api_types::v1::ItemType;
+use api_types::v1::restores::{
+    Restore, RestoreAction, RestoreChange, RestoreCounts, RestorePoint, RestorePreview,
+};
+use axum::Json;
+use axum::extract::{Path, State};
+use http::StatusCode;
+use node_base::JobId;
+
+use crate::present::item::{item_id, path};
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(routes!(start_restore))
+        .routes(Cost::SEARCH.of_api(routes!(preview_restore)))
+        .routes(routes!(get_restore))
+        .routes(routes!(undo_restore))
+}
+
+fn target(place: &str, id: &str) -> Result<Target, ApiError> {
+    let folder = |_| id.parse().map(|id| Target::Item(ItemId::Folder(id)));
+    let parsed = id.parse().map(Target::Share).or_else(folder);
+    parsed.map_err(|_| ApiError::invalid(place, &["resource_id"], "must be a folder or share id"))
+}
+
+const fn counts(row: rows::RestoreCounts) -> RestoreCounts {
+    let rows::RestoreCounts { reverted, moved, undeleted, trashed, unavailable, skipped } = row;
+    RestoreCounts { reverted, moved, undeleted, trashed, unavailable, skipped }
+}
+
+fn change(planned: PlannedChange) -> RestoreChange {
+    let actions = [
+        (planned.counts.undeleted, RestoreAction::Undelete),
+        (planned.counts.moved, RestoreAction::Move),
+        (planned.counts.reverted, RestoreAction::Revert),
+        (planned.counts.trashed, RestoreAction::Trash),
+    ];
+    RestoreChange {
+        resource_type: match planned.view.id {
+            ItemId::Folder(_) => ItemType::Folder,
+            ItemId::File(_) => ItemType::File,
+        },
+        resource_id: item_id(planned.view.id),
+        path: path(&planned.view.path),
+        restored_name: planned.name.map(|name| name.as_str().to_owned()),
+        actions: actions.into_iter().filter(|(count, _)| *count > 0).map(|(_, one)| one).collect(),
+    }
+}
+
+async fn show(state: &ApiState, call: &Call, id: JobId) -> Result<Json<Restore>, OpError> {
+    let (row, job) =
+        state.ops.query(call, move |tables, viewer| query::get(tables, viewer, id)).await?;
+    let (at, undoes) = match row.source {
+        RestoreSource::PointInTime(at) => (Some(Time(at)), None),
+        RestoreSource::Undo(original) => (None, Some(original.to_string())),
+    };
+    Ok(Json(Restore {
+        id: id.to_string(),
+        share_id: row.root.share.to_string(),
+        folder_id: row.root.folder.map(|folder| folder.to_string()),
+        at,
+        undoes,
+        undone_by: row.undone_by.map(|undo| undo.to_string()),
+        counts: counts(row.counts),
+        job: super::jobs::present(id, job),
+    }))
+}
+
+/// Preview a restore
+///
+/// Requires the right to manage the share. A time before the kept history fails with a message
+/// that names the earliest one.
+#[route(get, path = "/restores/preview", tag = "trash", params(RestorePoint),
+    responses((status = 200, description = "What it would do.", body = RestorePreview)))]
+async fn preview_restore(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(point): Query<RestorePoint>,
+) -> Result<Json<RestorePreview>, ApiError> {
+    let (target, at) = (target("query", &point.resource_id)?, point.at.0);
+    let found =
+        state.ops.query(&call, move |tables, viewer| query::preview(tables, viewer, target, at));
+    let found = found.await.map_err(api_files::v1::listing::query_error)?;
+    Ok(Json(RestorePreview {
+        earliest: Time(found.earliest),
+        counts: counts(found.counts),
+        is_complete: found.is_complete,
+        sample: found.sample.into_iter().map(change).collect(),
+    }))
+}
+
+/// Restore a folder or share to a point in time
+///
+/// Starts a job that brings back earlier contents, names and locations, and moves newer items to
+/// the trash. Items keep their ids and their current ACLs, and nothing is permanently deleted.
+/// Requires the right to manage the share.
+#[route(post, path = "/restores", tag = "trash", request_body = RestorePoint,
+    responses((status = 202, description = "The restore and its job.", body = Restore)))]
+async fn start_restore(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, point): AuthenticatedJson<RestorePoint>,
+) -> Result<(StatusCode, Json<Restore>), ApiError> {
+    let command = StartRestore { target: target("body", &point.resource_id)?, at: point.at.0 };
+    let id = state.ops.propose(&call, command).await?;
+    Ok((StatusCode::ACCEPTED, show(&state, &call, id).await?))
+}
+
+/// Get a restore
+///
+/// Restores are listed and cancelled as jobs of the kind `restore`.
+#[route(get, path = "/restores/{id}", tag = "trash", params(("id" = String, Path)),
+    responses((status = 200, description = "The restore and its job.", body = Restore)))]
+async fn get_restore(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<Restore>, ApiError> {
+    Ok(show(&state, &call, path_id(&id, Noun::Job)?).await?)
+}
+
+/// Undo a restore
+///
+/// Starts a job that gives every item that the restore changed the state that it had before. This
+/// also works for a restore that was cancelled or has failed.
+#[route(post, path = "/restores/{id}/undo", tag = "trash", params(("id" = String, Path)),
+    responses((status = 202, description = "The undo and its job.", body = Restore)))]
+async fn undo_restore(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<(StatusCode, Json<Restore>), ApiError> {
+    let id = state.ops.propose(&call, UndoRestore { job: path_id(&id, Noun::Job)? }).await?;
+    Ok((StatusCode::ACCEPTED, show(&state, &call, id).await?))
+}

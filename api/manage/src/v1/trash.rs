@@ -1,0 +1,103 @@
+//! Listing, restoring and purging the trash.
+
+use api_http::answer::{Done, Tagged};
+use api_http::error::ApiError;
+use api_http::extract::{Query, bounds, id, path_id};
+use api_http::limits::Cost;
+use api_http::routing::{Routes, route, routes};
+use api_identity::caller::Authenticated;
+use api_ops::meta::outcome::{ItemView, Noun};
+use api_ops::meta::table::item::{ItemId, ItemState};
+use api_types::Time;
+use api_types::v1::Item;
+use api_types::v1::versions::{TrashEntry, TrashList, TrashQuery};
+use axum::Json;
+use axum::extract::{Path, State};
+use node_base::{TenantId, limits};
+
+use crate::present::item::item;
+use crate::present::seen as present;
+use crate::present::seen::Seen;
+use crate::state::ApiState;
+
+pub(crate) fn routes() -> Routes<ApiState> {
+    Routes::default()
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(restore)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(delete)))
+}
+
+fn item_id(kind: &str, text: &str) -> Result<ItemId, ApiError> {
+    match kind {
+        "file" => path_id(text, Noun::File).map(ItemId::File),
+        "folder" => path_id(text, Noun::Folder).map(ItemId::Folder),
+        _ => Err(ApiError::invalid("path", &["type"], "must be file or folder")),
+    }
+}
+
+pub(super) fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashEntry> {
+    let trashed = match view.item.as_ref()?.state {
+        ItemState::Trashed(trashed) => Some(trashed),
+        _ => None,
+    };
+    Some(TrashEntry {
+        item: item(tenant, view)?,
+        deleted_at: trashed.map(|trashed| Time(trashed.at)),
+        deleted_by: trashed.map(|trashed| trashed.by.to_string()),
+    })
+}
+
+/// List a share's trash
+///
+/// Lists the items that were deleted directly, most recent first. The contents of a deleted folder
+/// are not listed.
+#[route(
+    get, path = "/trash", operation_id = "list_trash", tag = "trash", params(TrashQuery),
+    responses((status = 200, description = "A page of deleted items.", body = TrashList)),
+)]
+async fn list(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<TrashQuery>,
+) -> Result<Json<TrashList>, ApiError> {
+    let share = id("query", "share_id", &query.share_id)?;
+    let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
+    let page = state.ops.files(&call).list_trash(share, offset, limit).await?;
+    let items = page.items.iter().filter_map(|view| entry(call.tenant(), view)).collect();
+    Ok(Json(TrashList { items, total: page.total }))
+}
+
+/// Restore an item from the trash
+///
+/// The item returns to its folder, or to the share's root if that folder is gone. For a caller who
+/// cannot read the root, it is the nearest folder above instead. If its name is taken, a suffix is
+/// added.
+#[route(
+    post, path = "/trash/{type}/{id}/restore", operation_id = "restore_item", tag = "trash",
+    params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path)),
+    responses((status = 200, description = "The restored file or folder.", body = Item)),
+)]
+async fn restore(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path((kind, text)): Path<(String, String)>,
+) -> Result<Tagged<Json<Seen<Item>>>, ApiError> {
+    let files = state.ops.files(&call);
+    let view = files.with_attributes(files.restore(item_id(&kind, &text)?).await?).await?;
+    Ok(Tagged(present::revision(&view), Json(present::any(call.tenant(), &view))))
+}
+
+/// Permanently delete an item from the trash
+#[route(
+    delete, path = "/trash/{type}/{id}", operation_id = "purge_item", tag = "trash",
+    params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path)),
+    responses((status = 204, description = "The item was permanently deleted.")),
+)]
+async fn delete(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path((kind, text)): Path<(String, String)>,
+) -> Result<Done, ApiError> {
+    state.ops.files(&call).purge_trashed(item_id(&kind, &text)?).await?;
+    Ok(Done)
+}

@@ -1,0 +1,54 @@
+//! Tests of all HTTP protocols. Most send requests to the router of a real node.
+
+#![cfg(test)]
+
+mod access;
+mod accounts;
+mod attributes;
+mod cluster;
+mod comments;
+mod connections;
+mod costs;
+mod csv_cells;
+mod downloads;
+mod expiry;
+mod files;
+mod fixture;
+mod following;
+mod full;
+mod import_files;
+mod input;
+mod issuer;
+mod jobs;
+mod json;
+mod keys;
+mod late;
+mod limits;
+mod listing;
+mod lookups;
+mod loops;
+mod media_types;
+mod messages;
+mod metrics;
+mod notices;
+mod openapi;
+mod operations;
+mod outside;
+mod overrides;
+mod pages;
+mod problems;
+mod realtime;
+mod repeated;
+mod sessions;
+mod share_search;
+mod sharing;
+mod slow;
+mod specification;
+mod tags;
+mod tenancy;
+mod text_edits;
+mod tokens;
+mod uploads;
+mod wait_limits;
+mod waking;
+mod webdav;
