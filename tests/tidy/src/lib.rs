@@ -2,7 +2,7 @@
 //!
 //! Every module is one kind of rule: a check that lists what breaks it, a test that runs the check
 //! over the project, and tests that plant a violation and see it found. Run with
-//! `cargo test -p tests-tidy`; STYLE.md says which rule is enforced where.
+//! `cargo xtask test tests-tidy`; STYLE.md says which rule is enforced where.
 //!
 //! Never here: anything of the product; tools that a bare machine lacks.
 #![cfg(test)]
@@ -15,6 +15,7 @@
 mod arrows;
 mod cycles;
 mod desktop_text;
+mod features;
 mod fences;
 mod finding;
 mod handlers;

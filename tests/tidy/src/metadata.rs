@@ -55,15 +55,21 @@ pub(crate) fn workspace() -> &'static Workspace {
 }
 
 fn ask_cargo() -> Value {
+    let metadata = run_cargo(&["metadata", "--format-version", "1", "--locked"]);
+    serde_json::from_str(&metadata).expect("cargo answers JSON")
+}
+
+/// Runs Cargo in the project's root, and returns its output.
+pub(crate) fn run_cargo(arguments: &[&str]) -> String {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let output = Command::new(cargo)
-        .args(["metadata", "--format-version", "1", "--locked"])
+        .args(arguments)
         .current_dir(tree::root())
         .output()
         .expect("cargo can be started, it started this test");
     let complaint = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "cargo metadata --locked failed: {complaint}");
-    serde_json::from_slice(&output.stdout).expect("cargo answers JSON")
+    assert!(output.status.success(), "cargo {arguments:?} failed: {complaint}");
+    String::from_utf8(output.stdout).expect("cargo prints UTF-8")
 }
 
 fn read(value: &Value) -> Workspace {
