@@ -24,7 +24,7 @@ pub fn binary(name: &str) -> PathBuf {
     let path = paths.iter().find(|path| path.exists()).unwrap_or(&paths[1]).clone();
     assert!(
         path.exists(),
-        "{} is not there: `cargo build --bins` makes it, as `cargo xtask ci` does",
+        "{} is not there: run the test with `cargo xtask test`, which builds it",
         path.display()
     );
     path

@@ -18,7 +18,7 @@ const PACKAGES: [&str; 2] = ["--package=api-sync", "--package=api-desktop"];
 
 /// Returns the command that checks the client for a target triple.
 pub(crate) fn check(project: &Project, target: &str) -> Command {
-    let mut command = cargo(&["check", "--locked", "--target", target]);
+    let mut command = cargo(&["check", "--locked", "--keep-going", "--target", target]);
     let mut flags = vec!["--deny=warnings".to_owned()];
     flags.extend(std::env::var(SYSROOT_VARIABLE).map(|folder| format!("--sysroot={folder}")));
     // A check links nothing, so the build scripts that compile C are replaced with empty output.

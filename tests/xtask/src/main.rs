@@ -25,10 +25,13 @@ mod project;
 mod python;
 mod sign_in;
 mod soak;
+mod sources;
 mod spreadsheets;
 mod stress;
+mod test;
 mod upgrade;
 mod wine;
+mod workspace;
 
 use std::process::ExitCode;
 
@@ -38,7 +41,11 @@ use project::Project;
 const USAGE: &str = "\
 usage: cargo xtask TASK
 
-  ci                        check formatting and lints, build, and run every test
+  test PACKAGE [NAME] [-- OPTION...]
+                            build incrementally and run a package's tests, or those with
+                            NAME in their names; options go to the test binary
+  ci [--keep-going]         check formatting and lints, build, and run every test;
+                            --keep-going continues after a suite has failed
   soak --minutes N          find all injected bugs, then run fresh seeds for N minutes
   sync-soak [--runs N] [--from SEED] [--parallel N]
                             run three real sync clients under random work and faults
@@ -99,7 +106,11 @@ fn main() -> ExitCode {
             println!("{USAGE}\n\nbench scenarios: {}", bench::scenarios().join(", "));
             return ExitCode::SUCCESS;
         }
-        Some("ci") if rest.is_empty() => Project::find().and_then(|project| ci::run(&project)),
+        Some("ci") => match Project::find().and_then(|project| ci::run(&project, rest)) {
+            Ok(code) => return code,
+            Err(failure) => Err(failure),
+        },
+        Some("test") => Project::find().and_then(|project| test::run(&project, rest)),
         Some("python") if rest.is_empty() => Project::find().and_then(|project| {
             let folder = python::prepare(&project)?;
             println!("{}", folder.display());

@@ -3,6 +3,7 @@
 use crate::failure::Failure;
 use crate::project::{Project, cargo, run};
 use crate::python;
+use crate::workspace::add_test_tools;
 
 /// A variable that is already set keeps its value.
 const REPETITIONS: [(&str, &str); 7] = [
@@ -19,13 +20,8 @@ const REPETITIONS: [(&str, &str); 7] = [
 pub(crate) fn check(project: &Project, filters: &[String]) -> Result<(), Failure> {
     let mut build = cargo(&["build", "--locked", "--workspace", "--bins", "--tests"]);
     run(build.current_dir(&project.root))?;
-    let mut path = std::env::var_os("PATH").unwrap_or_default();
-    for folder in ["servers/bin", "nginx/usr/sbin", "promtool/usr/bin"] {
-        path.push(":");
-        path.push(project.root.join("target").join(folder));
-    }
+    python::prepare(project)?;
     let mut test = cargo(&["test", "--locked", "--workspace", "--tests", "--no-fail-fast", "--"]);
     test.envs(REPETITIONS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()));
-    test.env(python::VARIABLE, python::prepare(project)?).env("PATH", path);
-    run(test.args(filters).current_dir(&project.root))
+    run(add_test_tools(project, &mut test).args(filters).current_dir(&project.root))
 }

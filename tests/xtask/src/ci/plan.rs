@@ -1,0 +1,218 @@
+//! The suites of a run: their commands, priorities, inputs and order.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use super::inputs::{files_read_by, is_data_in};
+use super::output::Format;
+use super::suite::{Priority, Suite};
+use crate::failure::Failure;
+use crate::project::{self, Project};
+use crate::workspace::{self, BLACK_BOX, Executable, PROGRAMS, Package, WITH_FEATURES};
+use crate::{cross, python};
+
+const TIDY: &str = "tests-tidy";
+
+const SIMULATIONS: [(&str, &[&str]); 4] = [
+    ("scenarios", &["scenario", "--all"]),
+    ("sync seeds", &["swarm", "--sync", "--from", "1", "--seeds", "8"]),
+    ("seeds", &["swarm", "--from", "1", "--seeds", "8"]),
+    // The first line of its output names the seeds.
+    ("fresh seeds", &["swarm", "--seeds", "8"]),
+];
+
+const PYTHON_CHECKS: [(&str, &[&str]); 2] = [
+    ("Python lints", &["-m", "ruff", "check", "--no-cache"]),
+    ("Python types", &["-m", "mypy", "--config-file", "tests/xtask/mypy.ini"]),
+];
+
+pub(super) struct Plan<'a> {
+    project: &'a Project,
+    packages: Vec<Package>,
+    /// The name suffixes of the tests that this machine cannot run.
+    unmet_needs: Vec<&'static str>,
+}
+
+impl<'a> Plan<'a> {
+    pub(super) fn new(project: &'a Project) -> Result<Self, Failure> {
+        let folders = workspace::tool_folders(project);
+        let has = |program| folders.iter().any(|folder| folder.join(program).is_file());
+        let needs = [
+            ("_needs_root", project::output(Command::new("id").arg("-u"))?.trim() == "0"),
+            ("_needs_vault", has("vault")),
+            ("_needs_garage", has("garage")),
+        ];
+        let unmet = needs.into_iter().filter(|(_, is_met)| !is_met).map(|(suffix, _)| suffix);
+        Ok(Self { project, packages: workspace::packages(project)?, unmet_needs: unmet.collect() })
+    }
+
+    pub(super) fn format_check(&self) -> Suite {
+        Suite::new("format", self.cargo(&["fmt", "--all", "--check"]), Priority::Normal)
+    }
+
+    pub(super) fn windows_check(&self) -> Suite {
+        let command = cross::check(self.project, cross::WINDOWS);
+        Suite::new("client for Windows", command, Priority::Background)
+    }
+
+    pub(super) fn tidy_build(&self) -> Suite {
+        self.compile("build of tidy", &["--package", TIDY, WITH_FEATURES, "--tests"])
+    }
+
+    pub(super) fn tidy(&self, binary: &Executable) -> Suite {
+        self.test_binary(binary, Priority::Normal)
+    }
+
+    /// Clippy does the compiling, and the build of the web app installs its npm packages.
+    pub(super) fn build(&self) -> Suite {
+        self.compile("lints and build", &["--workspace", "--bins", "--tests", "--examples"])
+    }
+
+    /// Returns the suites that follow the build, in the order in which they start.
+    pub(super) fn suites(&self, built: &[Executable]) -> Result<Vec<Suite>, Failure> {
+        let (mut longest, mut unit, mut integration) = (Vec::new(), Vec::new(), Vec::new());
+        let mut binaries: Vec<_> = built.iter().filter(|binary| binary.is_test).collect();
+        binaries.sort_by_key(|binary| &binary.path);
+        for binary in binaries {
+            let (package, target) = (self.package_of(binary), &binary.target);
+            let group = match (package.name.as_str(), target.kind.as_str(), target.name.as_str()) {
+                (TIDY, ..) => continue,
+                (BLACK_BOX, "test", "main") => &mut longest,
+                (_, "test", _) => &mut integration,
+                _ => &mut unit,
+            };
+            group.push(self.rust_tests(binary)?);
+        }
+        let mut suites = longest;
+        suites.extend(PYTHON_CHECKS.map(|(name, arguments)| self.python_check(name, arguments)));
+        suites.extend(unit);
+        suites.extend(self.doc_tests()?);
+        suites.extend(self.web_suites());
+        suites.extend(integration);
+        // These come last because they keep every core busy.
+        suites.extend(SIMULATIONS.map(|(name, arguments)| self.simulation(name, arguments)));
+        Ok(suites)
+    }
+
+    fn cargo(&self, arguments: &[&str]) -> Command {
+        let mut command = workspace::build_command(self.project, arguments);
+        let wrapper = self.project.root.join("tests/xtask/clippy-wrapper.sh");
+        command.env("RUSTC_WORKSPACE_WRAPPER", wrapper);
+        command
+    }
+
+    fn compile(&self, name: &str, selection: &[&str]) -> Suite {
+        let mut build = self.cargo(&["build", "--locked", "--keep-going", "--message-format=json"]);
+        build.args(selection);
+        Suite::new(name, build, Priority::Normal).with_format(Format::Cargo)
+    }
+
+    fn program(&self, name: &str) -> PathBuf {
+        self.project.target.join("debug").join(name)
+    }
+
+    fn package_of(&self, binary: &Executable) -> &Package {
+        let owner = self.packages.iter().find(|package| package.targets.contains(&binary.target));
+        owner.expect("Cargo builds the tests of workspace members only")
+    }
+
+    fn test_binary(&self, binary: &Executable, priority: Priority) -> Suite {
+        let (package, target) = (self.package_of(binary), &binary.target);
+        let mut command = package.test_command(self.project, binary);
+        // Only this unstable format has each test's time, and its output as soon as it fails.
+        command.args(["-Zunstable-options", "--format=json", "--report-time"]);
+        command.env("RUSTC_BOOTSTRAP", "1");
+        command.args(self.unmet_needs.iter().flat_map(|suffix| ["--skip", suffix]));
+        // Property tests give the same verdict for the same commit.
+        command.env("PROPTEST_RNG_SEED", "1");
+        let name = match target.kind.as_str() {
+            "lib" => package.name.clone(),
+            kind => format!("{} {kind} {}", package.name, target.name),
+        };
+        Suite::new(&name, command, priority).with_format(Format::RustTests)
+    }
+
+    fn rust_tests(&self, binary: &Executable) -> Result<Suite, Failure> {
+        let (package, target) = (self.package_of(binary), &binary.target);
+        if !self.unmet_needs.is_empty() {
+            let mut command = package.test_command(self.project, binary);
+            for name in workspace::list_tests(command.args(&self.unmet_needs))? {
+                println!("== left out: {name}");
+            }
+        }
+        let sources = target.sources()?;
+        let mut programs: Vec<&str> = package.programs_for(target, &sources);
+        programs.extend(package.own_programs_for(target));
+        let programs = programs.into_iter().map(|name| self.program(name));
+        let executables = programs.chain([binary.path.clone()]).collect();
+
+        let folder = package.folder.strip_prefix(&self.project.root).unwrap_or(&package.folder);
+        let folder = format!("{}/", folder.display());
+        let uses_harness = package.uses(BLACK_BOX) || package.uses("tests-remote");
+        let is_input = files_read_by(sources, folder, uses_harness);
+        Ok(self.test_binary(binary, priority_of(package)).with_inputs(executables, is_input))
+    }
+
+    /// Rustdoc would expand every library, only to find that most have no example.
+    fn doc_tests(&self) -> Result<Option<Suite>, Failure> {
+        let mut flags: Vec<&str> = Vec::new();
+        for package in &self.packages {
+            if package.has_doc_tests()? {
+                flags.extend(["--package", &package.name]);
+            }
+        }
+        let mut test = self.cargo(&["test", "--doc", "--locked", "--no-fail-fast", WITH_FEATURES]);
+        test.args(&flags);
+        Ok((!flags.is_empty()).then(|| Suite::new("doc tests", test, Priority::Background)))
+    }
+
+    fn web_suites(&self) -> [Suite; 3] {
+        let suite = |name, script, priority| {
+            let mut shell = Command::new("sh");
+            workspace::add_test_tools(self.project, &mut shell)
+                .args(["-c", script])
+                .env("SCAIDRIVE_BIN_DIR", self.project.target.join("debug"))
+                .current_dir(self.project.root.join("api/web"));
+            Suite::new(name, shell, priority)
+        };
+        let is_web = |path: &str| is_data_in(path, "api/web/") || path == "deploy/openapi.json";
+        // Both scripts generate the same file, so they must not overlap.
+        let lints = "npm run typecheck; types=$?; npm run lint && exit $types";
+        let programs = PROGRAMS.map(|name| self.program(name)).into();
+        [
+            // Vitest's timeouts are short.
+            suite("web tests", "npm test", Priority::Normal).with_inputs(Vec::new(), is_web),
+            suite("browser tests", "npm run e2e", Priority::Foreground)
+                .with_format(Format::Playwright)
+                .with_inputs(programs, move |path| is_web(path) || is_data_in(path, "tests/")),
+            suite("web lints and types", lints, Priority::Background)
+                .with_inputs(Vec::new(), is_web),
+        ]
+    }
+
+    fn python_check(&self, name: &str, arguments: &[&str]) -> Suite {
+        let mut command = Command::new(python::programs(self.project).join("python"));
+        command.args(arguments).current_dir(&self.project.root);
+        Suite::new(name, command, Priority::Background)
+            .with_inputs(Vec::new(), |path| !path.ends_with(".rs") && !path.ends_with(".md"))
+    }
+
+    fn simulation(&self, name: &str, arguments: &[&str]) -> Suite {
+        let simulator = self.program("simulator");
+        let mut command = Command::new(&simulator);
+        command.args(arguments).current_dir(&self.project.root);
+        Suite::new(name, command, Priority::Background)
+            .with_inputs(vec![simulator], |path| is_data_in(path, "simulator/"))
+    }
+}
+
+/// Tests do not depend on real time if they use the simulator's clock, or have no runtime.
+fn priority_of(package: &Package) -> Priority {
+    let uses_machine = ["node-os", BLACK_BOX, "tests-remote", "xtask"].map(|it| package.uses(it));
+    let uses_real_clock = package.uses("tokio") && !package.uses("simulator-world");
+    if uses_machine.contains(&true) || uses_real_clock {
+        Priority::Foreground
+    } else {
+        Priority::Background
+    }
+}
