@@ -37,7 +37,7 @@ mod tests {
     const HEADER: &str = "\
 # scaidrived
 
-<!-- Generated from node/src/cli.rs by `UPDATE_EXPECT=1 cargo test -p node`. -->
+<!-- Generated from node/src/cli.rs by `UPDATE_EXPECT=1 cargo xtask test node`. -->
 
 The `--help` text of every server command. [Settings](settings.md) lists what the settings file and
 the environment can set.

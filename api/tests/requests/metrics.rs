@@ -34,7 +34,7 @@ fn private_socket_calls_are_counted_apart() {
 const HEADER: &str = "\
 # Metrics
 
-<!-- Generated from a scrape by `UPDATE_EXPECT=1 cargo test -p api metrics`. -->
+<!-- Generated from a scrape by `UPDATE_EXPECT=1 cargo xtask test api metrics`. -->
 
 Each node serves these metrics in the OpenMetrics format at `/metrics` on its `metrics_listen`
 address. Counters restart at zero with the node. Every node reports the same cluster-wide values, so

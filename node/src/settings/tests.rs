@@ -178,7 +178,7 @@ fn the_example_changes_nothing_and_every_line_can_be_uncommented() {
 const PAGE_HEADER: &str = "\
 # Settings
 
-<!-- Generated from node/src/settings/catalog.rs by `UPDATE_EXPECT=1 cargo test -p node`. -->
+<!-- Generated from node/src/settings/catalog.rs by `UPDATE_EXPECT=1 cargo xtask test node`. -->
 
 A node reads its settings from four sources. Each overrides the one before it:
 

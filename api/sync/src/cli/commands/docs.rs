@@ -54,7 +54,7 @@ mod tests {
     fn the_reference_page_matches_the_help() {
         let mut page = "# `scaidrive` reference\n\n\
             This page is generated from the client's `--help`. To update it, run\n\
-            `UPDATE_EXPECT=1 cargo test -p api-sync reference_page`.\n\
+            `UPDATE_EXPECT=1 cargo xtask test api-sync reference_page`.\n\
             Every command also takes the global options.\n"
             .to_owned();
         for mut command in commands() {
